@@ -1,7 +1,7 @@
 """A custom kind of job, which sums numbers. This queues one and runs until you stop it.
 
-A kind has a `Handler`, which yields wherever it can safely stop, and optionally a `Kind`, which
-updates other rows when the job ends.
+A kind has a `Handler`, which yields wherever it can safely stop, and optionally `JobKindHooks`,
+which update other rows when the job ends.
 
 `steps.save` writes the checkpoint, and what you pass as `write`, in one transaction. If another
 worker has taken over, it raises `LeaseLost` and stores nothing. Long work must save in between, or
@@ -18,15 +18,15 @@ from functools import partial
 from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import NewJob
-from ppcfetch.queue.postgres.kinds import Steps, put
-from ppcfetch.queue.worker_ports import Handler, Run
+from ppcfetch.queue.postgres.kinds import JobStepStore, enqueue_jobs
+from ppcfetch.queue.worker_ports import Handler, JobRun
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.worker import Tools, open_worker
 from workers.main import run_worker
 
 
-def add_up(run: Run, *, steps: Steps) -> Iterator[None]:
+def add_up(run: JobRun, *, steps: JobStepStore) -> Iterator[None]:
     """Continue where the last worker stopped."""
     numbers = run.lease.job.task["numbers"]
     for count in range(run.lease.job.checkpoint.get("count", 0), len(numbers)):
@@ -45,6 +45,8 @@ def handlers(tools: Tools) -> dict[str, Handler]:
 settings = load_settings()
 database = make_engine(find_addresses(settings).database, application="sums", pool_size=1)
 with database.begin() as connection:
-    put(connection, [NewJob("sum", {"numbers": [3, 4, 5]}, "three numbers", "me", Pool.BULK)])
+    enqueue_jobs(
+        connection, [NewJob("sum", {"numbers": [3, 4, 5]}, "three numbers", "me", Pool.BULK)]
+    )
 opening = partial(open_worker, make_handlers=handlers, kinds={})
 run_worker(settings, pool=Pool.BULK, threads=1, opening=opening)

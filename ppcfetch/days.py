@@ -6,13 +6,13 @@ Use them for every day on which an ad was shown, and for every day that is compa
 from datetime import UTC, date, datetime, time, timedelta
 from zoneinfo import ZoneInfo
 
-ACTIVE = timedelta(days=30)
+ACTIVE_PERIOD = timedelta(days=30)
 """An ad is active if it was shown within this many days."""
-RECENT = timedelta(days=7)
+RECENT_PERIOD = timedelta(days=7)
 """An ad is new if it was first shown within this many days."""
-LAG = timedelta(days=3)
+ARCHIVE_LAG = timedelta(days=3)
 """The archive's reporting lag: an ad that still runs may be listed as last shown this long ago."""
-LATE = timedelta(days=30)
+MAX_LISTING_DELAY = timedelta(days=30)
 """An ad may appear in the archive this long after its first showing, and still count as new."""
 PACIFIC = ZoneInfo("America/Los_Angeles")
 RECORDS_BEGIN = datetime(2021, 10, 25, 7, tzinfo=UTC)
@@ -45,7 +45,7 @@ def first_new_day(found_on: date, compared_on: date) -> date:
     That is 30 days before `found_on`, the day of the check that found the ad. After a long time
     without checks, it is the start of the week up to `compared_on`, the day of the previous check.
     """
-    return min(found_on - LATE, compared_on - RECENT + timedelta(days=1))
+    return min(found_on - MAX_LISTING_DELAY, compared_on - RECENT_PERIOD + timedelta(days=1))
 
 
 def start_of(day: date) -> datetime:

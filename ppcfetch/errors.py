@@ -45,8 +45,9 @@ PpcFetchError
 ├── NotFound                    → 404
 └── ConfigurationError          → exit with code 2, naming every wrong setting
 
-A new error behaves like its parent. Override that for jobs in `queue.outcome.decide`, for pages in
-`web.http.errors`, for exit codes in `cli`, and for egresses in `archive.rate_limit.shared`.
+A new error behaves like its parent. Override that for jobs in `queue.outcome.outcome_for_error`,
+for pages in `web.http.errors`, for exit codes in `cli`, and for egresses in
+`archive.rate_limit.shared`.
 """
 
 from collections.abc import Mapping

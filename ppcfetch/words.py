@@ -63,8 +63,8 @@ def _load_translations(catalogue: Path) -> Translations:
     return Translations(compiled)
 
 
-CATALOGUED = _load_translations(CATALOGUE)
-_ = CATALOGUED.gettext
+TRANSLATIONS = _load_translations(CATALOGUE)
+_ = TRANSLATIONS.gettext
 
 
 def number(count: int | None) -> str:
@@ -74,7 +74,7 @@ def number(count: int | None) -> str:
 
 def plural(count: int, one: str, many: str) -> str:
     """Return the translated singular or plural form, with the count in place of `{}`."""
-    return CATALOGUED.ngettext(one, many, count).format(number(count))
+    return TRANSLATIONS.ngettext(one, many, count).format(number(count))
 
 
 def duration(length: timedelta) -> str:
@@ -82,7 +82,7 @@ def duration(length: timedelta) -> str:
     return format_timedelta(length, threshold=2, locale=LOCALE)
 
 
-def roughly(length: timedelta) -> str:
+def rough_duration(length: timedelta) -> str:
     """Format an estimated duration as `duration` does, after rounding it to five seconds."""
     return duration(timedelta(seconds=max(round(length.total_seconds() / 5), 1) * 5))
 
@@ -123,7 +123,7 @@ def shown_day(when: datetime | None) -> str:
     return _("{} or earlier").format(formatted) if when == RECORDS_BEGIN else formatted
 
 
-def moment(when: datetime) -> str:
+def format_moment(when: datetime) -> str:
     """Return date and time in UTC, such as 12 Nov 2026, 14:05 UTC."""
     return format_datetime(when, "d MMM y, HH:mm 'UTC'", tzinfo=UTC, locale=LOCALE)
 
@@ -134,7 +134,7 @@ def country(code: str) -> str:
     return name
 
 
-def plain(text: str | None, longest: int = MAX_NAME_LENGTH) -> str:
+def sanitise_text(text: str | None, longest: int = MAX_NAME_LENGTH) -> str:
     """Strip control characters and direction marks from external text, and truncate it."""
     text = unicodedata.normalize("NFC", text or "")
     cleaned = (text if text.isprintable() else text.translate(_DELETE_INVISIBLE)).strip()
@@ -154,7 +154,7 @@ def shorten(text: str, longest: int) -> str:
     return text[:end] + "…"
 
 
-def isolate(text: str) -> str:
+def isolate_bidi(text: str) -> str:
     """Wrap right-to-left text in Unicode isolates, so that it cannot reorder surrounding text."""
     has_rtl = any(unicodedata.bidirectional(char) in {"R", "AL", "AN"} for char in text)
     return f"\N{FIRST STRONG ISOLATE}{text}\N{POP DIRECTIONAL ISOLATE}" if has_rtl else text

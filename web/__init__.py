@@ -52,7 +52,7 @@ def create_app(services: Services, site: SiteConfig, *, follows_origin: bool = F
     )
     app.extensions["ppcfetch.services"] = services
     app.extensions["ppcfetch.site"] = site
-    app.extensions["ppcfetch.assets"] = assets.hashed_addresses()
+    app.extensions["ppcfetch.assets"] = assets.hashed_static_urls()
     app.extensions["ppcfetch.progress"] = SharedProgress(services.catalogue.state)
     app.extensions["ppcfetch.pages"] = PageCache(services.catalogue)
     errors.install(app, account.FORMS | password_links.FORMS | second_factor.FORMS)
@@ -74,7 +74,7 @@ def create_app(services: Services, site: SiteConfig, *, follows_origin: bool = F
     for blueprint in BLUEPRINTS:
         app.register_blueprint(blueprint)
     rate_limits.install(app, site.limiter_storage)
-    double_clicks.keep_answers(app)
+    double_clicks.cache_form_responses(app)
     static_urls = app.extensions["ppcfetch.assets"]
     with_files = assets.StaticFiles(app.wsgi_app, static_urls, https=sends_hsts)
     wrapped = prefix.UnderPrefix(with_files, site.prefix, app.url_map)

@@ -14,14 +14,14 @@ from ppcfetch.archive.sources.source import Source
 from ppcfetch.fetching.refresh.fetch import WalkScope
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import (
-    EXAMPLES,
+    EXAMPLE_DOMAINS,
     PUBLIC_ARCHIVE,
     find_source,
     is_loopback,
     secret_key,
 )
 
-LOOPBACK = ("localhost", "127.0.0.1", "[::1]")
+LOOPBACK_NAMES = ("localhost", "127.0.0.1", "[::1]")
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,7 +95,7 @@ class SiteConfig:
         return [key for key in (self.previous_secret_key, self.secret_key) if key is not None]
 
 
-def config_of(settings: Settings, limiter_storage: str) -> SiteConfig:
+def build_site_config(settings: Settings, limiter_storage: str) -> SiteConfig:
     """Build the site's configuration. `limiter_storage` is the URL of the rate limiter's store.
 
     A site that listens on loopback only and names no hosts accepts only loopback names, so that
@@ -120,7 +120,7 @@ def config_of(settings: Settings, limiter_storage: str) -> SiteConfig:
         limiter_storage=limiter_storage,
         archive_site=None if invented else PUBLIC_ARCHIVE,
         invented=invented,
-        examples=EXAMPLES if invented else (),
+        examples=EXAMPLE_DOMAINS if invented else (),
         fetches_at_once=settings.fetches_at_once,
         pages_per_day=settings.pages_per_day,
         contact=settings.contact,
@@ -136,4 +136,4 @@ def config_of(settings: Settings, limiter_storage: str) -> SiteConfig:
 
 def _default_trusted_hosts(host: str) -> tuple[str, ...]:
     """Return the loopback names if `host` is loopback; otherwise (), which trusts every name."""
-    return (*LOOPBACK, f"[{host}]" if ":" in host else host) if is_loopback(host) else ()
+    return (*LOOPBACK_NAMES, f"[{host}]" if ":" in host else host) if is_loopback(host) else ()

@@ -16,7 +16,7 @@ from ppcfetch.settings import load_settings
 from ppcfetch.wiring.site import open_site
 from ppcfetch.wiring.site_background import site_background
 from web import create_app
-from web.config import config_of
+from web.config import build_site_config
 
 _GC_THRESHOLD = 50_000
 _creation_lock = Lock()
@@ -52,7 +52,7 @@ def _create_site(threads: int) -> Flask:
     atexit.register(stack.close)
     services = stack.enter_context(open_site(settings, threads=threads))
     stack.enter_context(site_background(settings))
-    config = config_of(settings, services.limiter_storage)
+    config = build_site_config(settings, services.limiter_storage)
     app = create_app(services, config, follows_origin=True)
     for template in app.jinja_env.list_templates():
         app.jinja_env.get_template(template)  # compiled now, not while the first visitor waits

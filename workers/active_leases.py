@@ -12,18 +12,18 @@ from dataclasses import replace
 
 from ppcfetch.errors import LeaseLost
 from ppcfetch.queue.job import Job, JobState
-from ppcfetch.queue.lease import Delivery, Lease, Limits
+from ppcfetch.queue.lease import Delivery, Lease, LeaseLimits
 
 
 class ActiveLease:
-    """The state of one running job's lease. Handlers see it through the `Run` protocol."""
+    """The state of one running job's lease. Handlers see it through the `JobRun` protocol."""
 
     def __init__(
         self,
         lease: Lease,
         delivery: Delivery,
         *,
-        limits: Limits,
+        limits: LeaseLimits,
         now: Callable[[], float],
         asked: float,
     ) -> None:

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 import structlog
 
 from ppcfetch.errors import Unavailable
-from ppcfetch.queue.sweep import admit
+from ppcfetch.queue.sweep import admit_and_publish
 from ppcfetch.queue.worker_ports import WorkerPorts
 from workers.threads import Signal
 
@@ -44,7 +44,7 @@ class Admitter:
         """Admit and publish jobs; return how many. After a failure, the next sweep catches up."""
         requeued = [self._requeued.popleft() for _ in range(len(self._requeued))]
         try:
-            return admit(due=self._due, publisher=self._publisher, again=requeued)
+            return admit_and_publish(due=self._due, publisher=self._publisher, again=requeued)
         except Unavailable as error:
             structlog.get_logger().warning("admission.failed", error=str(error))
             return 0

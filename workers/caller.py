@@ -8,10 +8,10 @@ import structlog
 from ppcfetch.errors import Unavailable
 from workers.threads import Signal
 
-AFTER_FAILURE = timedelta(seconds=1)
+WAKE_RETRY_DELAY = timedelta(seconds=1)
 
 
-def call_in_turn(
+def run_wake_loop(
     call_next: Callable[[], timedelta | None], *, woken: Signal, idle: timedelta
 ) -> None:
     """Run `call_next` forever; it wakes the jobs that may send a request now.
@@ -26,5 +26,5 @@ def call_in_turn(
             delay = call_next()
         except Unavailable as error:
             structlog.get_logger().warning("admission.failed", error=str(error))
-            delay = AFTER_FAILURE
+            delay = WAKE_RETRY_DELAY
         woken.wait((idle if delay is None else delay).total_seconds())

@@ -11,15 +11,15 @@ import structlog
 
 from ppcfetch.errors import PpcFetchError
 from ppcfetch.infrastructure.clock import Clock
-from ppcfetch.queue.lease import Budget
-from ppcfetch.queue.outcome import Done, HandBack, Outcome, Spill, decide
+from ppcfetch.queue.lease import RunBudget
+from ppcfetch.queue.outcome import Done, HandBack, Outcome, Spill, outcome_for_error
 from ppcfetch.queue.worker_ports import Handler
 from workers.active_leases import ActiveLease
 from workers.threads import Signal
 
 
 @dataclass(frozen=True, slots=True)
-class Consumer:
+class JobRunner:
     """Runs jobs in a worker's threads, and interrupts them between steps when necessary."""
 
     handlers: Mapping[str, Handler]
@@ -27,7 +27,7 @@ class Consumer:
     stopping: Signal
     paused: Signal
     """Set while an operator has paused the pool."""
-    budget: Budget | None
+    budget: RunBudget | None
     """How long a job may run before it yields to other jobs; None for no limit."""
     max_attempts: int
     has_waiting_suspects: Callable[[], bool] = lambda: False
@@ -49,7 +49,7 @@ class Consumer:
         except Exception as error:  # noqa: BLE001 - whatever a handler raises ends its run only
             if not isinstance(error, PpcFetchError):
                 structlog.get_logger().exception("handler.failed", job=job.id)
-            return decide(
+            return outcome_for_error(
                 error,
                 held.lease.job,
                 max_attempts=self.max_attempts,

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 
 import structlog
 
-from ppcfetch.queue.lease import Absence, Delivery
+from ppcfetch.queue.lease import Delivery, SessionlessLease
 from ppcfetch.queue.liveness import find_dead
 from ppcfetch.queue.worker_ports import WorkerPorts
 
@@ -28,8 +28,8 @@ class DeathWatch:
         self._presence = ports.presence
         self._signs = ports.signs_of_life
         self._clock = ports.clock
-        self._absent_since: dict[Absence, float] = {}
-        self._last_scan: dict[Absence, float] = {}
+        self._absent_since: dict[SessionlessLease, float] = {}
+        self._last_scan: dict[SessionlessLease, float] = {}
 
     def begin_look(self) -> None:
         """Start a new scan, keeping only the absences that the previous scan saw."""

@@ -13,7 +13,7 @@ from time import monotonic
 import structlog
 
 from ppcfetch.errors import DatabaseUnavailable, NameLost, StreamUnavailable
-from ppcfetch.queue.lease import Limits
+from ppcfetch.queue.lease import LeaseLimits
 from ppcfetch.queue.worker_ports import WorkerPorts
 from workers.active_leases import ActiveLease, ActiveLeases
 from workers.threads import Signal
@@ -24,7 +24,7 @@ EXIT_STUCK = 70
 class Heartbeat:
     """Renews all leases of the process, every `limits.renew`."""
 
-    def __init__(self, ports: WorkerPorts, *, leases: ActiveLeases, limits: Limits) -> None:
+    def __init__(self, ports: WorkerPorts, *, leases: ActiveLeases, limits: LeaseLimits) -> None:
         self._leases = leases
         self._jobs = ports.beat_jobs
         self._acks = ports.renewing_acks
@@ -122,7 +122,7 @@ def beat_until(
     *,
     heartbeat: Heartbeat,
     stopping: Signal,
-    limits: Limits,
+    limits: LeaseLimits,
     leave: Callable[[int], None],
 ) -> None:
     """Send heartbeats until `finished` is set.

@@ -22,11 +22,11 @@ from typing import Any
 import structlog
 
 from ppcfetch.errors import DatabaseUnavailable, StreamUnavailable
-from ppcfetch.infrastructure.logs import batched
+from ppcfetch.infrastructure.logs import batched_logs
 from ppcfetch.pool import Pool
-from ppcfetch.queue.lease import Delivery, Lease, LeaseRefusal, Limits, RefusalReason
+from ppcfetch.queue.lease import Delivery, Lease, LeaseLimits, LeaseRefusal, RefusalReason
 from ppcfetch.queue.ports import LeaseRequest
-from ppcfetch.queue.settle import answer
+from ppcfetch.queue.settle import handle_refusals
 from ppcfetch.queue.worker_ports import WorkerPorts
 from workers.active_leases import ActiveLease, ActiveLeases
 from workers.admitter import Admitter
@@ -46,7 +46,7 @@ class Leasing:
         *,
         leases: ActiveLeases,
         pool: Pool,
-        limits: Limits,
+        limits: LeaseLimits,
         admitter: Admitter,
         showing_life: Callable[[], AbstractContextManager[None]] = nullcontext,
     ) -> None:
@@ -117,7 +117,7 @@ class Leasing:
         log = structlog.get_logger().bind(pool=str(self._pool), consumer=self._holder.consumer)
         granted = []
         refused = []
-        with batched():
+        with batched_logs():
             for job_id, delivery in by_job.items():
                 match results[job_id]:
                     case Lease() as lease:
@@ -165,7 +165,7 @@ class Leasing:
                 # delivery is the one to renew and to acknowledge.
                 running.delivery = delivery
         try:
-            answer(refused, acks=self._acks)
+            handle_refusals(refused, acks=self._acks)
         except StreamUnavailable as error:
             # Do not raise: the other jobs of this batch are leased and must still run.
             structlog.get_logger().warning("deliveries.left", count=len(refused), error=str(error))

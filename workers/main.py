@@ -8,12 +8,12 @@ from contextlib import AbstractContextManager
 from pathlib import Path
 
 from ppcfetch.infrastructure.memory import RELEASE_EVERY, limit_free_memory, release_memory
-from ppcfetch.operations.monitoring.background import repeating
+from ppcfetch.operations.monitoring.background import repeat_in_background
 from ppcfetch.pool import Pool
 from ppcfetch.queue.worker_ports import WorkerPorts
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.worker import open_worker
-from workers.pool import Work, WorkerPool
+from workers.pool import WorkerConfig, WorkerPool
 from workers.signals import on_signals
 from workers.threads import SystemThreads
 
@@ -34,7 +34,7 @@ def run_worker(
     connections; crash tests replace it to observe them.
     Raises: ConfigurationError if the database, Redis or the settings are unusable.
     """
-    config = Work(
+    config = WorkerConfig(
         pool=pool,
         threads=threads,
         limits=settings.limits,
@@ -55,7 +55,7 @@ def run_worker(
     on_signals((signal.SIGTERM, signal.SIGINT), stop)
     with (
         opening(settings, pool=pool, threads=threads) as ports,
-        repeating("memory", release_memory, RELEASE_EVERY),
+        repeat_in_background("memory", release_memory, RELEASE_EVERY),
     ):
         worker = WorkerPool(ports, config, system_threads, stopping)
         gc.freeze()  # Otherwise every full collection stops all jobs to look through the libraries.

@@ -19,12 +19,12 @@ import structlog
 
 from ppcfetch.errors import Unavailable
 from ppcfetch.pool import Pool
-from ppcfetch.queue.lease import Budget, Limits
+from ppcfetch.queue.lease import LeaseLimits, RunBudget
 from ppcfetch.queue.worker_ports import WorkerPorts
 from workers.active_leases import ActiveLeases
 from workers.admitter import Admitter
-from workers.caller import call_in_turn
-from workers.consumer import Consumer
+from workers.caller import run_wake_loop
+from workers.consumer import JobRunner
 from workers.health import AliveFile, report_problems
 from workers.heartbeat import EXIT_STUCK, Heartbeat, beat_until
 from workers.leases import Leasing
@@ -48,15 +48,15 @@ EXIT_THREAD_DIED = 71
 
 
 @dataclass(frozen=True, slots=True)
-class Work:
+class WorkerConfig:
     """The configuration of a worker process."""
 
     pool: Pool
     threads: int
-    limits: Limits
+    limits: LeaseLimits
     sweep: timedelta
     """The interval between the sweeper's maintenance rounds."""
-    budget: Budget | None = None
+    budget: RunBudget | None = None
     """How long a job may run before it yields to other jobs."""
     poll: timedelta = timedelta(seconds=0.5)
     """How often to ask whether the pool is paused."""
@@ -65,10 +65,14 @@ class Work:
 
 
 class WorkerPool:
-    """A worker process, which runs up to `Work.threads` jobs concurrently."""
+    """A worker process, which runs up to `WorkerConfig.threads` jobs concurrently."""
 
     def __init__(
-        self, ports: WorkerPorts, work: Work, threads: Threads, stopping: Signal | None = None
+        self,
+        ports: WorkerPorts,
+        work: WorkerConfig,
+        threads: Threads,
+        stopping: Signal | None = None,
     ) -> None:
         """Prepare everything but start nothing; `stopping` may be set by a signal handler."""
         self.stopping = stopping or threads.signal()
@@ -110,7 +114,7 @@ class WorkerPool:
             ended=threads.mailbox(),
             caller=self._permit_wakeup,
         )
-        runner = Consumer(
+        runner = JobRunner(
             handlers=ports.handlers,
             clock=ports.clock,
             stopping=self.stopping,
@@ -149,7 +153,7 @@ class WorkerPool:
         self._start_thread("admitter", self._admitter.run)
         if call_next := self._ports.call_next:
             wake_jobs = partial(
-                call_in_turn, call_next, woken=self._permit_wakeup, idle=self._config.sweep
+                run_wake_loop, call_next, woken=self._permit_wakeup, idle=self._config.sweep
             )
             self._start_thread("caller", wake_jobs)
         self._start_thread("settler", self._settler.run)

@@ -10,13 +10,13 @@ from collections.abc import Sequence
 from datetime import timedelta
 
 from ppcfetch.errors import Unavailable
-from ppcfetch.queue.lease import Delivery, Limits, PendingDelivery, Token
+from ppcfetch.queue.lease import Delivery, DeliveryToken, LeaseLimits, PendingDelivery
 from ppcfetch.queue.worker_ports import WorkerPorts
 from workers.active_leases import ActiveLeases
 from workers.deaths import GRACE_SECONDS, DeathWatch
 from workers.repair import Repair
 
-LOOK = 100
+PENDING_BATCH_SIZE = 100
 MAX_BLOCK = timedelta(seconds=2)
 _MIN_BLOCK = timedelta(milliseconds=10)
 _QUICK_POLL_FRACTION = 0.25
@@ -27,7 +27,7 @@ _MAX_STARTUP_WAIT_SECONDS = 2.0
 class Receiver:
     """Receives and recovers deliveries for one worker. Not thread-safe."""
 
-    def __init__(self, ports: WorkerPorts, *, leases: ActiveLeases, limits: Limits) -> None:
+    def __init__(self, ports: WorkerPorts, *, leases: ActiveLeases, limits: LeaseLimits) -> None:
         self._deliveries = ports.deliveries
         self._jobs = ports.jobs
         self._consumer = ports.holder.consumer
@@ -37,7 +37,7 @@ class Receiver:
         self._is_starting = True
         self._startup_deadline: float | None = None
         self._next_scan_at = self._clock.monotonic()
-        self._first_seen: dict[Token, float] = {}
+        self._first_seen: dict[DeliveryToken, float] = {}
         self._scan_interval = min(limits.renew.total_seconds(), GRACE_SECONDS)
         self._deaths = DeathWatch(ports)
         self._repair = Repair(ports, leases=leases, limits=limits)
@@ -92,11 +92,13 @@ class Receiver:
         if now < self._next_scan_at:
             return ()
         claimed: list[Delivery] = []
-        pending_tokens: set[Token] = set()
+        pending_tokens: set[DeliveryToken] = set()
         after = "0"
         self._deaths.begin_look()
         self._repair.run_if_needed()
-        while len(claimed) < free and (batch := self._deliveries.pending(after, LOOK)):
+        while len(claimed) < free and (
+            batch := self._deliveries.pending(after, PENDING_BATCH_SIZE)
+        ):
             after = batch[-1].delivery.token.message_id
             pending_tokens |= {entry.delivery.token for entry in batch}
             self._record_first_seen(batch)  # First, because the database query may fail.

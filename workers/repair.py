@@ -10,8 +10,8 @@ from collections.abc import Sequence
 import structlog
 
 from ppcfetch.errors import Unavailable
-from ppcfetch.queue.lease import Delivery, Limits
-from ppcfetch.queue.sweep import admit, publish_due
+from ppcfetch.queue.lease import Delivery, LeaseLimits
+from ppcfetch.queue.sweep import admit_and_publish, publish_due
 from ppcfetch.queue.worker_ports import WorkerPorts
 from workers.active_leases import ActiveLeases
 
@@ -19,7 +19,7 @@ from workers.active_leases import ActiveLeases
 class Repair:
     """Repeats the repair for one heartbeat interval, as other workers may reconnect later."""
 
-    def __init__(self, ports: WorkerPorts, *, leases: ActiveLeases, limits: Limits) -> None:
+    def __init__(self, ports: WorkerPorts, *, leases: ActiveLeases, limits: LeaseLimits) -> None:
         self._ports = ports
         self._leases = leases
         self._repair_seconds = limits.renew.total_seconds()
@@ -44,7 +44,7 @@ class Repair:
             if ports.presence is not None:
                 running = [active.lease for active in self._leases.all()]
                 ports.presence.expire_dropped(ports.holder, running)
-            admit(due=ports.due, publisher=ports.publisher)
+            admit_and_publish(due=ports.due, publisher=ports.publisher)
             publish_due(ports.due, ports.publisher)
         except Unavailable as error:  # A full Redis takes no message, and must still be drained.
             structlog.get_logger().warning("repair.failed", error=str(error))

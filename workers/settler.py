@@ -5,9 +5,9 @@ from collections.abc import Sequence
 import structlog
 
 from ppcfetch.errors import DatabaseUnavailable, LeaseLost
-from ppcfetch.infrastructure.counts import count, observe
+from ppcfetch.infrastructure.counts import count_metric, observe
 from ppcfetch.queue.outcome import Spill, WaitForPermit
-from ppcfetch.queue.settle import Ended, settle
+from ppcfetch.queue.settle import EndedRun, settle
 from ppcfetch.queue.worker_ports import WorkerPorts
 from workers.active_leases import ActiveLease, ActiveLeases
 from workers.admitter import Admitter
@@ -37,7 +37,7 @@ class Settler:
         self._ended_runs = ended
         self._permit_wakeup = caller
 
-    def put(self, held: ActiveLease, ended: Ended) -> None:
+    def put(self, held: ActiveLease, ended: EndedRun) -> None:
         """Queue a finished run. Its lease stays active until the run is settled."""
         observe("job_run_seconds", self._clock.monotonic() - held.began)
         self._ended_runs.put((held, ended))
@@ -47,7 +47,7 @@ class Settler:
         while True:
             self.settle(self._next_batch())
 
-    def settle(self, batch: Sequence[tuple[ActiveLease, Ended]]) -> None:
+    def settle(self, batch: Sequence[tuple[ActiveLease, EndedRun]]) -> None:
         """Settle a batch, retrying while the database is down and the leases may be valid."""
         remaining, is_complete = list(batch), False
         while remaining:
@@ -69,7 +69,7 @@ class Settler:
         if self._permit_wakeup and any(isinstance(run.outcome, WaitForPermit) for _, run in batch):
             self._permit_wakeup.set()
 
-    def _next_batch(self) -> list[tuple[ActiveLease, Ended]]:
+    def _next_batch(self) -> list[tuple[ActiveLease, EndedRun]]:
         batch = [self._ended_runs.get()]
         # Yield to other threads once, so that runs that are just finishing can join the batch.
         self._clock.sleep(0)
@@ -78,15 +78,15 @@ class Settler:
         return batch
 
     def _drop_lost_leases(
-        self, batch: Sequence[tuple[ActiveLease, Ended]], database_error: str
-    ) -> list[tuple[ActiveLease, Ended]]:
+        self, batch: Sequence[tuple[ActiveLease, EndedRun]], database_error: str
+    ) -> list[tuple[ActiveLease, EndedRun]]:
         """Drop and log the runs whose lease is lost, and return the others."""
         remaining = []
         for active, ended in batch:
             try:
                 active.check()
             except LeaseLost as error:
-                count("jobs", "lost", str(active.lease.job.pool))
+                count_metric("jobs", "lost", str(active.lease.job.pool))
                 structlog.get_logger().warning(
                     "lease.lost", job=active.lease.job.id, reason=str(error), error=database_error
                 )

@@ -9,7 +9,7 @@ from contextlib import contextmanager, suppress
 from datetime import timedelta
 
 from ppcfetch.errors import StreamUnavailable
-from ppcfetch.queue.lease import Limits
+from ppcfetch.queue.lease import LeaseLimits
 from ppcfetch.queue.worker_ports import WorkerPorts
 from workers.active_leases import ActiveLeases
 from workers.threads import Signal
@@ -26,7 +26,7 @@ class SignOfLife:
         ports: WorkerPorts,
         *,
         leases: ActiveLeases,
-        limits: Limits,
+        limits: LeaseLimits,
         woken: Signal,
         is_cut_off: Callable[[], bool],
     ) -> None:

@@ -3,9 +3,9 @@
 import threading
 from collections.abc import Callable
 
-from ppcfetch.queue.settle import Ended
+from ppcfetch.queue.settle import EndedRun
 from workers.active_leases import ActiveLease
-from workers.consumer import Consumer
+from workers.consumer import JobRunner
 from workers.settler import Settler
 from workers.threads import Threads
 
@@ -17,7 +17,7 @@ class Slots:
     """A fixed number of threads, one leased job in each."""
 
     def __init__(
-        self, count: int, *, consumer: Consumer, settler: Settler, threads: Threads
+        self, count: int, *, consumer: JobRunner, settler: Settler, threads: Threads
     ) -> None:
         """Prepare the slots; `open` starts their threads."""
         self._consumer = consumer
@@ -67,7 +67,7 @@ class Slots:
         while True:
             active: ActiveLease = self._jobs.get()
             outcome = self._consumer.run(active)
-            self._settler.put(active, Ended(active.lease, active.delivery, outcome))
+            self._settler.put(active, EndedRun(active.lease, active.delivery, outcome))
             with self._lock:
                 self._free += 1
                 if self._free >= self._awaited_count:

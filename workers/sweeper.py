@@ -2,7 +2,7 @@
 
 Every worker has this thread, but a lock in the database lets only one of them sweep. The others
 just check whether Redis has lost its data. The sweep's tasks, called chores, are listed in
-`ppcfetch.queue.sweep`. `attempt` runs a task, and returns its result or its error message.
+`ppcfetch.queue.sweep`. `try_chore` runs a task, and returns its result or its error message.
 """
 
 import threading
@@ -13,7 +13,13 @@ from datetime import timedelta
 import structlog
 
 from ppcfetch.errors import PpcFetchError
-from ppcfetch.queue.sweep import JITTER, TURN_IN_ROUNDS, attempt, rebuild_after_loss, sweep
+from ppcfetch.queue.sweep import (
+    SWEEP_JITTER,
+    SWEEP_LOCK_ROUNDS,
+    rebuild_after_loss,
+    sweep,
+    try_chore,
+)
 from ppcfetch.queue.worker_ports import WorkerPorts
 from workers.threads import Signal
 
@@ -38,7 +44,7 @@ class _BackgroundChore:
         return result
 
     def _run(self) -> None:
-        self._last_result = attempt(self._name, self._chore)
+        self._last_result = try_chore(self._name, self._chore)
 
 
 class Sweeper:
@@ -63,19 +69,21 @@ class Sweeper:
 
     def run(self, stopping: Signal) -> None:
         """Sweep until `stopping` is set. Runs in a daemon thread."""
-        attempt("look for loss", self._rebuild_if_lost)
+        try_chore("look for loss", self._rebuild_if_lost)
         while not stopping.wait(self._jittered_interval()):
-            result = attempt("round", self._try_sweep)
+            result = try_chore("round", self._try_sweep)
             self._report_database_status(result if isinstance(result, str) else None)
             if result is True:  # The sweep has already checked Redis for data loss.
                 self._expects_empty_redis = False
                 # Start after the sweep, so that the alarm thread needs no second connection.
-                attempt("alarms", self._start_alarm_check)
+                try_chore("alarms", self._start_alarm_check)
             else:
-                attempt("look for loss", self._rebuild_if_lost)
+                try_chore("look for loss", self._rebuild_if_lost)
 
     def _jittered_interval(self) -> float:
-        return self._interval.total_seconds() * (1 - JITTER + 2 * JITTER * self._clock.random())
+        return self._interval.total_seconds() * (
+            1 - SWEEP_JITTER + 2 * SWEEP_JITTER * self._clock.random()
+        )
 
     def _try_sweep(self) -> bool:
         """Sweep if this worker gets the lock, and return whether it did."""
@@ -84,7 +92,7 @@ class Sweeper:
             due=self._store,
             publisher=self._publisher,
             maintenance=self._maintenance,
-            turn=self._interval * TURN_IN_ROUNDS,
+            turn=self._interval * SWEEP_LOCK_ROUNDS,
             schedule=self._schedule,
             queue_messages=self._queue_messages,
             update_alerts=self._update_alerts,
@@ -104,7 +112,7 @@ class Sweeper:
         ):
             return
         self._alarm_thread = threading.Thread(
-            target=attempt, args=["alarms", self._check_alarms], name="alarms", daemon=True
+            target=try_chore, args=["alarms", self._check_alarms], name="alarms", daemon=True
         )
         self._alarm_thread.start()
 

@@ -16,24 +16,24 @@ import structlog
 from sqlalchemy import Engine, Row, TextClause, text
 
 from ppcfetch.accounts.address_changes import AddressChanges
-from ppcfetch.accounts.links import LIFE, PasswordLinks, invitation_life
+from ppcfetch.accounts.links import LINK_TTL, PasswordLinks, invitation_ttl
 from ppcfetch.accounts.mail_blame import is_recipients_fault, note_account_mail_sent
 from ppcfetch.accounts.passwords import INVITED, UNCONFIRMED
-from ppcfetch.accounts.undelivered import note_invitation
-from ppcfetch.accounts.users import Account, EmailAddress, Users
+from ppcfetch.accounts.undelivered import set_invitation_error
+from ppcfetch.accounts.users import EmailAddress, UserAccount, Users
 from ppcfetch.errors import MessageNotSent, MessageRefused
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.releases import refuse_if_outdated
 from ppcfetch.infrastructure.mail import Mail, render
-from ppcfetch.tracking.scope import visible_to
+from ppcfetch.tracking.scope import visible_lists_sql
 from ppcfetch.words import _, duration
 
 FIRST_DELAY = timedelta(minutes=1)
 """The first retry delay outlasts any attempt, so no other process sends the e-mail meanwhile."""
 MAX_DELAY = timedelta(minutes=15)
 GIVE_UP_AFTER = timedelta(days=1)
-ALARM_AFTER = timedelta(minutes=10)
-UNCONFIRMED_KEPT = timedelta(days=7)
+MAIL_ALARM_DELAY = timedelta(minutes=10)
+UNUSED_ACCOUNT_TTL = timedelta(days=7)
 
 SUBJECT = _("Set your password for ppcfetch")
 TEXT = _("""\
@@ -115,7 +115,8 @@ WHERE created_at < now() - CAST(:age AS interval) AND disabled_at IS NULL
     AND NOT EXISTS (SELECT FROM password_links WHERE user_id = users.id AND expires_at > now())
     AND NOT EXISTS (SELECT FROM account_mail WHERE email = users.email)
     AND NOT EXISTS (SELECT FROM api_keys WHERE user_id = users.id)
-    AND NOT EXISTS (SELECT FROM ({visible_to("users.id")}) seen WHERE seen.user_id = users.id)
+    AND NOT EXISTS (SELECT FROM ({visible_lists_sql("users.id")}) seen
+        WHERE seen.user_id = users.id)
 """)  # noqa: S608 -- our own text
 
 _TOKEN_PATTERN = re.compile(r"(?<=/password/)\S+|(?<=/address/)\S+|[\w-]{40,}")
@@ -157,7 +158,7 @@ class AccountMail:
 
     def send_next(self, send: Callable[[Mail], None], site: str) -> bool:
         """Try to send the next due e-mail. Return False if none was due."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             job = connection.execute(_LEASE_NEXT_MAIL).one_or_none()
             if job is None:
                 return False
@@ -173,7 +174,7 @@ class AccountMail:
         # A retry must not revoke a link that an operator passed on, or that did arrive. And the
         # "forgot password" form, which anybody can submit, must not revoke an invitation.
         replace = job.attempts == 1 and (job.is_invitation or account.password_hash != INVITED)
-        link_ttl = invitation_life(account) if job.is_invitation else LIFE
+        link_ttl = invitation_ttl(account) if job.is_invitation else LINK_TTL
         token = self._links.create(account.user.id, replace=replace, life=link_ttl)
         link = f"{site}/password/{token}"
         if job.return_path:
@@ -181,7 +182,7 @@ class AccountMail:
         mail = _password_mail(account, link, link_ttl, is_invitation=job.is_invitation)
         error = self._try_sending(job, send, mail)
         if error is None or job.is_invitation:
-            note_invitation(self._engine, account.user.id, error)
+            set_invitation_error(self._engine, account.user.id, error)
         if error is None:
             self._execute(_DELETE_MAIL, id=job.id)
             log.info("password_link.sent", user=account.user.id)
@@ -191,10 +192,10 @@ class AccountMail:
 
     def work(self, send: Callable[[Mail], None] | None, site: str) -> None:
         """Delete old requests, unconfirmed accounts and expired invitations; send what is due."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             refuse_if_outdated(connection)
             connection.execute(_DELETE_OLD_MAIL, {"age": GIVE_UP_AFTER})
-        self._execute(_DELETE_UNUSED_ACCOUNTS, age=UNCONFIRMED_KEPT)
+        self._execute(_DELETE_UNUSED_ACCOUNTS, age=UNUSED_ACCOUNT_TTL)
         self._changes.forget_old()
         self.send_due(send, site)
 
@@ -217,7 +218,7 @@ class AccountMail:
             send(mail)
         except (MessageNotSent, MessageRefused) as failure:
             error = _TOKEN_PATTERN.sub("…", str(failure))
-            with translated(), self._engine.connect() as connection:
+            with translate_db_errors(), self._engine.connect() as connection:
                 server_error = (
                     None if is_recipients_fault(connection, failure, job.created_at) else error
                 )
@@ -227,32 +228,32 @@ class AccountMail:
                 error=server_error,
             )
             return error
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             note_account_mail_sent(connection)
         return None
 
-    def _find_or_register_account(self, job: Row[Any]) -> Account | None:
+    def _find_or_register_account(self, job: Row[Any]) -> UserAccount | None:
         email = EmailAddress(job.email)
         account = self._users.by_email(email)
         if account is None and job.is_new:
-            account = Account(self._users.add(email, UNCONFIRMED), UNCONFIRMED)
+            account = UserAccount(self._users.add(email, UNCONFIRMED), UNCONFIRMED)
             structlog.get_logger().info("user.registered", user=account.user.id)
         return account
 
     def _execute(self, statement: TextClause, **parameters: object) -> None:
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(statement, parameters)
 
 
-def lasting_failure(engine: Engine) -> str | None:
-    """Return our mail server's error if a failing e-mail is older than `ALARM_AFTER`."""
-    with translated(), engine.connect() as connection:
-        error: str | None = connection.scalar(_SELECT_OLDEST_ERROR, {"age": ALARM_AFTER})
+def read_mail_failure(engine: Engine) -> str | None:
+    """Return our mail server's error if a failing e-mail is older than `MAIL_ALARM_DELAY`."""
+    with translate_db_errors(), engine.connect() as connection:
+        error: str | None = connection.scalar(_SELECT_OLDEST_ERROR, {"age": MAIL_ALARM_DELAY})
     return error
 
 
 def _password_mail(
-    account: Account, link: str, link_ttl: timedelta, *, is_invitation: bool
+    account: UserAccount, link: str, link_ttl: timedelta, *, is_invitation: bool
 ) -> Mail:
     is_new = account.password_hash == UNCONFIRMED
     subject, template = (WELCOME_SUBJECT, WELCOME_TEXT) if is_new else (SUBJECT, TEXT)

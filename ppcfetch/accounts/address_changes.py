@@ -11,12 +11,12 @@ address is then not notified, and the invitation is sent again to the new addres
 from sqlalchemy import Connection, Engine, exc, text
 
 from ppcfetch.accounts.administration import user_target
-from ppcfetch.accounts.links import LIFE, LinkExpired
+from ppcfetch.accounts.links import LINK_TTL, LinkExpired
 from ppcfetch.accounts.passwords import NO_PASSWORD
 from ppcfetch.accounts.tokens import new_token, token_hash
 from ppcfetch.accounts.users import AddressTaken, EmailAddress, User
-from ppcfetch.infrastructure.audit import Action, OperatorAction, note
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, record_audit
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.words import _, duration
 
 _CONFIRM_SUBJECT = _("Confirm your new address for ppcfetch")
@@ -51,7 +51,7 @@ _SET_LINK = text("""
 UPDATE address_changes
 SET token_hash = :token_hash, expires_at = clock_timestamp() + CAST(:life AS interval)
 WHERE id = :id
-""").bindparams(life=LIFE)
+""").bindparams(life=LINK_TTL)
 _SELECT_NEW_EMAIL = text("""
 SELECT new_email FROM address_changes
 WHERE token_hash = :token_hash AND user_id = :user AND expires_at > clock_timestamp()
@@ -85,18 +85,18 @@ class AddressChanges:
 
     def request(self, user_id: int, new: EmailAddress) -> None:
         """Queue a confirmation link to the new address, in place of any earlier request."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             _replace_change(connection, user_id, new, is_done=False)
 
     def new_address(self, user_id: int, token: str) -> EmailAddress:
         """Return the address that a user's link confirms. Raises: LinkExpired."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             return _address_for_token(connection, user_id, token)
 
     def confirm(self, user_id: int, token: str) -> None:
         """Use up a link and change the address. Raises: LinkExpired, AddressTaken."""
-        action = OperatorAction(user_target(user_id), Action.CHANGE_ADDRESS)
-        with translated(), self._engine.begin() as connection:
+        action = OperatorAction(user_target(user_id), AuditAction.CHANGE_ADDRESS)
+        with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(_LOCK_USER, {"user": user_id})
             _apply_change(
                 connection, user_id, _address_for_token(connection, user_id, token), action
@@ -104,7 +104,7 @@ class AddressChanges:
 
     def change(self, user: User, new: EmailAddress, action: OperatorAction) -> None:
         """Change an address for an operator, without a confirmation. Raises: AddressTaken."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             _apply_change(connection, user.id, new, action)
 
     def compose(self, change_id: int, site: str) -> tuple[str, str, str, str | None] | None:
@@ -113,7 +113,7 @@ class AddressChanges:
         A completed change gets a notice to the old address. A pending change gets a new
         confirmation link under the base URL `site`, unless the new address is taken.
         """
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             change = connection.execute(_SELECT_CHANGE, {"id": change_id}).one_or_none()
             if change is None:
                 return None
@@ -127,11 +127,11 @@ class AddressChanges:
             if _is_taken(connection, change.user_id, EmailAddress(new)):
                 return None
         link = f"{site}/account/address/{token}"
-        return new, _CONFIRM_SUBJECT, _CONFIRM_TEXT.format(link=link, time=duration(LIFE)), link
+        return new, _CONFIRM_SUBJECT, _CONFIRM_TEXT.format(link=link, time=duration(LINK_TTL)), link
 
     def forget_old(self) -> None:
         """Delete the changes that have neither a working link nor a waiting mail."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(_DELETE_EXPIRED_CHANGES)
 
 
@@ -172,4 +172,4 @@ def _apply_change(
         connection.execute(_SET_EMAIL, {"user": user_id, "new": new_email.text})
     except exc.IntegrityError:  # somebody registered it at this very moment
         raise taken_error from None
-    note(connection, action, user_target(user_id))
+    record_audit(connection, action, user_target(user_id))

@@ -13,13 +13,13 @@ from sqlalchemy import Connection, Engine, text
 from ppcfetch.accounts.passwords import NO_PASSWORD, Passwords
 from ppcfetch.accounts.users import SIGN_OUT, EmailAddress, User, Users, add_user
 from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.infrastructure.audit import Action, OperatorAction, PostgresAudit, note
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, PostgresAudit, record_audit
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.tracking.lists.attached_alerts import detach_alerts_of
 from ppcfetch.tracking.lists.cancelling import cancel_orphans
-from ppcfetch.tracking.lists.people import LAST_VISITS, hand_on_lists, lock_alerts
+from ppcfetch.tracking.lists.people import LAST_VISITS, lock_alerts, transfer_shared_lists
 from ppcfetch.tracking.lists.team import end_access_of, hand_over_team_lists, is_member
-from ppcfetch.verdicts.store import count_for_team
+from ppcfetch.verdicts.store import share_verdicts_with_team
 from ppcfetch.words import _
 
 _SELECT_USERS = text(f"""
@@ -37,14 +37,14 @@ ORDER BY email LIMIT :count
 """)  # noqa: S608 -- our own text
 
 _UPDATE_BY_ACTION = {
-    Action.MAKE_OPERATOR: text("UPDATE users SET operator = true WHERE id = :id"),
-    Action.REMOVE_OPERATOR: text("UPDATE users SET operator = false WHERE id = :id"),
-    Action.MAKE_COLLEAGUE: text("UPDATE users SET colleague = true WHERE id = :id"),
-    Action.REMOVE_COLLEAGUE: text("UPDATE users SET colleague = false WHERE id = :id"),
-    Action.DISABLE_USER: text("""
+    AuditAction.MAKE_OPERATOR: text("UPDATE users SET operator = true WHERE id = :id"),
+    AuditAction.REMOVE_OPERATOR: text("UPDATE users SET operator = false WHERE id = :id"),
+    AuditAction.MAKE_COLLEAGUE: text("UPDATE users SET colleague = true WHERE id = :id"),
+    AuditAction.REMOVE_COLLEAGUE: text("UPDATE users SET colleague = false WHERE id = :id"),
+    AuditAction.DISABLE_USER: text("""
         UPDATE users SET disabled_at = coalesce(disabled_at, clock_timestamp()) WHERE id = :id
     """),
-    Action.ENABLE_USER: text("UPDATE users SET disabled_at = NULL WHERE id = :id"),
+    AuditAction.ENABLE_USER: text("UPDATE users SET disabled_at = NULL WHERE id = :id"),
 }
 
 _RESET_SECOND_FACTOR = text("DELETE FROM second_factors WHERE user_id = :id")
@@ -119,9 +119,13 @@ def create_account(
         user = add_user(email, password, operator=operator, users=users, passwords=passwords)
     PostgresAudit(engine).note(action, user_target(user.id))
     if operator and not user.operator:
-        change_user(engine, EmailAddress(user.email), replace(action, action=Action.MAKE_OPERATOR))
+        change_user(
+            engine, EmailAddress(user.email), replace(action, action=AuditAction.MAKE_OPERATOR)
+        )
     if colleague and not user.colleague:
-        change_user(engine, EmailAddress(user.email), replace(action, action=Action.MAKE_COLLEAGUE))
+        change_user(
+            engine, EmailAddress(user.email), replace(action, action=AuditAction.MAKE_COLLEAGUE)
+        )
     return replace(user, operator=operator or user.operator, colleague=colleague or user.colleague)
 
 
@@ -132,25 +136,28 @@ def change_user(engine: Engine, email: EmailAddress, action: OperatorAction) -> 
     checked for ads. The team keeps its lists when their owner is disabled or leaves the team.
     Raises: NotFound; NotAllowedNow if a signed-in operator would lock themselves out.
     """
-    if action.who == email.text and action.action in {Action.DISABLE_USER, Action.REMOVE_OPERATOR}:
+    if action.who == email.text and action.action in {
+        AuditAction.DISABLE_USER,
+        AuditAction.REMOVE_OPERATOR,
+    }:
         raise NotAllowedNow(
             _("This is your account. Only another operator can disable or demote it.")
         )
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         user_id = _lock_user_id(connection, email)
         was_member = is_member(connection, user_id)
         connection.execute(_UPDATE_BY_ACTION[action.action], {"id": user_id})
         if is_member(connection, user_id):
-            count_for_team(connection, user_id)
+            share_verdicts_with_team(connection, user_id)
         elif was_member:
             hand_over_team_lists(connection, user_id)
             end_access_of(connection, user_id)
-        if action.action is Action.DISABLE_USER:
+        if action.action is AuditAction.DISABLE_USER:
             connection.execute(SIGN_OUT, {"id": user_id})
             hand_over_team_lists(connection, user_id)
             detach_alerts_of(connection, user_id)
-        note(connection, action, user_target(user_id))
-    if action.action is Action.DISABLE_USER:
+        record_audit(connection, action, user_target(user_id))
+    if action.action is AuditAction.DISABLE_USER:
         cancel_orphans(engine, user_id)
 
 
@@ -161,12 +168,12 @@ def reset_second_factor(engine: Engine, email: EmailAddress, action: OperatorAct
     """
     if action.who == email.text:
         raise NotAllowedNow(_("Only another operator can reset your second factor."))
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         user_id = _lock_user_id(connection, email)
         if not connection.execute(_RESET_SECOND_FACTOR, {"id": user_id}).rowcount:
             raise NotAllowedNow(_("{} has no second factor.").format(email.text))
         connection.execute(SIGN_OUT, {"id": user_id})
-        note(connection, action, user_target(user_id))
+        record_audit(connection, action, user_target(user_id))
 
 
 def delete_user(
@@ -182,17 +189,17 @@ def delete_user(
     transferred to one of those users.
     Raises: NotFound; NotAllowedNow with `keep_an_operator`, if no other operator could sign in.
     """
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         # Lock all operators first: two who had each locked their own row would deadlock.
         if keep_an_operator:
             _require_other_operator(connection, email)
         lock_alerts(connection, email.text)
         user_id = _lock_user_id(connection, email)
         hand_over_team_lists(connection, user_id)
-        hand_on_lists(connection, user_id)
+        transfer_shared_lists(connection, user_id)
         connection.execute(_DELETE_USER, {"id": user_id})
         if action is not None:
-            note(connection, action, user_target(user_id))
+            record_audit(connection, action, user_target(user_id))
     cancel_orphans(engine, user_id)
 
 
@@ -201,11 +208,13 @@ def user_target(user_id: int) -> str:
     return f"user {user_id}"
 
 
-def note_own(
-    connection: Connection, user_id: int, action: Action, reason: str | None = None
+def audit_own_action(
+    connection: Connection, user_id: int, action: AuditAction, reason: str | None = None
 ) -> None:
     """Record in the audit log an action that a user took on their own account."""
-    note(connection, OperatorAction(user_target(user_id), action, reason), user_target(user_id))
+    record_audit(
+        connection, OperatorAction(user_target(user_id), action, reason), user_target(user_id)
+    )
 
 
 def _require_other_operator(connection: Connection, email: EmailAddress) -> None:

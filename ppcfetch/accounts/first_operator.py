@@ -7,8 +7,8 @@ from sqlalchemy import Engine, text
 from ppcfetch.accounts.administration import change_user, create_account, user_target
 from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.users import SIGN_OUT, EmailAddress, Users
-from ppcfetch.infrastructure.audit import Action, OperatorAction, note
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, record_audit
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 
 _SELECT_FIRST_OPERATOR = text("""
 SELECT email FROM users WHERE operator AND disabled_at IS NULL AND email <> :other_than
@@ -22,7 +22,7 @@ UPDATE users SET email = :email, password_hash = :password_hash, operator = true
 
 def first_operator(engine: Engine, *, other_than: str = "") -> str | None:
     """Return the e-mail address of the oldest enabled operator account, or None."""
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         email: str | None = connection.scalar(_SELECT_FIRST_OPERATOR, {"other_than": other_than})
     return email
 
@@ -41,10 +41,12 @@ def set_up_operator(
     demo_id = demo_account.user.id if demo_account and not demo_account.is_disabled else None
     if password is not None and demo_id is not None:
         values = {"id": demo_id, "email": email.text, "password_hash": passwords.hash(password)}
-        with translated(), engine.begin() as connection:
+        with translate_db_errors(), engine.begin() as connection:
             connection.execute(_TAKE_OVER_ACCOUNT, values)
             connection.execute(SIGN_OUT, values)
-            note(connection, replace(action, action=Action.SET_PASSWORD), user_target(demo_id))
+            record_audit(
+                connection, replace(action, action=AuditAction.SET_PASSWORD), user_target(demo_id)
+            )
         return f"The account {demo} is now {email.text}, with its lists and your new password."
     if password is not None:
         create_account(engine, email.text, password, action, passwords=passwords, operator=True)
@@ -52,9 +54,9 @@ def set_up_operator(
     account = users.by_email(email)
     if account is not None and not account.user.operator:
         stored_email = EmailAddress(account.user.email)
-        change_user(engine, stored_email, replace(action, action=Action.MAKE_OPERATOR))
+        change_user(engine, stored_email, replace(action, action=AuditAction.MAKE_OPERATOR))
     summary = f"{email.text} is an operator and keeps its password (see `ppcfetch user password`)."
     if demo_id is None:
         return summary
-    change_user(engine, EmailAddress(demo), replace(action, action=Action.DISABLE_USER))
+    change_user(engine, EmailAddress(demo), replace(action, action=AuditAction.DISABLE_USER))
     return f"{summary}\nThe account {demo} is disabled; `ppcfetch user enable` undoes that."

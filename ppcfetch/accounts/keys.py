@@ -13,13 +13,13 @@ from sqlalchemy import Engine, text
 from ppcfetch.accounts.tokens import new_token, token_hash
 from ppcfetch.accounts.users import User
 from ppcfetch.errors import DatabaseUnavailable, NotAllowedNow
-from ppcfetch.infrastructure.database.engine import translated
-from ppcfetch.infrastructure.database.places import count_alone
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.places import lock_user_limits
 from ppcfetch.words import _
 
-START = "ppcfetch_"
+API_KEY_PREFIX = "ppcfetch_"
 """Every key begins with this, so that people and secret scanners can recognise a leaked key."""
-PREFIX_LENGTH = len(START) + 4
+PREFIX_LENGTH = len(API_KEY_PREFIX) + 4
 MAX_KEYS = 20
 """The maximum number of keys per user."""
 MAX_NAME_LENGTH = 60
@@ -85,7 +85,7 @@ class ApiKeys:
         if not name or len(name) > MAX_NAME_LENGTH or not name.isprintable():
             message = _("Give the key a name with at most {} characters.")
             raise NotAllowedNow(message.format(MAX_NAME_LENGTH))
-        key = START + new_token()
+        key = API_KEY_PREFIX + new_token()
         parameters = {
             "user": user_id,
             "name": name,
@@ -94,8 +94,8 @@ class ApiKeys:
             "may_request": may_request,
             "most": MAX_KEYS,
         }
-        with translated(), self._writing.begin() as connection:
-            count_alone(connection, user_id)
+        with translate_db_errors(), self._writing.begin() as connection:
+            lock_user_limits(connection, user_id)
             if not connection.execute(_INSERT_KEY, parameters).rowcount:
                 message = _("You have {} keys, the maximum. Delete one that you no longer use.")
                 raise NotAllowedNow(message.format(MAX_KEYS))
@@ -103,12 +103,12 @@ class ApiKeys:
 
     def of(self, user_id: int) -> Sequence[KeyInfo]:
         """Return a user's keys, newest first."""
-        with translated(), self._reading.begin() as connection:
+        with translate_db_errors(), self._reading.begin() as connection:
             return [KeyInfo(*row) for row in connection.execute(_SELECT_KEYS, {"user": user_id})]
 
     def owner(self, key: str) -> KeyOwner | None:
         """Authenticate a key and record its use. Return None if the key is not valid."""
-        with translated(), self._reading.begin() as connection:
+        with translate_db_errors(), self._reading.begin() as connection:
             row = connection.execute(_SELECT_OWNER, {"key_hash": token_hash(key)}).one_or_none()
         if row is None:
             return None
@@ -119,10 +119,14 @@ class ApiKeys:
 
     def remove(self, key_id: int, user_id: int) -> None:
         """Delete a user's key, if it exists."""
-        with translated(), self._writing.begin() as connection:
+        with translate_db_errors(), self._writing.begin() as connection:
             connection.execute(_DELETE_KEY, {"id": key_id, "user": user_id})
 
     def _record_use(self, key_id: int) -> None:
         """Update `used_at`, ignoring failure so that keys work while writes are refused."""
-        with suppress(DatabaseUnavailable), translated(), self._writing.begin() as connection:
+        with (
+            suppress(DatabaseUnavailable),
+            translate_db_errors(),
+            self._writing.begin() as connection,
+        ):
             connection.execute(_SET_USED_AT, {"id": key_id})

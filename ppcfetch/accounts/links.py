@@ -5,13 +5,13 @@ from datetime import timedelta
 from sqlalchemy import Engine, text
 
 from ppcfetch.accounts.tokens import new_token, token_hash
-from ppcfetch.accounts.users import SET_PASSWORD, SIGN_OUT, Account, User
+from ppcfetch.accounts.users import SET_PASSWORD, SIGN_OUT, User, UserAccount
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.words import _
 
-LIFE = timedelta(hours=1)
-INVITATION_LIFE = timedelta(days=7)
+LINK_TTL = timedelta(hours=1)
+INVITATION_TTL = timedelta(days=7)
 
 # Also deletes all users' expired links, so that no separate clean-up is needed.
 _DELETE_OLD_LINKS = text("""
@@ -39,9 +39,9 @@ class LinkExpired(NotAllowedNow):
     """The link was used, replaced by a newer one, or is too old."""
 
 
-def invitation_life(account: Account) -> timedelta:
+def invitation_ttl(account: UserAccount) -> timedelta:
     """Return an invitation link's lifetime: a week only if the account never had a password."""
-    return INVITATION_LIFE if account.is_unused else LIFE
+    return INVITATION_TTL if account.is_unused else LINK_TTL
 
 
 class PasswordLinks:
@@ -50,18 +50,18 @@ class PasswordLinks:
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
 
-    def create(self, user_id: int, *, replace: bool = True, life: timedelta = LIFE) -> str:
+    def create(self, user_id: int, *, replace: bool = True, life: timedelta = LINK_TTL) -> str:
         """Create a link and return its token. `replace` revokes the user's earlier links."""
         token = new_token()
         parameters = {"user": user_id, "token_hash": token_hash(token), "life": life}
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(_DELETE_OLD_LINKS, {**parameters, "replace": replace})
             connection.execute(_INSERT_LINK, parameters)
         return token
 
     def owner(self, token: str) -> User:
         """Return the user whose password a link sets. Raises: LinkExpired."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             row = connection.execute(_SELECT_OWNER, {"token_hash": token_hash(token)}).one_or_none()
         if row is None:
             raise LinkExpired(_("This link has expired or was used already."))
@@ -69,7 +69,7 @@ class PasswordLinks:
 
     def set_password(self, token: str, password_hash: str) -> None:
         """Use up a link, store a new hash and end all sessions. Raises: LinkExpired."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             user_id = connection.scalar(_CONSUME_LINK, {"token_hash": token_hash(token)})
             if user_id is None:
                 raise LinkExpired(_("This link has expired or was used already."))

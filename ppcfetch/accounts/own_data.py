@@ -5,10 +5,10 @@ from typing import Any
 
 from sqlalchemy import Engine, text
 
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.tracking.lists.people import OWN_DATA
 
-SECRET = (
+SECRET_COLUMNS = (
     "user_id",
     "password_hash",
     "token_hash",
@@ -56,9 +56,9 @@ TABLES = {
 def read_own_data(engine: Engine, user_id: int) -> Mapping[str, Any]:
     """Return the user's rows as JSON objects, by section of the export."""
     rows_by_section: dict[str, Any] = {}
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         for section, query in TABLES.items():
             as_json = text(f"SELECT to_jsonb(found) - CAST(:secret AS text[]) FROM ({query}) found")  # noqa: S608 - our own names
-            parameters = {"user": user_id, "secret": list(SECRET)}
+            parameters = {"user": user_id, "secret": list(SECRET_COLUMNS)}
             rows_by_section[section] = list(connection.scalars(as_json, parameters))
     return rows_by_section

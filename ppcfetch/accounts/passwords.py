@@ -30,7 +30,7 @@ INVITED = "invited"
 """Stored instead of a hash until a user whom an operator invited has chosen a password."""
 NO_PASSWORD = frozenset({UNCONFIRMED, INVITED})
 
-AT_ONCE = 2
+MAX_CONCURRENT_HASHES = 2
 """Concurrent hashes per process. Each uses 19 MiB, so this limits what an attack can cost."""
 
 _SLOT_TIMEOUT = timedelta(seconds=5)
@@ -53,7 +53,9 @@ class Passwords:
     Raises: NotAllowedNow from `hash` and `verify` if no slot becomes free within `patience`.
     """
 
-    def __init__(self, *, at_once: int = AT_ONCE, patience: timedelta = _SLOT_TIMEOUT) -> None:
+    def __init__(
+        self, *, at_once: int = MAX_CONCURRENT_HASHES, patience: timedelta = _SLOT_TIMEOUT
+    ) -> None:
         self._hasher = _new_hasher()
         self._slots = BoundedSemaphore(at_once)
         self._timeout = patience

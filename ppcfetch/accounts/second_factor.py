@@ -20,11 +20,11 @@ from pyotp import TOTP
 from pyotp.exceptions import OTPVerificationError
 from sqlalchemy import Connection, Engine, Row, text
 
-from ppcfetch.accounts.administration import note_own
+from ppcfetch.accounts.administration import audit_own_action
 from ppcfetch.accounts.tokens import token_hash
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.infrastructure.audit import Action, OperatorAction, note
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, record_audit
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.words import _, duration
 
 _RECOVERY_CODE_COUNT = 10
@@ -85,7 +85,7 @@ class SecondFactors:
     def add(self, user_id: int, secret: str, code: str) -> Sequence[str]:
         """Store a TOTP secret if `code` matches; return recovery codes. Raises: NotAllowedNow."""
         codes, hashes = _new_recovery_codes()
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             step = _time_step(
                 secret, _normalise(code), connection.execute(_SELECT_NOW).scalar_one()
             )
@@ -94,13 +94,13 @@ class SecondFactors:
             parameters = {"user": user_id, "secret": secret, "step": step, "hashes": hashes}
             if not connection.execute(_INSERT_FACTOR, parameters).rowcount:
                 raise NotAllowedNow(_("You already have a second factor."))
-            note_own(connection, user_id, Action.ADD_SECOND_FACTOR)
+            audit_own_action(connection, user_id, AuditAction.ADD_SECOND_FACTOR)
         return codes
 
     def use_code(self, user_id: int, code: str) -> CodeKind:
         """Verify and consume an app or recovery code. Raises: NotAllowedNow if rejected."""
         normalised = _normalise(code)
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             factor = connection.execute(_LOCK_FACTOR, {"user": user_id}).one_or_none()
             if factor is None:
                 raise NotAllowedNow(_("This account has no second factor."))
@@ -120,34 +120,34 @@ class SecondFactors:
     def renew_recovery_codes(self, user_id: int) -> Sequence[str]:
         """Replace all recovery codes, and return the new ones."""
         codes, hashes = _new_recovery_codes()
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(_RENEW_CODES, {"user": user_id, "hashes": hashes})
-            note_own(connection, user_id, Action.RENEW_RECOVERY_CODES)
+            audit_own_action(connection, user_id, AuditAction.RENEW_RECOVERY_CODES)
         return codes
 
     def remove(self, user_id: int) -> None:
         """Turn a second factor off at its owner's request, and end the sessions that lack it."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(_DELETE_FACTOR, {"user": user_id})
-            note_own(connection, user_id, Action.REMOVE_SECOND_FACTOR)
+            audit_own_action(connection, user_id, AuditAction.REMOVE_SECOND_FACTOR)
 
     def recovery_codes_left(self, user_id: int) -> int | None:
         """Return the number of unused recovery codes; None without a second factor."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             code_count: int | None = connection.scalar(_COUNT_CODES, {"user": user_id})
         return code_count
 
     def is_required(self) -> bool:
         """Return whether everybody must have a second factor."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             return bool(connection.scalar(_IS_REQUIRED))
 
     def set_required(self, action: OperatorAction) -> None:
         """Require a second factor of everybody, or stop doing so, as the action says."""
-        is_required = action.action is Action.REQUIRE_SECOND_FACTOR
-        with translated(), self._engine.begin() as connection:
+        is_required = action.action is AuditAction.REQUIRE_SECOND_FACTOR
+        with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(_ADD_REQUIREMENT if is_required else _DELETE_REQUIREMENT)
-            note(connection, action, "everybody")
+            record_audit(connection, action, "everybody")
 
 
 def _record_failure(connection: Connection, factor: Row[Any]) -> str:
@@ -157,7 +157,7 @@ def _record_failure(connection: Connection, factor: Row[Any]) -> str:
     connection.execute(
         _RECORD_FAILURE, {"user": factor.user_id, "until": lockout and factor.now + lockout}
     )
-    note_own(connection, factor.user_id, Action.FAILED_SIGN_IN, "wrong code")
+    audit_own_action(connection, factor.user_id, AuditAction.FAILED_SIGN_IN, "wrong code")
     return _LOCKED_OUT.format(duration(lockout)) if lockout else _WRONG_CODE
 
 

@@ -9,11 +9,11 @@ from datetime import timedelta
 
 from sqlalchemy import Engine, text
 
-from ppcfetch.accounts.administration import note_own, user_target
+from ppcfetch.accounts.administration import audit_own_action, user_target
 from ppcfetch.accounts.tokens import new_token, token_hash
 from ppcfetch.accounts.users import User
-from ppcfetch.infrastructure.audit import Action
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.audit import AuditAction
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.reading import planned_once
 
 _INSERT_SESSION = text("""
@@ -41,7 +41,9 @@ SELECT clock_timestamp(), :target, :action, :target, :reason
 WHERE :exists AND NOT EXISTS (
     SELECT FROM audit WHERE target = :target AND reason = :reason AND at > now() - interval '1 hour'
 )
-""").bindparams(action=str(Action.FAILED_SIGN_IN), reason="wrong password (logged once an hour)")
+""").bindparams(
+    action=str(AuditAction.FAILED_SIGN_IN), reason="wrong password (logged once an hour)"
+)
 _SET_ASYNC_COMMIT = text("SET LOCAL synchronous_commit = off")
 
 
@@ -79,22 +81,22 @@ class Sessions:
         """Start a session and return its token. With a sign-in `method`, add an audit entry."""
         token = new_token()
         parameters = {"token_hash": token_hash(token), "user": user_id, "length": length}
-        with translated(), self._writer.begin() as connection:
+        with translate_db_errors(), self._writer.begin() as connection:
             connection.execute(_INSERT_SESSION, parameters | {"with_code": with_code})
             if method is not None:
-                note_own(connection, user_id, Action.SIGN_IN, method)
+                audit_own_action(connection, user_id, AuditAction.SIGN_IN, method)
         return token
 
     def note_wrong_password(self, user_id: int | None) -> None:
         """Audit a failed sign-in. For an unknown user (None), take as long but store nothing."""
         parameters = {"target": user_target(user_id or 0), "exists": user_id is not None}
-        with translated(), self._writer.begin() as connection:
+        with translate_db_errors(), self._writer.begin() as connection:
             connection.execute(_SET_ASYNC_COMMIT)
             connection.execute(_AUDIT_WRONG_PASSWORD, parameters)
 
     def find(self, token: str) -> Session | None:
         """Return a session, or None if it has expired or never existed."""
-        with translated(), self._reader.connect() as connection:
+        with translate_db_errors(), self._reader.connect() as connection:
             row = connection.execute(
                 _SELECT_SESSION, {"token_hash": token_hash(token)}
             ).one_or_none()
@@ -114,10 +116,10 @@ class Sessions:
 
     def end(self, token: str) -> None:
         """End a session, if it exists."""
-        with translated(), self._writer.begin() as connection:
+        with translate_db_errors(), self._writer.begin() as connection:
             connection.execute(_DELETE_SESSION, {"token_hash": token_hash(token)})
 
     def end_others(self, user_id: int, keep: str) -> None:
         """End all of a user's sessions except the one whose token is `keep`."""
-        with translated(), self._writer.begin() as connection:
+        with translate_db_errors(), self._writer.begin() as connection:
             connection.execute(_DELETE_OTHERS, {"user": user_id, "keep": token_hash(keep)})

@@ -6,7 +6,7 @@ from typing import Any
 from sqlalchemy import Engine, Row, text
 
 from ppcfetch.accounts.passwords import NO_PASSWORD
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 
 _SET_INVITATION_ERROR = text("UPDATE users SET invitation_error = :error WHERE id = :user")
 _SELECT_UNDELIVERED = text("""
@@ -16,9 +16,9 @@ ORDER BY id DESC
 """)
 
 
-def note_invitation(engine: Engine, user_id: int, error: str | None) -> None:
+def set_invitation_error(engine: Engine, user_id: int, error: str | None) -> None:
     """Store why an invitation could not be e-mailed. None clears the error after delivery."""
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         connection.execute(_SET_INVITATION_ERROR, {"user": user_id, "error": error})
 
 
@@ -27,5 +27,5 @@ def read_undelivered(engine: Engine) -> Sequence[Row[Any]]:
 
     The engine needs the website's database privileges.
     """
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         return connection.execute(_SELECT_UNDELIVERED, {"unused": [*NO_PASSWORD]}).all()

@@ -10,7 +10,7 @@ from sqlalchemy import Engine, text
 
 from ppcfetch.accounts.passwords import INVITED, NO_PASSWORD, Passwords
 from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.mail import ascii_domain
 from ppcfetch.words import _
 
@@ -99,7 +99,7 @@ class User:
 
 
 @dataclass(frozen=True, slots=True)
-class Account:
+class UserAccount:
     """A user and the password hash that signing in is checked against."""
 
     user: User
@@ -124,7 +124,7 @@ class Users:
     def add(self, email: EmailAddress, password_hash: str, *, operator: bool = False) -> User:
         """Create an account. Raises: AddressTaken."""
         values = {"email": email.text, "password_hash": password_hash, "operator": operator}
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             row = connection.execute(
                 _INSERT_USER, {**values, "spellings": email.spellings}
             ).one_or_none()
@@ -132,15 +132,15 @@ class Users:
             raise AddressTaken(_("{} already has an account.").format(email.text))
         return User(row.id, row.email, row.operator, row.colleague)
 
-    def by_email(self, email: EmailAddress) -> Account | None:
+    def by_email(self, email: EmailAddress) -> UserAccount | None:
         """Return the account of an address, or None."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             row = connection.execute(
                 _SELECT_BY_EMAIL, {"email": email.text, "spellings": email.spellings}
             ).one_or_none()
         if row is None:
             return None
-        return Account(
+        return UserAccount(
             User(row.id, row.email, row.operator, row.colleague),
             row.password_hash,
             row.disabled_at is not None,
@@ -150,18 +150,18 @@ class Users:
 
     def has_others(self, user_id: int) -> bool:
         """Return whether there is any account but this one."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             return bool(connection.scalar(_HAS_OTHER_USERS, {"id": user_id}))
 
     def set_inviter(self, user_id: int, sender_id: int) -> None:
         """Store which operator invited a user, to be named in the invitation e-mail."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(_SET_INVITER, {"id": user_id, "sender": sender_id})
 
     def set_password(self, user_id: int, password_hash: str) -> None:
         """Store a new hash and end all sessions of the user. Raises: NotFound."""
         values = {"id": user_id, "password_hash": password_hash}
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             if connection.execute(SET_PASSWORD, values).one_or_none() is None:
                 raise NotFound(f"there is no user {user_id}")
             connection.execute(SIGN_OUT, values)

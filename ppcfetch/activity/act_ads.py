@@ -11,10 +11,10 @@ from typing import Any, NamedTuple
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.activity.acts import FALLS, DatedAct, Share, days_of_ads
+from ppcfetch.activity.acts import FALL_KINDS, Contribution, DatedAct, act_date_range
 from ppcfetch.activity.counts import TODAY
 from ppcfetch.activity.credit import is_owners_account, is_owners_act
-from ppcfetch.activity.thresholds import LATE
+from ppcfetch.activity.thresholds import LOOKBACK_DAYS
 from ppcfetch.archive.ad_codes import FORMAT_CODES
 from ppcfetch.days import start_of
 from ppcfetch.verdicts.accounts import read_records
@@ -59,7 +59,7 @@ FROM ranked WHERE place = 1 OR act_ads > 0 ORDER BY place
 class _ActAds(NamedTuple):
     """Each advertiser's contribution to an act, and example ads from one of the advertisers."""
 
-    shares: Sequence[Share] = ()
+    shares: Sequence[Contribution] = ()
     advertiser_id: str | None = None
     creative_ids: Sequence[str] = ()
 
@@ -72,8 +72,8 @@ def read_act_ads(
     Except for a fall, also return up to `examples` ad IDs. They come from the owner's largest
     account if the act is mostly the owner's, and otherwise from the largest third party.
     """
-    first, last = days_of_ads(found.kind, day, found.act)
-    is_fall, is_of_new_ads = found.kind in FALLS, found.act.is_of_new_ads(found.ads)
+    first, last = act_date_range(found.kind, day, found.act)
+    is_fall, is_of_new_ads = found.kind in FALL_KINDS, found.act.is_of_new_ads(found.ads)
     formats = found.act.started if is_of_new_ads else FORMAT_CODES
     parameters = {
         "domain": domain,
@@ -86,7 +86,9 @@ def read_act_ads(
     if not (rows := connection.execute(statement, parameters).all()):
         return _ActAds()
     parameters |= {"ids": [row.advertiser_id for row in rows], "ads": [row.ads for row in rows]}
-    owner_ids = _read_owner_ids(connection, parameters, is_recent=TODAY - found.day <= LATE)
+    owner_ids = _read_owner_ids(
+        connection, parameters, is_recent=TODAY - found.day <= LOOKBACK_DAYS
+    )
     # Keep a stored classification, although an account's name gains credibility with age.
     was_owner = {share.advertiser_id: share.is_owners for share in found.act.shares}
     owner_ids = {
@@ -94,7 +96,9 @@ def read_act_ads(
         for account_id, *_ads in rows
         if was_owner.get(account_id, account_id in owner_ids)
     }
-    shares = [Share(row.advertiser_id, row.ads, row.advertiser_id in owner_ids) for row in rows]
+    shares = [
+        Contribution(row.advertiser_id, row.ads, row.advertiser_id in owner_ids) for row in rows
+    ]
     is_owners = is_owners_act(shares, {})
     sampled = next((row for row in rows if (row.advertiser_id in owner_ids) == is_owners), rows[0])
     return (

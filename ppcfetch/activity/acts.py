@@ -9,15 +9,15 @@ from dataclasses import dataclass, field
 from datetime import date, timedelta
 from typing import NamedTuple
 
-from ppcfetch.activity.thresholds import MANY_ADS, RUNNING, SETTLED, STALE
+from ppcfetch.activity.thresholds import CONFIRM_DAYS, LAG_DAYS, MAX_NEWS_DAYS, MIN_LAUNCH_ADS
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.news_kinds import Kind
 
-FALLS = frozenset({Kind.ADS_CUT_BACK, Kind.ADS_STOPPED})
+FALL_KINDS = frozenset({Kind.ADS_CUT_BACK, Kind.ADS_STOPPED})
 """The kinds of act in which ads ended. In all other kinds, ads began."""
 
 
-class Share(NamedTuple):
+class Contribution(NamedTuple):
     """One advertiser's contribution to an act, as a number of ads."""
 
     advertiser_id: str
@@ -42,7 +42,7 @@ class Act:
     """The days without any ad before a return; for a new format, the minimum days without it."""
     established_after: int = 0
     """The days from the event's day until it was certain."""
-    shares: Sequence[Share] = ()
+    shares: Sequence[Contribution] = ()
     """The contributions of the advertisers with the most ads in the act."""
     new_formats: Sequence[AdFormat] = ()
     """Which formats in `started` are new. Set only for a new format, unless all of them are new."""
@@ -50,7 +50,7 @@ class Act:
     @property
     def size(self) -> float:
         """A ranking factor from 1 to 3 that grows with the fraction of ads gained or lost."""
-        return 1 + 2 * abs(self.after - self.before) / max(self.before, self.after, MANY_ADS)
+        return 1 + 2 * abs(self.after - self.before) / max(self.before, self.after, MIN_LAUNCH_ADS)
 
     def is_of_new_ads(self, ads: int) -> bool:
         """Return whether most of the act's `ads` are new. A return may just resume old ads."""
@@ -69,15 +69,15 @@ class DatedAct(NamedTuple):
     def ads(self) -> int:
         """How many ads began, ended or came back."""
         act = self.act
-        if self.kind in FALLS or self.kind is Kind.ADS_RESUMED:
+        if self.kind in FALL_KINDS or self.kind is Kind.ADS_RESUMED:
             return abs(act.after - act.before)
         return sum(act.started.values())
 
 
-def days_of_ads(kind: Kind, day: date, act: Act) -> tuple[date, date]:
+def act_date_range(kind: Kind, day: date, act: Act) -> tuple[date, date]:
     """Return the first and last day on which an act's ads began, or those of a fall ended."""
-    if kind in FALLS:
-        return day - timedelta(days=RUNNING), day + timedelta(days=act.days - 1)
+    if kind in FALL_KINDS:
+        return day - timedelta(days=LAG_DAYS), day + timedelta(days=act.days - 1)
     return day, day + timedelta(days=act.days - 1)
 
 
@@ -87,14 +87,14 @@ def established_on(kind: Kind, day: date, act: Act) -> date:
     For an act that was detected months late, return the earliest day on which it could have been.
     """
     wait_days = act.established_after
-    if wait_days > STALE:
-        wait_days = act.days - 1 + (SETTLED if kind in FALLS else RUNNING)
+    if wait_days > MAX_NEWS_DAYS:
+        wait_days = act.days - 1 + (CONFIRM_DAYS if kind in FALL_KINDS else LAG_DAYS)
     return day + timedelta(days=wait_days)
 
 
-def dated_from(kind: Kind, day: date) -> date:
+def effective_date(kind: Kind, day: date) -> date:
     """Return the first day with an act's new ads, or the first day without the ads of a fall."""
-    return day + timedelta(days=kind in FALLS)
+    return day + timedelta(days=kind in FALL_KINDS)
 
 
 def lead_day(kind: Kind, day: date, act: Act, tracked_from: date) -> date:
@@ -103,7 +103,7 @@ def lead_day(kind: Kind, day: date, act: Act, tracked_from: date) -> date:
     That is the day on which the act was established, since earlier reports were sent without it. An
     act from before tracking began has missed no report, and keeps its own date.
     """
-    effective_day = dated_from(kind, day)
+    effective_day = effective_date(kind, day)
     return (
         effective_day
         if effective_day < tracked_from

@@ -5,7 +5,7 @@ from datetime import date, timedelta
 
 from sqlalchemy import Connection
 
-from ppcfetch.activity.thresholds import SETTLED
+from ppcfetch.activity.thresholds import CONFIRM_DAYS
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 
@@ -17,7 +17,7 @@ ORDER BY checked_on < :recent, running_ads DESC, domain LIMIT :most
 
 def first_recent_day(today: date) -> date:
     """Return the earliest day on which a domain's count is recent. Older counts rank last."""
-    return today - timedelta(SETTLED)
+    return today - timedelta(CONFIRM_DAYS)
 
 
 def read_busiest(

@@ -4,7 +4,7 @@ A `Comparison` has two numbers: the period's ("22 running ads") and the previous
 about 12"). Where these alone would mislead, one remark follows, such as "10 replaced on 3 May".
 Readers can verify every figure of a remark on the chart of running ads.
 
-An ad counts as running until `RUNNING` days after its last showing. A *removed* ad is one that
+An ad counts as running until `LAG_DAYS` days after its last showing. A *removed* ad is one that
 disappeared from Google's archive while it was running.
 """
 
@@ -23,7 +23,7 @@ from ppcfetch.activity.comparison import (
     shifted_formats,
 )
 from ppcfetch.activity.levels import Activity, is_big_difference
-from ppcfetch.activity.thresholds import MONTH, RUNNING, SETTLED, STRAY_SHARE, WEEK
+from ppcfetch.activity.thresholds import CONFIRM_DAYS, LAG_DAYS, MONTH, STRAY_SHARE, WEEK
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.words import LOCALE, _, day_in_words, days_in_words, number
 from ppcfetch.words import day as format_day
@@ -58,7 +58,7 @@ class _Remark(NamedTuple):
         return _("{} (provisional)").format(self.words) if self.words else _("provisional")
 
 
-def date_count(activity: Activity, first: date, last: date, today: date) -> str:
+def count_date_suffix(activity: Activity, first: date, last: date, today: date) -> str:
     """Return the suffix " on <date>" for a period's final count.
 
     The date is omitted for today and yesterday. An outdated count adds ", when we last looked".
@@ -68,7 +68,7 @@ def date_count(activity: Activity, first: date, last: date, today: date) -> str:
     return suffix + (_(", when we last looked") if is_count_outdated(activity, first, last) else "")
 
 
-def write_ads(ads: float | None) -> str:
+def format_ad_count(ads: float | None) -> str:
     """Format a count or an average of ads as an integer, or as "under 1"."""
     if ads is None:
         return number(None)
@@ -84,8 +84,12 @@ def describe_before(numbers: Comparison) -> str:
         days_label = _("previous {} days").format((end - start).days + 1)
         is_month = is_whole_month(numbers.first, numbers.last)
         label = format_date(start, "MMMM", LOCALE) if is_month else days_label
-        return f"{label}: {write_ads(before)}"
-    approximate = _("about {}").format(write_ads(before)) if rounded(before) else write_ads(before)
+        return f"{label}: {format_ad_count(before)}"
+    approximate = (
+        _("about {}").format(format_ad_count(before))
+        if rounded(before)
+        else format_ad_count(before)
+    )
     # `direction` is 0, 1 or -1, and -1 selects the last template.
     template = (_("{} before"), _("up from {}"), _("down from {}"))[numbers.direction]
     return template.format(approximate if before else _("none")) if before or numbers.ads else ""
@@ -96,7 +100,7 @@ def describe_count(numbers: Comparison) -> str:
     if not numbers.ads:
         return _("No running ads")
     template = _("{} running ad") if rounded(numbers.ads) <= 1 else _("{} running ads")
-    count = template.format(write_ads(numbers.ads))
+    count = template.format(format_ad_count(numbers.ads))
     return _("At least {}").format(count) if numbers.is_lower_bound else count
 
 
@@ -115,7 +119,7 @@ def remark_on(activity: Activity, numbers: Comparison, today: date) -> _Remark:
     if running is None or numbers.is_outdated:
         return _Remark()
     # Ads that ended just before a period's last day still count on that day.
-    lag_end = min(day + RUNNING * _DAY, activity.checked_on)
+    lag_end = min(day + LAG_DAYS * _DAY, activity.checked_on)
     if not running or (activity.running_on(lag_end) == 0 and not activity.removals(day, lag_end)):
         return _explain_no_ads(activity, numbers, today)
     since = numbers.earlier[0] if numbers.is_fall_by_removal else numbers.first
@@ -143,7 +147,7 @@ def _explain_no_ads(activity: Activity, comparison: Comparison, today: date) -> 
     if not last_showings:
         return _Remark()
     words = _("none since {}").format(day_in_words(last_shown, today))
-    is_provisional = (activity.checked_on - last_shown).days < SETTLED
+    is_provisional = (activity.checked_on - last_shown).days < CONFIRM_DAYS
     return _Remark(
         words, is_provisional, last_shown >= comparison.first - _DAY, none_since=last_shown
     )
@@ -152,7 +156,7 @@ def _explain_no_ads(activity: Activity, comparison: Comparison, today: date) -> 
 def _is_emptied_by_removal(activity: Activity, last_shown: date, removed: int) -> bool:
     """Return whether removed ads were many, or were shown after all the others had ended."""
     running = activity.running_on(last_shown) or 0
-    later_counts = activity.totals[(last_shown - activity.first_day).days + RUNNING + 1 :]
+    later_counts = activity.totals[(last_shown - activity.first_day).days + LAG_DAYS + 1 :]
     return is_big_difference(running, running - removed) or any(later_counts[:1])
 
 

@@ -16,12 +16,12 @@ from datetime import date, timedelta
 from statistics import fmean, median_high
 
 from ppcfetch.activity.levels import Activity, is_big_difference
-from ppcfetch.activity.thresholds import BIG_SHARE, FEW_ADS, RUNNING, SETTLED, WEEK
+from ppcfetch.activity.thresholds import BIG_SHARE, CONFIRM_DAYS, LAG_DAYS, MIN_CHANGE_ADS, WEEK
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.days import ACTIVE
+from ppcfetch.days import ACTIVE_PERIOD
 
 _DAY = timedelta(days=1)
-_CONFIRMED_WEEK_AGE = (SETTLED - WEEK // 2) * _DAY
+_CONFIRMED_WEEK_AGE = (CONFIRM_DAYS - WEEK // 2) * _DAY
 """The median of a week that ended this long before a check reflects only confirmed falls."""
 
 
@@ -76,22 +76,22 @@ def is_whole_month(first: date, last: date) -> bool:
     return first == last.replace(day=1) and (last + _DAY).day == 1
 
 
-def days_before(first: date, last: date, *, is_over: bool) -> tuple[date, date]:
+def baseline_period(first: date, last: date, *, is_over: bool) -> tuple[date, date]:
     """Return the first and last day of the baseline period.
 
     A calendar month is compared with the previous month, any other period with as many days, but at
     least 30. The month to date counts as a month, except when it is also the last 30 days.
     """
     length, end = last - first + _DAY, first - _DAY
-    is_this_month = first == last.replace(day=1) and length != ACTIVE
+    is_this_month = first == last.replace(day=1) and length != ACTIVE_PERIOD
     if is_whole_month(first, last) if is_over else is_this_month:
         return end.replace(day=1), end
-    return first - max(length, ACTIVE), end
+    return first - max(length, ACTIVE_PERIOD), end
 
 
 def is_count_outdated(activity: Activity, first: date, last: date) -> bool:
     """Return whether the last check is too old for its count to describe a period."""
-    return activity.checked_on < first or (last - activity.checked_on).days > SETTLED
+    return activity.checked_on < first or (last - activity.checked_on).days > CONFIRM_DAYS
 
 
 def compare(activity: Activity, first: date, last: date, *, is_over: bool = False) -> Comparison:
@@ -99,7 +99,7 @@ def compare(activity: Activity, first: date, last: date, *, is_over: bool = Fals
 
     If a period `is_over` but has too few known days for an average, its last count is used.
     """
-    day, earlier = min(last, activity.checked_on), days_before(first, last, is_over=is_over)
+    day, earlier = min(last, activity.checked_on), baseline_period(first, last, is_over=is_over)
     average = activity.average(first, last) if is_over else None
     ads = activity.running_on(day) if average is None else average
     is_outdated = average is None and is_count_outdated(activity, first, last)
@@ -134,7 +134,7 @@ def shifted_formats(activity: Activity, numbers: Comparison) -> Mapping[AdFormat
     for first in (numbers.day, numbers.first) if numbers.is_average else (numbers.day,):
         after = format_averages(first, numbers.day)
         totals = sum(before.values()), sum(after.values())
-        min_change = max(FEW_ADS, BIG_SHARE * max(totals))
+        min_change = max(MIN_CHANGE_ADS, BIG_SHARE * max(totals))
         shifted = [name for name in before if abs(after[name] - before[name]) >= min_change]
         if shifted and not is_big_difference(*totals):
             return {name: (before[name], after[name]) for name in shifted}
@@ -190,7 +190,7 @@ def _do_levels_agree(activity: Activity, comparison: Comparison) -> bool:
 
 def _is_unconfirmed_fall(activity: Activity, baseline: float, day: date) -> bool:
     """Return whether the count of a day is low because of ads that ended in the last two weeks."""
-    cutoff = activity.checked_on - (SETTLED - RUNNING - 1) * _DAY
+    cutoff = activity.checked_on - (CONFIRM_DAYS - LAG_DAYS - 1) * _DAY
     cutoff_week = activity.counts_between(cutoff - WEEK // 2 * _DAY, cutoff + WEEK // 2 * _DAY)
     is_low = day > cutoff and _big_change_sign(baseline, activity.running_on(day) or 0) < 0
     return is_low and _big_change_sign(baseline, _median(cutoff_week)) >= 0

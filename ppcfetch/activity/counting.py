@@ -20,10 +20,10 @@ from typing import Any
 from sqlalchemy import Connection, text
 
 from ppcfetch.activity import thresholds
-from ppcfetch.activity.counts import TODAY, Counts, Series
-from ppcfetch.activity.running import IS_LISTED, Listing, RunningAds
+from ppcfetch.activity.counts import TODAY, ActivityCounts, Series
+from ppcfetch.activity.running import IS_LISTED, ListedAdsFilter, RunningAds
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.archive.ad_codes import FORMATS
+from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.days import archive_day_sql, start_of
 
 _BATCH_SIZE = 200_000
@@ -183,13 +183,17 @@ GROUP BY advertiser_id, format
 
 def count_by_day(
     connection: Connection, domain: str, checked_on: date, gap: int, *, part: int = _BATCH_SIZE
-) -> Counts:
+) -> ActivityCounts:
     """Return a domain's daily series for the year up to `checked_on`.
 
     `gap` is the number of days since the previous count, and `part` the batch size in ads.
     """
     first_day = checked_on - timedelta(days=TODAY)
-    parameters = {"domain": domain, "formats": sorted(FORMATS), "horizon": start_of(first_day)}
+    parameters = {
+        "domain": domain,
+        "formats": sorted(FORMATS_BY_CODE),
+        "horizon": start_of(first_day),
+    }
     checks = connection.execute(_SELECT_CHECK_REACHES, parameters).all()
     parameters |= {
         "checks": [check.id for check in checks],
@@ -199,12 +203,12 @@ def count_by_day(
         "today": TODAY,
         "part": part,
         "tomorrow": start_of(checked_on + timedelta(days=1)),
-        "grace": thresholds.RUNNING,
+        "grace": thresholds.LAG_DAYS,
         "just_left_from": TODAY - gap - thresholds.MONTH,
         "rare_share": thresholds.RARE_SHARE,
         "daily_share": thresholds.DAILY_SHARE,
     }
-    earliest = first_day - timedelta(days=thresholds.RUNNING)
+    earliest = first_day - timedelta(days=thresholds.LAG_DAYS)
     first_days = [earliest, *connection.scalars(_SELECT_BATCH_FIRST_DAYS, parameters)]
     by_format = _build_series(
         row
@@ -214,14 +218,14 @@ def count_by_day(
         )
     )
     running = _count_running(connection, parameters, checked_on)
-    return Counts(by_format, running.by_format, running)
+    return ActivityCounts(by_format, running.by_format, running)
 
 
-def running_from(rows: Iterable[Sequence[Any]]) -> Mapping[str, Mapping[AdFormat, int]]:
+def group_running_ads(rows: Iterable[Sequence[Any]]) -> Mapping[str, Mapping[AdFormat, int]]:
     """Convert (advertiser ID, format code, count) rows to the mapping in `RunningAds.ads`."""
     ads = defaultdict[str, dict[AdFormat, int]](dict)
     for advertiser_id, code, count in rows:
-        ads[advertiser_id][FORMATS[code]] = count
+        ads[advertiser_id][FORMATS_BY_CODE[code]] = count
     return dict(ads)
 
 
@@ -229,7 +233,7 @@ def _count_running(
     connection: Connection, parameters: Mapping[str, Any], checked_on: date
 ) -> RunningAds:
     """Count the ads running on the day of the check, with the same filter that pages use."""
-    since = start_of(checked_on - timedelta(days=thresholds.RUNNING))
+    since = start_of(checked_on - timedelta(days=thresholds.LAG_DAYS))
     parameters = {**parameters, "since": since}
     # Keep only the last check for each reach. All reaches before `since` are equivalent here.
     last_checks = {
@@ -238,17 +242,17 @@ def _count_running(
         if reach
     }
     vanished = tuple(connection.scalars(_SELECT_VANISHED_ADVERTISERS, parameters))
-    listing = Listing(
+    listing = ListedAdsFilter(
         tuple(last_checks.values()), tuple(last_checks), vanished, parameters["tomorrow"]
     )
     rows = connection.execute(_COUNT_RUNNING_ADS, parameters | listing.values)
-    return RunningAds(since, running_from(rows), listing)
+    return RunningAds(since, group_running_ads(rows), listing)
 
 
 @lru_cache(maxsize=4)
 def _starts_of_days(first_day: date) -> str:
     """Return the first instant of each day whose ads count, as an array for PostgreSQL."""
-    days = range(-thresholds.RUNNING, TODAY + 1)
+    days = range(-thresholds.LAG_DAYS, TODAY + 1)
     instants = (start_of(first_day + timedelta(days=day)) for day in days)
     return "{" + ",".join(map(datetime.isoformat, instants)) + "}"
 
@@ -259,7 +263,7 @@ def _build_series(rows: Iterable[Sequence[Any]]) -> Mapping[AdFormat, Series]:
         lambda: [[0] * (TODAY + 1) for _ in Series._fields]
     )
     for code, day, *day_deltas in rows:
-        for series, delta in zip(deltas_by_format[FORMATS[code]], day_deltas, strict=True):
+        for series, delta in zip(deltas_by_format[FORMATS_BY_CODE[code]], day_deltas, strict=True):
             series[day] += int(delta or 0)
     return {
         ad_format: Series._make(

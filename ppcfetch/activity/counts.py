@@ -54,7 +54,7 @@ class Series(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Counts:
+class ActivityCounts:
     """A domain's daily series, and its `running` ads on the day of the check."""
 
     by_format: Mapping[AdFormat, Series]
@@ -63,7 +63,7 @@ class Counts:
     """The ads behind `running`."""
 
 
-def add_up(formats: Iterable[Series]) -> Series:
+def sum_series(formats: Iterable[Series]) -> Series:
     """Return the day-by-day sum of the series of several formats."""
     empty = Series(*[_ZEROS] * len(Series._fields))
     by_field = zip(empty, *formats, strict=True)

@@ -7,13 +7,18 @@ with the domain's main account.
 
 from collections.abc import Mapping, Sequence
 
-from ppcfetch.activity.acts import Share
+from ppcfetch.activity.acts import Contribution
 from ppcfetch.verdicts.names import Likeness
-from ppcfetch.verdicts.rule import LARGE, Record, Verdict
+from ppcfetch.verdicts.rule import LARGE_FRACTION, AccountRecord, Verdict
 
 
 def is_owners_account(
-    record: Record, main: Record, *, has_main_name: bool, other_share: float, is_recent: bool
+    record: AccountRecord,
+    main: AccountRecord,
+    *,
+    has_main_name: bool,
+    other_share: float,
+    is_recent: bool,
 ) -> bool:
     """Return whether an account other than the `main` one seems to advertise for the owner.
 
@@ -25,18 +30,22 @@ def is_owners_account(
     if has_main_name or record.likeness >= Likeness.BEGINS:
         return True
     # If the main account is named like the domain, a different name suggests a third party.
-    return main.likeness < Likeness.BEGINS and (other_share >= LARGE or bool(record.likeness))
+    return main.likeness < Likeness.BEGINS and (
+        other_share >= LARGE_FRACTION or bool(record.likeness)
+    )
 
 
-def is_owners_act(shares: Sequence[Share], verdicts: Mapping[str, Verdict | None]) -> bool:
+def is_owners_act(shares: Sequence[Contribution], verdicts: Mapping[str, Verdict | None]) -> bool:
     """Return whether at least half of an act's ads are the owner's. Verdicts take precedence."""
-    return other_payer(shares, verdicts) is None
+    return main_third_party(shares, verdicts) is None
 
 
-def other_payer(shares: Sequence[Share], verdicts: Mapping[str, Verdict | None]) -> str | None:
+def main_third_party(
+    shares: Sequence[Contribution], verdicts: Mapping[str, Verdict | None]
+) -> str | None:
     """Return the largest third party's ID if third parties have most of an act's ads, else None."""
 
-    def is_owners(share: Share) -> bool:
+    def is_owners(share: Contribution) -> bool:
         verdict = verdicts.get(share.advertiser_id)
         return verdict is not Verdict.OTHER if verdict else share.is_owners
 

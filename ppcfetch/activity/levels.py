@@ -15,14 +15,14 @@ from statistics import median_high
 
 from ppcfetch.activity.thresholds import (
     BIG_SHARE,
-    FEW_ADS,
-    KNOWN_DAYS,
+    CONFIRM_DAYS,
+    LAG_DAYS,
     LAUNCH_GROWTH,
     LAUNCH_PACE,
+    MIN_CHANGE_ADS,
+    MIN_KNOWN_DAYS,
     MONTH,
     PACE_DAYS,
-    RUNNING,
-    SETTLED,
     WEEK,
 )
 from ppcfetch.archive.ad import AdFormat
@@ -33,11 +33,11 @@ _MIN_DAYS_BEHIND = 2
 
 def is_big_difference(one: int, other: int) -> bool:
     """Return whether two numbers of ads differ by enough to be worth reporting."""
-    return abs(one - other) >= max(FEW_ADS, BIG_SHARE * max(one, other))
+    return abs(one - other) >= max(MIN_CHANGE_ADS, BIG_SHARE * max(one, other))
 
 
 @dataclass(frozen=True, slots=True)
-class Change:
+class LevelChange:
     """The median level of the week before a period, and of the period's last week."""
 
     before: int
@@ -142,10 +142,10 @@ class Activity:
         A period without any showing has 0, although earlier ads count on its first three days.
         """
         counts = self.counts_between(first, last)
-        if len(counts) < min(KNOWN_DAYS, ((last - first).days + 1) / 2):
+        if len(counts) < min(MIN_KNOWN_DAYS, ((last - first).days + 1) / 2):
             return None
         was_shown = (
-            any(self._daily_counts[self._slice(first + timedelta(days=RUNNING), last)])
+            any(self._daily_counts[self._slice(first + timedelta(days=LAG_DAYS), last)])
             or any(self.levels_between(first, last))
             or first <= (self.last_shown_on or date.min) <= last
         )
@@ -166,9 +166,9 @@ class Activity:
         """Return the ads that count on a day and are known to have ended, by their last day."""
         known_until = max(
             (self.last_shown_on or self.first_day) - timedelta(days=_MIN_DAYS_BEHIND),
-            self.checked_on - timedelta(days=RUNNING + 1),
+            self.checked_on - timedelta(days=LAG_DAYS + 1),
         )
-        return self.ended_between(day - timedelta(days=RUNNING), min(day, known_until))
+        return self.ended_between(day - timedelta(days=LAG_DAYS), min(day, known_until))
 
     def removals(self, first: date, last: date) -> Mapping[date, int]:
         """Return how many running ads were found to be removed in a period, by day."""
@@ -204,7 +204,7 @@ class Activity:
         counts = [(ad_format, sum(starts[days])) for ad_format, starts in self.starts.items()]
         return {name: ads for name, ads in sorted(counts, key=lambda item: -item[1]) if ads}
 
-    def change(self, first: date, last: date) -> Change | None:
+    def change(self, first: date, last: date) -> LevelChange | None:
         """Return the change in level over a period, for programs. Pages use `comparison`.
 
         Return None if the period has no level yet, or begins less than a week after `first_day`.
@@ -221,7 +221,7 @@ class Activity:
             before = max(after, before - sum(removed.values()))
         # Add the same rare ads to both sides, so that the figures match the displayed count.
         rare = _median_of_week_before(self._levels_with_rare, end) - after
-        return Change(
+        return LevelChange(
             before + rare,
             after + rare,
             is_provisional=after < before and self._is_unconfirmed_fall(before, after, end),
@@ -241,8 +241,8 @@ class Activity:
         return list(map(sum, zip_longest(self.regular, self.rare, fillvalue=0)))
 
     def _is_unconfirmed_fall(self, before: int, after: int, end: int) -> bool:
-        """Return whether most of a fall happened within the last `SETTLED` days."""
-        recent_levels = self.regular[len(self.regular) - SETTLED + 1 : end]
+        """Return whether most of a fall happened within the last `CONFIRM_DAYS` days."""
+        recent_levels = self.regular[len(self.regular) - CONFIRM_DAYS + 1 : end]
         return any(2 * level > before + after for level in recent_levels)
 
     def _index(self, day: date) -> int:

@@ -12,7 +12,7 @@ from itertools import accumulate, pairwise
 from ppcfetch.activity.acts import DatedAct
 from ppcfetch.activity.counts import TODAY, Series
 from ppcfetch.activity.rules import usual_level
-from ppcfetch.activity.thresholds import CUTBACK_SHARE, MONTH, RUNNING, STRAY_SHARE, WEEK
+from ppcfetch.activity.thresholds import CUTBACK_SHARE, LAG_DAYS, MONTH, STRAY_SHARE, WEEK
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.news_kinds import Kind
 
@@ -25,7 +25,7 @@ def recount(by_format: Mapping[AdFormat, Series], total: Series, found: DatedAct
         found = _dated_by_largest_drop(total, found)
     kind, day, act = found
     last = min(day + act.days - 1, TODAY)
-    before, after = total.running[day], total.running[min(last + RUNNING + 1, TODAY)]
+    before, after = total.running[day], total.running[min(last + LAG_DAYS + 1, TODAY)]
     if kind is Kind.ADS_STOPPED:
         return found._replace(act=replace(act, before=before, after=0))
     if kind is Kind.ADS_CUT_BACK:

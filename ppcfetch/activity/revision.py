@@ -16,7 +16,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from ppcfetch.activity.acts import DatedAct
-from ppcfetch.activity.counts import TODAY, Series, add_up
+from ppcfetch.activity.counts import TODAY, Series, sum_series
 from ppcfetch.activity.recount import recount
 from ppcfetch.activity.rules import (
     find_acts,
@@ -26,7 +26,7 @@ from ppcfetch.activity.rules import (
     usual_level,
     with_late_ads,
 )
-from ppcfetch.activity.thresholds import CUTBACK_SHARE, RUNNING, SETTLED, SHORTEST_STOP, WEEK
+from ppcfetch.activity.thresholds import CONFIRM_DAYS, CUTBACK_SHARE, LAG_DAYS, SHORTEST_STOP, WEEK
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.news_kinds import Kind
 
@@ -42,7 +42,7 @@ def revise_acts(
     by_format: Mapping[AdFormat, Series], known: Mapping[int, DatedAct], since: int
 ) -> _Revision:
     """Revise the `known` acts, given by event ID, and detect new acts from day `since` on."""
-    total, acts = add_up(by_format.values()), dict(known)
+    total, acts = sum_series(by_format.values()), dict(known)
     recent = {key: stored for key, stored in known.items() if stored.day + stored.act.days > since}
     acts |= {key: with_late_ads(by_format, stored) for key, stored in recent.items()}
     disproved = {key: fall for key, fall in recent.items() if is_undone(total, fall)}
@@ -78,7 +78,7 @@ def _contradicting_days(total: Series, fall: DatedAct) -> list[int]:
 
 def _confirmed_on(fall: DatedAct) -> int:
     """Return the day on which a fall had lasted two weeks, or was first confirmed if earlier."""
-    return fall.day + min(fall.act.established_after, fall.act.days - 1 + SETTLED)
+    return fall.day + min(fall.act.established_after, fall.act.days - 1 + CONFIRM_DAYS)
 
 
 def _is_undecided(total: Series, fall: DatedAct) -> bool:
@@ -87,14 +87,14 @@ def _is_undecided(total: Series, fall: DatedAct) -> bool:
     Those ads may have just ended, or may be too recent to show that the fall was a cutback.
     """
     days = _contradicting_days(total, fall)
-    may_be_cutback = TODAY - days[0] < WEEK + RUNNING and stays_low(total.regular, fall.day)
-    return days[-1] >= TODAY - RUNNING and (days[-1] <= _confirmed_on(fall) or may_be_cutback)
+    may_be_cutback = TODAY - days[0] < WEEK + LAG_DAYS and stays_low(total.regular, fall.day)
+    return days[-1] >= TODAY - LAG_DAYS and (days[-1] <= _confirmed_on(fall) or may_be_cutback)
 
 
 def _redate_fall(total: Series, fall: DatedAct) -> DatedAct | None:
     """Move a fall to the last day of its late-listed ads; None if those ads kept running."""
     day = _contradicting_days(total, fall)[-1]
-    if day >= TODAY - RUNNING or day > _confirmed_on(fall) + WEEK:
+    if day >= TODAY - LAG_DAYS or day > _confirmed_on(fall) + WEEK:
         return None
     # Keep the day of confirmation, so that the fall does not open a second report.
     wait = fall.act.established_after + fall.day - day

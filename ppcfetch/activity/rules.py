@@ -15,9 +15,9 @@ from dataclasses import dataclass, replace
 from statistics import median_high, median_low
 
 from ppcfetch.activity import thresholds as limits
-from ppcfetch.activity.acts import FALLS, Act, DatedAct
-from ppcfetch.activity.counts import TODAY, Series, add_up
-from ppcfetch.activity.thresholds import MONTH, RUNNING, SETTLED, WEEK
+from ppcfetch.activity.acts import FALL_KINDS, Act, DatedAct
+from ppcfetch.activity.counts import TODAY, Series, sum_series
+from ppcfetch.activity.thresholds import CONFIRM_DAYS, LAG_DAYS, MONTH, WEEK
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.news_kinds import Kind
 
@@ -38,7 +38,7 @@ def find_acts(
     by_format: Mapping[AdFormat, Series], known: Sequence[DatedAct] = (), since: int = 0
 ) -> list[DatedAct]:
     """Return the confirmed acts from day `since` on that are not yet `known`, earliest first."""
-    year = _Year(by_format, add_up(by_format.values()), list(known))
+    year = _Year(by_format, sum_series(by_format.values()), list(known))
     # Look a month further back for a stop: removed ads may have delayed its confirmation.
     previous_month = range(max(since - MONTH, 0), max(since, 0))
     for day in (
@@ -62,7 +62,7 @@ def with_late_ads(by_format: Mapping[AdFormat, Series], known: DatedAct) -> Date
     """Add late-listed ads of its first week to a launch or new format. Other acts are unchanged."""
     if known.kind not in {Kind.ADS_LAUNCHED, Kind.FORMAT_NEW} or not 0 <= known.day < TODAY:
         return known
-    year = _Year(by_format, add_up(by_format.values()), [])
+    year = _Year(by_format, sum_series(by_format.values()), [])
     formats = known.act.started if known.kind is Kind.FORMAT_NEW else by_format
     batch = _measure_batch(year, known.day, formats.keys() & by_format.keys())
     if sum(batch.started.values()) <= known.ads:
@@ -75,13 +75,13 @@ def with_late_ads(by_format: Mapping[AdFormat, Series], known: DatedAct) -> Date
 
 def is_undone(total: Series, known: DatedAct) -> bool:
     """Return whether a known act is a fall that late-listed ads have disproved."""
-    if known.kind not in FALLS or known.day < 0:
+    if known.kind not in FALL_KINDS or known.day < 0:
         return False
     last = known.day + known.act.days - 1
-    fortnight = slice(last + 1, last + 1 + SETTLED)
+    fortnight = slice(last + 1, last + 1 + CONFIRM_DAYS)
     if known.kind is Kind.ADS_STOPPED:
         return any(total.listed[fortnight][: limits.SHORTEST_STOP])
-    if known.day > TODAY - SETTLED:
+    if known.day > TODAY - CONFIRM_DAYS:
         return False
     levels = total.whole
     return median_low(levels[fortnight]) > limits.UNDONE_SHARE * usual_level(levels, known.day)
@@ -91,22 +91,22 @@ def find_return(by_format: Mapping[AdFormat, Series], fall: DatedAct) -> DatedAc
     """Detect the return that ends a stop. The result is None for a cutback."""
     if fall.kind is not Kind.ADS_STOPPED:
         return None
-    year = _Year(by_format, add_up(by_format.values()), [fall])
+    year = _Year(by_format, sum_series(by_format.values()), [fall])
     return next(
         filter(None, (_detect_return(year, day) for day in range(fall.day + 1, TODAY + 1))), None
     )
 
 
-def lasting_stop(acts: Iterable[DatedAct]) -> DatedAct | None:
+def ongoing_stop(acts: Iterable[DatedAct]) -> DatedAct | None:
     """Return the stop that no return has ended, if there is one."""
     stops_and_returns = (act for act in acts if act.kind in {Kind.ADS_STOPPED, Kind.ADS_RESUMED})
-    latest = max(stops_and_returns, key=lambda act: (act.day, act.kind in FALLS), default=None)
+    latest = max(stops_and_returns, key=lambda act: (act.day, act.kind in FALL_KINDS), default=None)
     return latest if latest and latest.kind is Kind.ADS_STOPPED else None
 
 
 def _has_grown(before: int, after: int) -> bool:
     """Return whether a level has risen as much as a launch requires."""
-    return after >= max(limits.LAUNCH_GROWTH * before, before + limits.MANY_ADS)
+    return after >= max(limits.LAUNCH_GROWTH * before, before + limits.MIN_LAUNCH_ADS)
 
 
 def _detect_return(year: _Year, day: int) -> DatedAct | None:
@@ -115,10 +115,10 @@ def _detect_return(year: _Year, day: int) -> DatedAct | None:
     if not total.listed[day]:
         return None
     peak = max(total.listed[day : day + WEEK])
-    if (stop := lasting_stop(year.known)) and stop.day < day:
+    if (stop := ongoing_stop(year.known)) and stop.day < day:
         last_shown = stop.day
     elif (
-        peak >= limits.FEW_ADS
+        peak >= limits.MIN_CHANGE_ADS
         and not any(_preceding(total.stored, day, MONTH))
         and any(total.stored[:day])
         and not year.between(day - MONTH, day + MONTH, Kind.ADS_RESUMED)
@@ -133,7 +133,7 @@ def _detect_return(year: _Year, day: int) -> DatedAct | None:
 
 def _detect_new_format(year: _Year, day: int) -> DatedAct | None:
     """Detect a few ads starting within a week in a long-unused format, while other ads run."""
-    if not (year.total.starts[day] and limits.FORMAT_KNOWN <= day <= TODAY - RUNNING):
+    if not (year.total.starts[day] and limits.MIN_HISTORY_DAYS <= day <= TODAY - LAG_DAYS):
         return None
     nearby_acts = year.between(day - MONTH, day + MONTH, Kind.FORMAT_NEW, Kind.ADS_LAUNCHED)
     new_formats = [
@@ -141,7 +141,7 @@ def _detect_new_format(year: _Year, day: int) -> DatedAct | None:
         for ad_format, series in year.by_format.items()
         if ad_format is not AdFormat.UNKNOWN
         and not any(_preceding(series.stored, day, limits.FORMAT_UNUSED))
-        and sum(series.starts[day : day + WEEK]) >= limits.FEW_ADS
+        and sum(series.starts[day : day + WEEK]) >= limits.MIN_CHANGE_ADS
         and not any(ad_format in nearby.act.started for nearby in nearby_acts)
     ]
     if not any(year.by_format[ad_format].starts[day] for ad_format in new_formats):
@@ -158,12 +158,12 @@ def _detect_new_format(year: _Year, day: int) -> DatedAct | None:
 def _detect_launch(year: _Year, day: int) -> DatedAct | None:
     """Detect a launch: unusually many ads start within a week, and the level rises with them."""
     starts = year.total.starts
-    if not (starts[day] and MONTH <= day <= TODAY - RUNNING):
+    if not (starts[day] and MONTH <= day <= TODAY - LAG_DAYS):
         return None
     week, earlier = starts[day : day + WEEK], _preceding(starts, day, limits.PACE_DAYS)
     weekly_average = WEEK * sum(earlier) / len(earlier)
     if (
-        sum(week) < max(limits.MANY_ADS, limits.LAUNCH_PACE * weekly_average)
+        sum(week) < max(limits.MIN_LAUNCH_ADS, limits.LAUNCH_PACE * weekly_average)
         or week[0] < limits.STRAY_SHARE * max(week)
         or year.between(day - limits.LAUNCH_GAP + 1, day + limits.LAUNCH_GAP - 1, Kind.ADS_LAUNCHED)
     ):
@@ -173,11 +173,11 @@ def _detect_launch(year: _Year, day: int) -> DatedAct | None:
         day < other.day + other.act.days and 2 * other.ads >= sum(week) for other in format_acts
     ):
         return None  # These ads are already reported as a new format.
-    rises = year.between(day - MONTH, day + WEEK, *{act.kind for act in year.known} - FALLS)
+    rises = year.between(day - MONTH, day + WEEK, *{act.kind for act in year.known} - FALL_KINDS)
     reported_level = max((rise.act.after for rise in rises), default=0)
     # The ads may just replace a similar recent batch. If so, wait for the full week's levels.
     may_replace = 2 * max(_preceding(starts, day, limits.REPLACED_WITHIN)) >= sum(week)
-    for end in range(day + (WEEK if may_replace else RUNNING), min(day + WEEK, TODAY) + 1):
+    for end in range(day + (WEEK if may_replace else LAG_DAYS), min(day + WEEK, TODAY) + 1):
         if all(
             _has_grown(
                 max(reported_level, _recent_level(levels, day)),
@@ -192,12 +192,12 @@ def _detect_launch(year: _Year, day: int) -> DatedAct | None:
 def _detect_stop(year: _Year, day: int) -> DatedAct | None:
     """Detect a stop: no ad is shown for two weeks, after at least a few had been running."""
     total = year.total
-    if not total.listed[day] or any(total.listed[day + 1 : day + 1 + SETTLED]):
+    if not total.listed[day] or any(total.listed[day + 1 : day + 1 + CONFIRM_DAYS]):
         return None
     # An ad that has left the archive may have been the last one shown, and may be listed again.
     week = range(day, min(day + WEEK, TODAY))
     last = max((index for index in week if total.unlisted[index]), default=day)
-    fortnight = slice(last + 1, last + 1 + SETTLED)
+    fortnight = slice(last + 1, last + 1 + CONFIRM_DAYS)
     listed_level, before = (
         _recent_level(levels, day + 1) for levels in (total.regular, total.whole)
     )
@@ -210,21 +210,21 @@ def _detect_stop(year: _Year, day: int) -> DatedAct | None:
         return None
     day, before = last, min(before, listed_level + 1)
     wait_days = _days_to_confirm_fall(total, day, before)
-    if before < limits.FEW_ADS or day + wait_days > TODAY:
+    if before < limits.MIN_CHANGE_ADS or day + wait_days > TODAY:
         return None
-    if year.between(day - SETTLED, TODAY, Kind.ADS_STOPPED):
+    if year.between(day - CONFIRM_DAYS, TODAY, Kind.ADS_STOPPED):
         return None
     return DatedAct(Kind.ADS_STOPPED, day, Act(before, 0, established_after=wait_days))
 
 
 def _detect_cutback(year: _Year, day: int) -> DatedAct | None:
     """Detect a cutback: for two weeks, some ads still run, but at most half the usual level."""
-    total, fortnight = year.total, slice(day + 1, day + 1 + SETTLED)
+    total, fortnight = year.total, slice(day + 1, day + 1 + CONFIRM_DAYS)
     if not (
-        MONTH <= day <= TODAY - SETTLED
+        MONTH <= day <= TODAY - CONFIRM_DAYS
         and all(stays_low(levels, day) for levels in (total.regular, total.stored))
         and median_low(total.listed[fortnight])
-        and any(total.listed[fortnight][-RUNNING - 1 :])
+        and any(total.listed[fortnight][-LAG_DAYS - 1 :])
     ):
         return None
     before, after = usual_level(total.regular, day), median_high(total.regular[fortnight])
@@ -247,8 +247,8 @@ def _detect_cutback(year: _Year, day: int) -> DatedAct | None:
 
 def stays_low(levels: Sequence[int], day: int) -> bool:
     """Return whether the two weeks after a day are as low as a cutback requires."""
-    usual, highest = usual_level(levels, day), max(levels[day + 1 : day + 1 + SETTLED])
-    return highest <= min(limits.CUTBACK_SHARE * usual, usual - limits.MANY_ADS)
+    usual, highest = usual_level(levels, day), max(levels[day + 1 : day + 1 + CONFIRM_DAYS])
+    return highest <= min(limits.CUTBACK_SHARE * usual, usual - limits.MIN_LAUNCH_ADS)
 
 
 def _days_to_confirm_fall(total: Series, day: int, lost: int) -> int:
@@ -260,7 +260,11 @@ def _days_to_confirm_fall(total: Series, day: int, lost: int) -> int:
     length = limits.REPLACED_WITHIN
     started = min(sum(_preceding(total.starts, end + 1, length)) for end in (day, day - length))
     is_steady = all(_preceding(total.listed, day, limits.USUAL_DAYS))
-    return limits.STALL if is_steady and started >= limits.REPLACED_SHARE * lost else SETTLED
+    return (
+        limits.MAX_DELAY_DAYS
+        if is_steady and started >= limits.REPLACED_SHARE * lost
+        else CONFIRM_DAYS
+    )
 
 
 def _measure_batch(year: _Year, day: int, formats: Iterable[AdFormat]) -> Act:
@@ -276,10 +280,10 @@ def _measure_batch(year: _Year, day: int, formats: Iterable[AdFormat]) -> Act:
     return Act(
         before=_recent_level(levels, day),
         # The highest level that three days have reached, as a replacement overlaps for one or two.
-        after=min(sorted(levels[day : day + WEEK])[-RUNNING:]),
+        after=min(sorted(levels[day : day + WEEK])[-LAG_DAYS:]),
         started=_count_starts(year, formats, day, days),
         days=days,
-        established_after=RUNNING,
+        established_after=LAG_DAYS,
     )
 
 

@@ -19,11 +19,11 @@ IS_LISTED = """(
         ]
     ) IS NOT true AND (first_shown >= CAST(:began_before AS timestamptz)) IS NOT true
 )"""
-"""The SQL version of `Listing.has` for a row of `ads`. Bind `Listing.values`."""
+"""The SQL version of `ListedAdsFilter.has` for a row of `ads`. Bind `ListedAdsFilter.values`."""
 
 
 @dataclass(frozen=True, slots=True)
-class Listing:
+class ListedAdsFilter:
     """Selects the ads that the archive listed when they were counted: no removed or later ads.
 
     An ad was removed if a later check read back past its last showing without finding it.
@@ -61,7 +61,7 @@ class RunningAds:
     since: datetime
     ads: Mapping[str, Mapping[AdFormat, int]] = field(default_factory=dict)
     """The number of ads, by advertiser ID and format."""
-    listing: Listing = Listing()
+    listing: ListedAdsFilter = ListedAdsFilter()
     fetch_id: int | None = None
     """The check that was counted. None if these are only the recent ads found so far."""
 

@@ -12,7 +12,7 @@ from operator import sub
 import msgspec
 from sqlalchemy import Connection, text
 
-from ppcfetch.activity.counts import TODAY, Counts, add_up
+from ppcfetch.activity.counts import TODAY, ActivityCounts, sum_series
 from ppcfetch.activity.levels import Activity
 from ppcfetch.activity.running import RunningAds
 from ppcfetch.archive.ad import AdFormat
@@ -99,14 +99,14 @@ def read_running(connection: Connection, domain: str) -> RunningAds | None:
 def store_activity(
     connection: Connection,
     domain: str,
-    counts: Counts,
+    counts: ActivityCounts,
     *,
     fetch_id: int,
     checked_on: date,
     tracked_from: date,
 ) -> None:
     """Replace a domain's activity by what was counted after a check."""
-    formats, total = counts.by_format.items(), add_up(counts.by_format.values())
+    formats, total = counts.by_format.items(), sum_series(counts.by_format.values())
     # `[:TODAY]` drops the day of the check, which is unfinished.
     series = _StoredSeries(
         running=counts.running,

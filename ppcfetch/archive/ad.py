@@ -58,7 +58,7 @@ class Ad:
     preview: Preview
 
 
-WHOLE_SHARE = 0.75
+MIN_COMPLETE_FRACTION = 0.75
 """Search results that end with less than this fraction of the expected ads count as truncated."""
 
 

@@ -8,7 +8,7 @@ FORMAT_CODES = {
     AdFormat.IMAGE: 2,
     AdFormat.VIDEO: 3,
 }
-FORMATS = {code: ad_format for ad_format, code in FORMAT_CODES.items()}
+FORMATS_BY_CODE = {code: ad_format for ad_format, code in FORMAT_CODES.items()}
 
 PREVIEW_CODES = {
     PreviewKind.NONE: 0,
@@ -16,4 +16,4 @@ PREVIEW_CODES = {
     PreviewKind.SCRIPT: 2,
     PreviewKind.PAGE: 3,
 }
-PREVIEWS = {code: kind for kind, code in PREVIEW_CODES.items()}
+PREVIEW_KINDS_BY_CODE = {code: kind for kind, code in PREVIEW_CODES.items()}

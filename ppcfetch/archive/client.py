@@ -15,18 +15,18 @@ from typing import Self
 from urllib.parse import urlsplit
 
 from ppcfetch.archive.ad import Advertiser, ArchivePage, Query, TotalRange
-from ppcfetch.archive.control_query import Control, ControlHistory
+from ppcfetch.archive.control_query import ControlHistory, ControlQuery
 from ppcfetch.archive.details import AdDetails
 from ppcfetch.archive.egress import DIRECT, Proxy
-from ppcfetch.archive.only_country import why_no_look_up
+from ppcfetch.archive.only_country import placement_restriction
 from ppcfetch.archive.suggestions import Suggestions
-from ppcfetch.archive.transport import Request, Transport
+from ppcfetch.archive.transport import ArchiveRequest, Transport
 from ppcfetch.archive.wire.answer import EmptyBody
-from ppcfetch.archive.wire.details import details_of
-from ppcfetch.archive.wire.names import advertiser_of, suggestions_for
-from ppcfetch.archive.wire.page import PATH, read_page, request_body, says_nothing
-from ppcfetch.archive.wire.question import Answer, Question
-from ppcfetch.archive.wire.refusal import refuse
+from ppcfetch.archive.wire.details import details_request
+from ppcfetch.archive.wire.names import advertiser_request, suggestions_request
+from ppcfetch.archive.wire.page import PATH, is_empty_response, read_page, request_body
+from ppcfetch.archive.wire.question import Answer, WireRequest
+from ppcfetch.archive.wire.refusal import raise_for_archive_error
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import (
     ArchiveChanged,
@@ -39,7 +39,7 @@ from ppcfetch.errors import (
 from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.words import _
 
-KNOWN_TO_ADVERTISE = DomainName("google.com")
+DEFAULT_CONTROL_DOMAIN = DomainName("google.com")
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +48,7 @@ class Route:
 
     name: str
     transport: Transport
-    control: Control
+    control: ControlQuery
 
 
 class ArchiveClient:
@@ -64,7 +64,7 @@ class ArchiveClient:
         proxies: Sequence[Proxy] = (),
         connect: Callable[[Proxy | None], Transport] = Transport,
         deadline: timedelta = timedelta(seconds=30),
-        control: DomainName = KNOWN_TO_ADVERTISE,
+        control: DomainName = DEFAULT_CONTROL_DOMAIN,
         control_memory: timedelta = timedelta(minutes=1),
         now: Callable[[], datetime] = lambda: datetime.now(UTC),
         on_extra: Callable[[str], None] = lambda _via: None,
@@ -90,12 +90,12 @@ class ArchiveClient:
             control_history: shared record of whether the control domain has had ads there.
         """
         self.only_country = only_country
-        self._address = checked_address(address)
+        self._address = validate_base_url(address)
         self._egresses = {
             proxy.name if proxy else DIRECT: Route(
                 proxy.name if proxy else DIRECT,
                 connect(proxy),
-                Control(control, control_memory, clock, control_history),
+                ControlQuery(control, control_memory, clock, control_history),
             )
             for proxy in proxies or (None,)
         }
@@ -116,7 +116,7 @@ class ArchiveClient:
         ControlHasNoAds, and NotOffered for a query in another country.
         """
         if country := self.only_country:
-            if reason := why_no_look_up(country, query.region or country):
+            if reason := placement_restriction(country, query.region or country):
                 raise NotOffered(reason)
             query = replace(query, region=country)
         egress, deadline = self._begin(via)
@@ -139,7 +139,7 @@ class ArchiveClient:
                 page = self._page(egress, query, cursor, deadline)
             except EmptyBody:
                 page = ArchivePage((), None, None)
-        if not says_nothing(page):
+        if not is_empty_response(page):
             return page
         self._confirm_no_ads(egress, deadline, afresh=query.expects_ads)
         return page if cursor is not None else replace(page, total=TotalRange(0, 0))
@@ -150,7 +150,7 @@ class ArchiveClient:
         Raises: PreviewGone if the archive has none; the errors listed in the `Archive` protocol.
         """
         egress, deadline = self._begin(via)
-        details = self._send(egress, details_of(advertiser_id, creative_id), deadline)
+        details = self._send(egress, details_request(advertiser_id, creative_id), deadline)
         if details is None:
             self._rule_out_block(egress, deadline)
             raise PreviewGone(_("The archive gives no details for this ad."))
@@ -163,7 +163,7 @@ class ArchiveClient:
         Raises: the errors listed in the `Archive` protocol.
         """
         egress, deadline = self._begin(via)
-        request = advertiser_of(advertiser_id)
+        request = advertiser_request(advertiser_id)
         try:
             return self._send_verified(egress, request, deadline, afresh=True)
         except EmptyBody:
@@ -183,12 +183,12 @@ class ArchiveClient:
         """
         egress, deadline = self._begin(via)
         suggestions = self._send_verified(
-            egress, suggestions_for(text), deadline, afresh=expects_some
+            egress, suggestions_request(text), deadline, afresh=expects_some
         )
         return suggestions or Suggestions()
 
     def _send_verified(
-        self, egress: Route, request: Question[Answer | None], deadline: float, *, afresh: bool
+        self, egress: Route, request: WireRequest[Answer | None], deadline: float, *, afresh: bool
     ) -> Answer | None:
         """Send a request, and rule out a silent block if the response is empty."""
         try:
@@ -264,19 +264,19 @@ class ArchiveClient:
         def parse(body: bytes) -> ArchivePage:
             return read_page(body, query=filter_query, now=self._now())
 
-        return self._send(egress, Question(PATH, request_body(query, cursor), parse), deadline)
+        return self._send(egress, WireRequest(PATH, request_body(query, cursor), parse), deadline)
 
-    def _send(self, egress: Route, request: Question[Answer], deadline: float) -> Answer:
+    def _send(self, egress: Route, request: WireRequest[Answer], deadline: float) -> Answer:
         timeout = timedelta(seconds=deadline - time.monotonic())
         if timeout <= timedelta(0):
             raise ArchiveUnavailable("no time was left to ask the archive")
-        http_request = Request(self._address + request.path, request.form)
+        http_request = ArchiveRequest(self._address + request.path, request.form)
         with egress.transport.exchange(http_request, within=timeout) as response:
-            refuse(response, now=self._now())
+            raise_for_archive_error(response, now=self._now())
             return request.read(response.body)
 
 
-def checked_address(address: str) -> str:
+def validate_base_url(address: str) -> str:
     """Validate a base URL and return it without a trailing slash. Raises: ConfigurationError."""
     try:
         parts = urlsplit(address)

@@ -13,7 +13,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import domain_in
 
 
-class Source(StrEnum):
+class WordsOrigin(StrEnum):
     """Where an ad's text was extracted from."""
 
     SCRIPT = "script"

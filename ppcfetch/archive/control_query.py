@@ -31,7 +31,7 @@ class ControlHistory(Protocol):
         """Return whether the domain has had ads in the country."""
 
 
-class Control:
+class ControlQuery:
     """Runs the control query, and caches a success for the duration `memory`.
 
     The archive returns ``{}`` to a blocked client, and for a request that it no longer understands.

@@ -1,7 +1,7 @@
 """Data types for an ad's details: where it was shown, how often, to whom, and in which variants.
 
 Google's ad archive has these on a separate page for each ad. Archive clients return them as
-`AdDetails`, and `Summary` is the subset that our API and exports publish.
+`AdDetails`, and `DetailsSummary` is the subset that our API and exports publish.
 """
 
 from dataclasses import dataclass, field, replace
@@ -91,7 +91,7 @@ class Exposure:
 
 
 @dataclass(frozen=True, slots=True)
-class Selection:
+class AudienceSelection:
     """Whether a targeting criterion was used to include people, to exclude people, or both."""
 
     included: bool = False
@@ -117,7 +117,7 @@ class CountryImpressions:
 
 
 @dataclass(frozen=True, slots=True)
-class Summary:
+class DetailsSummary:
     """An ad's details for the API and exports; None means unknown.
 
     Summaries are stored, so changing these fields requires a migration.
@@ -152,7 +152,7 @@ class AdDetails:
     countries: dict[str, Exposure] | None = None
     """Keyed by ISO country code, such as ``DE``."""
     total: Exposure | None = None
-    audience: dict[Criterion, Selection] | None = None
+    audience: dict[Criterion, AudienceSelection] | None = None
     payer: str | None = None
     """The name on the detail page, which may be the funder's or the advertiser's (unconfirmed)."""
     topic: str | None = None
@@ -210,7 +210,7 @@ class AdDetails:
         return _as_targeting(criteria)
 
     @property
-    def summary(self) -> Summary:
+    def summary(self) -> DetailsSummary:
         """The subset of the details that the API and exports publish."""
         counts = {
             code: _country_impressions(exposure)
@@ -218,7 +218,7 @@ class AdDetails:
             if exposure.impressions or exposure.count_due
         }
         has_audience = self.audience is not None
-        return Summary(
+        return DetailsSummary(
             topic=self.topic,
             audience_included=self.audience_by(excluded=False) if has_audience else None,
             audience_excluded=self.audience_by(excluded=True) if has_audience else None,

@@ -49,7 +49,7 @@ def no_ads_note(code: str | None) -> str:
     return _("The archive lists no ads that were shown in {}.").format(country_phrase(code))
 
 
-def why_no_look_up(code: str | None, placement: str) -> str:
+def placement_restriction(code: str | None, placement: str) -> str:
     """Return why the site cannot search in `placement` (a country or platform), or "" if it can."""
     if code in {None, placement} or is_platform(placement):
         return ""
@@ -59,4 +59,4 @@ def why_no_look_up(code: str | None, placement: str) -> str:
 
 def allowed_placements(code: str | None, placements: Iterable[str]) -> list[str]:
     """Return the countries and platforms that a site restricted to `code` can search in."""
-    return [placement for placement in placements if not why_no_look_up(code, placement)]
+    return [placement for placement in placements if not placement_restriction(code, placement)]

@@ -14,7 +14,7 @@ MIN_ROWS = 5
 ROWS_PER_STRAY = 20
 
 
-def times_of(ads: Iterable[Ad]) -> list[datetime]:
+def last_shown_times(ads: Iterable[Ad]) -> list[datetime]:
     """Return the ads' last-shown times, skipping ads that have none."""
     return [ad.last_shown for ad in ads if ad.last_shown is not None]
 
@@ -33,13 +33,13 @@ def without_strays(
     return ordered if len(times) - len(ordered) <= max_strays else None
 
 
-def reached(ads: Iterable[Ad]) -> datetime | None:
+def listed_back_to(ads: Iterable[Ad]) -> datetime | None:
     """Return the time back to which a page has certainly listed all ads; None without dates.
 
     The last row is ignored, because only the next page can reveal whether it is a stray. A very
     short or unordered page gives its oldest time instead.
     """
-    times = times_of(ads)
+    times = last_shown_times(ads)
     ordered = without_strays(times)
     return ordered[-2] if ordered and len(times) >= MIN_ROWS else min(times, default=None)
 

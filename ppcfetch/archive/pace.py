@@ -18,17 +18,17 @@ import msgspec
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.advice import Advice, advice_for
-from ppcfetch.archive.postgres.blocks import Standing, read_standings
+from ppcfetch.archive.postgres.blocks import BlockStatus, read_block_statuses
 from ppcfetch.archive.postgres.outages import describe_outage
-from ppcfetch.archive.postgres.quota import Hold, Quota, read_quota
+from ppcfetch.archive.postgres.quota import Quota, QuotaHold, read_quota
 from ppcfetch.archive.postgres.request_count import next_midnight, requests_today
 from ppcfetch.pool import Pool
-from ppcfetch.words import _, moment
+from ppcfetch.words import _, format_moment
 
-NOT_ITS_TURN = "the archive may be asked again in"
+RATE_LIMITED_PREFIX = "the archive may be asked again in"
 """The prefix of a job's error message when our own rate limit has postponed the job."""
 
-ORDINARY_SEARCHES = 20
+DEFAULT_SEARCH_CEILING = 20
 """The default number of paid searches that a job may use without a user's consent."""
 
 _UPSERT_LIMITS = text("""
@@ -47,7 +47,11 @@ _DEFAULT_SEARCHES_PER_HOUR = 50
 _MAX_BURST = 100
 _INTERACTIVE_RESERVE = 0.4
 """The fraction of a provider's burst that background jobs leave for interactive jobs."""
-_ADVICE_BY_HOLD = {Hold.KEY: Advice.KEY, Hold.USED_UP: Advice.USED_UP, Hold.HOURLY: Advice.HOURLY}
+_ADVICE_BY_HOLD = {
+    QuotaHold.KEY: Advice.KEY,
+    QuotaHold.USED_UP: Advice.USED_UP,
+    QuotaHold.HOURLY: Advice.HOURLY,
+}
 
 
 class Lane(StrEnum):
@@ -64,7 +68,7 @@ class Lane(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Plan:
+class PaceLimits:
     """The limits that the workers were started with."""
 
     egresses: tuple[str, ...]
@@ -84,9 +88,9 @@ class Plan:
     """Whether searches go to a provider. If so, previews are exempt from the daily budget."""
     burst: float | None = None
     """The capacity of each token bucket, in searches, when a provider is used."""
-    ordinary_searches: int = ORDINARY_SEARCHES
+    ordinary_searches: int = DEFAULT_SEARCH_CEILING
 
-    def within(self, quota: Quota) -> "Plan":
+    def within(self, quota: Quota) -> "PaceLimits":
         """Return these limits adjusted to a provider's hourly limit, which all egresses share.
 
         A full burst plus an hour at the steady rate fits the limit, whenever the hour begins.
@@ -130,7 +134,7 @@ class Pace:
     until_midnight: timedelta = timedelta(0)
     quota: Quota | None = None
     """The provider's quota, if these requests are billed."""
-    hold: Hold | None = None
+    hold: QuotaHold | None = None
     """Why the quota allows no requests at the moment, if that is the case."""
     provider_would_help: bool = False
     """Whether these requests go to Google although a provider could send them."""
@@ -175,30 +179,32 @@ class Pace:
             )
             if self.provider_would_help:
                 template += " " + _("The operator can wait for that, or switch to a provider.")
-        return template.format(moment(self.continues_at))
+        return template.format(format_moment(self.continues_at))
 
 
-def note_plan(connection: Connection, plan: Plan) -> None:
+def record_pace_limits(connection: Connection, plan: PaceLimits) -> None:
     """Store the workers' limits, so that the web process does not need the same settings."""
     connection.execute(_UPSERT_LIMITS, {"plan": msgspec.json.encode(plan).decode()})
 
 
-def read_plan(connection: Connection) -> Plan | None:
+def read_pace_limits(connection: Connection) -> PaceLimits | None:
     """Return the workers' limits, or None if no worker has started yet."""
     encoded: str | None = connection.scalar(_SELECT_LIMITS)
     return None if encoded is None else _load_limits_and_quota(connection, encoded)[0]
 
 
-def read_ordinary_searches(connection: Connection) -> int:
+def read_default_ceiling(connection: Connection) -> int:
     """Return how many paid searches the workers allow a job without a user's consent."""
     encoded: str | None = connection.scalar(_SELECT_LIMITS)
     return (
-        msgspec.json.decode(encoded, type=Plan).ordinary_searches if encoded else ORDINARY_SEARCHES
+        msgspec.json.decode(encoded, type=PaceLimits).ordinary_searches
+        if encoded
+        else DEFAULT_SEARCH_CEILING
     )
 
 
-def _load_limits_and_quota(connection: Connection, encoded: str) -> tuple[Plan, Quota | None]:
-    limits = msgspec.json.decode(encoded, type=Plan)
+def _load_limits_and_quota(connection: Connection, encoded: str) -> tuple[PaceLimits, Quota | None]:
+    limits = msgspec.json.decode(encoded, type=PaceLimits)
     quota = read_quota(connection) if limits.is_billed else None
     return limits.within(quota) if quota else limits, quota
 
@@ -220,9 +226,11 @@ def read_pace(
     (limits, quota), now = _load_limits_and_quota(connection, row.value), row.now
     quota = None if lane.is_preview else quota
     blocks = (
-        read_standings(connection, now, of_previews=lane.is_preview) if limits.first_rest else {}
+        read_block_statuses(connection, now, of_previews=lane.is_preview)
+        if limits.first_rest
+        else {}
     )
-    statuses = [blocks.get(egress, Standing()) for egress in limits.egresses]
+    statuses = [blocks.get(egress, BlockStatus()) for egress in limits.egresses]
     # Only the egresses that are available soonest contribute to the rate.
     soonest = min(statuses, key=lambda status: status.rest)
     total_factor = sum(status.factor for status in statuses if status.rest == soonest.rest)

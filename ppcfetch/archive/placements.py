@@ -23,7 +23,7 @@ PLATFORM_NAMES: Mapping[str, str] = {
 """The platforms that we filter by. The archive accepts the others too, but may ignore them."""
 PLATFORMS_BEGIN = start_of(date(2023, 9, 4))
 """A search by platform omits ads that were last shown before this time."""
-ASK_AGAIN_AFTER = timedelta(days=1)
+PLACEMENT_RECHECK_DELAY = timedelta(days=1)
 """After this delay, a user may search again for an ad in a placement where it was not found."""
 ALL_COUNTRIES = "*"
 """The wildcard for every country, in the list of placements already searched for an ad."""
@@ -62,7 +62,7 @@ def is_looked_up(placement: str, looked_up: Collection[str]) -> bool:
     return placement in looked_up or (ALL_COUNTRIES in looked_up and not is_platform(placement))
 
 
-def search_in(domain: DomainName, placement: str) -> Query:
+def placement_query(domain: DomainName, placement: str) -> Query:
     """Return the search for the ads of a domain that were shown in a placement."""
     if is_platform(placement):
         return Query(domain, platform=placement)

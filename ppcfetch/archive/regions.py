@@ -10,7 +10,7 @@ from functools import cache
 from babel.core import get_global
 
 from ppcfetch.errors import InvalidFilter
-from ppcfetch.text.folding import fold
+from ppcfetch.text.folding import fold_text
 from ppcfetch.words import _, country
 
 _OFFSET = 2000
@@ -97,5 +97,5 @@ def _codes_by_name() -> dict[str, str]:
 
 
 def _name_key(name: str) -> str:
-    normalised = fold(name.replace("&", " and ")).removeprefix("the ")
+    normalised = fold_text(name.replace("&", " and ")).removeprefix("the ")
     return normalised.replace("saint ", "st ").replace(" ", "")

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-LIMIT = 200
+SUGGESTION_LIMIT = 200
 """How many advertisers, and how many domains, are requested. The archive has returned 174."""
 
 

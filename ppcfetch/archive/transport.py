@@ -39,7 +39,7 @@ _GZIP_WBITS = 31  # zlib's number for: gzip with its header, largest window
 
 
 @dataclass(frozen=True, slots=True)
-class Request:
+class ArchiveRequest:
     """An HTTP request: a POST if it has a `form`, otherwise a GET."""
 
     url: str = field(repr=False)
@@ -59,7 +59,7 @@ class Request:
 
 
 @dataclass(frozen=True, slots=True)
-class Reply:
+class ArchiveResponse:
     """An HTTP response, with lower-case header names and a decompressed body."""
 
     status: int
@@ -78,11 +78,11 @@ class Transport:
     def __init__(self, proxy: Proxy | None = None, *, certificates: str = certifi.where()) -> None:
         self._proxy = proxy
         self._certificates = certificates
-        self._idle_clients: list[http.Client] = []
+        self._idle_clients: list[http.HttpClient] = []
         self._idle_clients.append(self._acquire_client())  # Loads libraries and certificates early.
 
     @contextmanager
-    def exchange(self, request: Request, *, within: timedelta) -> Iterator[Reply]:
+    def exchange(self, request: ArchiveRequest, *, within: timedelta) -> Iterator[ArchiveResponse]:
         """Send a request and yield the response. `within` is the timeout up to the last byte.
 
         If the `with` block raises, the connection is closed instead of being reused.
@@ -103,19 +103,21 @@ class Transport:
         while self._idle_clients:
             self._idle_clients.pop().close()
 
-    def _acquire_client(self) -> http.Client:
+    def _acquire_client(self) -> http.HttpClient:
         with suppress(IndexError):
             return self._idle_clients.pop()
         if proxy := self._proxy:
-            return http.Client(proxy.url, proxy.credentials, certificates=self._certificates)
-        return http.Client(certificates=self._certificates)
+            return http.HttpClient(proxy.url, proxy.credentials, certificates=self._certificates)
+        return http.HttpClient(certificates=self._certificates)
 
-    def _exchange(self, client: http.Client, request: Request, within: timedelta) -> Reply:
+    def _exchange(
+        self, client: http.HttpClient, request: ArchiveRequest, within: timedelta
+    ) -> ArchiveResponse:
         header_lines = HEADERS if request.form is None else FORM_HEADERS
         request_headers = dict(line.split(": ") for line in header_lines) | dict(request.headers)
         # Providers explain their errors in the body, so read it for every status.
         body_statuses = range(1000) if request.secret else _STATUSES_WITH_BODY
-        prepared = http.Request(
+        prepared = http.HttpRequest(
             request.url, request_headers, request.form, request.max_bytes, read=body_statuses
         )
         response = self._send(client, request, prepared, within)
@@ -127,13 +129,17 @@ class Transport:
         if self._proxy and status == HTTPStatus.PROXY_AUTHENTICATION_REQUIRED:
             raise ProxyFailed(f"the proxy refuses us with status {status}")
         if status not in body_statuses:
-            return Reply(status, headers)
+            return ArchiveResponse(status, headers)
         encoding = headers.get("content-encoding", "")
         body = decompress(response.body, encoding, request.max_bytes)
-        return Reply(status, headers, _redact(secret, body) if secret else body)
+        return ArchiveResponse(status, headers, _redact(secret, body) if secret else body)
 
     def _send(
-        self, client: http.Client, request: Request, sent: http.Request, within: timedelta
+        self,
+        client: http.HttpClient,
+        request: ArchiveRequest,
+        sent: http.HttpRequest,
+        within: timedelta,
     ) -> http.Response:
         try:
             return client.send(sent, within=within, is_abandoned=request.is_abandoned)

@@ -1,7 +1,7 @@
 """Tests with a few live requests whether Google's ad archive still behaves as this release expects.
 
-Our parsers rely on assumptions taken from recorded responses. Each probe in `LINES`, at the end of
-this module, tests one assumption. Workers and `ppcfetch archive verify` run the probes.
+Our parsers rely on assumptions taken from recorded responses. Each probe in `ARCHIVE_PROBES`, at
+the end of this module, tests one assumption. Workers and `ppcfetch archive verify` run the probes.
 """
 
 import base64
@@ -14,9 +14,9 @@ from typing import Any, TypeVar
 
 from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage, Preview, PreviewKind, Query
 from ppcfetch.archive.client import ArchiveClient
-from ppcfetch.archive.order import times_of, without_strays
+from ppcfetch.archive.order import last_shown_times, without_strays
 from ppcfetch.archive.pace import Lane
-from ppcfetch.archive.placements import search_in
+from ppcfetch.archive.placements import placement_query
 from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.preview.overlay import overlay_parts
 from ppcfetch.archive.sources import GOOGLE
@@ -35,8 +35,8 @@ from ppcfetch.errors import (
 
 COUNTRY = "DE"
 PLATFORM = "youtube"
-NOBODY = DomainName("ppcfetch-verifies-that-nobody-advertises.example")
-MOST = 0.75
+DOMAIN_WITHOUT_ADS = DomainName("ppcfetch-verifies-that-nobody-advertises.example")
+MIN_PRESENT_FRACTION = 0.75
 """The fraction of ads that must have a field for a probe to pass. Some ads always lack it."""
 
 _TYPE_WARNINGS = ("expected", "byte order mark", "row that is not an object", "well-formed id")
@@ -45,12 +45,12 @@ _CURSOR_AT_EPOCH = 0x3FBCFFFFFFFFFFFFFF
 _CURSOR_TOLERANCE = timedelta(days=1)
 
 T = TypeVar("T")
-Verdict = tuple[bool | None, str]
+ProbeOutcome = tuple[bool | None, str]
 """Whether a probe passed (None if inconclusive), and a description of what it observed."""
 
 
 @dataclass(frozen=True, slots=True)
-class Check:
+class ProbeResult:
     """The result of one probe, with descriptions of the request and the response."""
 
     name: str
@@ -64,7 +64,7 @@ class Check:
 
 
 @dataclass(slots=True)
-class Session:
+class ProbeContext:
     """The clients and state that probes share, including `first`, the first page of results."""
 
     archive: ArchiveClient
@@ -108,15 +108,15 @@ class Session:
         return sum(int(count) for count, _, text in counts if any(kind in text for kind in kinds))
 
 
-def verify(session: Session, *, with_one_search: bool = False) -> list[Check]:
+def verify(session: ProbeContext, *, with_one_search: bool = False) -> list[ProbeResult]:
     """Run the probes that apply to the source, and return their results.
 
     `with_one_search` omits probes that need more than the first page and its previews. No further
     requests are sent if the first page has no ads, or once the archive refuses a request.
     """
-    results: list[Check] = []
+    results: list[ProbeResult] = []
     skip_reason = ""
-    for probe in LINES:
+    for probe in ARCHIVE_PROBES:
         if not probe.applies_to(session.source) or (with_one_search and probe.searches):
             continue
         passed, observed = None, skip_reason
@@ -128,14 +128,14 @@ def verify(session: Session, *, with_one_search: bool = False) -> list[Check]:
             except PpcFetchError as error:
                 passed, observed = False, str(error)
         results.append(
-            Check(probe.name, probe.asked, probe.expected, observed, passed, probe.breaks)
+            ProbeResult(probe.name, probe.asked, probe.expected, observed, passed, probe.breaks)
         )
         if not session.ads:
             skip_reason = "not checked"
     return results
 
 
-def answers_as_expected(session: Session) -> bool:
+def answers_as_expected(session: ProbeContext) -> bool:
     """Send one search; return False if the result calls for a full verification.
 
     An unreachable archive returns True, since that is no sign of a changed format.
@@ -148,7 +148,7 @@ def answers_as_expected(session: Session) -> bool:
         return not isinstance(failure, NotYet)
 
 
-def _probe_first_page(session: Session) -> Verdict:
+def _probe_first_page(session: ProbeContext) -> ProbeOutcome:
     try:
         session.first = session.search(Query(session.domain))
     except ControlHasNoAds as problem:
@@ -157,19 +157,19 @@ def _probe_first_page(session: Session) -> Verdict:
     return bool(session.ads), f"{len(session.ads)} ads"
 
 
-def _probe_types(session: Session) -> Verdict:
+def _probe_types(session: ProbeContext) -> ProbeOutcome:
     warnings = [
         text for text in session.first.warnings if any(kind in text for kind in _TYPE_WARNINGS)
     ]
     return not warnings, "; ".join(warnings) or "as expected"
 
 
-def _most_ads_have(session: Session, get_value: Callable[[Ad], object]) -> Verdict:
+def _most_ads_have(session: ProbeContext, get_value: Callable[[Ad], object]) -> ProbeOutcome:
     count = sum(map(bool, map(get_value, session.ads)))
-    return count >= MOST * len(session.ads), f"{count} of {len(session.ads)} ads"
+    return count >= MIN_PRESENT_FRACTION * len(session.ads), f"{count} of {len(session.ads)} ads"
 
 
-def _probe_fields(session: Session) -> Verdict:
+def _probe_fields(session: ProbeContext) -> ProbeOutcome:
     return _most_ads_have(
         session,
         lambda ad: (
@@ -178,11 +178,11 @@ def _probe_fields(session: Session) -> Verdict:
     )
 
 
-def _probe_dates(session: Session) -> Verdict:
+def _probe_dates(session: ProbeContext) -> ProbeOutcome:
     return _most_ads_have(session, lambda ad: ad.first_shown and ad.last_shown)
 
 
-def _probe_days(session: Session) -> Verdict:
+def _probe_days(session: ProbeContext) -> ProbeOutcome:
     """Test that each ad's number of days shown fits between its first and last dates."""
     excess = [
         ad.days_shown > (archive_day(ad.last_shown) - archive_day(ad.first_shown)).days + 1
@@ -195,7 +195,7 @@ def _probe_days(session: Session) -> Verdict:
     return sum(excess) <= 1, f"{sum(excess)} of {len(excess)} ads have more days than fit"
 
 
-def _probe_overlay(session: Session) -> Verdict:
+def _probe_overlay(session: ProbeContext) -> ProbeOutcome:
     urls = [ad.preview.url for ad in session.ads if "&overlay=" in (ad.preview.url or "")]
     if not urls:
         return None, "no ad has one"
@@ -203,29 +203,29 @@ def _probe_overlay(session: Session) -> Verdict:
     return readable > 0, f"{readable} of {len(urls)} can be read"
 
 
-def _probe_previews(session: Session) -> Verdict:
+def _probe_previews(session: ProbeContext) -> ProbeOutcome:
     return _most_ads_have(session, lambda ad: ad.preview.url)
 
 
-def _probe_domain(session: Session) -> Verdict:
+def _probe_domain(session: ProbeContext) -> ProbeOutcome:
     foreign = session.count("row of another domain")
     return not foreign, f"{foreign} ads of other domains" if foreign else "no others"
 
 
-def _probe_order(session: Session) -> Verdict:
+def _probe_order(session: ProbeContext) -> ProbeOutcome:
     if sum(ad.last_shown is not None for ad in session.ads) < 2:  # noqa: PLR2004 - an order needs two
         return None, "the ads have no dates"
     misplaced = session.count("row out of order")
-    is_ordered = without_strays(times_of(session.ads)) is not None
+    is_ordered = without_strays(last_shown_times(session.ads)) is not None
     return is_ordered, f"{misplaced} ads in another order" if misplaced else "as expected"
 
 
-def _probe_page_size(session: Session) -> Verdict:
+def _probe_page_size(session: ProbeContext) -> ProbeOutcome:
     rows = len(session.ads) + session.count("row of another domain", "ad listed twice")
     return rows == PAGE_SIZE, f"{rows} ads"
 
 
-def _probe_total(session: Session) -> Verdict:
+def _probe_total(session: ProbeContext) -> ProbeOutcome:
     total = session.first.total
     if total is None:
         return False, "no total"
@@ -233,8 +233,8 @@ def _probe_total(session: Session) -> Verdict:
     return total.upper >= len(session.ads) + bool(session.first.next_cursor), observed
 
 
-def _probe_cursor(session: Session) -> Verdict:
-    cursor, times = session.first.next_cursor, times_of(session.ads)
+def _probe_cursor(session: ProbeContext) -> ProbeOutcome:
+    cursor, times = session.first.next_cursor, last_shown_times(session.ads)
     oldest = sorted(without_strays(times) or times)[:2]
     if cursor is None or not oldest:
         return None, "no cursor" if cursor is None else "the ads have no dates"
@@ -253,7 +253,7 @@ def _probe_cursor(session: Session) -> Verdict:
     return is_near, "as expected" if is_near else "another time"
 
 
-def _probe_next_page(session: Session) -> Verdict:
+def _probe_next_page(session: ProbeContext) -> ProbeOutcome:
     if session.first.next_cursor is None:
         return False, "no cursor"
     page = session.search(Query(session.domain), session.first.next_cursor)
@@ -265,23 +265,23 @@ def _probe_next_page(session: Session) -> Verdict:
     return new > repeated, f"{new} other ads, {repeated} of the same"
 
 
-def _probe_no_ads(session: Session) -> Verdict:
-    page = session.search(Query(NOBODY))
+def _probe_no_ads(session: ProbeContext) -> ProbeOutcome:
+    page = session.search(Query(DOMAIN_WITHOUT_ADS))
     cursor_note = ", but a cursor" if page.next_cursor else ""
     return not page.ads and not cursor_note, f"{len(page.ads)} ads{cursor_note}"
 
 
-def _probe_filter(placement: str, session: Session) -> Verdict:
+def _probe_filter(placement: str, session: ProbeContext) -> ProbeOutcome:
     if placement == COUNTRY and (session.archive.only_country or session.control_problem):
         return None, "no other country is looked up"
-    page = session.search(search_in(session.domain, placement))
+    page = session.search(placement_query(session.domain, placement))
     if not page.ads:
         return False, "no ads"
     differs = {ad.creative_id for ad in page.ads} != {ad.creative_id for ad in session.ads}
     return differs, f"{len(page.ads)} ads" if differs else "the same ads as without this filter"
 
 
-def _probe_details(session: Session) -> Verdict:
+def _probe_details(session: ProbeContext) -> ProbeOutcome:
     ad, fallback = session.ads[0], session.ads[-1]
     try:
         details = session.ask(
@@ -296,13 +296,13 @@ def _probe_details(session: Session) -> Verdict:
     return dated_count > 0, f"{len(countries)} countries, {dated_count} with the last day"
 
 
-def _probe_advertiser_ads(session: Session) -> Verdict:
+def _probe_advertiser_ads(session: ProbeContext) -> ProbeOutcome:
     page = session.search(Query(DomainName(session.ads[0].advertiser_id)))
     warnings = [text for text in page.warnings if "another advertiser" in text]
     return bool(page.ads) and not warnings, "; ".join([f"{len(page.ads)} ads", *warnings])
 
 
-def _probe_profile(session: Session) -> Verdict:
+def _probe_profile(session: ProbeContext) -> ProbeOutcome:
     profile = session.ask(Lane.SEARCHES, session.archive.advertiser, session.ads[0].advertiser_id)
     if profile is None:
         return False, "an unknown ID"
@@ -311,7 +311,7 @@ def _probe_profile(session: Session) -> Verdict:
     return bool(profile.legal_name), "both" if profile.legal_name else "no legal name"
 
 
-def _probe_name_search(session: Session) -> Verdict:
+def _probe_name_search(session: ProbeContext) -> ProbeOutcome:
     ad = next((ad for ad in session.ads if ad.advertiser_name), None)
     if ad is None:
         return None, "the ads have no names"
@@ -323,31 +323,31 @@ def _probe_name_search(session: Session) -> Verdict:
     return complete > 0, f"{len(matches.advertisers)} advertisers, {complete} with both"
 
 
-def _probe_domain_search(session: Session) -> Verdict:
+def _probe_domain_search(session: ProbeContext) -> ProbeOutcome:
     label = session.domain.name.partition(".")[0]
     matches = session.ask(Lane.SEARCHES, session.archive.suggestions, label)
     count = sum(label in domain for domain in matches.domains)
     return count > 0, f"{count} domains"
 
 
-def _probe_script(session: Session) -> Verdict:
-    def read(preview: Preview) -> Verdict:
+def _probe_script(session: ProbeContext) -> ProbeOutcome:
+    def read(preview: Preview) -> ProbeOutcome:
         ad = session.ask(Lane.SCRIPTS, session.previews.read_script, preview)
         return True, "words" if ad.words else "a picture"
 
     return _try_preview(session, PreviewKind.SCRIPT, read)
 
 
-def _probe_picture(session: Session) -> Verdict:
-    def read(preview: Preview) -> Verdict:
+def _probe_picture(session: ProbeContext) -> ProbeOutcome:
+    def read(preview: Preview) -> ProbeOutcome:
         picture = session.ask(Lane.PICTURES, session.previews.read, preview).picture
         return picture is not None, f"{picture.width} × {picture.height}" if picture else "nothing"
 
     return _try_preview(session, PreviewKind.IMAGE, read)
 
 
-def _probe_web_page(session: Session) -> Verdict:
-    def read(preview: Preview) -> Verdict:
+def _probe_web_page(session: ProbeContext) -> ProbeOutcome:
+    def read(preview: Preview) -> ProbeOutcome:
         content = session.ask(Lane.PICTURES, session.previews.read, preview)
         return True, "words or a link" if content.words else "a page without words"
 
@@ -355,8 +355,8 @@ def _probe_web_page(session: Session) -> Verdict:
 
 
 def _try_preview(
-    session: Session, kind: PreviewKind, read: Callable[[Preview], Verdict]
-) -> Verdict:
+    session: ProbeContext, kind: PreviewKind, read: Callable[[Preview], ProbeOutcome]
+) -> ProbeOutcome:
     """Read the page's first preview of a kind, or its last if the first is gone."""
     previews = [ad.preview for ad in session.ads if ad.preview.kind is kind]
     if not previews:
@@ -369,12 +369,12 @@ def _try_preview(
 
 @dataclass(frozen=True, slots=True)
 class _Probe:
-    """A probe. `judge` runs it; the other fields are copied into its `Check`."""
+    """A probe. `judge` runs it; the other fields are copied into its `ProbeResult`."""
 
     name: str
     asked: str
     expected: str
-    judge: Callable[[Session], Verdict]
+    judge: Callable[[ProbeContext], ProbeOutcome]
     breaks: str
 
     @property
@@ -393,14 +393,14 @@ class _Probe:
         return self.judge not in _REQUIRED_FEATURES or source.offers(_REQUIRED_FEATURES[self.judge])
 
 
-_REQUIRED_FEATURES: Mapping[Callable[[Session], Verdict], Feature] = {
+_REQUIRED_FEATURES: Mapping[Callable[[ProbeContext], ProbeOutcome], Feature] = {
     _probe_details: Feature.DETAILS,
     _probe_profile: Feature.PROFILES,
     _probe_name_search: Feature.NAME_SEARCH,
     _probe_domain_search: Feature.NAME_SEARCH,
 }
 _PAGE_1 = "first page"
-LINES = (
+ARCHIVE_PROBES = (
     _Probe("answer", _PAGE_1, "ads", _probe_first_page, "everything: no domain can be checked"),
     _Probe("types", _PAGE_1, "known types of values", _probe_types, "values may be misread"),
     _Probe(

@@ -9,14 +9,14 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.archive.placements import (
     ALL_COUNTRIES,
-    ASK_AGAIN_AFTER,
     COUNTRY_NAMES,
+    PLACEMENT_RECHECK_DELAY,
     PLATFORM_NAMES,
     is_platform,
 )
 from ppcfetch.catalogue.figures import AsOf
-from ppcfetch.catalogue.read_ads import FROM_CONTENT, conditions_of
-from ppcfetch.catalogue.views import Absence, DomainQuery
+from ppcfetch.catalogue.read_ads import FROM_CONTENT_SQL, ad_filter_sql
+from ppcfetch.catalogue.views import DomainQuery, PlacementAbsence
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import archive_day
 from ppcfetch.words import _, day
@@ -31,35 +31,37 @@ FROM (
         SELECT max(CAST(looked_up_at ->> name AS timestamptz))
         FROM unnest(CAST(:answering AS text[])) name
     ) AS at
-    FROM {FROM_CONTENT} AND looked_up && CAST(:answering AS text[])
+    FROM {FROM_CONTENT_SQL} AND looked_up && CAST(:answering AS text[])
         AND (CAST(:placement AS text) = ANY(countries || platforms)) IS NOT true
     OFFSET 0
 ) absent
 """  # noqa: S608 -- our own text
 
 
-def read_absences(connection: Connection, query: DomainQuery, as_of: AsOf) -> tuple[Absence, ...]:
+def read_absences(
+    connection: Connection, query: DomainQuery, as_of: AsOf
+) -> tuple[PlacementAbsence, ...]:
     """Count the ads known to be absent from the query's country and platform, omitting zeros."""
     absences = []
     for placement in filter(None, (query.country, query.platform)):
-        conditions, parameters = conditions_of(query, as_of)
+        conditions, parameters = ad_filter_sql(query, as_of)
         covering_searches = (
             [str(placement)] if is_platform(placement) else [placement, ALL_COUNTRIES]
         )
         parameters |= {
             "placement": placement,
             "answering": covering_searches,
-            "fresh": ASK_AGAIN_AFTER,
+            "fresh": PLACEMENT_RECHECK_DELAY,
         }
         row = connection.execute(
             text(_COUNT_ABSENT_ADS.format(chosen=conditions)), parameters
         ).one()
         if row.ads:
-            absences.append(Absence(placement, row.ads, row.oldest, row.can_ask_again))
+            absences.append(PlacementAbsence(placement, row.ads, row.oldest, row.can_ask_again))
     return tuple(absences)
 
 
-def describe_absence(absence: Absence) -> str:
+def describe_absence(absence: PlacementAbsence) -> str:
     """Return a sentence such as "3 ads had not been shown in Germany by <date>"."""
     if is_platform(absence.placement):
         where = _("on {}").format(PLATFORM_NAMES[absence.placement])

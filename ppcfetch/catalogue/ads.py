@@ -24,16 +24,16 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.activity.running import IS_LISTED
 from ppcfetch.archive.ad import Ad, AdFormat, Preview, PreviewKind
-from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS, PREVIEWS
-from ppcfetch.archive.content import Source, Words
-from ppcfetch.catalogue.period import LOOKED_AT, OVERLAPS
+from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS_BY_CODE, PREVIEW_KINDS_BY_CODE
+from ppcfetch.archive.content import Words, WordsOrigin
+from ppcfetch.catalogue.period import IN_PERIOD_SQL, MAX_SCANNED_ADS
 from ppcfetch.catalogue.views import (
     AdList,
     AdQuery,
     AdSort,
-    Content,
     ContentState,
     StoredAd,
+    StoredContent,
     StoredPicture,
 )
 from ppcfetch.days import archive_day_sql, end_of, start_of
@@ -42,7 +42,7 @@ from ppcfetch.errors import NotFound
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.infrastructure.database.rows import as_named_tuple, as_named_tuples
 
-FEW = 50_000
+MAX_COLLECTED_ADS = 50_000
 """An advertiser's ads are collected and sorted without the indexes only up to this number."""
 
 _MAX_DOMAINS = 100
@@ -56,25 +56,25 @@ _MICROSECOND = timedelta(microseconds=1)
 _ID_PATTERN = re.compile(r"[\x21-\x7e]{1,64}")
 _LOWEST_ID = "!"
 _TOKEN_PART_COUNT = 4
-_UNREAD_CONTENT = Content()
+_UNREAD_CONTENT = StoredContent()
 
-AD = """
+STORED_AD_COLUMNS = """
 kept.domain, kept.advertiser_id, kept.creative_id, kept.format, kept.first_shown, kept.last_shown,
 kept.days_shown, kept.preview_kind, kept.preview_url, kept.preview_width, kept.preview_height,
 kept.first_fetch_id, kept.last_fetch_id, kept.changed_fetch_id
 """
 """The columns of `ads`, under the alias `kept`, that `stored_ad` needs."""
 
-CONTENT = """
+CONTENT_COLUMNS = """
 said.state, said.problem, said.source, said.headline, said.description, said.display_url,
 said.business, said.call_to_action, said.sitelinks, said.landing_url, said.language, said.video_id,
 said.look, said.wording, said.countries, said.platforms, said.looked_up, said.picture_text,
 said.read_by, said.unread, seen.hash, seen.width, seen.height
 """
-"""The text and picture columns that `stored_ad` needs. They require `WITH_CONTENT`."""
+"""The text and picture columns that `stored_ad` needs. They require `JOIN_CONTENT_SQL`."""
 
 # OFFSET 0 forces one index look-up per ad, because the planner cannot know that `kept` is small.
-WITH_CONTENT = """
+JOIN_CONTENT_SQL = """
 LEFT JOIN LATERAL (
     SELECT * FROM ad_content
     WHERE domain = kept.domain AND advertiser_id = kept.advertiser_id
@@ -181,11 +181,11 @@ WHERE passed > :most ORDER BY passed, (day - date 'epoch') * :direction LIMIT 1
 """)  # noqa: S608 -- our own text
 
 _SELECT_AD_PER_DOMAIN = planned_once(f"""
-SELECT {AD}, advertisers.name, {CONTENT} FROM (
+SELECT {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS} FROM (
     SELECT * FROM ads WHERE advertiser_id = :advertiser AND creative_id = :creative
     ORDER BY domain LIMIT :count
 ) kept LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
-{WITH_CONTENT}
+{JOIN_CONTENT_SQL}
 ORDER BY kept.domain
 """)  # noqa: S608 -- our own names
 
@@ -234,8 +234,8 @@ def list_ads(
     query: AdQuery,
     limit: int,
     *,
-    few: int = FEW,
-    looked_at: int = LOOKED_AT,
+    few: int = MAX_COLLECTED_ADS,
+    looked_at: int = MAX_SCANNED_ADS,
 ) -> AdList:
     """Return one page of ads. An invalid page token is ignored.
 
@@ -275,7 +275,7 @@ def newest_ads(
     count: int,
     *,
     before: datetime | None = None,
-    few: int = FEW,
+    few: int = MAX_COLLECTED_ADS,
 ) -> Sequence[StoredAd]:
     """Return up to `count` ads in the query's order, going back from `before` if given."""
     start = None if before is None else PageToken(query.sort, before, "", "")
@@ -288,7 +288,7 @@ def unread_or_young_ads(
     connection: Connection, query: AdQuery, count: int, young_from: datetime
 ) -> Sequence[StoredAd]:
     """Filter `newest_ads` to ads whose content is unread or that began since `young_from`."""
-    collect = _is_small_advertiser(connection, query, FEW)
+    collect = _is_small_advertiser(connection, query, MAX_COLLECTED_ADS)
     statement = _SELECT_OLDER_ADS.replace("{with_content}", "{with_content}" + _UNREAD_OR_YOUNG_SQL)
     rows = _read_rows(
         connection, query, statement, None, collect=collect, count=count, young_from=young_from
@@ -296,7 +296,9 @@ def unread_or_young_ads(
     return stored_ads(rows)
 
 
-def one_ad(connection: Connection, advertiser_id: str, creative_id: str) -> Sequence[StoredAd]:
+def read_ad_records(
+    connection: Connection, advertiser_id: str, creative_id: str
+) -> Sequence[StoredAd]:
     """Return an ad, once for each domain that it leads to. Raises: NotFound."""
     parameters = {"advertiser": advertiser_id, "creative": creative_id, "count": _MAX_DOMAINS}
     rows = connection.execute(_SELECT_AD_PER_DOMAIN, parameters).all()
@@ -365,7 +367,9 @@ def _read_rows(
     parameters = {
         "domain": query.domain.name,
         "advertiser": query.advertiser_id,
-        "formats": sorted(FORMATS) if query.format is None else [FORMAT_CODES[query.format]],
+        "formats": sorted(FORMATS_BY_CODE)
+        if query.format is None
+        else [FORMAT_CODES[query.format]],
         "count": count,
         **extra_parameters,
         # Without a token, all ads qualify. After an undated token, only undated ads do.
@@ -385,10 +389,10 @@ def _read_rows(
         conditions, parameters = f"{conditions} AND {IS_LISTED}", parameters | listing.values
     select = statement.format(
         source="mine" if with_clause else "ads",
-        chosen=f"{conditions} AND {OVERLAPS}" if period else conditions,
+        chosen=f"{conditions} AND {IN_PERIOD_SQL}" if period else conditions,
         shown=query.sort.value,
-        content=CONTENT,
-        with_content=WITH_CONTENT,
+        content=CONTENT_COLUMNS,
+        with_content=JOIN_CONTENT_SQL,
     )
     return connection.execute(_cached_text(with_clause + select), parameters).all()
 
@@ -417,7 +421,7 @@ def _encode_token(row: Row[Any], sort: AdSort) -> str:
 
 
 def stored_ad(row: Row[Any]) -> StoredAd:
-    """Build an ad from a row with `AD`, `CONTENT` and the advertiser's name."""
+    """Build an ad from a row's `STORED_AD_COLUMNS`, `CONTENT_COLUMNS` and the advertiser's name."""
     return _ad_from_row(as_named_tuple(row))
 
 
@@ -427,14 +431,14 @@ def stored_ads(rows: Sequence[Row[Any]]) -> list[StoredAd]:
 
 
 def _ad_from_row(row: Row[Any]) -> StoredAd:
-    preview = PREVIEWS.get(row.preview_kind, PreviewKind.NONE)
+    preview = PREVIEW_KINDS_BY_CODE.get(row.preview_kind, PreviewKind.NONE)
     return StoredAd(
         domain=DomainName(row.domain),
         ad=Ad(
             advertiser_id=row.advertiser_id,
             creative_id=row.creative_id,
             advertiser_name=row.name,
-            format=FORMATS.get(row.format, AdFormat.UNKNOWN),
+            format=FORMATS_BY_CODE.get(row.format, AdFormat.UNKNOWN),
             first_shown=row.first_shown,
             last_shown=row.last_shown,
             days_shown=row.days_shown,
@@ -447,11 +451,11 @@ def _ad_from_row(row: Row[Any]) -> StoredAd:
     )
 
 
-def _content_from_row(row: Row[Any]) -> Content:
-    return Content(
+def _content_from_row(row: Row[Any]) -> StoredContent:
+    return StoredContent(
         state=ContentState(row.state),
         problem=row.problem,
-        source=None if row.source is None else Source(row.source),
+        source=None if row.source is None else WordsOrigin(row.source),
         words=Words(
             headline=row.headline,
             description=row.description,

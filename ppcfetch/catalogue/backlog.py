@@ -16,13 +16,13 @@ from sqlalchemy import Connection, Row, text
 from ppcfetch.archive.pace import Lane, Pace, read_pace
 from ppcfetch.catalogue.unread import UNCLEAR, UNSUPPORTED
 from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.words import _, duration, moment, plural
+from ppcfetch.words import _, duration, format_moment, plural
 
-TRANSCRIBER = "transcriber"
+TRANSCRIBER_FACT = "transcriber"
 """The name of the row in the key-value table `facts` with the transcriber's last heartbeat."""
 UNLIMITED_RATE = 10.0
 """Without a rate limit, about this many previews are downloaded per second."""
-SILENCE = timedelta(minutes=2)
+TRANSCRIBER_TIMEOUT = timedelta(minutes=2)
 """A transcriber counts as stopped after this long without a heartbeat."""
 
 _COUNT_AWAITING_MODEL = text(f"""
@@ -107,7 +107,7 @@ class Backlog:
 
 def read_backlog(connection: Connection, domains: Collection[str] | None = None) -> Backlog:
     """Return the combined backlog of the given domains, or of all domains for None."""
-    parameters = {"domains": list(domains or ()), "transcriber": TRANSCRIBER}
+    parameters = {"domains": list(domains or ()), "transcriber": TRANSCRIBER_FACT}
     counts = connection.execute(
         _COUNT_TOTAL_BACKLOG if domains is None else _COUNT_DOMAINS_BACKLOG, parameters
     ).one()
@@ -145,10 +145,12 @@ def read_backlog(connection: Connection, domains: Collection[str] | None = None)
 
 def read_transcriber(connection: Connection) -> Transcriber | None:
     """Return the transcriber that reported last, or None if none is running."""
-    return _live_transcriber(connection.execute(_SELECT_HEARTBEAT, {"name": TRANSCRIBER}).one())
+    return _live_transcriber(
+        connection.execute(_SELECT_HEARTBEAT, {"name": TRANSCRIBER_FACT}).one()
+    )
 
 
-def describe(backlog: Backlog) -> str:
+def describe_ad_backlog(backlog: Backlog) -> str:
     """Tell the user how many ads are waiting, and how long they will take or what delays them."""
     if not backlog:
         if not backlog.words:
@@ -168,7 +170,7 @@ def describe(backlog: Backlog) -> str:
     elif backlog.outage:
         outlook = backlog.outage
     elif backlog.resumes_at:
-        outlook = _("Reading continues on {}.").format(moment(backlog.resumes_at))
+        outlook = _("Reading continues on {}.").format(format_moment(backlog.resumes_at))
     elif backlog.time < timedelta(minutes=2):
         outlook = _("That takes a minute or two.")
     else:
@@ -185,7 +187,7 @@ def _read_request_rate(connection: Connection, lane: Lane) -> Pace:
 
 def _live_transcriber(row: Row[Any]) -> Transcriber | None:
     heartbeat = json.loads(row.transcriber or "null")
-    if heartbeat is None or row.now - datetime.fromisoformat(heartbeat["at"]) > SILENCE:
+    if heartbeat is None or row.now - datetime.fromisoformat(heartbeat["at"]) > TRANSCRIBER_TIMEOUT:
         return None
     return Transcriber(heartbeat["engine"], heartbeat["seconds"])
 

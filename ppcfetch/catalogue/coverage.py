@@ -13,12 +13,12 @@ from datetime import date
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.archive.ad_codes import FORMATS
+from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.catalogue.absence import describe_absence, read_absences
 from ppcfetch.catalogue.figures import ALL_ADVERTISERS, AsOf, Shown, read_figures
-from ppcfetch.catalogue.period import LOOKED_AT, OVERLAPS
-from ppcfetch.catalogue.read_ads import FROM_CONTENT, conditions_of, format_codes
-from ppcfetch.catalogue.views import Absence, DomainQuery
+from ppcfetch.catalogue.period import IN_PERIOD_SQL, MAX_SCANNED_ADS
+from ppcfetch.catalogue.read_ads import FROM_CONTENT_SQL, ad_filter_sql, format_codes
+from ppcfetch.catalogue.views import DomainQuery, PlacementAbsence
 from ppcfetch.catalogue.words import describe_gaps
 
 # Per format: the ads that started by the period's end, minus those that ended before its start.
@@ -34,8 +34,8 @@ GROUP BY format
 
 # Per format: the ads in the period, among a limited number of scanned ads.
 _SCAN_FOR_PERIOD = f"""
-SELECT format, count(*) FILTER (WHERE {OVERLAPS}) AS ads, count(*) AS looked_at
-FROM (SELECT * FROM ads WHERE domain = :domain AND {{chosen}} LIMIT {LOOKED_AT + 1}) ads
+SELECT format, count(*) FILTER (WHERE {IN_PERIOD_SQL}) AS ads, count(*) AS looked_at
+FROM (SELECT * FROM ads WHERE domain = :domain AND {{chosen}} LIMIT {MAX_SCANNED_ADS + 1}) ads
 GROUP BY format
 """  # noqa: S608 -- our own text
 
@@ -57,7 +57,7 @@ WHERE domain = :domain AND advertiser_id = :advertiser AND day = '-infinity'
 _COUNT_ON_PLATFORM = f"""
 SELECT count(*) FILTER (WHERE CAST(:platform AS text) = ANY(platforms)) AS matching,
     count(*) AS known
-FROM {FROM_CONTENT} AND CAST(:platform AS text) = ANY(platforms || looked_up)
+FROM {FROM_CONTENT_SQL} AND CAST(:platform AS text) = ANY(platforms || looked_up)
 """  # noqa: S608 -- our own text
 
 
@@ -74,7 +74,7 @@ class Coverage:
     """With a period: how many ads of the selected format and advertiser lack a date."""
     is_cut: bool = False
     """Whether there may be more `ads` than were counted."""
-    absences: tuple[Absence, ...] = ()
+    absences: tuple[PlacementAbsence, ...] = ()
     """Counts of the ads that are known not to have been shown in the country or on the platform."""
 
     @property
@@ -96,7 +96,7 @@ def read_coverage(connection: Connection, query: DomainQuery, as_of: AsOf) -> Co
     undated = count_undated(connection, query)
     if query.platform is None:
         return Coverage(ad_count, ad_count, None, undated, is_cut)
-    conditions, parameters = conditions_of(query, as_of)
+    conditions, parameters = ad_filter_sql(query, as_of)
     statement = text(_COUNT_ON_PLATFORM.format(chosen=conditions))
     row = connection.execute(statement, {**parameters, "platform": query.platform}).one()
     absences = read_absences(connection, query, as_of)
@@ -122,11 +122,11 @@ def count_by_format(
     else:
         # The daily counters cannot combine a period with another time filter, so scan the ads.
         without_period = DomainQuery(query.domain, query.shown, advertiser_id=query.advertiser_id)
-        conditions, parameters = conditions_of(without_period, as_of)
+        conditions, parameters = ad_filter_sql(without_period, as_of)
         statement = text(_SCAN_FOR_PERIOD.format(chosen=conditions))
         rows = connection.execute(statement, {**parameters, **query.period.values}).all()
-        is_cut = sum(row.looked_at for row in rows) > LOOKED_AT
-    return {FORMATS.get(row.format, AdFormat.UNKNOWN): row.ads for row in rows}, is_cut
+        is_cut = sum(row.looked_at for row in rows) > MAX_SCANNED_ADS
+    return {FORMATS_BY_CODE.get(row.format, AdFormat.UNKNOWN): row.ads for row in rows}, is_cut
 
 
 def count_undated(connection: Connection, query: DomainQuery) -> int:

@@ -24,11 +24,16 @@ from ppcfetch.catalogue.figures import (
     read_months,
 )
 from ppcfetch.catalogue.named_domains import read_named_domains
-from ppcfetch.catalogue.payers import Payer, count_active_payers, read_payers
+from ppcfetch.catalogue.payers import PayingAdvertiser, count_active_payers, read_domain_advertisers
 from ppcfetch.catalogue.running import with_running
 from ppcfetch.catalogue.same_wording import read_repeats
 from ppcfetch.catalogue.views import AdQuery, AdSort, DomainPage, DomainQuery
-from ppcfetch.catalogue.window import FEW_PAYERS, PAYERS, outline_choice, read_choice
+from ppcfetch.catalogue.window import (
+    MAX_HISTORY_ADVERTISERS,
+    MAX_PAGE_ADVERTISERS,
+    read_matching_ads,
+    read_matching_outlines,
+)
 from ppcfetch.catalogue.words import describe_cut_list
 from ppcfetch.days import archive_day, start_of
 from ppcfetch.domains.domain_name import DomainName
@@ -37,7 +42,7 @@ from ppcfetch.fetching.refresh.postgres.list_end import read_cut_lists
 from ppcfetch.verdicts.rule import Verdict
 from ppcfetch.verdicts.store import MARKED_OTHER
 
-NEWEST = 60
+MAX_NEWEST_ADS = 60
 """This many of the newest ads are loaded. Their advertisers are listed, however small they are."""
 
 _MAX_BUSIEST_ADVERTISERS = 10
@@ -65,7 +70,7 @@ ORDER BY held.ads DESC, held.advertiser_id LIMIT :count
 """)
 
 
-def read_details(
+def fill_domain_page(
     connection: Connection,
     page: DomainPage,
     query: DomainQuery,
@@ -83,12 +88,14 @@ def read_details(
         as_of = replace(read_as_of(connection, domain), day=as_of.day, until=as_of.until)
         as_of = with_running(connection, domain, as_of)
     newest_query = AdQuery(domain, sort=AdSort.FIRST_SHOWN)
-    newest = newest_ads(connection, newest_query, NEWEST, before=end_of(as_of.until))
+    newest = newest_ads(connection, newest_query, MAX_NEWEST_ADS, before=end_of(as_of.until))
     extra_ids = {stored.ad.advertiser_id for stored in newest}
     if as_of.running:
         extra_ids.update(islice(as_of.running.by_advertiser, _MAX_BUSIEST_ADVERTISERS))
-    max_advertisers = PAYERS if query.on is None else FEW_PAYERS
-    advertisers = read_payers(connection, domain, as_of, count=max_advertisers, also=extra_ids)
+    max_advertisers = MAX_PAGE_ADVERTISERS if query.on is None else MAX_HISTORY_ADVERTISERS
+    advertisers = read_domain_advertisers(
+        connection, domain, as_of, count=max_advertisers, also=extra_ids
+    )
     figures = read_figures(connection, domain, as_of)
     page = replace(
         page,
@@ -113,14 +120,14 @@ def read_details(
         page = replace(page, why_no_chart=describe_cut_list(cut_list))
     if domain.advertiser_id:
         page = replace(page, named=read_named_domains(connection, domain.advertiser_id, as_of))
-    read_matching = outline_choice if outlined else read_choice
+    read_matching = read_matching_outlines if outlined else read_matching_ads
     matching = read_matching(connection, page, query, count)
     return replace(page, choice=replace(matching, absences=read_absences(connection, query, as_of)))
 
 
-def read_unlisted_others(
+def read_extra_third_parties(
     connection: Connection, page: DomainPage, viewer: int | None
-) -> Sequence[Payer]:
+) -> Sequence[PayingAdvertiser]:
     """Return the active third-party advertisers that are missing from `page.payers`.
 
     These had ads in the page's 30 days, and are marked as "somebody else" (neither the domain's
@@ -131,10 +138,10 @@ def read_unlisted_others(
         "domain": page.domain.name,
         "quiet": end_of(as_of.quiet),
         "listed": [advertiser.advertiser_id for advertiser in page.payers],
-        "count": PAYERS,
+        "count": MAX_PAGE_ADVERTISERS,
     }
     ids = connection.scalars(_SELECT_MARKED_AS_OTHER, parameters).all()
-    advertisers = ids and read_payers(
+    advertisers = ids and read_domain_advertisers(
         connection, page.domain, as_of, count=0, also=ids, viewer=viewer
     )
     return [

@@ -14,7 +14,7 @@ from typing import Any
 
 from sqlalchemy import Engine
 
-from ppcfetch.activity.running import Listing
+from ppcfetch.activity.running import ListedAdsFilter
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMAT_CODES
 from ppcfetch.catalogue.figures import Bounds
@@ -22,11 +22,11 @@ from ppcfetch.catalogue.period import Period
 from ppcfetch.days import PACIFIC
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
-from ppcfetch.infrastructure.database.driver import driver, patient
+from ppcfetch.infrastructure.database.driver import driver, extended_timeout
 from ppcfetch.infrastructure.database.snapshot import snapshot
 from ppcfetch.infrastructure.database.spool import spooled
 
-LINES = 100
+LINES_PER_BATCH = 100
 """Lines are joined in batches of this size. Larger batches are slower."""
 _BATCHES_PER_CHUNK = 20
 """Batches are combined into chunks, because each chunk wakes the consumer's thread."""
@@ -48,7 +48,7 @@ class FileFormat(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Selection:
+class ExportSelection:
     """The filters of an export. By default, all ads are exported."""
 
     domain: DomainName | None = None
@@ -66,7 +66,7 @@ class Selection:
 
 
 @dataclass(frozen=True, slots=True)
-class Gaps:
+class ExportGaps:
     """How many `ads` match if the platform filter is ignored, and how complete their data is."""
 
     ads: int
@@ -77,7 +77,7 @@ class Gaps:
 
 
 @dataclass(frozen=True, slots=True)
-class Column:
+class ExportColumn:
     """A column of the file."""
 
     name: str
@@ -112,89 +112,97 @@ def _space_separated_sql(names: str) -> str:
 
 
 COLUMNS = (
-    Column(
+    ExportColumn(
         "domain",
         "where the ad leads",
         f"CASE WHEN {_IS_DOMAIN} THEN {_DOMAIN_SQL} ELSE said.named_domain END",
     ),
-    Column("advertiser_id", "the archive's ID of the advertiser", "ads.advertiser_id"),
-    Column("advertiser", "its name", "payer.name", "payer.name_cell"),
-    Column("ad_id", "the archive's ID of the ad", "ads.creative_id"),
-    Column(
+    ExportColumn("advertiser_id", "the archive's ID of the advertiser", "ads.advertiser_id"),
+    ExportColumn("advertiser", "its name", "payer.name", "payer.name_cell"),
+    ExportColumn("ad_id", "the archive's ID of the ad", "ads.creative_id"),
+    ExportColumn(
         "format",
         "`text`, `image`, `video` or `unknown`",
         "CASE ads.format "
         + " ".join(f"WHEN {code} THEN '{name.value}'" for name, code in FORMAT_CODES.items())
         + " END",
     ),
-    Column(
+    ExportColumn(
         "first_shown", "first day it was shown, in Pacific time", "CAST(ads.first_shown AS date)"
     ),
-    Column("last_shown", "last day it was shown, in Pacific time", "CAST(ads.last_shown AS date)"),
-    Column("days_shown", "number of days on which it was shown", "ads.days_shown"),
-    Column("headline", "headline of the ad", "said.headline", _escape_sql("said.headline")),
-    Column("description", "its other words", "said.description", _escape_sql("said.description")),
-    Column("business", "name that the ad shows", "said.business", _escape_sql("said.business")),
-    Column(
+    ExportColumn(
+        "last_shown", "last day it was shown, in Pacific time", "CAST(ads.last_shown AS date)"
+    ),
+    ExportColumn("days_shown", "number of days on which it was shown", "ads.days_shown"),
+    ExportColumn("headline", "headline of the ad", "said.headline", _escape_sql("said.headline")),
+    ExportColumn(
+        "description", "its other words", "said.description", _escape_sql("said.description")
+    ),
+    ExportColumn(
+        "business", "name that the ad shows", "said.business", _escape_sql("said.business")
+    ),
+    ExportColumn(
         "landing_page",
         "address behind a click",
         "said.landing_url",
         _escape_sql("said.landing_url"),
     ),
-    Column("language", "language of the ad, such as `en`", "said.language"),
-    Column(
+    ExportColumn("language", "language of the ad, such as `en`", "said.language"),
+    ExportColumn(
         "countries",
         "where it was shown, as far as that was looked up",
         "array_to_string(said.countries, ' ')",
     ),
-    Column("video", "its ID on YouTube", "said.video_id", _escape_sql("said.video_id")),
-    Column(
+    ExportColumn("video", "its ID on YouTube", "said.video_id", _escape_sql("said.video_id")),
+    ExportColumn(
         "domain_source",
         "`archive` if the archive lists the ad under `domain`, `ad` if the ad itself names it",
         f"CASE WHEN {_IS_DOMAIN} THEN 'archive' WHEN said.named_domain IS NOT NULL THEN 'ad' END",
     ),
-    Column(
+    ExportColumn(
         "platforms",
         "where it is known to have been shown, such as `search`",
         "said.platforms",
         "array_to_string(said.platforms, ' ')",
     ),
-    Column(
+    ExportColumn(
         "impressions",
         "how often it was shown in each country",
         _detail_sql("impressions"),
         "page.summary ->> 'impressions_text'",
     ),
     *(
-        Column(name, meaning, _detail_sql(name), _space_separated_sql(_detail_sql(name)))
+        ExportColumn(name, meaning, _detail_sql(name), _space_separated_sql(_detail_sql(name)))
         for name, meaning in (
             ("audience_included", "by what people were included in its audience"),
             ("audience_excluded", "by what people were excluded from it"),
         )
     ),
-    Column("topic", "Google's label of what it is about", "page.summary ->> 'topic'"),
-    Column("legal_name", "the advertiser's legal name", "payer.legal_name", "payer.legal_cell"),
-    Column(
+    ExportColumn("topic", "Google's label of what it is about", "page.summary ->> 'topic'"),
+    ExportColumn(
+        "legal_name", "the advertiser's legal name", "payer.legal_name", "payer.legal_cell"
+    ),
+    ExportColumn(
         "is_verified",
         "whether Google marks the advertiser as verified",
         "payer.verified",
         "CAST(payer.verified AS text)",
     ),
-    Column(
+    ExportColumn(
         "display_url",
         "address that the ad shows",
         "said.display_url",
         _escape_sql("said.display_url"),
     ),
-    Column(
+    ExportColumn(
         "link",
         "the ad's page on this site",
         "%(site)s::text || '/ads/' || ads.advertiser_id || '/' || ads.creative_id",
     ),
 )
 
-# Joins each ad's content and details, and applies a `Selection`. The driver inlines the parameters,
-# so a condition whose parameter is NULL costs nothing.
+# Joins each ad's content and details, and applies an `ExportSelection`. The driver inlines the
+# parameters, so a condition whose parameter is NULL costs nothing.
 _FILTER_SQL = f"""
 LEFT JOIN ad_content said ON said.domain = ads.domain
     AND said.advertiser_id = ads.advertiser_id AND said.creative_id = ads.creative_id
@@ -268,25 +276,27 @@ _COPY_BY_FORMAT = {
 }
 
 
-def harmless(cell: object) -> object:
+def escape_csv_cell(cell: object) -> object:
     """Escape a CSV cell so that no spreadsheet runs it as a formula: `=1+1` becomes `'=1+1`."""
     return re.sub(_FORMULA_PATTERN, "'", cell) if isinstance(cell, str) else cell
 
 
-def export_ads(engine: Engine, selection: Selection, file_format: FileFormat) -> Iterator[bytes]:
+def export_ads(
+    engine: Engine, selection: ExportSelection, file_format: FileFormat
+) -> Iterator[bytes]:
     """Yield the file in chunks. Raises: DatabaseUnavailable, Unavailable."""
     return spooled(_stream_chunks(engine, selection, file_format))
 
 
-def export_gaps(engine: Engine, selection: Selection) -> Gaps:
+def export_gaps(engine: Engine, selection: ExportSelection) -> ExportGaps:
     """Count how many selected ads have the data that period and platform filters need."""
     with _export_cursor(engine, selection) as (cursor, parameters):
         parameters |= {"platform": None, "asked": selection.platform}
-        return Gaps(*cursor.execute(_COUNT_GAPS, parameters).fetchone())
+        return ExportGaps(*cursor.execute(_COUNT_GAPS, parameters).fetchone())
 
 
 def _stream_chunks(
-    engine: Engine, selection: Selection, file_format: FileFormat
+    engine: Engine, selection: ExportSelection, file_format: FileFormat
 ) -> Generator[bytes]:
     """Yield the file. The header waits for the first rows, so a failed query starts no file."""
     names = ",".join(column.name for column in COLUMNS).encode() + b"\n"
@@ -296,14 +306,16 @@ def _stream_chunks(
         cursor.copy(_COPY_BY_FORMAT[file_format].encode(), parameters) as rows,
     ):
         lines = iter(rows)
-        batches = iter(lambda: b"".join(islice(lines, LINES)), b"")
+        batches = iter(lambda: b"".join(islice(lines, LINES_PER_BATCH)), b"")
         yield header + next(batches, b"")
         while chunk := b"".join(islice(batches, _BATCHES_PER_CHUNK)):
             yield chunk
 
 
 @contextmanager
-def _export_cursor(engine: Engine, selection: Selection) -> Iterator[tuple[Any, dict[str, object]]]:
+def _export_cursor(
+    engine: Engine, selection: ExportSelection
+) -> Iterator[tuple[Any, dict[str, object]]]:
     """Yield a cursor with long timeouts, and the parameters of `_FILTER_SQL`."""
     listing = selection.bounds.listing
     parameters: dict[str, object] = {
@@ -317,12 +329,12 @@ def _export_cursor(engine: Engine, selection: Selection) -> Iterator[tuple[Any, 
         "platform": selection.platform,
         "site": selection.site,
         **selection.period.values,
-        **(listing.values if listing else dict.fromkeys(Listing().values)),
+        **(listing.values if listing else dict.fromkeys(ListedAdsFilter().values)),
     }
     with (
         snapshot(engine) as connection,
         driver(connection) as raw,
-        patient(raw),
+        extended_timeout(raw),
         raw.cursor() as cursor,
     ):
         cursor.execute(_SET_EXPORT_OPTIONS)

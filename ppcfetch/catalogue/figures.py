@@ -22,12 +22,12 @@ from functools import cached_property
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.activity.running import Listing, RunningAds
+from ppcfetch.activity.running import ListedAdsFilter, RunningAds
 from ppcfetch.archive.ad import Ad, AdFormat
-from ppcfetch.archive.ad_codes import FORMATS
-from ppcfetch.days import ACTIVE as ACTIVE  # noqa: PLC0414 - also imported from here
-from ppcfetch.days import LAG, archive_day, start_of
-from ppcfetch.days import RECENT as RECENT  # noqa: PLC0414 - also imported from here
+from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
+from ppcfetch.days import ACTIVE_PERIOD as ACTIVE_PERIOD  # noqa: PLC0414 - also imported from here
+from ppcfetch.days import ARCHIVE_LAG, archive_day, start_of
+from ppcfetch.days import RECENT_PERIOD as RECENT_PERIOD  # noqa: PLC0414 - also imported from here
 from ppcfetch.days import end_of as end_of  # noqa: PLC0414 - also imported from here
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
@@ -38,10 +38,10 @@ MONTHS = 13
 ALL_ADVERTISERS = ""
 """The counters of all advertisers together are stored under this ID."""
 
-HELD = "coalesce(sum(started) FILTER (WHERE day <= :until), 0)"
+TOTAL_ADS_SQL = "coalesce(sum(started) FILTER (WHERE day <= :until), 0)"
 """SQL for `Figures.held`. It needs the `ad_days` rows of all days."""
 # An ad that started after :until also ended after :quiet, so it can be subtracted from `active`.
-SUMS = """
+RECENT_COUNTS_SQL = """
 CAST(coalesce(sum(ended) FILTER (WHERE day > :quiet), 0)
     - coalesce(sum(started) FILTER (WHERE day > :until), 0) AS bigint) AS active,
 CAST(coalesce(sum(started) FILTER (WHERE day > :recent AND day <= :until), 0) AS bigint) AS new,
@@ -50,7 +50,7 @@ CAST(coalesce(sum(ended) FILTER (WHERE day > :quieter AND day <= :quiet), 0) AS 
 """SQL for the active, new and quiet counts. It needs only the `ad_days` rows of recent days."""
 
 _SELECT_FIGURES = text(f"""
-SELECT format, CAST({HELD} AS bigint) AS held, {SUMS}, CAST(
+SELECT format, CAST({TOTAL_ADS_SQL} AS bigint) AS held, {RECENT_COUNTS_SQL}, CAST(
     coalesce(sum(started) FILTER (WHERE day > :week_ago AND day <= :recent), 0) AS bigint
 ) AS new_before_takedown
 FROM ad_days
@@ -140,13 +140,13 @@ class Bounds:
     last_after: datetime | None = None
     last_until: datetime | None = None
     """Ads without a last date pass this bound."""
-    listing: Listing | None = None
+    listing: ListedAdsFilter | None = None
     """Excludes ads that have left the archive, or began after the running ads were counted."""
 
 
-def new_from(checked_at: datetime) -> datetime:
+def new_ad_cutoff(checked_at: datetime) -> datetime:
     """Return the earliest `first_shown` with which an ad counts as new at a check."""
-    return start_of(archive_day(checked_at) - RECENT + timedelta(days=1))
+    return start_of(archive_day(checked_at) - RECENT_PERIOD + timedelta(days=1))
 
 
 @dataclass(frozen=True)
@@ -174,25 +174,25 @@ class AsOf:
     @cached_property
     def recent(self) -> date:
         """The cut-off for new ads, which were first shown after this day."""
-        return max(self.day - RECENT, self.removed_on or date.min)
+        return max(self.day - RECENT_PERIOD, self.removed_on or date.min)
 
     @cached_property
     def quiet(self) -> date:
         """The cut-off for active ads, which were last shown after this day."""
-        return max(self.day - ACTIVE, self.removed_on or date.min)
+        return max(self.day - ACTIVE_PERIOD, self.removed_on or date.min)
 
     @cached_property
     def quieter(self) -> date:
         """The cut-off for ads gone quiet: last shown after this day, but not after `quiet`."""
-        week_ago = self.day - RECENT
+        week_ago = self.day - RECENT_PERIOD
         if self.removed_on and self.removed_on <= week_ago:
-            return max(week_ago - ACTIVE, self.removed_on)
-        return week_ago - ACTIVE
+            return max(week_ago - ACTIVE_PERIOD, self.removed_on)
+        return week_ago - ACTIVE_PERIOD
 
     def has_ended(self, last_shown: datetime | None) -> bool:
         """Return whether an ad was last shown too long ago to be running, or was taken down."""
         day = archive_day(last_shown) if last_shown else date.min
-        return day < self.day - LAG or day <= (self.removed_on or date.min)
+        return day < self.day - ARCHIVE_LAG or day <= (self.removed_on or date.min)
 
     def kinds(self, ad: Ad) -> Sequence[Shown]:
         """Return all categories that an ad belongs to, except `RUNNING` (see `is_running`)."""
@@ -217,7 +217,7 @@ class AsOf:
         """Return the date filter that selects a category's ads, consistently with `kinds`."""
         match shown:
             case Shown.RUNNING:
-                running = self.running or RunningAds(start_of(self.day - LAG))
+                running = self.running or RunningAds(start_of(self.day - ARCHIVE_LAG))
                 return Bounds(
                     last_after=running.since - timedelta.resolution, listing=running.listing
                 )
@@ -238,7 +238,7 @@ class AsOf:
 
     @property
     def values(self) -> dict[str, date]:
-        """The SQL parameters of `SUMS`."""
+        """The SQL parameters of `RECENT_COUNTS_SQL`."""
         names = ("until", "recent", "quiet", "quieter")
         return {name: getattr(self, name) for name in names}
 
@@ -260,10 +260,10 @@ def read_figures(
 ) -> Mapping[AdFormat, Figures]:
     """Return the figures of a domain, or of one of its advertisers, by format."""
     parameters = {"domain": domain.name, "advertiser": advertiser_id, **as_of.values}
-    parameters["week_ago"] = as_of.day - RECENT
+    parameters["week_ago"] = as_of.day - RECENT_PERIOD
     by_format: dict[AdFormat, Figures] = {}
     for row in connection.execute(_SELECT_FIGURES, parameters):
-        ad_format = FORMATS.get(row.format, AdFormat.UNKNOWN)
+        ad_format = FORMATS_BY_CODE.get(row.format, AdFormat.UNKNOWN)
         figures = Figures(row.held, row.active, row.new, row.quiet, row.new_before_takedown)
         by_format[ad_format] = by_format.get(ad_format, Figures()) + figures
     if as_of.running is None:

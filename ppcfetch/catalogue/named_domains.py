@@ -11,7 +11,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.catalogue.figures import AsOf, Shown, end_of
 from ppcfetch.domains.domain_name import DomainName
 
-MOST = 50
+MAX_NAMED_DOMAINS = 50
 
 # One row per domain that the ads name. Each row also carries the totals over all domains.
 _COUNT_BY_NAMED_DOMAIN = text("""
@@ -54,7 +54,7 @@ class NamedDomains:
     """The domains named in an advertiser's ads, as far as their content has been read."""
 
     rows: tuple[NamedDomain, ...] = ()
-    """At most `MOST`, the most active first."""
+    """At most `MAX_NAMED_DOMAINS`, the most active first."""
     count: int = 0
     active: int = 0
     """The number of domains that active ads name."""
@@ -68,7 +68,7 @@ def read_named_domains(connection: Connection, advertiser_id: str, as_of: AsOf) 
         "target": advertiser_id,
         "quiet": as_of.bounds(Shown.ACTIVE).last_after,
         "until": end_of(as_of.until),
-        "most": MOST,
+        "most": MAX_NAMED_DOMAINS,
     }
     rows = connection.execute(_COUNT_BY_NAMED_DOMAIN, parameters).all()
     if not rows:

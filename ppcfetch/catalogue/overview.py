@@ -15,7 +15,7 @@ from ppcfetch.days import archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 
-BATCH = 500
+OVERVIEW_BATCH_SIZE = 500
 """This many domains are read per query."""
 
 # One row per requested domain, in the given order, with its totals and its largest advertiser.
@@ -54,7 +54,7 @@ ORDER BY domain LIMIT :count
 
 
 @dataclass(frozen=True, slots=True)
-class DomainRow:
+class DomainOverview:
     """A domain's numbers, as of its last complete check. None means unknown."""
 
     domain: str
@@ -73,14 +73,16 @@ class DomainRow:
     running_ads: int | None = None
 
 
-def read_rows(connection: Connection, domains: Sequence[DomainName]) -> Sequence[DomainRow]:
+def read_domain_overviews(
+    connection: Connection, domains: Sequence[DomainName]
+) -> Sequence[DomainOverview]:
     """Return a row for each domain in the same order, also for those never checked."""
     figures = figures_of_all(connection, domains)
     rows = connection.execute(
         _SELECT_OVERVIEW_ROWS, {"domains": [domain.name for domain in domains]}
     )
     return [
-        DomainRow(
+        DomainOverview(
             domain=domain.name,
             checked_at=row.checked_at,
             active=counts.active if row.checked_at else None,
@@ -101,5 +103,7 @@ def read_rows(connection: Connection, domains: Sequence[DomainName]) -> Sequence
 
 def checked_domains(connection: Connection, after: str = "") -> Sequence[DomainName]:
     """Return the next batch of domains that have a complete check, in alphabetical order."""
-    names = connection.scalars(_SELECT_CHECKED_DOMAINS, {"after": after, "count": BATCH})
+    names = connection.scalars(
+        _SELECT_CHECKED_DOMAINS, {"after": after, "count": OVERVIEW_BATCH_SIZE}
+    )
     return list(map(DomainName, names))

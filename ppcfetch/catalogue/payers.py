@@ -15,21 +15,21 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMAT_CODES
-from ppcfetch.catalogue.figures import HELD, SUMS, AsOf, Figures
-from ppcfetch.catalogue.titles import read_twins
+from ppcfetch.catalogue.figures import RECENT_COUNTS_SQL, TOTAL_ADS_SQL, AsOf, Figures
+from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.days import start_of_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.infrastructure.database.rows import as_named_tuples
-from ppcfetch.verdicts.accounts import read_accounts, seen_by
+from ppcfetch.verdicts.accounts import accounts_for_viewer, read_accounts
 from ppcfetch.verdicts.names import Likeness, likeness
-from ppcfetch.verdicts.rule import Account, Verdict, suggest
-from ppcfetch.verdicts.rule import Evidence as Evidence  # noqa: PLC0414 - also imported from here
-from ppcfetch.words import plain
+from ppcfetch.verdicts.rule import AdvertiserAccount, Verdict, suggest_verdict
+from ppcfetch.verdicts.rule import VerdictBasis as VerdictBasis  # noqa: PLC0414 - also imported from here
+from ppcfetch.words import sanitise_text
 
 DAY = timedelta(days=1)
-ELSEWHERE = 20
+MAX_OTHER_DOMAINS = 20
 """At most this many of an advertiser's other domains are loaded."""
 
 
@@ -39,7 +39,7 @@ def other_domains_sql(row: str) -> str:
         SELECT domain FROM domain_advertisers
         WHERE advertiser_id = {row}.advertiser_id AND domain <> {row}.domain
             AND {is_domain_sql("domain")}
-        ORDER BY ads DESC, domain LIMIT {ELSEWHERE}
+        ORDER BY ads DESC, domain LIMIT {MAX_OTHER_DOMAINS}
     )"""  # noqa: S608 -- our own names
 
 
@@ -62,7 +62,7 @@ SELECT listed.advertiser_id, advertisers.name, listed.ads, listed.first_shown, l
 FROM listed
 LEFT JOIN advertisers ON advertisers.advertiser_id = listed.advertiser_id
 CROSS JOIN LATERAL (
-    SELECT CAST({{held}} AS bigint) AS held, {SUMS} FROM ad_days
+    SELECT CAST({{held}} AS bigint) AS held, {RECENT_COUNTS_SQL} FROM ad_days
     WHERE domain = :domain AND advertiser_id = listed.advertiser_id AND day >= CAST(:since AS date)
         AND format = ANY(CAST(:formats AS smallint[]))
 ) counted
@@ -80,7 +80,7 @@ WHERE domain = :domain AND last_shown >= {start_of_sql("CAST(:since AS date)")}
 
 
 @dataclass(frozen=True, slots=True)
-class Payer:
+class PayingAdvertiser:
     """One of a domain's advertisers."""
 
     advertiser_id: str
@@ -92,10 +92,10 @@ class Payer:
     may_be_earlier: bool = False
     """Whether some of its ads have no first date, so that they may be older than `first_shown`."""
     elsewhere: tuple[DomainName, ...] = ()
-    """Other domains that it advertises, those with the most ads first, at most `ELSEWHERE`."""
+    """Up to `MAX_OTHER_DOMAINS` other domains that it advertises, with the most ads first."""
     verdict: Verdict | None = None
     """None if neither a user nor the automatic rule has decided."""
-    evidence: Evidence | None = None
+    evidence: VerdictBasis | None = None
     """The basis of the verdict, or `OTHER_NAME` if there is only the hint in `named`."""
     named: DomainName | None = None
     """Another domain that it advertises and that matches its name."""
@@ -104,7 +104,7 @@ class Payer:
     set_at: datetime | None = None
     is_hearsay: bool = False
     """Always false, since unrelated users' verdicts do not count. Kept for compatibility."""
-    account: Account = Account()
+    account: AdvertiserAccount = AdvertiserAccount()
     """The data from which `as_account` derived the verdict fields above."""
     twin_name: str | None = None
     """Set if another advertiser has the same name: "Oak Ltd (ID …123456)"."""
@@ -112,14 +112,14 @@ class Payer:
     @property
     def label(self) -> str:
         """The name to display."""
-        return self.twin_name or plain(self.name) or self.advertiser_id
+        return self.twin_name or sanitise_text(self.name) or self.advertiser_id
 
     @property
     def suggested(self) -> Verdict | None:
         """The likeliest verdict, or None if the advertiser already has a verdict."""
-        return None if self.verdict else suggest(self.account.record, len(self.elsewhere))
+        return None if self.verdict else suggest_verdict(self.account.record, len(self.elsewhere))
 
-    def as_account(self, account: Account) -> "Payer":
+    def as_account(self, account: AdvertiserAccount) -> "PayingAdvertiser":
         """Return a copy whose verdict fields are filled in from `account`."""
         user_verdict = account.said
         namesake = None
@@ -131,18 +131,18 @@ class Payer:
             self,
             account=account,
             verdict=account.verdict,
-            evidence=Evidence.OTHER_NAME if namesake else account.evidence,
+            evidence=VerdictBasis.OTHER_NAME if namesake else account.evidence,
             named=namesake,
             set_by=user_verdict.set_by if user_verdict else None,
             set_at=user_verdict.set_at if user_verdict else None,
         )
 
-    def without_hearsay(self, domain: DomainName) -> "Payer":  # noqa: ARG002
+    def without_hearsay(self, domain: DomainName) -> "PayingAdvertiser":  # noqa: ARG002
         """Return the advertiser unchanged. Kept for compatibility."""
         return self
 
 
-def read_payers(  # noqa: PLR0913 - keywords with defaults
+def read_domain_advertisers(  # noqa: PLR0913 - keywords with defaults
     connection: Connection,
     domain: DomainName,
     as_of: AsOf,
@@ -152,7 +152,7 @@ def read_payers(  # noqa: PLR0913 - keywords with defaults
     ad_format: AdFormat | None = None,
     only_recent: bool = False,
     viewer: int | None = None,
-) -> Sequence[Payer]:
+) -> Sequence[PayingAdvertiser]:
     """Return the `count` largest advertisers and those with IDs in `also`, most active first.
 
     With `ad_format`, the total number of ads (`Figures.held`) needs the counters of all days;
@@ -168,7 +168,9 @@ def read_payers(  # noqa: PLR0913 - keywords with defaults
         "since": as_of.quieter if recent_days_suffice else "-infinity",
         **as_of.values,
     }
-    total_sql = _TOTAL_MINUS_LATER_SQL if ad_format is None else "0" if only_recent else HELD
+    total_sql = (
+        _TOTAL_MINUS_LATER_SQL if ad_format is None else "0" if only_recent else TOTAL_ADS_SQL
+    )
     statement = _SELECT_ADVERTISERS.format(held=total_sql)
     advertisers = [
         _advertiser_from_row(
@@ -178,19 +180,21 @@ def read_payers(  # noqa: PLR0913 - keywords with defaults
     ]
     return [
         advertiser
-        for _domain, advertiser in identify(
+        for _domain, advertiser in add_verdicts_and_names(
             connection, [(domain, advertiser) for advertiser in advertisers], viewer
         )
     ]
 
 
-def identify(
-    connection: Connection, payers: Sequence[tuple[DomainName, Payer]], viewer: int | None
-) -> Sequence[tuple[DomainName, Payer]]:
+def add_verdicts_and_names(
+    connection: Connection,
+    payers: Sequence[tuple[DomainName, PayingAdvertiser]],
+    viewer: int | None,
+) -> Sequence[tuple[DomainName, PayingAdvertiser]]:
     """Add the viewer's verdicts and unambiguous names to (domain, advertiser) pairs."""
     keys = [(domain.name, advertiser.advertiser_id) for domain, advertiser in payers]
     accounts = read_accounts(connection, keys, viewer)
-    unique_names = read_twins(
+    unique_names = read_disambiguated_names(
         connection, {advertiser.advertiser_id for _domain, advertiser in payers}
     )
     return [
@@ -200,20 +204,23 @@ def identify(
 
 
 def with_own_verdicts(
-    connection: Connection, domain: DomainName, payers: Sequence[Payer], viewer: int | None
-) -> Sequence[Payer]:
+    connection: Connection,
+    domain: DomainName,
+    payers: Sequence[PayingAdvertiser],
+    viewer: int | None,
+) -> Sequence[PayingAdvertiser]:
     """Apply the viewer's verdicts to advertisers that were loaded for an anonymous visitor."""
     records = {
         (domain.name, advertiser.advertiser_id): advertiser.account.record for advertiser in payers
     }
-    accounts = seen_by(connection, records, viewer)
+    accounts = accounts_for_viewer(connection, records, viewer)
     return [
         advertiser.as_account(accounts[domain.name, advertiser.advertiser_id])
         for advertiser in payers
     ]
 
 
-def twins_among(payers: Collection[Payer]) -> Mapping[str, str]:
+def disambiguated_names(payers: Collection[PayingAdvertiser]) -> Mapping[str, str]:
     """Return unambiguous names by ID, for the advertisers that share their name with another."""
     return {
         advertiser.advertiser_id: advertiser.twin_name
@@ -223,7 +230,7 @@ def twins_among(payers: Collection[Payer]) -> Mapping[str, str]:
 
 
 def count_active_payers(
-    connection: Connection, domain: DomainName, as_of: AsOf, payers: Collection[Payer]
+    connection: Connection, domain: DomainName, as_of: AsOf, payers: Collection[PayingAdvertiser]
 ) -> int:
     """Count the domain's advertisers that had active ads (shown within 30 days) as of a day.
 
@@ -245,8 +252,8 @@ def has_name_of(name: str | None, domain: DomainName) -> bool:
     return likeness(name, domain) is Likeness.SAME
 
 
-def _advertiser_from_row(row: Row[Any], running: int) -> Payer:
-    return Payer(
+def _advertiser_from_row(row: Row[Any], running: int) -> PayingAdvertiser:
+    return PayingAdvertiser(
         advertiser_id=row.advertiser_id,
         name=row.name,
         ads=row.ads,

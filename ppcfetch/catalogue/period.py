@@ -13,12 +13,12 @@ from ppcfetch.words import _, day
 _DAY_PATTERN = re.compile("[0-9]{4}-[0-9]{2}-[0-9]{2}")
 _MAX_QUOTED_LENGTH = 40
 
-LOOKED_AT = 20_000
+MAX_SCANNED_ADS = 20_000
 """A page scans about this many ads at most when no counter or index can answer its filters.
 
 A period alone is counted exactly; combined with a filter such as "active", it needs a scan."""
 
-OVERLAPS = """
+IN_PERIOD_SQL = """
 (last_shown < CAST(:period_start AS timestamptz)) IS NOT TRUE
     AND (first_shown > CAST(:period_end AS timestamptz)) IS NOT TRUE
 """
@@ -73,7 +73,7 @@ class Period:
 
     @property
     def values(self) -> dict[str, datetime | None]:
-        """The SQL parameters of `OVERLAPS`."""
+        """The SQL parameters of `IN_PERIOD_SQL`."""
         return {"period_start": self.start, "period_end": self.end}
 
 

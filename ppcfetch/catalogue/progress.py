@@ -14,7 +14,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.archive.pace import read_pace
 from ppcfetch.catalogue.backlog import read_backlog
 from ppcfetch.catalogue.profiles import read_profiles
-from ppcfetch.catalogue.views import DomainPage, PreviewProgress, Waiting
+from ppcfetch.catalogue.views import DomainPage, PreviewProgress, WaitStatus
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import WaitReason
 from ppcfetch.fetching.permits.forecast import read_forecast
@@ -24,14 +24,14 @@ from ppcfetch.fetching.refresh.postgres.hold import read_any_pause
 from ppcfetch.fetching.refresh.postgres.promotion import awaits_visit
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.pool import Pool
-from ppcfetch.verdicts.store import version_of
+from ppcfetch.verdicts.store import verdicts_version_sql
 
-FETCHES = 10
+MAX_LISTED_FETCHES = 10
 
 # A revision is a string that changes with a domain's data, like an ETag. Storing a page of ads
 # updates the domain's row, and so its xmin.
 _REVISION_SQL = f"""
-concat(domains.xmin, ' ', domains.created_at, ' ', {version_of("domains.domain")}, ARRAY(
+concat(domains.xmin, ' ', domains.created_at, ' ', {verdicts_version_sql("domains.domain")}, ARRAY(
     SELECT mark FROM revisions WHERE domain IN (domains.domain, '') ORDER BY domain, mark
 ))
 """  # noqa: S608 -- our own text
@@ -69,7 +69,7 @@ _SELECT_LATEST_FETCHES = planned_once(f"""
 SELECT {FETCH_COLUMNS} FROM fetches WHERE domain = :domain ORDER BY id DESC LIMIT :count
 """)  # noqa: S608 -- our own names
 
-FETCH = text(f"SELECT {FETCH_COLUMNS} FROM fetches WHERE id = :id")  # noqa: S608 -- our own names
+SELECT_FETCH = text(f"SELECT {FETCH_COLUMNS} FROM fetches WHERE id = :id")  # noqa: S608 -- our own names
 
 _COUNT_READ_ADS = planned_once(
     "SELECT count(*) FROM ad_content WHERE domain = :domain AND state <> 'waiting'"
@@ -163,7 +163,7 @@ def read_state(connection: Connection, domain: DomainName, lease: timedelta) -> 
     if row.domain is None:
         return DomainPage(domain, row.now, known=False, advertiser=advertiser)
     fetch_rows = connection.execute(
-        _SELECT_LATEST_FETCHES, {"domain": domain.name, "count": FETCHES}
+        _SELECT_LATEST_FETCHES, {"domain": domain.name, "count": MAX_LISTED_FETCHES}
     )
     # Sort by end time: a retried check has an older ID, but is the one that users want to see.
     fetches = sorted(
@@ -171,7 +171,7 @@ def read_state(connection: Connection, domain: DomainName, lease: timedelta) -> 
     )
     complete = next((fetch for fetch in fetches if fetch.id == row.complete_fetch_id), None)
     if complete is None and row.complete_fetch_id is not None:
-        older_rows = connection.execute(FETCH, {"id": row.complete_fetch_id})
+        older_rows = connection.execute(SELECT_FETCH, {"id": row.complete_fetch_id})
         complete = next(map(fetch_of, older_rows), None)
     return DomainPage(
         domain=domain,
@@ -201,13 +201,13 @@ def read_revisions(connection: Connection, domains: Sequence[str]) -> Mapping[st
 
 def _read_wait_status(
     connection: Connection, fetch: Fetch | None, now: datetime, lease: timedelta
-) -> Waiting:
+) -> WaitStatus:
     """Return what a check waits for: a user's consent to spend more, a retry, or a worker."""
     if fetch and fetch.needs_consent:
         pace = read_pace(connection, pool=Pool.INTERACTIVE)
-        return Waiting(for_consent=True, stored_at=fetch.finished_at, pace=pace)
+        return WaitStatus(for_consent=True, stored_at=fetch.finished_at, pace=pace)
     if fetch is None or fetch.state is not FetchState.ACTIVE:
-        return Waiting()
+        return WaitStatus()
     job_row = (
         connection.execute(_SELECT_WAITING_JOB, {"id": fetch.job_id, "lease": lease})
         .mappings()
@@ -215,14 +215,14 @@ def _read_wait_status(
     )
     forecast = read_forecast(connection, fetch.job_id) if fetch.job_id else None
     if job_row is None:
-        return Waiting(pace=read_pace(connection, pool=Pool.INTERACTIVE), forecast=forecast)
+        return WaitStatus(pace=read_pace(connection, pool=Pool.INTERACTIVE), forecast=forecast)
     job = dict(job_row)
     pause = read_any_pause(connection, Pool(job["pool"]))
     is_automatic = fetch.reason is FetchReason.SCHEDULE and job["requester"].startswith("schedule")
     pace = read_pace(connection, pool=Pool(job["pool"]), is_automatic=is_automatic)
     is_promotable = job["pool"] == Pool.BULK and awaits_visit(connection, fetch.id)
     if job["due_at"] > now:
-        return Waiting(
+        return WaitStatus(
             resumes_at=job["due_at"],
             reason=WaitReason.of(job["wait_reason"]),
             stored_at=job["progressed_at"],
@@ -232,7 +232,7 @@ def _read_wait_status(
             awaits_visit=is_promotable,
         )
     pool_parameters = {"pool": job["pool"], "lease": lease}
-    return Waiting(
+    return WaitStatus(
         since=job["due_at"],
         ahead=connection.execute(_COUNT_JOBS_AHEAD, {**job, "most": MAX_AHEAD}).scalar_one(),
         running=connection.execute(_COUNT_RUNNING_JOBS, pool_parameters).scalar_one(),

@@ -2,7 +2,7 @@
 
 The domain's page groups and counts these ads, however old they are. The work grows with their
 number, not with all stored ads, so they are loaded as outlines: just the fields needed to count,
-group and sort, at a fifth of the cost. `read_whole` then loads the ads to be displayed.
+group and sort, at a fifth of the cost. `read_full_ads` then loads the ads to be displayed.
 """
 
 from collections.abc import Sequence
@@ -13,16 +13,16 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.activity.running import IS_LISTED
 from ppcfetch.archive.ad import Ad, AdFormat, Preview, PreviewKind
-from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS
+from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS_BY_CODE
 from ppcfetch.archive.content import Words
-from ppcfetch.catalogue.ads import AD, CONTENT, WITH_CONTENT, stored_ads
+from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, STORED_AD_COLUMNS, stored_ads
 from ppcfetch.catalogue.figures import AsOf, end_of
-from ppcfetch.catalogue.period import OVERLAPS
-from ppcfetch.catalogue.views import Content, ContentState, DomainQuery, Outline, StoredAd
+from ppcfetch.catalogue.period import IN_PERIOD_SQL
+from ppcfetch.catalogue.views import ContentState, DomainQuery, Outline, StoredAd, StoredContent
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 
-MOST_DIFFERENT = 10_000
+MAX_DISTINCT_ADS = 10_000
 """A page counts at most this many distinct ads, the most recently shown first."""
 _MAX_FETCH_ID = 2**63 - 1
 """Makes a placeholder ad count as still in the archive; the query already excluded removed ads."""
@@ -38,7 +38,7 @@ CROSS JOIN LATERAL (
 ) content
 WHERE true
 """
-FROM_CONTENT = """
+FROM_CONTENT_SQL = """
 ad_content content
 CROSS JOIN LATERAL (
     SELECT format, first_shown, last_shown, days_shown, last_fetch_id FROM ads
@@ -48,7 +48,7 @@ CROSS JOIN LATERAL (
 ) ad
 WHERE domain = :domain AND {chosen}
 """
-"""Joins `ad_content` to `ads`. Fill in `{chosen}` with the SQL from `conditions_of`."""
+"""Joins `ad_content` to `ads`. Fill in `{chosen}` with the SQL from `ad_filter_sql`."""
 
 # One row per group of duplicate ads, with the fields of `Outline` as its columns. The first of
 # `ids` represents the group: its most recently shown ad, preferably one with a picture.
@@ -72,7 +72,7 @@ ORDER BY last DESC NULLS LAST, content.advertiser_id, ids LIMIT :most
 """
 
 _SELECT_FULL_ADS = planned_once(f"""
-SELECT {AD}, advertisers.name, {CONTENT}
+SELECT {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS}
 FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[])) AS ad (advertiser, creative)
 CROSS JOIN LATERAL (
     SELECT * FROM ads
@@ -82,7 +82,7 @@ CROSS JOIN LATERAL (
 LEFT JOIN LATERAL (
     SELECT name FROM advertisers WHERE advertiser_id = kept.advertiser_id OFFSET 0
 ) advertisers ON true
-{WITH_CONTENT}
+{JOIN_CONTENT_SQL}
 """)  # noqa: S608 -- our own names
 
 _CONDITION_BY_FILTER = {
@@ -92,7 +92,7 @@ _CONDITION_BY_FILTER = {
     "first_until": "(first_shown > :first_until) IS NOT TRUE",
     "last_after": "last_shown > :last_after",
     "last_until": "(last_shown <= :last_until OR last_shown IS NULL)",
-    "period": OVERLAPS,
+    "period": IN_PERIOD_SQL,
     "is_listed": IS_LISTED,
 }
 
@@ -105,15 +105,15 @@ def read_outlines(
     Pass `is_short` if fewer ads match the time filter than the domain has read ads. The join can
     then start from the recent ads and skip older ones.
     """
-    conditions, parameters = conditions_of(query, as_of)
+    conditions, parameters = ad_filter_sql(query, as_of)
     is_recent = parameters["first_after"] or parameters["last_after"]
-    source = _FROM_ADS_SQL if is_short and query.on is None and is_recent else FROM_CONTENT
+    source = _FROM_ADS_SQL if is_short and query.on is None and is_recent else FROM_CONTENT_SQL
     statement = text(_SELECT_OUTLINES.format(source=source.format(chosen=conditions)))
-    rows = connection.execute(statement, parameters | {"most": MOST_DIFFERENT}).all()
+    rows = connection.execute(statement, parameters | {"most": MAX_DISTINCT_ADS}).all()
     return [Outline(advertiser, ids.split(" "), *fields) for advertiser, ids, *fields in rows]
 
 
-def read_whole(
+def read_full_ads(
     connection: Connection, domain: DomainName, outlines: Sequence[Outline]
 ) -> Sequence[StoredAd]:
     """Load the full ad for each outline that lacks it, and return all ads in the same order."""
@@ -133,12 +133,19 @@ def read_whole(
     ]
 
 
-def stand_in(domain: DomainName, outline: Outline) -> StoredAd:
+def placeholder_ad(domain: DomainName, outline: Outline) -> StoredAd:
     """Build a placeholder ad from an outline. It is fit for counting, but not for display."""
     creative_id, *copies = outline.ids
     dates = outline.first_shown, outline.last_shown, outline.days_shown
-    ad = Ad(outline.advertiser_id, creative_id, None, FORMATS[outline.format], *dates, _NO_PREVIEW)
-    content = Content(
+    ad = Ad(
+        outline.advertiser_id,
+        creative_id,
+        None,
+        FORMATS_BY_CODE[outline.format],
+        *dates,
+        _NO_PREVIEW,
+    )
+    content = StoredContent(
         state=ContentState(outline.state),
         words=Words(outline.headline, display_url=outline.named, landing_url=outline.landing_url),
         wording=outline.wording,
@@ -149,7 +156,7 @@ def stand_in(domain: DomainName, outline: Outline) -> StoredAd:
     return StoredAd(domain, ad, 0, _MAX_FETCH_ID, None, content, tuple(copies))
 
 
-def conditions_of(query: DomainQuery, as_of: AsOf) -> tuple[str, dict[str, Any]]:
+def ad_filter_sql(query: DomainQuery, as_of: AsOf) -> tuple[str, dict[str, Any]]:
     """Return an SQL condition for the query's time, format and advertiser, and its parameters."""
     bounds = as_of.bounds(query.shown)
     parameters = {
@@ -171,10 +178,10 @@ def conditions_of(query: DomainQuery, as_of: AsOf) -> tuple[str, dict[str, Any]]
 
 def format_codes(ad_format: AdFormat | None) -> list[int]:
     """Return a list with the format's database code, or with all codes for None."""
-    return sorted(FORMATS) if ad_format is None else [FORMAT_CODES[ad_format]]
+    return sorted(FORMATS_BY_CODE) if ad_format is None else [FORMAT_CODES[ad_format]]
 
 
-def is_blank(content: Content) -> bool:
+def is_blank(content: StoredContent) -> bool:
     """Return whether nothing is known of an ad's content. `read_outlines` omits such ads."""
     fields = (content.wording, content.look, content.countries, content.platforms)
     return content.state is ContentState.WAITING and all(field is None for field in fields)

@@ -13,16 +13,16 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.catalogue.ads import list_ads
 from ppcfetch.catalogue.coverage import Coverage, read_coverage
-from ppcfetch.catalogue.domain_page import largest_advertisers, read_details
-from ppcfetch.catalogue.export import FileFormat, Selection, export_ads, export_gaps
+from ppcfetch.catalogue.domain_page import fill_domain_page, largest_advertisers
+from ppcfetch.catalogue.export import ExportSelection, FileFormat, export_ads, export_gaps
 from ppcfetch.catalogue.pages.ad import AdPage, read_ad
 from ppcfetch.catalogue.pages.advertiser import AdvertiserPage, read_advertiser
-from ppcfetch.catalogue.progress import FETCH, read_progress, read_state
+from ppcfetch.catalogue.progress import SELECT_FETCH, read_progress, read_state
 from ppcfetch.catalogue.running import read_as_of_for
 from ppcfetch.catalogue.views import (
     AdList,
     AdQuery,
-    Counts,
+    CatalogueTotals,
     DomainPage,
     DomainQuery,
     DomainSummary,
@@ -104,14 +104,14 @@ class Catalogue:
     def domain_page(self, query: DomainQuery, *, outlined: bool = False) -> DomainPage:
         """Return the data for a domain's page, with the newest ads that match the query.
 
-        `outlined` is faster: further ads come only as lightweight `Choice.outlines`.
+        `outlined` is faster: further ads come only as lightweight `MatchingAds.outlines`.
         """
         query = replace(query, advertiser_id=_replace_nul(query.advertiser_id))
         with snapshot(self._engine) as connection:
             page = read_progress(connection, query.domain, self._lease)
             if not page.ads:
                 return page
-            return read_details(connection, page, query, self._window, outlined=outlined)
+            return fill_domain_page(connection, page, query, self._window, outlined=outlined)
 
     def ads(self, query: AdQuery, limit: int) -> AdList:
         """Return one page of all ads of a domain. An invalid page token is ignored."""
@@ -126,12 +126,12 @@ class Catalogue:
             as_of = read_as_of_for(connection, query.domain, query.shown)
             return read_coverage(connection, query, as_of)
 
-    def export(self, selection: Selection, file_format: FileFormat) -> Iterator[bytes]:
+    def export(self, selection: ExportSelection, file_format: FileFormat) -> Iterator[bytes]:
         """Stream a file with the selected ads in chunks, however many there are."""
         selection = replace(selection, advertiser_id=_replace_nul(selection.advertiser_id))
         return export_ads(self._engine, selection, file_format)
 
-    def export_gaps(self, selections: Iterable[Selection]) -> Sequence[str]:
+    def export_gaps(self, selections: Iterable[ExportSelection]) -> Sequence[str]:
         """Return warnings about ads that lack the dates or platforms that exports filter by."""
         ads = known_ads = undated = 0
         for selection in selections:
@@ -174,16 +174,18 @@ class Catalogue:
     def fetch(self, fetch_id: int) -> Fetch:
         """Return a check by its ID. Raises: NotFound."""
         with snapshot(self._engine) as connection:
-            row = connection.execute(FETCH, {"id": fetch_id}).one_or_none()
+            row = connection.execute(SELECT_FETCH, {"id": fetch_id}).one_or_none()
         if row is None:
             raise NotFound(f"there is no fetch {fetch_id}")
         return fetch_of(row)
 
-    def counts(self) -> Counts:
+    def counts(self) -> CatalogueTotals:
         """Return how much is stored altogether. Large numbers are estimates."""
         with snapshot(self._engine) as connection:
             row = connection.execute(_SELECT_TOTALS, {"small": _EXACT_COUNT_LIMIT}).one()
-        return Counts(domains=int(row.domains), advertisers=int(row.advertisers), ads=int(row.ads))
+        return CatalogueTotals(
+            domains=int(row.domains), advertisers=int(row.advertisers), ads=int(row.ads)
+        )
 
     def summary(self, domain: DomainName) -> DomainSummary:
         """Return the domain's number of ads and its largest advertisers. Raises: NotFound."""

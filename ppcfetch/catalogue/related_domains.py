@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Sequence
 from sqlalchemy import Connection
 
 from ppcfetch.catalogue.domain_index import without_unlisted
-from ppcfetch.catalogue.payers import Payer
+from ppcfetch.catalogue.payers import PayingAdvertiser
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.verdicts.rule import Verdict
@@ -16,7 +16,7 @@ SELECT advertiser_id FROM advertisers WHERE advertiser_id = ANY(CAST(:ids AS tex
 """)
 
 
-def rank_other_domains(advertisers: Iterable[Payer]) -> Sequence[tuple[DomainName, int]]:
+def rank_other_domains(advertisers: Iterable[PayingAdvertiser]) -> Sequence[tuple[DomainName, int]]:
     """Return the advertisers' other domains, each with how many of these advertisers it has.
 
     The domain with the most comes first. Among equals, those of earlier advertisers come first.
@@ -26,7 +26,7 @@ def rank_other_domains(advertisers: Iterable[Payer]) -> Sequence[tuple[DomainNam
 
 
 def read_related_domains(
-    connection: Connection, advertisers: Collection[Payer]
+    connection: Connection, advertisers: Collection[PayingAdvertiser]
 ) -> Sequence[DomainName]:
     """Return the advertisers' other domains that a page may recommend, the closest first.
 

@@ -5,11 +5,11 @@ from datetime import date, timedelta
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.activity.counting import running_from
+from ppcfetch.activity.counting import group_running_ads
 from ppcfetch.activity.running import RunningAds
 from ppcfetch.activity.store import read_running
 from ppcfetch.catalogue.figures import AsOf, Shown, read_as_of
-from ppcfetch.days import LAG, start_of
+from ppcfetch.days import ARCHIVE_LAG, start_of
 from ppcfetch.domains.domain_name import DomainName
 
 _COUNT_RECENTLY_SHOWN = text("""
@@ -26,10 +26,10 @@ def with_running(connection: Connection, domain: DomainName, as_of: AsOf) -> AsO
     """Return `as_of` with `running` set from the stored count, or else from the daily counters."""
     running = read_running(connection, domain.name)
     if running is None:
-        first_day = max(as_of.day - LAG, (as_of.removed_on or date.min) + timedelta(days=1))
+        first_day = max(as_of.day - ARCHIVE_LAG, (as_of.removed_on or date.min) + timedelta(days=1))
         parameters = {"domain": domain.name, "first": first_day, "since": start_of(first_day)}
         rows = connection.execute(_COUNT_RECENTLY_SHOWN, parameters)
-        running = RunningAds(start_of(first_day), running_from(rows))
+        running = RunningAds(start_of(first_day), group_running_ads(rows))
     return replace(as_of, running=running)
 
 

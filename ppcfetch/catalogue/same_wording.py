@@ -10,13 +10,13 @@ from datetime import datetime
 
 from sqlalchemy import Connection
 
-from ppcfetch.catalogue.ads import AD, CONTENT, WITH_CONTENT, stored_ad
+from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, STORED_AD_COLUMNS, stored_ad
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import wordings
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.text.folding import wording_key
 
-ALIKE = 10
+MAX_SIMILAR_ADS = 10
 """If no older ad has exactly the same headline, up to this many similar ads are returned."""
 
 # The older ads that may have the wording of the row `asked`. An ad's stored key (`wording`) ignores
@@ -42,7 +42,7 @@ WHERE worded.domain = asked.domain AND worded.wording IS NOT NULL
 
 # For each query: one older ad with the same headline, or else the candidates closest in length.
 _SELECT_OLDER_ADS = planned_once(f"""
-SELECT {AD}, advertisers.name, {CONTENT}
+SELECT {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS}
 FROM unnest(
     CAST(:domains AS text[]), CAST(:headlines AS text[]), CAST(:keys AS text[]),
     CAST(:digits AS text[]), CAST(:known AS bigint[]), CAST(:before AS timestamptz[]),
@@ -53,18 +53,18 @@ CROSS JOIN LATERAL (
     SELECT * FROM same UNION ALL (
         {_CANDIDATES_SQL} AND NOT EXISTS (SELECT FROM same)
         ORDER BY abs(coalesce(length(worded.headline), 0) - coalesce(length(asked.headline), 0))
-        LIMIT {ALIKE}
+        LIMIT {MAX_SIMILAR_ADS}
     )
 ) kept
 LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
-{WITH_CONTENT}
+{JOIN_CONTENT_SQL}
 """)  # noqa: S608 -- our own text
 
 _NON_DIGITS_PATTERN = re.compile("[^0-9]+")
 
 
 @dataclass(frozen=True, slots=True)
-class Question:
+class WordingQuery:
     """A search for older ads of the same domain with the wording of `ad`."""
 
     ad: StoredAd
@@ -76,7 +76,7 @@ class Question:
     """If set, only ads that were still shown after this time count."""
 
 
-def read_older(connection: Connection, questions: Collection[Question]) -> Sequence[StoredAd]:
+def read_older(connection: Connection, questions: Collection[WordingQuery]) -> Sequence[StoredAd]:
     """Return a few older ads per query. Some only begin alike; `wordings` separates those."""
     if not questions:
         return ()
@@ -102,7 +102,7 @@ def read_repeats(
 ) -> frozenset[str]:
     """Return the IDs of the ads whose wording predates `before`, and of their older matches."""
     groups = wordings(ads)
-    older = read_older(connection, [Question(group.ads[0], before) for group in groups])
+    older = read_older(connection, [WordingQuery(group.ads[0], before) for group in groups])
     return frozenset(
         creative_id
         for wording in wordings((*(stored for group in groups for stored in group.ads), *older))

@@ -7,30 +7,38 @@ from collections.abc import Iterable, Mapping
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.catalogue.figures import ACTIVE, ALL_ADVERTISERS, RECENT, SUMS, Figures
+from ppcfetch.catalogue.figures import (
+    ACTIVE_PERIOD,
+    ALL_ADVERTISERS,
+    RECENT_COUNTS_SQL,
+    RECENT_PERIOD,
+    Figures,
+)
 from ppcfetch.days import archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
 
 # A comparison with `clock_timestamp()`, which is volatile, could not be an index condition.
 CHECKED_ON = archive_day_sql("coalesce(domains.checked_at, now())")
 _TAKEN_DOWN_ON = "(SELECT max(day) FROM removals WHERE removals.domain = domains.domain)"
-ACTIVE_AFTER = f"greatest({CHECKED_ON} - {ACTIVE.days}, {_TAKEN_DOWN_ON})"
+ACTIVE_AFTER = f"greatest({CHECKED_ON} - {ACTIVE_PERIOD.days}, {_TAKEN_DOWN_ON})"
 """`AsOf.quiet` for a row of `domains`: ads that were last shown after this day are active."""
 
 # Computes the cut-off dates of `AsOf` as columns, where a single-domain query binds parameters.
-WITH_FIGURES = f"""
+JOIN_FIGURES_SQL = f"""
 CROSS JOIN LATERAL (
     SELECT CAST('infinity' AS date) AS until, greatest(week_ago, taken_down_on) AS recent,
-        greatest(week_ago + {RECENT.days} - {ACTIVE.days}, taken_down_on) AS quiet,
+        greatest(week_ago + {RECENT_PERIOD.days} - {ACTIVE_PERIOD.days}, taken_down_on) AS quiet,
         greatest(
-            week_ago - {ACTIVE.days}, CASE WHEN taken_down_on <= week_ago THEN taken_down_on END
+            week_ago - {ACTIVE_PERIOD.days},
+                CASE WHEN taken_down_on <= week_ago THEN taken_down_on END
         ) AS quieter
     FROM (
-        SELECT {CHECKED_ON} - {RECENT.days} AS week_ago, {_TAKEN_DOWN_ON} AS taken_down_on OFFSET 0
+        SELECT {CHECKED_ON} - {RECENT_PERIOD.days} AS week_ago,
+            {_TAKEN_DOWN_ON} AS taken_down_on OFFSET 0
     ) days
 ) bounds
 CROSS JOIN LATERAL (
-    SELECT {SUMS.replace(":", "bounds.")} FROM ad_days
+    SELECT {RECENT_COUNTS_SQL.replace(":", "bounds.")} FROM ad_days
     WHERE domain = asked.domain AND advertiser_id = asked.advertiser_id AND day > bounds.quieter
 ) counted
 """  # noqa: S608 -- our own names
@@ -40,7 +48,7 @@ _SELECT_FIGURES = text(f"""
 SELECT asked.domain, asked.advertiser_id, counted.*
 FROM unnest(CAST(:domains AS text[]), CAST(:advertisers AS text[])) AS asked (domain, advertiser_id)
 JOIN domains ON domains.domain = asked.domain
-{WITH_FIGURES}
+{JOIN_FIGURES_SQL}
 """)  # noqa: S608 -- our own names
 
 

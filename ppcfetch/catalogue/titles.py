@@ -11,7 +11,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.verdicts.names import brand_name
-from ppcfetch.words import _, plain
+from ppcfetch.words import _, sanitise_text
 
 ID_DIGITS = 6
 
@@ -48,10 +48,10 @@ def short_id(advertiser_id: str) -> str:
 
 def id_first(name: str | None, advertiser_id: str) -> str:
     """Return "ID …123456 Oak Ltd", so that the ID survives where long labels are truncated."""
-    return f"{short_id(advertiser_id)} {plain(name)}"
+    return f"{short_id(advertiser_id)} {sanitise_text(name)}"
 
 
-def read_twins(connection: Connection, ids: Collection[str]) -> Mapping[str, str]:
+def read_disambiguated_names(connection: Connection, ids: Collection[str]) -> Mapping[str, str]:
     """Return display names by ID, only for the advertisers that share their name with another."""
     rows = connection.execute(_SELECT_LABELS, {"ids": list(ids)}).all() if ids else ()
     return {key: _name_with_id(key, name) for key, name, is_shared in rows if is_shared}
@@ -61,12 +61,13 @@ def read_advertiser_names(connection: Connection, ids: Collection[str]) -> Mappi
     """Return the display names of stored advertisers by ID. A hidden advertiser's is empty."""
     rows = connection.execute(_SELECT_LABELS, {"ids": list(ids)}).all() if ids else ()
     return {
-        key: _name_with_id(key, name) if is_shared else plain(name) for key, name, is_shared in rows
+        key: _name_with_id(key, name) if is_shared else sanitise_text(name)
+        for key, name, is_shared in rows
     }
 
 
 def _name_with_id(advertiser_id: str, name: str) -> str:
-    return f"{plain(name)} ({short_id(advertiser_id)})"
+    return f"{sanitise_text(name)} ({short_id(advertiser_id)})"
 
 
 def read_names(connection: Connection, targets: Collection[DomainName]) -> Mapping[str, str | None]:

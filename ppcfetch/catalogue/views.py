@@ -14,13 +14,13 @@ from typing import NamedTuple
 from ppcfetch.activity.levels import Activity
 from ppcfetch.archive.ad import Ad, AdFormat, Advertiser, TotalRange
 from ppcfetch.archive.ad_codes import FORMAT_CODES
-from ppcfetch.archive.content import Source, Words
+from ppcfetch.archive.content import Words, WordsOrigin
 from ppcfetch.archive.pace import Pace
 from ppcfetch.archive.placements import is_looked_up
 from ppcfetch.catalogue.backlog import Backlog
 from ppcfetch.catalogue.figures import AsOf, Bounds, Figures, Shown
 from ppcfetch.catalogue.named_domains import NamedDomains
-from ppcfetch.catalogue.payers import Payer
+from ppcfetch.catalogue.payers import PayingAdvertiser
 from ppcfetch.catalogue.period import Period
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import WaitReason
@@ -29,7 +29,7 @@ from ppcfetch.fetching.refresh.early_count import EarlyCount
 from ppcfetch.fetching.refresh.fetch import Fetch, Freshness
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
-from ppcfetch.words import plain
+from ppcfetch.words import sanitise_text
 
 
 class AdSort(StrEnum):
@@ -46,7 +46,7 @@ class AdSort(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Waiting:
+class WaitStatus:
     """What a check is waiting for before it can request more ads."""
 
     since: datetime | None = None
@@ -113,13 +113,13 @@ class StoredPicture:
 
 
 @dataclass(frozen=True, slots=True)
-class Content:
+class StoredContent:
     """An ad's text, picture, countries and platforms, as far as they are known."""
 
     state: ContentState = ContentState.WAITING
     problem: str | None = None
     """A message for users on why the preview could not be read."""
-    source: Source | None = None
+    source: WordsOrigin | None = None
     """Where the text came from; None if there is no text."""
     words: Words = Words()  # noqa: RUF009 - frozen
     picture: StoredPicture | None = None
@@ -156,7 +156,7 @@ class StoredAd:
     first_fetch_id: int
     last_fetch_id: int
     changed_fetch_id: int | None
-    content: Content = Content()
+    content: StoredContent = StoredContent()
     copies: tuple[str, ...] = ()
     """The IDs of duplicate ads that this ad represents. Its dates then span them all."""
     newest_start: datetime | None = None
@@ -276,7 +276,7 @@ class DomainQuery:
 
     @property
     def needs_content(self) -> bool:
-        """Whether a filter needs an ad's `Content`, which is not known for all ads."""
+        """Whether a filter needs an ad's `StoredContent`, which is not known for all ads."""
         return bool(self.country or self.place or self.platform)
 
 
@@ -292,7 +292,7 @@ class Facet(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Absence:
+class PlacementAbsence:
     """Ads that had not been shown in a country, or on a platform, when they were looked up."""
 
     placement: str
@@ -303,7 +303,7 @@ class Absence:
 
 
 @dataclass(frozen=True, slots=True)
-class Choice:
+class MatchingAds:
     """The newest ads that match a query, with the counts that are shown beside its filters."""
 
     ads: tuple[StoredAd, ...] = ()
@@ -328,7 +328,7 @@ class Choice:
     """Whether more ads may be in the period than `counts` says."""
     outlined: tuple[Outline, ...] | None = None
     """The value of `outlines`, if it is already computed."""
-    absences: tuple[Absence, ...] = ()
+    absences: tuple[PlacementAbsence, ...] = ()
     """The ads that the chosen country and platform rule out."""
 
     @property
@@ -368,7 +368,7 @@ class DomainPage:
     """The latest checks, newest first."""
     complete: Fetch | None = None
     """The latest complete check."""
-    waiting: Waiting = Waiting()
+    waiting: WaitStatus = WaitStatus()
     previews: PreviewProgress = PreviewProgress()
 
     as_of: AsOf | None = None
@@ -376,14 +376,14 @@ class DomainPage:
     read_back_to: date | None = None
     """Until a check is complete: the day after which all shown ads are stored."""
     figures: Mapping[AdFormat, Figures] = field(default_factory=dict)
-    payers: tuple[Payer, ...] = ()
+    payers: tuple[PayingAdvertiser, ...] = ()
     """The advertisers with the most ads or the newest ads; the most active first."""
     active_payers: int = 0
     months: Mapping[date, int] = field(default_factory=dict)
     """Ads by the month in which they were first shown, oldest month first."""
     newest: tuple[StoredAd, ...] = ()
     """The ads that were first shown most recently."""
-    choice: Choice = Choice()
+    choice: MatchingAds = MatchingAds()
 
     backlog: Backlog = field(default_factory=Backlog)
     """Part of the progress, as is the revision."""
@@ -417,7 +417,9 @@ class DomainPage:
     @property
     def title(self) -> str:
         """The display name of the domain or advertiser."""
-        return plain(self.advertiser.name if self.advertiser else None) or self.domain.unicode
+        return (
+            sanitise_text(self.advertiser.name if self.advertiser else None) or self.domain.unicode
+        )
 
     @property
     def is_unknown_advertiser(self) -> bool:
@@ -462,7 +464,7 @@ class AdQuery:
 
 
 @dataclass(frozen=True, slots=True)
-class Counts:
+class CatalogueTotals:
     """How much is stored altogether."""
 
     domains: int

@@ -16,22 +16,22 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.placements import PLATFORM_NAMES
 from ppcfetch.catalogue.ads import list_ads, newest_ads, unread_or_young_ads
 from ppcfetch.catalogue.coverage import count_by_format, count_undated
-from ppcfetch.catalogue.figures import AsOf, Bounds, Shown, end_of, new_from, read_figures
-from ppcfetch.catalogue.payers import read_payers
+from ppcfetch.catalogue.figures import AsOf, Bounds, Shown, end_of, new_ad_cutoff, read_figures
+from ppcfetch.catalogue.payers import read_domain_advertisers
 from ppcfetch.catalogue.read_ads import (
-    MOST_DIFFERENT,
+    MAX_DISTINCT_ADS,
     is_blank,
+    placeholder_ad,
+    read_full_ads,
     read_outlines,
-    read_whole,
-    stand_in,
 )
 from ppcfetch.catalogue.views import (
     AdQuery,
     AdSort,
-    Choice,
     DomainPage,
     DomainQuery,
     Facet,
+    MatchingAds,
     Outline,
     StoredAd,
 )
@@ -39,38 +39,40 @@ from ppcfetch.catalogue.wordings import landing_page
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 
-PAYERS = 50
-FEW_PAYERS = 15
-"""Replaces `PAYERS` as the limit when each advertiser needs the counters of many days."""
+MAX_PAGE_ADVERTISERS = 50
+MAX_HISTORY_ADVERTISERS = 15
+"""Replaces `MAX_PAGE_ADVERTISERS` when each advertiser needs the counters of many days."""
 _CURRENT_KINDS = frozenset({Shown.RUNNING, Shown.ACTIVE})
 
 
-def read_choice(connection: Connection, page: DomainPage, query: DomainQuery, count: int) -> Choice:
+def read_matching_ads(
+    connection: Connection, page: DomainPage, query: DomainQuery, count: int
+) -> MatchingAds:
     """Return up to `count` of the newest matching ads, with the counts for each filter value."""
     choice = _select_ads(connection, page, query, count, is_outlined=False)
     if choice.outlined is None:
         return choice
-    grouped = tuple(read_whole(connection, page.domain, choice.outlined))
+    grouped = tuple(read_full_ads(connection, page.domain, choice.outlined))
     return replace(choice, grouped=grouped, outlined=None)
 
 
-def outline_choice(
+def read_matching_outlines(
     connection: Connection, page: DomainPage, query: DomainQuery, count: int
-) -> Choice:
-    """Like `read_choice`, but leave most ads of a large domain as outlines."""
+) -> MatchingAds:
+    """Like `read_matching_ads`, but leave most ads of a large domain as outlines."""
     choice = _select_ads(connection, page, query, count, is_outlined=True)
     return replace(choice, outlined=tuple(choice.outlines))
 
 
 def _select_ads(
     connection: Connection, page: DomainPage, query: DomainQuery, count: int, *, is_outlined: bool
-) -> Choice:
+) -> MatchingAds:
     as_of = page.as_of or AsOf(archive_day(page.now))
     undated = count_undated(connection, query)
     if page.ads <= count:
         all_ads = newest_ads(connection, AdQuery(page.domain), count)
-        filtered = choose(all_ads, query, as_of)
-        return Choice(
+        filtered = filter_ads(all_ads, query, as_of)
+        return MatchingAds(
             tuple(filtered.matching),
             at_other_times=tuple(filtered.at_other_times),
             counts=filtered.counts,
@@ -93,8 +95,8 @@ def _select_ads(
     else:
         recent = reader.recent()
         ads, is_complete = reader.matching(recent)
-    newest = filtered = choose(ads, query, as_of)
-    filtered_recent = newest if ads is recent else choose(recent, query, as_of)
+    newest = filtered = filter_ads(ads, query, as_of)
+    filtered_recent = newest if ads is recent else filter_ads(recent, query, as_of)
     groups: Sequence[Outline] = ()
     outlined = None
     # Older ads may match too, so filter the outlines of all read ads.
@@ -103,7 +105,7 @@ def _select_ads(
         groups = read_outlines(connection, query, as_of, is_short=shown_count < page.previews.read)
         unread = [stored for stored in ads if is_blank(stored.content)]
         ads = (*_merge_for_filtering(page.domain, groups), *unread)
-        filtered = choose(ads, query, as_of)
+        filtered = filter_ads(ads, query, as_of)
         matching_ids = {key for stored in filtered.matching for key in stored.ids}
         outlined = tuple(
             outline
@@ -116,14 +118,14 @@ def _select_ads(
     # The daily counters know nothing of countries, platforms and landing pages.
     if not query.needs_content:
         counts.update(counters)
-    return Choice(
+    return MatchingAds(
         tuple(newest.matching),
         is_complete,
         at_other_times=tuple(filtered_recent.at_other_times),
         counts=counts,
         grouped=None if is_complete else (),
         outlined=outlined,
-        is_cut=len(groups) >= MOST_DIFFERENT,
+        is_cut=len(groups) >= MAX_DISTINCT_ADS,
         known=_count_known_values(
             ads, filtered, query, as_of, total=counters[Facet.SHOWN][query.shown]
         ),
@@ -140,14 +142,16 @@ def _merge_for_filtering(domain: DomainName, outlines: Iterable[Outline]) -> Seq
         platforms = None if outline.platforms is None else tuple(outline.platforms)
         groups[outline.landing_url, countries, platforms, *outline.looked_up].append(outline)
     return [
-        stand_in(domain, group[0]._replace(ids=[key for outline in group for key in outline.ids]))
+        placeholder_ad(
+            domain, group[0]._replace(ids=[key for outline in group for key in outline.ids])
+        )
         for group in groups.values()
     ]
 
 
 def _count_known_values(
     ads: Iterable[StoredAd],
-    filtered: "Chosen",
+    filtered: "FilteredAds",
     query: DomainQuery,
     as_of: AsOf,
     *,
@@ -160,7 +164,7 @@ def _count_known_values(
     """
     candidates = filtered.matching
     if query.needs_content:
-        candidates = choose(
+        candidates = filter_ads(
             ads, replace(query, country=None, platform=None, place=None), as_of
         ).matching
     placements = {Facet.COUNTRY: query.country, Facet.PLATFORM: query.platform}
@@ -184,7 +188,7 @@ def _count_known_values(
 
 
 @dataclass(slots=True)
-class Chosen:
+class FilteredAds:
     """The result of filtering ads in memory."""
 
     matching: list[StoredAd] = field(default_factory=list)
@@ -196,10 +200,10 @@ class Chosen:
     """Per facet and value: how many ads would match if only that filter changed."""
 
 
-def choose(ads: Iterable[StoredAd], query: DomainQuery, as_of: AsOf) -> Chosen:
+def filter_ads(ads: Iterable[StoredAd], query: DomainQuery, as_of: AsOf) -> FilteredAds:
     """Apply the query's filters to the ads, and count the matches for each facet value."""
     filters = [(facet, value) for facet in Facet if (value := getattr(query, facet.value))]
-    result = Chosen()
+    result = FilteredAds()
     counts = result.counts
     counts[Facet.SHOWN].update(dict.fromkeys(Shown, 0))
     for stored in ads:
@@ -255,7 +259,7 @@ class _NewestAdsReader:
         )
         query = self._list_query(AdSort.LAST_SHOWN)
         return tuple(
-            unread_or_young_ads(self._connection, query, self._count, new_from(oldest_check))
+            unread_or_young_ads(self._connection, query, self._count, new_ad_cutoff(oldest_check))
         )
 
     def matching(self, recent: tuple[StoredAd, ...]) -> tuple[tuple[StoredAd, ...], bool]:
@@ -313,11 +317,11 @@ def _read_facet_counts(
     if query.format is not None:
         is_recent = query.shown in {*_CURRENT_KINDS, Shown.NEW, Shown.QUIET}
         advertisers = tuple(
-            read_payers(
+            read_domain_advertisers(
                 connection,
                 page.domain,
                 as_of,
-                count=PAYERS if is_recent else FEW_PAYERS,
+                count=MAX_PAGE_ADVERTISERS if is_recent else MAX_HISTORY_ADVERTISERS,
                 ad_format=query.format,
                 only_recent=is_recent,
             )

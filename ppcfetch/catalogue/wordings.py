@@ -18,13 +18,13 @@ from functools import lru_cache
 from urllib.parse import unquote, urlsplit
 
 from ppcfetch.archive.ad import Ad
-from ppcfetch.catalogue.views import Content, Outline, StoredAd
+from ppcfetch.catalogue.views import Outline, StoredAd, StoredContent
 from ppcfetch.text.folding import wording_key
 
 ALIKE_BITS = 4
 """Hashes that differ in at most this many bits show the same picture, perhaps re-encoded."""
 _HASH_MASK = 2**64 - 1
-MAX_PLACE_LENGTH = 60
+MAX_LANDING_LENGTH = 60
 _NUMBER_PATTERN = re.compile(r"\d+")
 _WORD_PATTERN = re.compile(
     r"\s*[\u3040-\u30ff\u3400-\u9fff]|\s*[^\s\u3040-\u30ff\u3400-\u9fff]+\s*"
@@ -32,7 +32,7 @@ _WORD_PATTERN = re.compile(
 """Matches a word with the space around it. Each Chinese or Japanese character counts as a word."""
 _DASHES_TO_HYPHEN = dict.fromkeys(range(0x2010, 0x2016), "-")
 
-Alike = Sequence[Outline]
+OutlineGroup = Sequence[Outline]
 """A group of duplicate ads, like `SameAds` but as outlines."""
 
 
@@ -59,24 +59,24 @@ class SameAds:
         return next((stored for stored in self.ads if stored.content.picture), self.ads[0])
 
     @property
-    def content(self) -> Content:
+    def content(self) -> StoredContent:
         """The text and picture of the representative ad."""
         return self.face.content
 
     @property
     def first_shown(self) -> datetime | None:
         """The earliest start of any ad; None if any ad's start is unknown."""
-        return earliest([stored.ad for stored in self.ads])
+        return earliest_shown([stored.ad for stored in self.ads])
 
     @property
     def last_shown(self) -> datetime | None:
         """The latest time at which any ad was shown."""
-        return latest([stored.ad for stored in self.ads])
+        return latest_shown([stored.ad for stored in self.ads])
 
     @property
     def days_shown(self) -> int | None:
         """The largest number of days on which a single ad was shown."""
-        return longest([stored.ad for stored in self.ads])
+        return max_days_shown([stored.ad for stored in self.ads])
 
     @property
     def countries(self) -> tuple[str, ...]:
@@ -91,7 +91,7 @@ class SameAds:
 
 
 @dataclass(frozen=True, slots=True)
-class Change:
+class DiffSegment:
     """A segment of a text diff: unchanged, removed or added."""
 
     text: str
@@ -101,7 +101,7 @@ class Change:
     """Whether the new text has it."""
 
 
-def fold_ads(ads: Iterable[StoredAd]) -> Sequence[SameAds]:
+def group_into_cards(ads: Iterable[StoredAd]) -> Sequence[SameAds]:
     """Group fully loaded ads into cards; see `by_card`."""
     return list(map(_group_from_outlines, by_card(map(Outline.of, ads))))
 
@@ -111,7 +111,7 @@ def wordings(ads: Iterable[StoredAd]) -> Sequence[SameAds]:
     return list(map(_group_from_outlines, by_wording(map(Outline.of, ads))))
 
 
-def by_card(ads: Iterable[Outline]) -> Sequence[Alike]:
+def by_card(ads: Iterable[Outline]) -> Sequence[OutlineGroup]:
     """Group outlines into cards, keeping the input order.
 
     A card's ads share advertiser, format and named domain, and have the same text or else the same
@@ -130,7 +130,7 @@ def by_card(ads: Iterable[Outline]) -> Sequence[Alike]:
     return list(groups.values())
 
 
-def by_wording(ads: Iterable[Outline]) -> Sequence[Alike]:
+def by_wording(ads: Iterable[Outline]) -> Sequence[OutlineGroup]:
     """Group outlines by wording across advertisers, omitting ads without text.
 
     Equal headlines count as the same wording, since most pictures of ads show no other text.
@@ -148,7 +148,7 @@ def headline_key(headline: str | None) -> tuple[str | None, tuple[str, ...]]:
     return wording_key(headline, None), _numbers_in(headline)
 
 
-def earliest(ads: Sequence[Ad | Outline]) -> datetime | None:
+def earliest_shown(ads: Sequence[Ad | Outline]) -> datetime | None:
     """Return the earliest `first_shown`, or None if any ad lacks that date."""
     if len(ads) == 1:
         return ads[0].first_shown
@@ -156,21 +156,21 @@ def earliest(ads: Sequence[Ad | Outline]) -> datetime | None:
     return min(start for start in starts if start) if all(starts) else None
 
 
-def latest(ads: Sequence[Ad | Outline]) -> datetime | None:
+def latest_shown(ads: Sequence[Ad | Outline]) -> datetime | None:
     """Return the latest known `last_shown`."""
     if len(ads) == 1:
         return ads[0].last_shown
     return max([ad.last_shown for ad in ads if ad.last_shown], default=None)
 
 
-def longest(ads: Sequence[Ad | Outline]) -> int | None:
+def max_days_shown(ads: Sequence[Ad | Outline]) -> int | None:
     """Return the largest known `days_shown`."""
     if len(ads) == 1:
         return ads[0].days_shown or None
     return max([ad.days_shown for ad in ads if ad.days_shown], default=None)
 
 
-def changes(old: str, new: str) -> Iterator[Change]:
+def diff_words(old: str, new: str) -> Iterator[DiffSegment]:
     """Yield the segments of a word-by-word diff from `old` to `new`.
 
     All dashes count as equal: OCR confuses them, and a new one before a price reads as a minus.
@@ -183,12 +183,12 @@ def changes(old: str, new: str) -> Iterator[Change]:
     matcher = SequenceMatcher(None, old_keys, new_keys, autojunk=False)
     for kind, old_start, old_end, new_start, new_end in matcher.get_opcodes():
         if kind == "equal":
-            yield Change("".join(new_words[new_start:new_end]), was=True, now=True)
+            yield DiffSegment("".join(new_words[new_start:new_end]), was=True, now=True)
             continue
         if old_end > old_start:
-            yield Change("".join(old_words[old_start:old_end]), was=True, now=False)
+            yield DiffSegment("".join(old_words[old_start:old_end]), was=True, now=False)
         if new_end > new_start:
-            yield Change("".join(new_words[new_start:new_end]), was=False, now=True)
+            yield DiffSegment("".join(new_words[new_start:new_end]), was=False, now=True)
 
 
 def landing_page(stored: StoredAd) -> str | None:
@@ -208,10 +208,10 @@ def _shorten_url(landing_url: str, domain: str) -> str | None:
     host = url.hostname.removeprefix("www.")
     path = "".join(filter(str.isprintable, unquote(url.path))).rstrip("/") or "/"
     label = path if host == domain else host + path.rstrip("/")
-    return label if len(label) <= MAX_PLACE_LENGTH else label[: MAX_PLACE_LENGTH - 1] + "…"
+    return label if len(label) <= MAX_LANDING_LENGTH else label[: MAX_LANDING_LENGTH - 1] + "…"
 
 
-def _group_from_outlines(outlines: Alike) -> SameAds:
+def _group_from_outlines(outlines: OutlineGroup) -> SameAds:
     return SameAds(tuple(outline.stored for outline in outlines if outline.stored))
 
 
@@ -221,7 +221,7 @@ def _numbers_in(headline: str | None) -> tuple[str, ...]:
     return tuple(_NUMBER_PATTERN.findall(headline or ""))
 
 
-def are_alike(look: int, other: int) -> bool:
+def is_same_picture(look: int, other: int) -> bool:
     """Return whether two perceptual hashes are close enough to be of the same picture."""
     return ((look ^ other) & _HASH_MASK).bit_count() <= ALIKE_BITS
 
@@ -229,7 +229,7 @@ def are_alike(look: int, other: int) -> bool:
 def _find_or_add_hash(known_hashes: list[int], picture_hash: int) -> int:
     """Return a similar known hash. If there is none, add `picture_hash` and return it."""
     for known_hash in known_hashes:
-        if are_alike(known_hash, picture_hash):
+        if is_same_picture(known_hash, picture_hash):
             return known_hash
     known_hashes.append(picture_hash)
     return picture_hash

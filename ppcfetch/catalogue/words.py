@@ -15,39 +15,39 @@ from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import UNEXPECTED
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
-from ppcfetch.fetching.refresh.list_end import Listing
+from ppcfetch.fetching.refresh.list_end import ListingSize
 from ppcfetch.words import _, day, number, plural, shown_day
 
-FORMATS = {
+FORMAT_LABELS = {
     AdFormat.TEXT: _("text"),
     AdFormat.IMAGE: _("image"),
     AdFormat.VIDEO: _("video"),
     AdFormat.UNKNOWN: _("other"),
 }
-KINDS = {
+AD_KIND_LABELS = {
     AdFormat.TEXT: _("Text ad"),
     AdFormat.IMAGE: _("Image ad"),
     AdFormat.VIDEO: _("Video ad"),
     AdFormat.UNKNOWN: _("Ad"),
 }
-STATES = {
+CHECK_STATE_LABELS = {
     FetchState.DONE: _("done"),
     FetchState.PARTIAL: _("incomplete"),
     FetchState.FAILED: _("failed"),
     FetchState.CANCELLED: _("stopped"),
 }
-SHRUNK = _(
+MISSING_ADS_NOTE = _(
     "Almost none of the known ads were returned. This is more likely an archive fault than a real"
     " change, so we kept what we had. The next check reads everything again."
 )
-MALFORMED = _(
+MALFORMED_NOTE = _(
     "Some values in the archive’s responses were incomplete or malformed. Such a value stays"
     " empty; an ad is left out only if its ID or its domain is wrong."
 )
 """The explanation that is shown when a check has warnings."""
-POLITICAL = _("This is a political advertiser, and political ads are not covered.")
-HIDDEN = _("an unexpected error; operators can see it")
-UNREADABLE = _("the archive answered in a way that we do not understand yet")
+POLITICAL_NOTE = _("This is a political advertiser, and political ads are not covered.")
+HIDDEN_ERROR = _("an unexpected error; operators can see it")
+UNREADABLE_ERROR = _("the archive answered in a way that we do not understand yet")
 _FIELD_ERROR_PATTERN = re.compile("the archive's field .*", re.DOTALL)
 _REFUSAL_PATTERN = re.compile(
     r"\b(?:the archive|(?P<provider>\w+)) rejects the request.*", re.DOTALL
@@ -59,10 +59,10 @@ stored without the `UNEXPECTED` prefix."""
 
 def public_error(text: str | None) -> str:
     """Make a stored error safe to show, by replacing text from other servers and from libraries."""
-    text = _FIELD_ERROR_PATTERN.sub(UNREADABLE, text or "")
+    text = _FIELD_ERROR_PATTERN.sub(UNREADABLE_ERROR, text or "")
     text = _REFUSAL_PATTERN.sub(_describe_refusal, text)
     raw_error = _RAW_ERROR_PATTERN.search(text)
-    return text[: raw_error.start()] + HIDDEN if raw_error else text
+    return text[: raw_error.start()] + HIDDEN_ERROR if raw_error else text
 
 
 def _describe_refusal(refusal: re.Match[str]) -> str:
@@ -90,7 +90,7 @@ def describe_disorder(page: DomainPage) -> str:
     )
 
 
-def describe_cut_list(listing: Listing) -> str:
+def describe_cut_list(listing: ListingSize) -> str:
     """Explain that a complete check has no chart because the archive's listing ended early."""
     template = _(
         "The archive has listed only {} of at least {} ads. The chart follows once a check"
@@ -102,7 +102,7 @@ def describe_cut_list(listing: Listing) -> str:
 def describe_state(fetch: Fetch, *, is_job_queued: bool = False) -> str:
     """Return a check's status label. A started check may be queued again between its runs."""
     if fetch.state is not FetchState.ACTIVE:
-        return STATES[fetch.state]
+        return CHECK_STATE_LABELS[fetch.state]
     if not fetch.started_at:
         return _("queued")
     return _("waiting for its next turn") if is_job_queued else _("running")
@@ -192,7 +192,7 @@ def describe_no_ads(
     if is_unknown:
         return _("The archive knows no advertiser with this ID.")
     if is_political:
-        return POLITICAL
+        return POLITICAL_NOTE
     if not is_confirmed:
         return _("The archive lists no ads for this ID.")
     return _("The archive knows this advertiser, but lists no ads for it.")

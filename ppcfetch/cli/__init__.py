@@ -51,7 +51,9 @@ _COMMAND_TABLE = {
 """Maps each command to its `module:function` in this package and its summary for `--help`."""
 COMMANDS = {name: import_path for name, (import_path, _) in _COMMAND_TABLE.items()}
 
-WITHOUT_WARNING = frozenset({"archive", "check-settings", "doctor", "incident", "web", "worker"})
+SKIP_SETTINGS_WARNING = frozenset(
+    {"archive", "check-settings", "doctor", "incident", "web", "worker"}
+)
 """Commands that read no settings, or that warn about unknown settings themselves."""
 
 
@@ -90,7 +92,7 @@ def entry(context: click.Context) -> None:
 
     # Log to standard error, so that standard output contains only results.
     logs.configure(level=logs.WARNING)
-    if context.invoked_subcommand not in WITHOUT_WARNING:
+    if context.invoked_subcommand not in SKIP_SETTINGS_WARNING:
         from ppcfetch.cli.terminal import print_unknown_settings
 
         print_unknown_settings()

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ppcfetch.cli.files import FILE, refuse_dash, source
+from ppcfetch.cli.files import FILE, open_input, refuse_dash
 
 if TYPE_CHECKING:
     from ppcfetch.archive.ad import Ad
@@ -55,9 +55,9 @@ def read(file: Path) -> None:
     from ppcfetch.archive.recording.file import Recording
     from ppcfetch.archive.recording.reading import read_saved
     from ppcfetch.cli.recording import print_recording, print_total
-    from ppcfetch.cli.terminal import naming
+    from ppcfetch.cli.terminal import prefix_errors
 
-    with naming(file), source(file) as stream:
+    with prefix_errors(file), open_input(file) as stream:
         page_or_recording = read_saved(stream.read(), now=datetime.now(UTC))
     if isinstance(page_or_recording, Recording):
         sys.exit(0 if print_recording(page_or_recording, _print_ad) else 1)

@@ -14,22 +14,22 @@ from typing import IO, cast
 import click
 
 from ppcfetch.archive.postgres.origin import AdKind, read_kind, read_origin, set_kind
-from ppcfetch.cli.files import FILE, Counted, is_standard_output, new_file, source
+from ppcfetch.cli.files import FILE, CountingWriter, is_standard_output, new_file, open_input
 from ppcfetch.cli.terminal import (
-    by_this_user,
+    audit_entry,
     json_option,
-    naming,
+    prefix_errors,
     print_json,
     printable,
     reason_option,
 )
 from ppcfetch.errors import PpcFetchError
-from ppcfetch.infrastructure.audit import Action, note
+from ppcfetch.infrastructure.audit import AuditAction, record_audit
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.backup import Backup, back_up, verify
 from ppcfetch.infrastructure.database.backup import restore as restore_from
-from ppcfetch.infrastructure.database.engine import Engine, maintenance_engine, translated
-from ppcfetch.infrastructure.database.grants import Part, grant
+from ppcfetch.infrastructure.database.engine import Engine, maintenance_engine, translate_db_errors
+from ppcfetch.infrastructure.database.grants import LoginPurpose, grant
 from ppcfetch.infrastructure.database.releases import why_outdated
 from ppcfetch.infrastructure.database.restored import (
     RestoreNotice,
@@ -71,7 +71,7 @@ def upgrade(*, as_json: bool) -> None:
     else:
         migrate.upgrade(url)
     after = migrate.revision(url)
-    with translated(), maintenance_engine(url).connect() as connection:
+    with translate_db_errors(), maintenance_engine(url).connect() as connection:
         why_too_old, releases = why_outdated(connection), read_running_releases(connection)
     if as_json:
         print_json({"before": before, "after": after})
@@ -101,7 +101,7 @@ def _kind(kind: str | None, reason: str | None, *, as_json: bool) -> None:
         before = read_kind(connection)
         if kind is not None:
             set_kind(connection, AdKind(kind))
-            note(connection, by_this_user(Action.SET_KIND, reason), f"{kind} ads")
+            record_audit(connection, audit_entry(AuditAction.SET_KIND, reason), f"{kind} ads")
         after, warning = read_kind(connection), read_origin(connection).warning
     if as_json:
         print_json({"before": before, "kind": after})
@@ -140,7 +140,7 @@ def _upgrade_with_progress(url: str) -> None:
 @click.option(
     "--for",
     "part",
-    type=click.Choice([part.value for part in Part]),
+    type=click.Choice([part.value for part in LoginPurpose]),
     required=True,
     help="What the login is for.",
 )
@@ -150,7 +150,7 @@ def grant_(login: str, part: str) -> None:
     PostgreSQL must have the login already. Run this as the owner of the tables; safe to repeat. It
     also prints how to limit a Redis user to our keys.
     """
-    grant(find_addresses(load_settings()).database, login, Part(part))
+    grant(find_addresses(load_settings()).database, login, LoginPurpose(part))
     click.echo(f"{login} can now be used for the {part} in PPCFETCH_DATABASE_URL.")
     click.echo("A Redis user who can do no more than necessary, after you choose a PASSWORD:")
     click.echo(f"  ACL SETUSER {login} {REDIS_RIGHTS}")
@@ -169,8 +169,8 @@ def backup(file: Path, *, as_json: bool) -> None:
     use_stderr = is_standard_output(file)
     with running_database(load_settings()) as url:
         try:
-            with naming(file), new_file(file) as out:
-                writer = Counted(out)
+            with prefix_errors(file), new_file(file) as out:
+                writer = CountingWriter(out)
                 summary = back_up(url, cast("IO[bytes]", writer))
         except PpcFetchError as failure:
             note_failed_backup(url, str(failure))
@@ -206,13 +206,17 @@ def restore(file: Path, *, check: bool = False, drill: bool = False, as_json: bo
         raise click.UsageError("--check restores nothing: use either --check or --drill")
     notice, warning = None, ""
     if check:
-        with naming(file), source(file) as content:
+        with prefix_errors(file), open_input(file) as content:
             summary = verify(content)
     else:
-        with running_database(load_settings()) as url, naming(file), source(file) as content:
-            action = by_this_user(Action.RESTORE_DRILL if drill else Action.RESTORE, None)
+        with (
+            running_database(load_settings()) as url,
+            prefix_errors(file),
+            open_input(file) as content,
+        ):
+            action = audit_entry(AuditAction.RESTORE_DRILL if drill else AuditAction.RESTORE, None)
             summary = restore_from(url, content, as_drill=drill, record=action.record)
-            with translated(), maintenance_engine(url).connect() as connection:
+            with translate_db_errors(), maintenance_engine(url).connect() as connection:
                 notice, warning = read_restore_notice(connection), read_origin(connection).warning
     _print_omitted(summary)
     if as_json:
@@ -236,7 +240,7 @@ def _go_live(reason: str | None, *, as_json: bool) -> None:
     means than `restore`: its news then gets positions above all that programs may hold.
     """
     with _open_database() as engine, engine.begin() as connection:
-        notice = go_live(connection, by_this_user(Action.GO_LIVE, reason).record)
+        notice = go_live(connection, audit_entry(AuditAction.GO_LIVE, reason).record)
         warning = read_origin(connection).warning
     if as_json:
         print_json({"was_drill": notice is not None, **_notice_fields(notice)})
@@ -254,7 +258,7 @@ def _dismiss_restore(reason: str | None, *, as_json: bool) -> None:
     """Stop `doctor` and the console from repeating the checklist of a restore."""
     with _open_database() as engine, engine.begin() as connection:
         changed = dismiss_restore_notice(
-            connection, by_this_user(Action.DISMISS_RESTORE, reason).record
+            connection, audit_entry(AuditAction.DISMISS_RESTORE, reason).record
         )
     if as_json:
         print_json({"changed": changed})
@@ -264,7 +268,7 @@ def _dismiss_restore(reason: str | None, *, as_json: bool) -> None:
 
 @contextmanager
 def _open_database() -> Iterator[Engine]:
-    with running_database(load_settings()) as url, ExitStack() as stack, translated():
+    with running_database(load_settings()) as url, ExitStack() as stack, translate_db_errors():
         yield open_engine(stack, url, "ppcfetch command", size=1)
 
 

@@ -5,7 +5,7 @@ from zlib import crc32
 
 from ppcfetch.operations.jobs import JobView
 
-RENAMED = {
+LEGACY_KEY_NAMES = {
     "paused_reason": "paused_for",
     "messages_held": "messages_in_hand",
     "paused_seconds": "rests_seconds",
@@ -14,18 +14,21 @@ RENAMED = {
     "action": "deed",
 }
 """Maps each current key to its name in version 0.1."""
-UNSPLIT_FETCH = {"parts": 0, "top_ups": 0}
+LEGACY_FETCH_FIELDS = {"parts": 0, "top_ups": 0}
 """Version 0.1 could split a fetch into several jobs. These are its values for an unsplit fetch."""
-UNSPLIT_JOB = dict.fromkeys(("format", "first_day", "last_day", "parent_id", "incarnation"))
+LEGACY_JOB_FIELDS = dict.fromkeys(("format", "first_day", "last_day", "parent_id", "incarnation"))
 """Job fields that no longer exist, and are always printed as null."""
 
 
-def with_earlier_names(rows: Sequence[Mapping[str, object]]) -> list[dict[str, object]]:
+def with_legacy_keys(rows: Sequence[Mapping[str, object]]) -> list[dict[str, object]]:
     """Return the rows with each renamed key under both of its names."""
-    return [{**row, **{RENAMED[key]: row[key] for key in row if key in RENAMED}} for row in rows]
+    return [
+        {**row, **{LEGACY_KEY_NAMES[key]: row[key] for key in row if key in LEGACY_KEY_NAMES}}
+        for row in rows
+    ]
 
 
-def job_keys(job: JobView) -> dict[str, object]:
+def legacy_job_keys(job: JobView) -> dict[str, object]:
     """Return a job's legacy keys. `domain` is None if the job is not about a domain."""
     return {"domain": job.domain, "part": "all ads" if job.fetch_id else job.kind, "part_of": None}
 

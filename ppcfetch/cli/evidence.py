@@ -13,10 +13,10 @@ import click
 
 from ppcfetch.archive.postgres.origin import AdKind, read_kind
 from ppcfetch.cli.files import FILE, is_standard_output, new_file
-from ppcfetch.cli.terminal import by_this_user, json_option, naming, print_json, reason_option
+from ppcfetch.cli.terminal import audit_entry, json_option, prefix_errors, print_json, reason_option
 from ppcfetch.domains.targets import parse_advertiser
-from ppcfetch.infrastructure.audit import Action
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.audit import AuditAction
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.reporting.evidence.bundle import write_evidence
 from ppcfetch.reporting.evidence.unmark import release_pictures
 from ppcfetch.settings import load_settings
@@ -38,14 +38,14 @@ def evidence(advertiser: str, file: Path, *, ad: str | None, force: bool, as_jso
     """
     advertiser_id = parse_advertiser(advertiser).name
     use_stderr = is_standard_output(file)
-    with naming(file):
+    with prefix_errors(file):
         if not use_stderr and file.is_file() and not force:
             raise click.UsageError(f"{file} exists: choose another name, or use --force")
     settings = load_settings()
     with ExitStack() as stack:
         url = find_addresses(settings).database
         engine = open_engine(stack, url, "ppcfetch evidence", size=1, read_only=True)
-        with translated(), engine.connect() as connection:
+        with translate_db_errors(), engine.connect() as connection:
             kind = read_kind(connection)
         invented = kind is AdKind.INVENTED if kind else is_invented(settings)
         chunks = write_evidence(
@@ -71,7 +71,7 @@ def unmark(advertiser: str, reason: str | None, *, as_json: bool) -> None:
     The next sweep may delete its pictures. Save them first with `ppcfetch evidence`.
     """
     advertiser_id = parse_advertiser(advertiser).name
-    action = by_this_user(Action.REMOVE_VERDICT, reason)
+    action = audit_entry(AuditAction.REMOVE_VERDICT, reason)
     with open_commands(load_settings()) as services:
         removed = release_pictures(services.writing, advertiser_id, action)
     verdicts, domains = removed.verdicts, removed.look_alikes
@@ -86,9 +86,9 @@ def unmark(advertiser: str, reason: str | None, *, as_json: bool) -> None:
 def _save(chunks: Generator[bytes], file: Path) -> tuple[int, str]:
     """Write the chunks to the file, and return its size in bytes and its SHA-256."""
     with closing(chunks):
-        first = next(chunks)  # Outside `naming`: an unknown advertiser is no file error.
+        first = next(chunks)  # Outside `prefix_errors`: an unknown advertiser is no file error.
         digest = sha256(first)
-        with naming(file), new_file(file) as out:
+        with prefix_errors(file), new_file(file) as out:
             size = out.write(first)
             for chunk in chunks:
                 digest.update(chunk)

@@ -7,17 +7,22 @@ and the *backlog* is the ads whose previews or text have yet to be read.
 
 import click
 
-from ppcfetch.catalogue.backlog import Backlog, describe
-from ppcfetch.catalogue.words import MALFORMED, SHRUNK, advise_on_check, describe_scope
-from ppcfetch.cli.earlier_keys import job_keys
+from ppcfetch.catalogue.backlog import Backlog, describe_ad_backlog
+from ppcfetch.catalogue.words import (
+    MALFORMED_NOTE,
+    MISSING_ADS_NOTE,
+    advise_on_check,
+    describe_scope,
+)
+from ppcfetch.cli.earlier_keys import legacy_job_keys
 from ppcfetch.cli.fetch import describe_fetch
 from ppcfetch.cli.status import print_broken_servers
-from ppcfetch.cli.terminal import JOB, json_option, print_json, printable
+from ppcfetch.cli.terminal import JOB_ID_TYPE, json_option, print_json, printable
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.fetching.refresh.fetch import Fetch
-from ppcfetch.operations.explain import Explanation, explain_job, moment
+from ppcfetch.operations.explain import Explanation, explain_job, format_utc_time
 from ppcfetch.operations.jobs import describe_kind
-from ppcfetch.operations.servers import Verdict
+from ppcfetch.operations.servers import Severity
 from ppcfetch.queue.job import JobState
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.commands import open_commands
@@ -34,10 +39,10 @@ def explain(what: str, *, as_json: bool) -> None:
     what the fetch has found.
     """
     is_number = what.isascii() and what.isdigit()
-    subject = JOB.convert(int(what), None, None) if is_number else parse_target(what)
+    subject = JOB_ID_TYPE.convert(int(what), None, None) if is_number else parse_target(what)
     settings = load_settings()
     with open_commands(settings, even_if_outdated=True) as services:
-        broken = [server for server in services.examine_servers() if server.verdict is Verdict.BAD]
+        broken = [server for server in services.examine_servers() if server.verdict is Severity.BAD]
         explanation = explain_job(
             services.reading, services.inspector, settings, subject, broken=broken
         )
@@ -52,10 +57,10 @@ def explain(what: str, *, as_json: bool) -> None:
         is_job_queued = explanation.job.state is JobState.QUEUED
         click.secho(describe_fetch(fetch, is_job_queued=is_job_queued), bold=True)
     if fetch and fetch.warnings:
-        click.echo(MALFORMED)
+        click.echo(MALFORMED_NOTE)
     if fetch and fetch.shrunk:
         # Almost all of the domain's running ads have disappeared from the archive.
-        click.echo(SHRUNK)
+        click.echo(MISSING_ADS_NOTE)
     _print_explanation(explanation)
     if (
         domain_page
@@ -71,7 +76,7 @@ def _print_explanation(explanation: Explanation) -> None:
     click.secho(f"Job {job.id}: {job.state}", bold=True)
     kind = describe_kind(job.kind)
     click.echo(f"  of      {printable(job.subject)}, {printable(kind)}, pool {job.pool}")
-    since = f", since {moment(explanation.since)}" if explanation.since else ""
+    since = f", since {format_utc_time(explanation.since)}" if explanation.since else ""
     click.echo(f"  where   {explanation.place}{since}")
     if explanation.holder:
         ages = {"heartbeat": explanation.beat_age, "progress": explanation.progress_age}
@@ -87,7 +92,7 @@ def _print_explanation(explanation: Explanation) -> None:
     if explanation.backlog is not None and (
         explanation.backlog.previews or explanation.backlog.words
     ):
-        click.echo(f"  ads     {describe(explanation.backlog)}")
+        click.echo(f"  ads     {describe_ad_backlog(explanation.backlog)}")
 
 
 def _explanation_to_json(explanation: Explanation, fetch: Fetch | None) -> dict[str, object]:
@@ -100,7 +105,7 @@ def _explanation_to_json(explanation: Explanation, fetch: Fetch | None) -> dict[
         "fetch_shrunk": fetch.shrunk if fetch else None,
         "kind": job.kind,
         "subject": job.subject,
-        **job_keys(job),
+        **legacy_job_keys(job),
         "pool": str(job.pool),
         "state": str(job.state),
         "pages": job.pages,

@@ -19,8 +19,8 @@ from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.views import DomainPage, DomainSummary
 from ppcfetch.catalogue.words import (
-    MALFORMED,
-    SHRUNK,
+    MALFORMED_NOTE,
+    MISSING_ADS_NOTE,
     advise_on_check,
     count_ads,
     count_pages,
@@ -29,14 +29,14 @@ from ppcfetch.catalogue.words import (
     describe_scope,
     describe_state,
 )
-from ppcfetch.cli.earlier_keys import UNSPLIT_FETCH
+from ppcfetch.cli.earlier_keys import LEGACY_FETCH_FIELDS
 from ppcfetch.cli.terminal import json_option, print_json, print_rows, printable, progress_bar
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchReason, FetchState, WalkScope
 from ppcfetch.fetching.refresh.postgres.spending import read_price
 from ppcfetch.fetching.refresh.price import describe_price
-from ppcfetch.fetching.refresh.request import Request, request_refresh
+from ppcfetch.fetching.refresh.request import RefreshRequest, request_refresh
 from ppcfetch.settings import load_settings
 from ppcfetch.tracking.shares.cost import describe_rest_price
 from ppcfetch.wiring.commands import open_commands
@@ -64,7 +64,7 @@ def fetch(
     """
     settings = load_settings()
     target = parse_target(domain)
-    request = Request(
+    request = RefreshRequest(
         target,
         FetchReason.COMMAND,
         force=not if_stale,
@@ -122,7 +122,7 @@ def _print_country(catalogue: Catalogue, configured: str | None) -> None:
         click.echo(country_note(country), err=True)
 
 
-def _print_cost(catalogue: Catalogue, request: Request) -> None:
+def _print_cost(catalogue: Catalogue, request: RefreshRequest) -> None:
     """Print the estimated cost at a paid provider, if it exceeds that of an ordinary check."""
     if catalogue.read(read_quota) is None:
         return
@@ -196,7 +196,7 @@ def _print_result(
 ) -> None:
     no_ads_reasons = {"is_unknown": state.is_unknown_advertiser, "is_political": state.is_political}
     if as_json:
-        fields = {"fetch": asdict(fetch) | UNSPLIT_FETCH, "summary": asdict(summary)}
+        fields = {"fetch": asdict(fetch) | LEGACY_FETCH_FIELDS, "summary": asdict(summary)}
         print_json(fields | no_ads_reasons)
         return
     rows = [
@@ -211,9 +211,9 @@ def _print_result(
     print_rows(rows, as_json=False, title=title, empty=empty)
     click.echo(describe_fetch(fetch))
     if fetch.warnings:
-        click.echo(MALFORMED)
+        click.echo(MALFORMED_NOTE)
     if fetch.shrunk:  # Almost all running ads have disappeared from the archive.
-        click.echo(SHRUNK)
+        click.echo(MISSING_ADS_NOTE)
 
 
 def describe_fetch(fetch: Fetch, *, is_job_queued: bool = False) -> str:

@@ -14,7 +14,7 @@ import click
 
 from ppcfetch.errors import PpcFetchError
 
-STANDARD = Path("-")
+STDIO_PATH = Path("-")
 """The path that means standard input or standard output."""
 FILE = click.Path(path_type=Path, dir_okay=False, allow_dash=True)
 
@@ -23,7 +23,7 @@ def refuse_dash(
     _context: click.Context, _option: click.Parameter, path: Path | None
 ) -> Path | None:
     """Reject `-` as a path. Use as the Click callback of options that need a real path."""
-    if path == STANDARD:
+    if path == STDIO_PATH:
         raise click.BadParameter("- means standard output, which cannot be used here")
     return path
 
@@ -31,15 +31,15 @@ def refuse_dash(
 def is_standard_output(path: Path) -> bool:
     """Return whether the path refers to standard output, as `-` and `/dev/stdout` do."""
     try:
-        return path == STANDARD or os.path.samestat(path.stat(), os.fstat(sys.stdout.fileno()))
+        return path == STDIO_PATH or os.path.samestat(path.stat(), os.fstat(sys.stdout.fileno()))
     except (OSError, AttributeError):  # no such file, or no standard output
         return False
 
 
 @contextmanager
-def source(path: Path) -> Iterator[IO[bytes]]:
+def open_input(path: Path) -> Iterator[IO[bytes]]:
     """Open a file for binary reading; `-` is standard input."""
-    if path != STANDARD:
+    if path != STDIO_PATH:
         with path.open("rb") as file:
             yield file
     elif sys.stdin:
@@ -70,7 +70,7 @@ def new_file(path: Path) -> Iterator[IO[bytes]]:
         file.flush()
 
 
-class Counted:
+class CountingWriter:
     """A file wrapper that counts the bytes written, since a pipe has no size to query."""
 
     def __init__(self, file: IO[bytes]) -> None:

@@ -18,13 +18,13 @@ import click
 
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.archive.postgres.quota import read_quota
-from ppcfetch.cli.terminal import json_option, naming, print_json, progress_bar
-from ppcfetch.domains.domain_list import DomainList, Entry, UnknownColumn
+from ppcfetch.cli.terminal import json_option, prefix_errors, print_json, progress_bar
+from ppcfetch.domains.domain_list import DomainList, ListEntry, UnknownColumn
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.list_text import NotText
 from ppcfetch.errors import NotAllowedNow, PpcFetchError, Unavailable
 from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.import_domains import Report, import_domains
+from ppcfetch.fetching.refresh.import_domains import ImportResult, import_domains
 from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest
 from ppcfetch.settings import load_settings
 from ppcfetch.tracking.lists.cancelling import requester_of
@@ -34,9 +34,9 @@ from ppcfetch.tracking.shares.cost import read_cost
 from ppcfetch.wiring.commands import CommandServices, open_commands
 from ppcfetch.words import plural
 
-SHOWN = 20
+MAX_PRINTED_REFUSALS = 20
 """How many rejected lines are printed without `--json`."""
-INTERRUPTED = 130
+EXIT_INTERRUPTED = 130
 STOPPED_BY_HAND = "interrupted"
 
 
@@ -79,7 +79,7 @@ def import_list(
     if role and name is None:
         raise click.UsageError("--role needs --list and --user")
     settings = load_settings()
-    with reading(file, column) as entries, open_commands(settings) as services:
+    with open_domain_file(file, column) as entries, open_commands(settings) as services:
         # Let the parser look up which domains are already in the database.
         entries.stored = services.imports.stored
         # The file is streamed, unless a size check or a cost estimate needs all of it first.
@@ -109,12 +109,14 @@ def import_list(
         report, stop_reason = _run_with_progress(run_import, entries, size, quiet=as_json)
     _print_report(report, stop_reason, entries, dry_run=dry_run, as_json=as_json)
     if stop_reason:
-        sys.exit(INTERRUPTED if stop_reason == STOPPED_BY_HAND else 1)
+        sys.exit(EXIT_INTERRUPTED if stop_reason == STOPPED_BY_HAND else 1)
     if not report.valid:
         raise PpcFetchError(_no_domains_message(file, entries))
 
 
-def _print_cost(services: CommandServices, entries: Sequence[Entry], request: BulkRequest) -> None:
+def _print_cost(
+    services: CommandServices, entries: Sequence[ListEntry], request: BulkRequest
+) -> None:
     """Print what a paid provider of ad data will charge, before anything is queued."""
     domains = {entry.domain for entry in entries if entry.domain}
     cost = services.catalogue.read(read_cost, domains, request.window, request.reach)
@@ -123,14 +125,14 @@ def _print_cost(services: CommandServices, entries: Sequence[Entry], request: Bu
 
 
 def _run_with_progress(
-    run_import: Callable[..., Report], entries: DomainList, size: int | None, *, quiet: bool
-) -> tuple[Report, str | None]:
+    run_import: Callable[..., ImportResult], entries: DomainList, size: int | None, *, quiet: bool
+) -> tuple[ImportResult, str | None]:
     """Import with a progress bar. Return the result, and the reason if it stopped early."""
-    report = Report()
+    report = ImportResult()
     with progress_bar("{task.fields[line]:,} lines", quiet=quiet) as bar:
         task = bar.add_task("importing", total=size, line=0)
 
-        def on_progress(latest_report: Report) -> None:
+        def on_progress(latest_report: ImportResult) -> None:
             nonlocal report
             report = latest_report
             bar.update(task, completed=entries.text.size, line=report.lines)
@@ -158,7 +160,7 @@ def _prepare_target(
     services: CommandServices,
     name: str | None,
     email: str | None,
-    entries: Sequence[Entry],
+    entries: Sequence[ListEntry],
     *,
     role: str | None,
     dry_run: bool,
@@ -191,13 +193,13 @@ def _prepare_target(
     return Target(requester_of(owner), keep)
 
 
-def _rivals_among(entries: Sequence[Entry]) -> frozenset[DomainName]:
+def _rivals_among(entries: Sequence[ListEntry]) -> frozenset[DomainName]:
     """Return the domains that the file labels as a rival and never as a client."""
     clients = {entry.domain for entry in entries if entry.is_rival is False}
     return frozenset(entry.domain for entry in entries if entry.domain and entry.is_rival) - clients
 
 
-def _read_all(entries: DomainList) -> Sequence[Entry]:
+def _read_all(entries: DomainList) -> Sequence[ListEntry]:
     """Read all entries, so that an oversized list is rejected before anything is stored."""
     all_entries, domains = [], set()
     for entry in entries:
@@ -216,7 +218,7 @@ def _check_list_size(domain_count: int) -> None:
         )
 
 
-def print_reading(entries: DomainList) -> None:
+def print_parser_notes(entries: DomainList) -> None:
     """Print to standard error which columns were read or skipped, and the parser's warnings."""
     if entries.columns:
         click.echo(f"Read as {entries.description}.", err=True)
@@ -232,7 +234,7 @@ def print_reading(entries: DomainList) -> None:
 
 
 @contextmanager
-def reading(file: Path, column: str | Sequence[str] | None = None) -> Iterator[DomainList]:
+def open_domain_file(file: Path, column: str | Sequence[str] | None = None) -> Iterator[DomainList]:
     """Open and parse a file of domains. Raises: PpcFetchError if it cannot be read as text."""
     try:
         if str(file) == "-":
@@ -240,7 +242,7 @@ def reading(file: Path, column: str | Sequence[str] | None = None) -> Iterator[D
                 raise PpcFetchError("standard input is closed")
             yield DomainList(sys.stdin.buffer, column, is_utf8=True)
             return
-        with naming(file):
+        with prefix_errors(file):
             source = file.open("rb")
         with source:
             yield DomainList(source, column)
@@ -262,7 +264,7 @@ def _no_domains_message(file: Path, entries: DomainList) -> str:
 
 
 def _print_report(
-    report: Report, stopped: str | None, entries: DomainList, *, dry_run: bool, as_json: bool
+    report: ImportResult, stopped: str | None, entries: DomainList, *, dry_run: bool, as_json: bool
 ) -> None:
     """Print the counts, the rejected lines and, after an interruption, the line to resume at."""
     next_line = report.lines + 1 if stopped else None
@@ -278,11 +280,13 @@ def _print_report(
         }
         print_json({**asdict(report), **details, "stopped": stopped, "continue_at": next_line})
         return
-    print_reading(entries)
-    for entry in report.refused[:SHOWN]:
+    print_parser_notes(entries)
+    for entry in report.refused[:MAX_PRINTED_REFUSALS]:
         click.echo(f"line {entry.line:,}: {entry.reason}", err=True)
-    if report.refusals > SHOWN:
-        click.echo(f"and {report.refusals - SHOWN:,} more; --json lists them", err=True)
+    if report.refusals > MAX_PRINTED_REFUSALS:
+        click.echo(
+            f"and {report.refusals - MAX_PRINTED_REFUSALS:,} more; --json lists them", err=True
+        )
     if report.valid or stopped:
         verb = "would be requested" if dry_run else "requested"
         click.echo(

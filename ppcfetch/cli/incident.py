@@ -22,7 +22,7 @@ INCIDENTS: dict[str, Callable[[Rig], Replay]] = {
     "deploys": deploys.replay,
 }
 ALL = "all"
-NOT_SHOWN = (
+NOT_REPRODUCED_MESSAGE = (
     "The usual code did not fail this time, because this machine is too slow for such short leases."
     " Try again with longer ones, such as --lease-seconds 5."
 )
@@ -56,7 +56,7 @@ def incident(name: str, lease_seconds: float, *, as_json: bool) -> None:
             if not as_json:
                 _print_comparison(replay)
             if not replay.shown:
-                _print_line(NOT_SHOWN)
+                _print_line(NOT_REPRODUCED_MESSAGE)
     if as_json:
         print_json(results)
     # `holds` means that the naive queue failed, while ours lost and repeated nothing.

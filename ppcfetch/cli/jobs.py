@@ -12,11 +12,11 @@ from datetime import UTC, datetime
 
 import click
 
-from ppcfetch.cli.earlier_keys import UNSPLIT_JOB, job_keys, with_earlier_names
+from ppcfetch.cli.earlier_keys import LEGACY_JOB_FIELDS, legacy_job_keys, with_legacy_keys
 from ppcfetch.cli.terminal import (
-    JOB,
+    JOB_ID_TYPE,
     POOL,
-    by_this_user,
+    audit_entry,
     json_option,
     print_json,
     print_rows,
@@ -26,10 +26,10 @@ from ppcfetch.cli.terminal import (
 )
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import NotFound, StreamUnavailable
-from ppcfetch.infrastructure.audit import Action, OperatorAction, job_target
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, job_target
 from ppcfetch.operations.cancelling import cancel_job
-from ppcfetch.operations.dead_jobs import Result, discard_dead, retry_dead
-from ppcfetch.operations.imports import call_off, read_imported_checks
+from ppcfetch.operations.dead_jobs import JobActionResult, discard_dead, retry_dead
+from ppcfetch.operations.imports import cancel_imported_checks, read_imported_checks
 from ppcfetch.operations.jobs import JobFilter, JobView, describe_kind
 from ppcfetch.operations.retry_price import describe_retry_price
 from ppcfetch.pool import Pool
@@ -43,7 +43,7 @@ _PROGRESS_INTERVAL = 5_000
 """Without a terminal for a progress bar, a line is printed after this many checks."""
 
 pool_option = click.option("--pool", type=POOL, help="Only of this pool.")
-after_option = click.option("--after", type=JOB, help="Continue after this job.")
+after_option = click.option("--after", type=JOB_ID_TYPE, help="Continue after this job.")
 limit_option = click.option("--limit", type=click.IntRange(1, 1000), default=50, show_default=True)
 
 
@@ -116,12 +116,12 @@ def _job_row(job: JobView, *, as_json: bool) -> dict[str, object]:
         "starts": job.starts,
         "attempts": job.attempts,
         "holder": job.holder if job.state is JobState.RUNNING else None,
-        **job_keys(job),
+        **legacy_job_keys(job),
     }
 
 
 @click.command("cancel")
-@click.argument("jobs", type=JOB, nargs=-1)
+@click.argument("jobs", type=JOB_ID_TYPE, nargs=-1)
 @click.option(
     "--imports",
     is_flag=True,
@@ -136,7 +136,7 @@ def _cancel(jobs: Sequence[int], reason: str | None, *, imports: bool, as_json: 
     """
     if bool(jobs) == imports:
         raise click.UsageError("Name the jobs, or choose them by --imports.")
-    action = by_this_user(Action.CANCEL, reason)
+    action = audit_entry(AuditAction.CANCEL, reason)
     if imports:
         _cancel_imports(action, as_json=as_json)
         return
@@ -153,7 +153,7 @@ def _cancel_imports(action: OperatorAction, *, as_json: bool) -> None:
             services.audit.note(action, "imports")
         with progress_bar("{task.completed:,} of {task.total:,} checks", quiet=as_json) as bar:
             task = bar.add_task("calling off", total=len(checks))
-            for processed, cancelled_so_far in call_off(services.writing, checks):
+            for processed, cancelled_so_far in cancel_imported_checks(services.writing, checks):
                 cancelled = cancelled_so_far
                 bar.update(task, completed=processed)
                 if bar.disable and not as_json and processed % _PROGRESS_INTERVAL == 0:
@@ -216,7 +216,7 @@ def list_(
                     "pages": job.pages,
                     "error": job.error,
                     "discarded": job.discarded_at,
-                    **(job_keys(job) if as_json else {}),
+                    **(legacy_job_keys(job) if as_json else {}),
                 }
                 for job in dead_jobs
             ]
@@ -227,7 +227,7 @@ def list_(
 
 
 @dead.command()
-@click.argument("job", type=JOB)
+@click.argument("job", type=JOB_ID_TYPE)
 @json_option
 def show(job: int, *, as_json: bool) -> None:
     """Show everything about the dead JOB."""
@@ -242,8 +242,8 @@ def show(job: int, *, as_json: bool) -> None:
         actions = services.audit.about(job_target(job))
     if as_json:
         details = {"letters": list(map(asdict, letters)), "actions": list(map(asdict, actions))}
-        legacy_actions = with_earlier_names(details["actions"])
-        print_json({"job": asdict(view) | UNSPLIT_JOB, **details, "deeds": legacy_actions})
+        legacy_actions = with_legacy_keys(details["actions"])
+        print_json({"job": asdict(view) | LEGACY_JOB_FIELDS, **details, "deeds": legacy_actions})
         return
     field_rows = [
         # Convert numbers to text, or the whole column would be right-aligned.
@@ -269,7 +269,7 @@ def show(job: int, *, as_json: bool) -> None:
 
 
 @dead.command()
-@click.argument("jobs", type=JOB, nargs=-1)
+@click.argument("jobs", type=JOB_ID_TYPE, nargs=-1)
 @click.option("--all", "all_", is_flag=True, help="Retry all dead jobs.")
 @click.option("--error", help="Retry those whose error contains this text.")
 @click.option(
@@ -304,7 +304,7 @@ def retry(
             click.echo(retry_cost, err=True)
         results = retry_dead(
             job_ids,
-            by_this_user(Action.RETRY, reason),
+            audit_entry(AuditAction.RETRY, reason),
             from_start=from_start,
             dead_jobs=services.dead_jobs,
             letters=services.letters,
@@ -314,18 +314,18 @@ def retry(
 
 
 @dead.command()
-@click.argument("jobs", type=JOB, nargs=-1, required=True)
+@click.argument("jobs", type=JOB_ID_TYPE, nargs=-1, required=True)
 @click.option("--reason", required=True, help="Why; stored in the audit log.")
 @json_option
 def discard(jobs: Sequence[int], reason: str, *, as_json: bool) -> None:
     """Hide dead JOBS from the list. They stay dead, and `dead list --all` still shows them."""
-    action = by_this_user(Action.DISCARD, reason)
+    action = audit_entry(AuditAction.DISCARD, reason)
     with open_commands(load_settings()) as services:
         results = discard_dead(jobs, action, dead_jobs=services.dead_jobs, letters=services.letters)
     _print_results(results, "was discarded", as_json=as_json)
 
 
-def _print_results(results: Sequence[Result], verb: str, *, as_json: bool) -> None:
+def _print_results(results: Sequence[JobActionResult], verb: str, *, as_json: bool) -> None:
     """Print the result of each job; exit with 1 if one was refused."""
     if as_json:
         print_json([asdict(result) for result in results])

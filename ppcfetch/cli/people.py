@@ -18,19 +18,19 @@ from ppcfetch.accounts.administration import (
     reset_second_factor,
     user_target,
 )
-from ppcfetch.accounts.links import INVITATION_LIFE, PasswordLinks, invitation_life
+from ppcfetch.accounts.links import INVITATION_TTL, PasswordLinks, invitation_ttl
 from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.second_factor import SecondFactors
-from ppcfetch.accounts.users import Account, EmailAddress, User
+from ppcfetch.accounts.users import EmailAddress, User, UserAccount
 from ppcfetch.cli.terminal import (
-    by_this_user,
+    audit_entry,
     json_option,
     print_json,
     print_rows,
     reason_option,
 )
 from ppcfetch.errors import NotFound
-from ppcfetch.infrastructure.audit import Action
+from ppcfetch.infrastructure.audit import AuditAction
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.settings import Settings, load_settings
 from ppcfetch.wiring.addresses import is_local_link
@@ -111,7 +111,7 @@ def add(
             err=True,
         )
     with open_commands(settings) as services:
-        action = by_this_user(Action.ADD_USER, None)
+        action = audit_entry(AuditAction.ADD_USER, None)
         added = create_account(
             services.writing,
             email,
@@ -121,12 +121,12 @@ def add(
             operator=operator,
             colleague=colleague,
         )
-        url = None if password else _create_link(settings, services, added, INVITATION_LIFE)
+        url = None if password else _create_link(settings, services, added, INVITATION_TTL)
     if as_json:
         print_json({"id": added.id, "email": added.email, "operator": added.operator, "link": url})
         return
     click.echo(f"{added.email} has an account{' and is an operator' if added.operator else ''}.")
-    _print_link(url, INVITATION_LIFE)
+    _print_link(url, INVITATION_TTL)
 
 
 @user.command()
@@ -148,15 +148,15 @@ def password(email: str, *, link: bool, as_json: bool) -> None:
             passwords.check(new_password, email=account.user.email)
             services.users.set_password(account.user.id, passwords.hash(new_password))
         else:
-            url = _create_link(settings, services, account.user, invitation_life(account))
-        action = by_this_user(Action.SET_PASSWORD, None)
+            url = _create_link(settings, services, account.user, invitation_ttl(account))
+        action = audit_entry(AuditAction.SET_PASSWORD, None)
         services.audit.note(action, user_target(account.user.id))
     if as_json:
         print_json({"email": account.user.email, "changed": url is None, "link": url})
         return
     if url is None:
         click.echo(f"{account.user.email} has a new password and was signed out everywhere.")
-    _print_link(url, invitation_life(account))
+    _print_link(url, invitation_ttl(account))
 
 
 @user.command()
@@ -166,7 +166,7 @@ def password(email: str, *, link: bool, as_json: bool) -> None:
 @json_option
 def operator(email: str, reason: str | None, *, undo: bool, as_json: bool) -> None:
     """Make EMAIL an operator."""
-    action = Action.REMOVE_OPERATOR if undo else Action.MAKE_OPERATOR
+    action = AuditAction.REMOVE_OPERATOR if undo else AuditAction.MAKE_OPERATOR
     _apply_change(email, action, reason, as_json=as_json)
 
 
@@ -177,7 +177,7 @@ def operator(email: str, reason: str | None, *, undo: bool, as_json: bool) -> No
 @json_option
 def colleague(email: str, reason: str | None, *, undo: bool, as_json: bool) -> None:
     """Make EMAIL a colleague, who can edit the team's lists but has no rights in the console."""
-    action = Action.REMOVE_COLLEAGUE if undo else Action.MAKE_COLLEAGUE
+    action = AuditAction.REMOVE_COLLEAGUE if undo else AuditAction.MAKE_COLLEAGUE
     _apply_change(email, action, reason, as_json=as_json)
 
 
@@ -187,7 +187,7 @@ def colleague(email: str, reason: str | None, *, undo: bool, as_json: bool) -> N
 @json_option
 def disable(email: str, reason: str | None, *, as_json: bool) -> None:
     """Sign EMAIL out at once, and refuse its password and API keys. Nothing is deleted."""
-    _apply_change(email, Action.DISABLE_USER, reason, as_json=as_json)
+    _apply_change(email, AuditAction.DISABLE_USER, reason, as_json=as_json)
 
 
 @user.command()
@@ -196,7 +196,7 @@ def disable(email: str, reason: str | None, *, as_json: bool) -> None:
 @json_option
 def enable(email: str, reason: str | None, *, as_json: bool) -> None:
     """Let EMAIL sign in again, and its API keys work again."""
-    _apply_change(email, Action.ENABLE_USER, reason, as_json=as_json)
+    _apply_change(email, AuditAction.ENABLE_USER, reason, as_json=as_json)
 
 
 @user.command()
@@ -210,7 +210,7 @@ def delete(email: str, reason: str | None, *, yes: bool, as_json: bool) -> None:
     if not yes:
         click.confirm(f"Delete the account {address.text} for good?", abort=True, err=True)
     with open_commands(load_settings()) as services:
-        delete_user(services.writing, address, by_this_user(Action.DELETE_USER, reason))
+        delete_user(services.writing, address, audit_entry(AuditAction.DELETE_USER, reason))
     _print_done(address, "was deleted", as_json=as_json, deleted=True)
 
 
@@ -224,21 +224,21 @@ def _change_address(email: str, new: str, reason: str | None, *, as_json: bool) 
 
     An invitation that is still open goes to NEW instead; without a mail server its link is printed.
     """
-    address, action = EmailAddress.parse(new), by_this_user(Action.CHANGE_ADDRESS, reason)
+    address, action = EmailAddress.parse(new), audit_entry(AuditAction.CHANGE_ADDRESS, reason)
     settings, link = load_settings(), None
     with open_commands(settings) as services:
         account = _require_account(services, email)
         AddressChanges(services.writing).change(account.user, address, action)
         is_invited = account.is_unused and not account.is_disabled
         if is_invited and settings.mail_server is None:
-            link = _create_link(settings, services, account.user, INVITATION_LIFE)
+            link = _create_link(settings, services, account.user, INVITATION_TTL)
     if as_json:
         print_json({"email": address.text, "changed": True} | ({"link": link} if link else {}))
         return
     click.echo(f"{address.text} is the new address of {email}.")
     if is_invited and link is None:
         click.echo("The site sends the invitation there. Earlier links no longer work.")
-    _print_link(link, INVITATION_LIFE)
+    _print_link(link, INVITATION_TTL)
 
 
 @user.command("reset-second-factor")
@@ -247,7 +247,10 @@ def _change_address(email: str, new: str, reason: str | None, *, as_json: bool) 
 @json_option
 def _reset_second_factor(email: str, reason: str | None, *, as_json: bool) -> None:
     """Remove the second factor of EMAIL, who has lost it, and end all their sessions."""
-    address, action = EmailAddress.parse(email), by_this_user(Action.RESET_SECOND_FACTOR, reason)
+    address, action = (
+        EmailAddress.parse(email),
+        audit_entry(AuditAction.RESET_SECOND_FACTOR, reason),
+    )
     with open_commands(load_settings()) as services:
         reset_second_factor(services.writing, address, action)
     message = "has no second factor now, and was signed out"
@@ -260,38 +263,38 @@ def _reset_second_factor(email: str, reason: str | None, *, as_json: bool) -> No
 @json_option
 def _require_second_factor(reason: str | None, *, undo: bool, as_json: bool) -> None:
     """Make everybody set up a second factor before they go on. API keys keep working."""
-    action = Action.WAIVE_SECOND_FACTOR if undo else Action.REQUIRE_SECOND_FACTOR
+    action = AuditAction.WAIVE_SECOND_FACTOR if undo else AuditAction.REQUIRE_SECOND_FACTOR
     with open_commands(load_settings()) as services:
-        SecondFactors(services.writing).set_required(by_this_user(action, reason))
+        SecondFactors(services.writing).set_required(audit_entry(action, reason))
     if as_json:
         print_json({"required": not undo})
     else:
         click.echo(f"A second factor is now {'optional' if undo else 'required of everybody'}.")
 
 
-def _require_account(services: CommandServices, email: str) -> Account:
+def _require_account(services: CommandServices, email: str) -> UserAccount:
     account = services.users.by_email(EmailAddress.parse(email))
     if account is None:
         raise NotFound(f"there is no account for {email}; see `ppcfetch user list`")
     return account
 
 
-DONE = {
-    Action.MAKE_OPERATOR: ("is an operator", {"operator": True}),
-    Action.REMOVE_OPERATOR: ("is not an operator", {"operator": False}),
-    Action.MAKE_COLLEAGUE: ("is a colleague", {"colleague": True}),
-    Action.REMOVE_COLLEAGUE: ("is not a colleague", {"colleague": False}),
-    Action.DISABLE_USER: ("is disabled and was signed out", {"disabled": True}),
-    Action.ENABLE_USER: ("can sign in", {"disabled": False}),
+CHANGE_CONFIRMATIONS = {
+    AuditAction.MAKE_OPERATOR: ("is an operator", {"operator": True}),
+    AuditAction.REMOVE_OPERATOR: ("is not an operator", {"operator": False}),
+    AuditAction.MAKE_COLLEAGUE: ("is a colleague", {"colleague": True}),
+    AuditAction.REMOVE_COLLEAGUE: ("is not a colleague", {"colleague": False}),
+    AuditAction.DISABLE_USER: ("is disabled and was signed out", {"disabled": True}),
+    AuditAction.ENABLE_USER: ("can sign in", {"disabled": False}),
 }
 """Maps each account change to its confirmation text and its JSON fields."""
 
 
-def _apply_change(email: str, action: Action, reason: str | None, *, as_json: bool) -> None:
+def _apply_change(email: str, action: AuditAction, reason: str | None, *, as_json: bool) -> None:
     address = EmailAddress.parse(email)
     with open_commands(load_settings()) as services:
-        change_user(services.writing, address, by_this_user(action, reason))
-    message, fields = DONE[action]
+        change_user(services.writing, address, audit_entry(action, reason))
+    message, fields = CHANGE_CONFIRMATIONS[action]
     _print_done(address, message, as_json=as_json, **fields)
 
 
@@ -345,9 +348,9 @@ def _print_link(url: str | None, lifetime: timedelta) -> None:
 @json_option
 def hide(advertiser: str, reason: str | None, *, undo: bool, as_json: bool) -> None:
     """Hide the name of ADVERTISER, an ID such as AR01234567890123456789, on all pages."""
-    action = Action.SHOW_NAME if undo else Action.HIDE_NAME
+    action = AuditAction.SHOW_NAME if undo else AuditAction.HIDE_NAME
     with open_commands(load_settings()) as services:
-        hide_name(services.writing, advertiser, by_this_user(action, reason), hidden=not undo)
+        hide_name(services.writing, advertiser, audit_entry(action, reason), hidden=not undo)
     if as_json:
         print_json({"advertiser": advertiser, "hidden": not undo})
     elif undo:

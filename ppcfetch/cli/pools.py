@@ -13,14 +13,14 @@ import click
 from ppcfetch.cli.earlier_keys import incarnation
 from ppcfetch.cli.terminal import (
     POOL,
-    by_this_user,
+    audit_entry,
     json_option,
     print_json,
     print_rows,
     reason_option,
 )
 from ppcfetch.errors import NotAllowedNow, PpcFetchError
-from ppcfetch.infrastructure.audit import Action
+from ppcfetch.infrastructure.audit import AuditAction
 from ppcfetch.operations.console.workers import Worker, read_workers
 from ppcfetch.operations.consumers import remove_consumer
 from ppcfetch.pool import Pool
@@ -47,7 +47,9 @@ def pause(pool: str, reason: str | None, *, as_json: bool, length: str | None = 
     except NotAllowedNow as refusal:
         raise click.BadParameter(str(refusal), param_hint="--for") from None
     with open_commands(load_settings()) as services:
-        changed = services.pauses.pause(Pool(pool), by_this_user(Action.PAUSE, reason), duration)
+        changed = services.pauses.pause(
+            Pool(pool), audit_entry(AuditAction.PAUSE, reason), duration
+        )
         _print_state(pool, services.pauses.pause_of(Pool(pool)), changed=changed, as_json=as_json)
 
 
@@ -58,7 +60,7 @@ def pause(pool: str, reason: str | None, *, as_json: bool, length: str | None = 
 def resume(pool: str, reason: str | None, *, as_json: bool) -> None:
     """Resume a paused POOL."""
     with open_commands(load_settings()) as services:
-        changed = services.pauses.resume(Pool(pool), by_this_user(Action.RESUME, reason))
+        changed = services.pauses.resume(Pool(pool), audit_entry(AuditAction.RESUME, reason))
         _print_state(pool, services.pauses.pause_of(Pool(pool)), changed=changed, as_json=as_json)
 
 
@@ -130,7 +132,7 @@ def remove(name: str, reason: str | None, *, as_json: bool) -> None:
     Sweeps remove names that have done nothing for a day.
     """
     with open_commands(load_settings()) as services:
-        action = by_this_user(Action.REMOVE_CONSUMER, reason)
+        action = audit_entry(AuditAction.REMOVE_CONSUMER, reason)
         remove_consumer(name, action, maintenance=services.maintenance, audit=services.audit)
     if as_json:
         print_json({"removed": name})

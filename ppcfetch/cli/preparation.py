@@ -24,7 +24,7 @@ from ppcfetch.cli.up import DEMO_LOGIN
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ConfigurationError, PpcFetchError
 from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.request import Request, request_refresh
+from ppcfetch.fetching.refresh.request import RefreshRequest, request_refresh
 from ppcfetch.infrastructure import logs
 from ppcfetch.infrastructure.database.busy import retry_while_busy
 from ppcfetch.infrastructure.embedded import folder as files
@@ -34,13 +34,13 @@ from ppcfetch.wiring.addresses import (
     DEMO_EMAIL,
     DEMO_LIST,
     DEMO_RIVALS,
-    EXAMPLES,
+    EXAMPLE_DOMAINS,
     find_addresses,
     find_source,
 )
 from ppcfetch.wiring.commands import CommandServices, open_commands
 from ppcfetch.wiring.local_stack import READY_SECONDS
-from ppcfetch.wiring.origin import refuse_unread_country, start_with
+from ppcfetch.wiring.origin import refuse_mistyped_country, register_source
 
 _UNFINISHED_LOGIN = f"{DEMO_LOGIN}.unfinished"
 """This file holds the demo's login until setup completes, so that an interrupted setup resumes."""
@@ -49,8 +49,8 @@ _UNFINISHED_LOGIN = f"{DEMO_LOGIN}.unfinished"
 def _prepare(settings: Settings) -> None:
     """Record the source and set up the demo. Print any warning about the source as JSON."""
     with open_commands(settings) as services:
-        refuse_unread_country(services.writing, why_country_is_unread())
-        origin = start_with(services.writing, find_source(settings))
+        refuse_mistyped_country(services.writing, why_country_is_unread())
+        origin = register_source(services.writing, find_source(settings))
         if origin.kind is AdKind.REAL:
             _remove_demo_list(services)
         is_demo = find_addresses(settings).emulated and not origin.warning
@@ -84,7 +84,7 @@ def _set_up_demo(folder: Path, services: CommandServices, *, with_examples: bool
         return
     if with_examples and not services.users.has_others(user.id):
         _add_demo_list(services, user.id)
-        _request_examples(services, EXAMPLES)
+        _request_examples(services, EXAMPLE_DOMAINS)
     pending_file.replace(login_file)
 
 
@@ -109,7 +109,7 @@ def _request_examples(services: CommandServices, domains: tuple[str, ...]) -> No
     """Queue the example domains in order, so that their ads are there when a visitor opens them."""
     for example in domains:
         request_refresh(
-            Request(DomainName(example), FetchReason.COMMAND),
+            RefreshRequest(DomainName(example), FetchReason.COMMAND),
             fetches=services.fetches,
             publisher=services.publisher,
         )

@@ -21,7 +21,7 @@ from ppcfetch.content.model import (
     has_rapid_wheels,
     installed_engines,
     installed_models,
-    missing_part,
+    ocr_install_advice,
 )
 from ppcfetch.content.ocr.install import ensure_engine
 from ppcfetch.errors import ConfigurationError
@@ -86,11 +86,11 @@ def transcribe(
         signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
         click.echo(_DISABLED_MESSAGE, err=True)
         signal.pause()
-    if install_ocr is None and (missing := missing_part()):
+    if install_ocr is None and (missing := ocr_install_advice()):
         raise ConfigurationError(missing)
     from ppcfetch.archive.content import Words
     from ppcfetch.content.reader_process import ReaderProcess
-    from ppcfetch.content.transcribe import announced, read_sample, transcribe_all
+    from ppcfetch.content.transcribe import read_sample, sending_heartbeats, transcribe_all
     from ppcfetch.infrastructure.database.engine import make_engine
     from ppcfetch.infrastructure.database.releases import with_release
     from ppcfetch.operations.running_releases import TRANSCRIBER_CONNECTION
@@ -109,7 +109,9 @@ def transcribe(
         engine = make_engine(database_url, application=application, pool_size=1, ping=False)
         stack.callback(engine.dispose)
         if install_ocr is not None:
-            ensure_engine(install_ocr, partial(announced, engine, "RapidOCR (being installed)"))
+            ensure_engine(
+                install_ocr, partial(sending_heartbeats, engine, "RapidOCR (being installed)")
+            )
         if sample is not None:
             from ppcfetch.content.screenshots import PictureReader
 

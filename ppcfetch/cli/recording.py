@@ -17,7 +17,7 @@ from ppcfetch.archive.recording.reading import read_exchange
 from ppcfetch.archive.sources import SOURCES
 from ppcfetch.archive.sources.source import Source
 from ppcfetch.cli.files import new_file
-from ppcfetch.cli.terminal import naming, printable
+from ppcfetch.cli.terminal import prefix_errors, printable
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import PpcFetchError
 from ppcfetch.fetching.walk.dry_run import dry_run
@@ -33,7 +33,7 @@ def record_check(domain: DomainName, file: Path, max_requests: int) -> None:
     journal = Journal(max_requests)
     exception: BaseException | None = None
     # Open the file first, so that a bad path fails before any billed request.
-    with open_session(settings, journal) as session, naming(file), new_file(file) as out:
+    with open_session(settings, journal) as session, prefix_errors(file), new_file(file) as out:
         _echo(_describe_cost(session.source, domain, max_requests))
         try:
             dry_run(domain, session.archive, session.source, session.take_turn)

@@ -13,12 +13,17 @@ from pathlib import Path
 import click
 
 from ppcfetch.archive.placements import parse_platform
-from ppcfetch.catalogue.export import FileFormat, Selection, harmless
-from ppcfetch.catalogue.overview import BATCH, DomainRow, checked_domains, read_rows
+from ppcfetch.catalogue.export import ExportSelection, FileFormat, escape_csv_cell
+from ppcfetch.catalogue.overview import (
+    OVERVIEW_BATCH_SIZE,
+    DomainOverview,
+    checked_domains,
+    read_domain_overviews,
+)
 from ppcfetch.catalogue.partial import read_partly_read
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.reader import Catalogue
-from ppcfetch.cli.import_list import print_reading, reading
+from ppcfetch.cli.import_list import open_domain_file, print_parser_notes
 from ppcfetch.cli.terminal import json_option, print_json, print_rows
 from ppcfetch.domains.domain_list import Stored
 from ppcfetch.domains.domain_name import DomainName
@@ -57,8 +62,8 @@ def show(
         rows = list(_domain_rows(services.catalogue, None if every else targets))
     if as_csv:
         writer = csv.writer(sys.stdout)
-        writer.writerow(field.name for field in fields(DomainRow))
-        writer.writerows(map(harmless, asdict(row).values()) for row in rows)
+        writer.writerow(field.name for field in fields(DomainOverview))
+        writer.writerows(map(escape_csv_cell, asdict(row).values()) for row in rows)
     elif as_json:
         print_json([asdict(row) for row in rows])
     else:
@@ -99,7 +104,7 @@ def export(
         raise click.UsageError("name a domain, or use --list N or --all")
     try:
         platform = None if platform is None else parse_platform(platform)
-        filters = Selection(period=Period.parse(first, last), platform=platform)
+        filters = ExportSelection(period=Period.parse(first, last), platform=platform)
     except InvalidFilter as error:
         raise click.UsageError(str(error)) from None
     settings = load_settings()
@@ -122,7 +127,7 @@ def export(
             click.echo(str(partly_read), err=True)
 
 
-def _table_row(row: DomainRow) -> dict[str, object]:
+def _table_row(row: DomainOverview) -> dict[str, object]:
     """Return the subset of a domain's columns that fits in a terminal."""
     return {
         "domain": DomainName(row.domain).unicode,
@@ -140,23 +145,25 @@ def _domains_in_file(file: Path | None, find_stored: Stored) -> Iterator[DomainN
     """Yield the domains in a file, and report invalid lines on standard error."""
     if file is None:
         return
-    with reading(file) as entries:
+    with open_domain_file(file) as entries:
         entries.stored = find_stored
         for entry in entries:
             if entry.domain is None:
                 click.echo(f"line {entry.line:,}: {entry.reason}", err=True)
             else:
                 yield entry.domain
-        print_reading(entries)
+        print_parser_notes(entries)
 
 
-def _domain_rows(catalogue: Catalogue, domains: Sequence[DomainName] | None) -> Iterator[DomainRow]:
+def _domain_rows(
+    catalogue: Catalogue, domains: Sequence[DomainName] | None
+) -> Iterator[DomainOverview]:
     """Yield the statistics of `domains`, or of all checked domains if None, querying in batches."""
     remaining = iter(dict.fromkeys(domains or ()))
     batch: Sequence[DomainName] = ()
     while batch := (
-        list(islice(remaining, BATCH))
+        list(islice(remaining, OVERVIEW_BATCH_SIZE))
         if domains is not None
         else catalogue.read(checked_domains, batch[-1].name if batch else "")
     ):
-        yield from catalogue.read(read_rows, batch)
+        yield from catalogue.read(read_domain_overviews, batch)

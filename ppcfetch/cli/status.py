@@ -16,17 +16,17 @@ from typing import Any
 
 import click
 
-from ppcfetch.archive.pace import Lane, read_plan
+from ppcfetch.archive.pace import Lane, read_pace_limits
 from ppcfetch.archive.postgres.failing_hosts import read_failing_hosts
 from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.catalogue.backlog import read_awaited_models, read_backlog, read_transcriber
 from ppcfetch.catalogue.words import describe_scope
-from ppcfetch.cli.earlier_keys import with_earlier_names
+from ppcfetch.cli.earlier_keys import with_legacy_keys
 from ppcfetch.cli.terminal import json_option, print_json, print_rows, print_wide_rows
 from ppcfetch.cli.worker_status import print_troubled_workers, print_workers
 from ppcfetch.errors import ConfigurationError, PpcFetchError
 from ppcfetch.fetching.refresh.fetch import Fetch
-from ppcfetch.infrastructure.counts import FORWARDED, OTHER_PREFIX
+from ppcfetch.infrastructure.counts import UNKNOWN_PREFIX_METRIC, UNKNOWN_PROXY_METRIC
 from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.infrastructure.embedded.running import program_of
 from ppcfetch.operations.certificate import SiteCertificate
@@ -34,33 +34,33 @@ from ppcfetch.operations.console.dead_groups import read_dead_groups
 from ppcfetch.operations.console.workers import read_workers
 from ppcfetch.operations.crashes import describe_crash_loop
 from ppcfetch.operations.doctor import (
-    finding_of_egresses,
-    finding_of_models,
-    finding_of_proxies,
-    finding_of_recovery,
-    finding_of_settings,
-    finding_of_transcriber,
-    finding_of_verification,
-    findings_of_alarms,
-    findings_of_failed_checks,
-    findings_of_preview_hosts,
-    findings_of_queue,
+    diagnose_alarms,
+    diagnose_egresses,
+    diagnose_failed_checks,
+    diagnose_ocr_models,
+    diagnose_preview_hosts,
+    diagnose_proxies,
+    diagnose_queue,
+    diagnose_recovery,
+    diagnose_settings,
+    diagnose_transcriber,
+    diagnose_verification,
 )
 from ppcfetch.operations.ledger import differences
-from ppcfetch.operations.plan import finding_of_plan
+from ppcfetch.operations.plan import diagnose_plan
 from ppcfetch.operations.rate_limits import SEARCH_RATE_SETTING, describe_rate
 from ppcfetch.operations.running_releases import read_running_releases
-from ppcfetch.operations.servers import Finding, Verdict, good, warn
+from ppcfetch.operations.servers import Diagnosis, Severity, good, warn
 from ppcfetch.operations.shared_settings import differing_settings
 from ppcfetch.operations.status import (
-    MAX_COUNTED,
+    MAX_COUNTED_JOBS,
     egress_rows,
     notable_fetches,
     pool_states,
     status_rows,
 )
-from ppcfetch.operations.sweeper import failed_chores, sweeper_turn
-from ppcfetch.operations.upkeep import findings_of_upkeep, read_backup_age, read_restore_findings
+from ppcfetch.operations.sweeper import failed_chores, read_sweeper_lock
+from ppcfetch.operations.upkeep import diagnose_upkeep, read_backup_age, read_restore_findings
 from ppcfetch.operations.verification import last_verification
 from ppcfetch.settings import (
     Settings,
@@ -72,13 +72,13 @@ from ppcfetch.settings import (
 )
 from ppcfetch.wiring.addresses import any_host_warning, find_source, may_transcribe
 from ppcfetch.wiring.commands import CommandServices, open_commands
-from ppcfetch.wiring.origin import refuse_unread_country
-from ppcfetch.wiring.pacing import plan_of
+from ppcfetch.wiring.origin import refuse_mistyped_country
+from ppcfetch.wiring.pacing import build_pace_limits
 from ppcfetch.words import _
 
-LINES = frozenset({"waiting_for_turn", "dead"})
-"""The pool statistics for which counting stops at `MAX_COUNTED`."""
-MARKS = {Verdict.GOOD: "ok  ", Verdict.WARN: "warn", Verdict.BAD: "BAD "}
+CAPPED_STATS = frozenset({"waiting_for_turn", "dead"})
+"""The pool statistics for which counting stops at `MAX_COUNTED_JOBS`."""
+SEVERITY_LABELS = {Severity.GOOD: "ok  ", Severity.WARN: "warn", Severity.BAD: "BAD "}
 
 
 @click.command()
@@ -116,7 +116,7 @@ def status(
         elif fetches:
             rows = [_fetch_row(fetch) for fetch in notable_fetches(services.reading)]
             empty = "No fetch is active, and none has had problems in the last week."
-            rows = with_earlier_names(rows) if as_json else rows
+            rows = with_legacy_keys(rows) if as_json else rows
             print_wide_rows(rows, as_json=as_json, title="Fetches", empty=empty)
         elif workers:
             print_workers(read_workers(services.reading, services.inspector), as_json=as_json)
@@ -133,13 +133,13 @@ def _print_overview(services: CommandServices, settings: Settings, *, as_json: b
         click.secho(f"ALARM: {alarm}", bold=True, err=as_json)
     print_troubled_workers(read_workers(services.reading, services.inspector), err=as_json)
     rows = status_rows(services.reading, services.inspector, schedule=settings.schedule_every)
-    output_rows = with_earlier_names(rows) if as_json else _transpose_pools(rows)
+    output_rows = with_legacy_keys(rows) if as_json else _transpose_pools(rows)
     print_rows(output_rows, as_json=as_json, title="Pools", empty="There are no pools.")
     if not as_json:
         _print_egresses(services, settings, as_json=False)
     for chore in failed_chores(services.reading):
         click.echo(f"sweep: {chore}", err=True)
-    for finding in findings_of_preview_hosts(services.catalogue.read(read_failing_hosts)):
+    for finding in diagnose_preview_hosts(services.catalogue.read(read_failing_hosts)):
         click.echo(f"{finding.check}: {finding.found}; {finding.advice}", err=True)
     releases = services.catalogue.read(read_running_releases)
     if releases.problem:
@@ -148,25 +148,25 @@ def _print_overview(services: CommandServices, settings: Settings, *, as_json: b
     return bool(alarms)
 
 
-def print_broken_servers(findings: Sequence[Finding]) -> None:
+def print_broken_servers(findings: Sequence[Diagnosis]) -> None:
     """Print each failed server check, with its advice, to standard error."""
     for finding in findings:
-        if finding.verdict is Verdict.BAD:
+        if finding.verdict is Severity.BAD:
             click.echo(f"{finding.check}: {finding.found}; {finding.advice}", err=True)
 
 
 def _print_egresses(services: CommandServices, settings: Settings, *, as_json: bool) -> None:
     """Print the egresses, and the rates that the workers were started with."""
-    limits = plan_of(settings)
+    limits = build_pace_limits(settings)
     with suppress(PpcFetchError):  # The egresses can be listed without the database.
-        limits = services.catalogue.read(read_plan) or limits
+        limits = services.catalogue.read(read_pace_limits) or limits
     rows = egress_rows(services.inspector, settings.egresses)
     if as_json:
         rate = {
             "searches_per_second": limits.rates.get(Lane.SEARCHES),
             "setting": SEARCH_RATE_SETTING,
         }
-        print_json(with_earlier_names([row | rate for row in rows]))
+        print_json(with_legacy_keys([row | rate for row in rows]))
         return
     print_rows(rows, as_json=False, title="Egresses", empty="There are no egresses.")
     for lane in (Lane.SEARCHES, Lane.PICTURES):
@@ -190,7 +190,7 @@ def _format_stat(pool: Mapping[str, Any], stat: str) -> object:
     value = pool[stat]
     # Waiting jobs and jobs that are not yet due share one cap.
     counted = value + pool["not_yet_due"] if stat == "waiting_for_turn" else value
-    return f"{value:,} or more" if stat in LINES and counted >= MAX_COUNTED else value
+    return f"{value:,} or more" if stat in CAPPED_STATS and counted >= MAX_COUNTED_JOBS else value
 
 
 def _fetch_row(fetch: Fetch) -> dict[str, object]:
@@ -224,17 +224,17 @@ def doctor(*, as_json: bool) -> None:
     with open_commands(settings, even_if_outdated=True) as services:
         findings = _run_health_checks(services, settings)
         severities = {finding.check: finding.verdict for finding in findings}
-        schema_ok = severities.get("schema", Verdict.BAD) is not Verdict.BAD
+        schema_ok = severities.get("schema", Severity.BAD) is not Severity.BAD
         differing = list(differing_settings(services.reading, settings.shared)) if schema_ok else []
-        findings.append(finding_of_settings(setting_warnings(), differing))
+        findings.append(diagnose_settings(setting_warnings(), differing))
     if as_json:
         print_json([asdict(finding) for finding in findings])
     else:
         for finding in findings:
-            click.echo(f"{MARKS[finding.verdict]}  {finding.check}: {finding.found}")
+            click.echo(f"{SEVERITY_LABELS[finding.verdict]}  {finding.check}: {finding.found}")
             if finding.advice:
                 click.echo(f"      → {finding.advice}")
-    sys.exit(any(finding.verdict is Verdict.BAD for finding in findings))
+    sys.exit(any(finding.verdict is Severity.BAD for finding in findings))
 
 
 @click.command("check-settings")
@@ -262,10 +262,10 @@ def _check_country_for_worker(file: Path) -> None:
     is_for_worker = "INVOCATION_ID" in os.environ and override and override.name == "workers"
     if is_for_worker and (mistake := why_country_is_unread(file)):
         with open_commands(load_settings()) as services:
-            refuse_unread_country(services.reading, mistake)
+            refuse_mistyped_country(services.reading, mistake)
 
 
-def _run_health_checks(services: CommandServices, settings: Settings) -> list[Finding]:
+def _run_health_checks(services: CommandServices, settings: Settings) -> list[Diagnosis]:
     """Run the health checks of `doctor`, and return their results with alarms first."""
     findings = services.examine_servers()
     for server, address in (("postgres", settings.database_url), ("valkey", settings.redis_url)):
@@ -273,51 +273,51 @@ def _run_health_checks(services: CommandServices, settings: Settings) -> list[Fi
             check = "database program" if server == "postgres" else "redis program"
             findings.append(good(check, program))
     severities = {finding.check: finding.verdict for finding in findings}
-    if Verdict.BAD not in severities.values():  # Queue advice is useless if a server is broken.
+    if Severity.BAD not in severities.values():  # Queue advice is useless if a server is broken.
         pools = pool_states(services.reading, services.inspector)
-        turn = sweeper_turn(services.reading)
-        findings.extend(findings_of_queue(pools, turn, patience=settings.limits.lease))
+        turn = read_sweeper_lock(services.reading)
+        findings.extend(diagnose_queue(pools, turn, patience=settings.limits.lease))
         workers = read_workers(services.reading, services.inspector).workers
         lease = settings.limits.lease
         has_crash_loop = bool(services.catalogue.read(describe_crash_loop, lease))
-        findings.append(finding_of_recovery(workers, lease, has_crash_loop=has_crash_loop))
-        findings.append(finding_of_egresses(services.inspector.egresses(settings.egresses)))
+        findings.append(diagnose_recovery(workers, lease, has_crash_loop=has_crash_loop))
+        findings.append(diagnose_egresses(services.inspector.egresses(settings.egresses)))
         findings.append(
-            finding_of_proxies(
+            diagnose_proxies(
                 settings.proxy_hops,
-                forwarded=services.inspector.counted(FORWARDED),
+                forwarded=services.inspector.counted(UNKNOWN_PROXY_METRIC),
                 requests=services.inspector.counted("http_requests:"),
-                other_prefix=services.inspector.counted(OTHER_PREFIX),
+                other_prefix=services.inspector.counted(UNKNOWN_PREFIX_METRIC),
             )
         )
-    if severities.get("schema", Verdict.BAD) is Verdict.BAD:
+    if severities.get("schema", Severity.BAD) is Severity.BAD:
         return findings
     read = services.catalogue.read
     findings.append(read(read_running_releases).finding)
     transcriber, backlog = read(read_transcriber), read(read_backlog).words
-    findings.append(finding_of_transcriber(transcriber, backlog, is_on=may_transcribe(settings)))
+    findings.append(diagnose_transcriber(transcriber, backlog, is_on=may_transcribe(settings)))
     if missing_models := read(read_awaited_models):
-        findings.append(finding_of_models(missing_models))
+        findings.append(diagnose_ocr_models(missing_models))
     if quota := read(read_quota):
-        findings.append(finding_of_plan(quota))
-    findings.extend(findings_of_failed_checks(read(read_dead_groups)))
-    findings.extend(findings_of_preview_hosts(read(read_failing_hosts)))
+        findings.append(diagnose_plan(quota))
+    findings.extend(diagnose_failed_checks(read(read_dead_groups)))
+    findings.extend(diagnose_preview_hosts(read(read_failing_hosts)))
     verification = read(last_verification)
     source = find_source(settings)
     if verification or not (source.is_invented or source.is_billed):
-        findings.append(finding_of_verification(verification))
+        findings.append(diagnose_verification(verification))
     backup_age, is_demo = read(read_backup_age), source.is_invented
     findings.extend(
-        findings_of_upkeep(
+        diagnose_upkeep(
             backup_age, settings.links_to, is_demo=is_demo, overdue=settings.backup_overdue
         )
     )
     findings.extend(_check_site(services, settings))
     alarms, chores = services.alarms.current(), failed_chores(services.reading)
-    return [*findings_of_alarms(alarms, chores), *read(read_restore_findings), *findings]
+    return [*diagnose_alarms(alarms, chores), *read(read_restore_findings), *findings]
 
 
-def _check_site(services: CommandServices, settings: Settings) -> Iterator[Finding]:
+def _check_site(services: CommandServices, settings: Settings) -> Iterator[Diagnosis]:
     if warning := any_host_warning(settings):
         yield warn("host names", *warning)
     if settings.certificate_address and not is_drill(services.reading):

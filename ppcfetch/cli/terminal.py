@@ -21,12 +21,12 @@ from rich.text import Text
 from ppcfetch.errors import ConfigurationError, PpcFetchError, Unavailable
 from ppcfetch.pool import Pool
 from ppcfetch.settings import setting_warnings
-from ppcfetch.words import plain
+from ppcfetch.words import sanitise_text
 
 if TYPE_CHECKING:  # `up` needs this module, and must not load the database's libraries.
-    from ppcfetch.infrastructure.audit import Action, OperatorAction
+    from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 
-JOB = click.IntRange(1, 2**63 - 1)
+JOB_ID_TYPE = click.IntRange(1, 2**63 - 1)
 """The Click type of a job ID, limited to PostgreSQL's bigint."""
 POOL = click.Choice([pool.value for pool in Pool])
 
@@ -36,7 +36,7 @@ json_option = click.option("--json", "as_json", is_flag=True, help="Print JSON f
 reason_option = click.option("--reason", help="Why; stored in the audit log.")
 
 
-def by_this_user(action: "Action", reason: str | None) -> "OperatorAction":
+def audit_entry(action: "AuditAction", reason: str | None) -> "OperatorAction":
     """Return an audit log entry for the system user. Uses the UID, because $USER can be faked."""
     from ppcfetch.infrastructure.audit import OperatorAction
 
@@ -60,7 +60,7 @@ def log_unknown_settings() -> None:
 
 
 @contextmanager
-def naming(file: Path) -> Iterator[None]:
+def prefix_errors(file: Path) -> Iterator[None]:
     """Re-raise OS and application errors as a `PpcFetchError` prefixed with the file's name.
 
     Server and configuration errors pass through unchanged, since they are not about the file.
@@ -162,7 +162,7 @@ def _format_cell(value: object) -> str:
 
 def printable(value: object) -> str:
     """Return untrusted text without terminal control characters, truncated if very long."""
-    return plain(str(value), longest=MAX_CELL_LENGTH)
+    return sanitise_text(str(value), longest=MAX_CELL_LENGTH)
 
 
 def _json_default(value: object) -> object:

@@ -2,9 +2,9 @@
 
 import click
 
-from ppcfetch.cli.terminal import by_this_user, json_option, print_json, reason_option
+from ppcfetch.cli.terminal import audit_entry, json_option, print_json, reason_option
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.audit import Action
+from ppcfetch.infrastructure.audit import AuditAction
 from ppcfetch.operations.unlisting import read_unlisted, set_unlisted
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.commands import open_commands
@@ -32,7 +32,7 @@ def _unlist(
     if domain is None:
         raise click.UsageError("name a domain, or use --show to see the unlisted domains")
     name = DomainName.parse(domain)
-    action = by_this_user(Action.RELIST if undo else Action.UNLIST, reason)
+    action = audit_entry(AuditAction.RELIST if undo else AuditAction.UNLIST, reason)
     with open_commands(load_settings()) as services:
         has_changed = set_unlisted(services.writing, name, action, unlisted=not undo)
         is_stored = bool(services.imports.stored([name]))

@@ -15,8 +15,8 @@ from ppcfetch.archive.advice import Advice, advice_for
 from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.archive.recording.journal import Journal
 from ppcfetch.archive.sources.source import Source
-from ppcfetch.archive.verify import Check, Session, verify
-from ppcfetch.cli.terminal import naming, print_json, print_rows, print_unknown_settings
+from ppcfetch.archive.verify import ProbeContext, ProbeResult, verify
+from ppcfetch.cli.terminal import prefix_errors, print_json, print_rows, print_unknown_settings
 from ppcfetch.errors import (
     ConfigurationError,
     Unavailable,
@@ -36,7 +36,7 @@ def verify_archive(folder: Path | None, *, as_json: bool) -> bool:
     with open_session(settings, journal) as session:
         probes = verify(session)
     if folder:
-        with naming(folder):
+        with prefix_errors(folder):
             folder.mkdir(parents=True, exist_ok=True)
             for name, body in journal.answers.items():
                 (folder / name).write_bytes(body)
@@ -55,7 +55,7 @@ def verify_archive(folder: Path | None, *, as_json: bool) -> bool:
     return is_as_expected and not (session.refusal or session.control_problem)
 
 
-def _explain_failures(session: Session, probes: Sequence[Check]) -> Iterator[str]:
+def _explain_failures(session: ProbeContext, probes: Sequence[ProbeResult]) -> Iterator[str]:
     """Yield why the verification has stopped, and the advice for each cause of a failure."""
     failures = [probe.found for probe in probes if probe.holds is False]
     all_advice = [advice_for(failure) or Advice.UNREADABLE for failure in failures]
@@ -71,7 +71,7 @@ def _explain_failures(session: Session, probes: Sequence[Check]) -> Iterator[str
     yield from dict.fromkeys(advice.sentence for advice in all_advice)
 
 
-def _print_table(probes: Sequence[Check], domain: str) -> None:
+def _print_table(probes: Sequence[ProbeResult], domain: str) -> None:
     rows = [
         {
             "check": probe.name,
@@ -88,7 +88,7 @@ def _print_table(probes: Sequence[Check], domain: str) -> None:
             click.echo(f"{probe.name}: {probe.breaks}")
 
 
-def _store_result(settings: Settings, source: Source, probes: Sequence[Check]) -> None:
+def _store_result(settings: Settings, source: Source, probes: Sequence[ProbeResult]) -> None:
     """Store the result for `doctor` and the site, if there is a database with this source."""
     skip_reason = ""
     try:

@@ -10,13 +10,13 @@ from datetime import datetime, timedelta
 import click
 
 from ppcfetch.cli.terminal import print_json, printable
-from ppcfetch.operations.console.workers import Worker, Workers
-from ppcfetch.operations.explain import moment
+from ppcfetch.operations.console.workers import Worker, WorkersSnapshot
+from ppcfetch.operations.explain import format_utc_time
 from ppcfetch.operations.jobs import JobView, describe_kind
 from ppcfetch.words import duration
 
 
-def print_workers(found: Workers, *, as_json: bool) -> None:
+def print_workers(found: WorkersSnapshot, *, as_json: bool) -> None:
     """Print each worker with its jobs, followed by the recently recovered jobs."""
     if not found.has_redis:
         click.echo("Redis does not answer. This is what the database knows.", err=True)
@@ -41,12 +41,12 @@ def print_workers(found: Workers, *, as_json: bool) -> None:
     for recovery in found.recoveries:
         work = f"{describe_kind(recovery.kind)} {recovery.subject}" if recovery.kind else "deleted"
         line = f"job {recovery.job}, {work}, from {recovery.last_holder}"
-        click.echo(f"  {printable(line)} at {moment(recovery.recovered_at)}")
+        click.echo(f"  {printable(line)} at {format_utc_time(recovery.recovered_at)}")
     if earlier_count := found.recovered - len(found.recoveries):
         click.echo(f"  and {earlier_count:,} earlier")
 
 
-def print_troubled_workers(found: Workers, *, err: bool) -> None:
+def print_troubled_workers(found: WorkersSnapshot, *, err: bool) -> None:
     """Print the workers that are silent, have just died, or have left jobs behind."""
     for worker in found.workers:
         if worker.is_absent:
@@ -93,7 +93,7 @@ def _describe_progress(job: JobView) -> str:
     return printable(f"job {job.id}, {describe_kind(job.kind)} {job.subject}: page {job.pages:,}")
 
 
-def _worker_to_json(worker: Worker, snapshot: Workers) -> dict[str, object]:
+def _worker_to_json(worker: Worker, snapshot: WorkersSnapshot) -> dict[str, object]:
     return {
         "name": worker.name,
         "state": worker.state,

@@ -13,12 +13,12 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.archive.content import Source, Words
-from ppcfetch.content.store import derived, domain_named_in, words_in
+from ppcfetch.archive.content import Words, WordsOrigin
+from ppcfetch.content.store import derived_columns, domain_named_in, words_to_columns
 from ppcfetch.content.window import MAX_TRIES
 from ppcfetch.words import _
 
-BROKEN = _("The archive shows a broken screenshot in place of this ad.")
+BROKEN_PREVIEW_ERROR = _("The archive shows a broken screenshot in place of this ad.")
 
 _BROKEN_URL_PATTERN = re.compile(r"/simgad/6364307266515146391\b")
 _LABELS_PATTERN = re.compile(r"collapsed\s*ad\s*on|mobile|desktop|expanded\s*ad|more\W?_?vert")
@@ -60,7 +60,7 @@ def is_broken_text(found: Words | str) -> bool:
     )
 
 
-def give_back(connection: Connection, ad: Row[Any], broken: bytes) -> None:
+def restore_content(connection: Connection, ad: Row[Any], broken: bytes) -> None:
     """Restore the text and picture that an ad had before the broken screenshot replaced them.
 
     `ad` is a locked row of `ad_content`, and `broken` is the screenshot's hash.
@@ -73,13 +73,15 @@ def give_back(connection: Connection, ad: Row[Any], broken: bytes) -> None:
     words = {
         field.name: previous[field.name] for field in fields(Words) if previous.get(field.name)
     }
-    source = Source(previous["words_from"]) if "words_from" in previous else None
+    source = WordsOrigin(previous["words_from"]) if "words_from" in previous else None
     banner = None
-    if source is Source.PICTURE and "headline" not in words:  # `earlier` calls this a description
+    if (
+        source is WordsOrigin.PICTURE and "headline" not in words
+    ):  # `earlier` calls this a description
         banner, source = words.pop("description", None), None
-    values = words_in(Words(**words), source) | {"picture_text": banner}
+    values = words_to_columns(Words(**words), source) | {"picture_text": banner}
     values |= {
-        **derived(values),
+        **derived_columns(values),
         **{
             name: getattr(ad, name)
             for name in ("domain", "advertiser_id", "creative_id", "read_at")
@@ -90,5 +92,6 @@ def give_back(connection: Connection, ad: Row[Any], broken: bytes) -> None:
         "lacks_words": not (source or banner),
     }
     connection.execute(
-        _RESTORE_CONTENT, {**values, "problem": BROKEN, "tries": MAX_TRIES, "broken": broken}
+        _RESTORE_CONTENT,
+        {**values, "problem": BROKEN_PREVIEW_ERROR, "tries": MAX_TRIES, "broken": broken},
     )

@@ -20,10 +20,10 @@ from ppcfetch.catalogue.views import AdQuery, AdSort
 from ppcfetch.content.request import queue_content
 from ppcfetch.content.window import AdKey, due_among, mark_opened
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.engine import translated
-from ppcfetch.tracking.events.kinds import ACTS
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.tracking.events.kinds import ACT_KINDS
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.reading.selection import Span, read_events, with_details
+from ppcfetch.tracking.news.reading.selection import EventFilter, read_events, with_details
 from ppcfetch.tracking.news.words.act_words import filters_for_act
 
 _SAMPLE_SIZE = 4
@@ -51,7 +51,7 @@ class ChartSampler:
 
         Raises: DatabaseUnavailable.
         """
-        with translated(), self._database.connect() as connection:
+        with translate_db_errors(), self._database.connect() as connection:
             counts = connection.execute(_SELECT_LATEST_COUNTS).all()
         for count in counts:
             if count.fetch_id not in self._sampled_checks:
@@ -59,7 +59,7 @@ class ChartSampler:
         self._sampled_checks = {count.fetch_id for count in counts}
 
     def _queue_for_domain(self, domain: str) -> None:
-        with translated(), self._database.begin() as connection:
+        with translate_db_errors(), self._database.begin() as connection:
             samples = set(_read_samples(connection, DomainName(domain)))
             if unread := due_among(connection, domain, samples):
                 mark_opened(connection, domain, unread)
@@ -67,7 +67,7 @@ class ChartSampler:
 
 
 def _read_samples(connection: Connection, domain: DomainName) -> Iterator[AdKey]:
-    events = read_events(connection, [domain], Span(), kinds=ACTS)
+    events = read_events(connection, [domain], EventFilter(), kinds=ACT_KINDS)
     for event in with_details(connection, events, ads=0):
         if event.act:
             for stored in list_ads(connection, _marker_query(event, event.act), _SAMPLE_SIZE).ads:

@@ -10,9 +10,9 @@ from collections.abc import Collection, Sequence
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.content.line import note_left
+from ppcfetch.content.line import update_backlog
 from ppcfetch.content.window import DueAd, due_ads, due_among
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.queue.lease import Lease
 
 _SELECT_OTHER_TARGETS = text("""
@@ -57,7 +57,7 @@ _SELECT_QUEUED_TARGETS = text(
 )
 
 
-class Claims:
+class PreviewReservations:
     """The reservations that one run of a job holds on ads shared with other targets."""
 
     def __init__(self, database: Engine, lease: Lease) -> None:
@@ -74,11 +74,11 @@ class Claims:
         no reservation.
         """
         parameters = self._parameters(ads)
-        with translated(), self._database.connect() as connection:
+        with translate_db_errors(), self._database.connect() as connection:
             other_targets = connection.scalars(_SELECT_OTHER_TARGETS, parameters).all()
         if not other_targets:
             return ads
-        with translated(), self._database.begin() as connection:
+        with translate_db_errors(), self._database.begin() as connection:
             is_free = connection.execute(_RESERVE_ADS, parameters).rowcount == len(ads)
             due_keys = due_among(connection, self._domain, [ad.key for ad in ads])
             ads_to_read = [ad for ad in ads if is_free and ad.key in due_keys]
@@ -91,7 +91,7 @@ class Claims:
     def give_back(self, ads: Collection[DueAd]) -> None:
         """Release ads whose download must wait for the rate limit, so other jobs can try."""
         if not self._reserved_ads.isdisjoint(ads):
-            with translated(), self._database.begin() as connection:
+            with translate_db_errors(), self._database.begin() as connection:
                 self.release(connection, ads)
 
     def release(self, connection: Connection, ads: Collection[DueAd]) -> None:
@@ -108,11 +108,11 @@ class Claims:
         targets, self._other_targets = list(self._other_targets), set()
         if not targets:
             return
-        with translated(), self._database.connect() as connection:
+        with translate_db_errors(), self._database.connect() as connection:
             queued_targets = connection.scalars(_SELECT_QUEUED_TARGETS, {"targets": targets}).all()
         for target in queued_targets:
-            with translated(), self._database.begin() as connection:
-                note_left(connection, target, due_ads(connection, target, window))
+            with translate_db_errors(), self._database.begin() as connection:
+                update_backlog(connection, target, due_ads(connection, target, window))
 
     def _parameters(self, ads: Collection[DueAd]) -> dict[str, object]:
         return {

@@ -16,23 +16,29 @@ from typing import Any
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.archive.order import reached, times_of, without_strays
-from ppcfetch.archive.placements import PLATFORMS_BEGIN, is_platform, search_in
-from ppcfetch.content.placements import most_pages
-from ppcfetch.content.window import CURRENT, NEWEST, AdKey, lock_advertisers, window_of
+from ppcfetch.archive.order import last_shown_times, listed_back_to, without_strays
+from ppcfetch.archive.placements import PLATFORMS_BEGIN, is_platform, placement_query
+from ppcfetch.content.placements import max_search_pages
+from ppcfetch.content.window import (
+    CURRENT_ADS_SQL,
+    NEWEST_ADS_SQL,
+    AdKey,
+    lock_advertisers,
+    newest_ads_parameters,
+)
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveRejected
 from ppcfetch.fetching.walk.checkpoint import MAX_RESTARTS
 from ppcfetch.fetching.walk.fetch_page import ArchiveAccess, fetch_page
-from ppcfetch.infrastructure.database.engine import translated
-from ppcfetch.queue.postgres.kinds import Steps
-from ppcfetch.queue.worker_ports import Run
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.queue.postgres.kinds import JobStepStore
+from ppcfetch.queue.worker_ports import JobRun
 
 _SELECT_ACTIVE_ADS = text(f"""
-SELECT advertiser_id, creative_id, last_shown FROM ({CURRENT}) newest
+SELECT advertiser_id, creative_id, last_shown FROM ({CURRENT_ADS_SQL}) newest
 """)  # noqa: S608 -- our own names
 
-_SELECT_NEWEST_ADS = text(NEWEST)
+_SELECT_NEWEST_ADS = text(NEWEST_ADS_SQL)
 
 # The archive has taken down these advertisers' ads, so their absence from a search proves nothing.
 _SELECT_REMOVED_ADVERTISERS = text("""
@@ -67,11 +73,11 @@ class Placements:
 
 
 def read_countries(
-    run: Run,
+    run: JobRun,
     *,
     access: ArchiveAccess,
     database: Engine,
-    steps: Steps,
+    steps: JobStepStore,
     window: int,
     countries: Sequence[str],
 ) -> Iterator[None]:
@@ -79,7 +85,7 @@ def read_countries(
 
     A job requested by a user specifies its placements and number of ads. An automatic job searches
     for up to `window` active ads in `countries`, which may also include platforms.
-    Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
+    Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.
     """
     task, checkpoint = run.lease.job.task, run.lease.job.checkpoint
     domain, placements = DomainName(task["domain"]), task.get("placements", countries)
@@ -104,12 +110,14 @@ def _initial_checkpoint(
     """Select the ads to search for, and return the job's starting state.
 
     `ads` has their IDs, and `times` their last-shown timestamps. For each finished placement,
-    `shown` gets the indexes of the ads found, and `reached` the timestamp that the search went back
-    to. While a placement is being searched, `search` holds its paging state.
+    `shown` gets the indexes of the ads found, and `reached` the timestamp that the search
+    went back to. While a placement is being searched, `search` holds its paging state.
     """
     statement = _SELECT_ACTIVE_ADS if ad_count is None else _SELECT_NEWEST_ADS
-    with translated(), database.connect() as connection:
-        rows = connection.execute(statement, window_of(domain.name, ad_count or window)).all()
+    with translate_db_errors(), database.connect() as connection:
+        rows = connection.execute(
+            statement, newest_ads_parameters(domain.name, ad_count or window)
+        ).all()
     return {
         "ads": [[row.advertiser_id, row.creative_id] for row in rows],
         "times": [row.last_shown and row.last_shown.timestamp() for row in rows],
@@ -119,7 +127,7 @@ def _initial_checkpoint(
 
 
 def _search_next_page(
-    run: Run,
+    run: JobRun,
     domain: DomainName,
     placement: str,
     checkpoint: Mapping[str, Any],
@@ -130,7 +138,7 @@ def _search_next_page(
     search = checkpoint.get("search")
     if not search or search["placement"] != placement:
         search = {"placement": placement, "cursor": None, "pages": 0, "listed": []}
-    query = search_in(domain, placement)
+    query = placement_query(domain, placement)
     try:
         page = yield from fetch_page(run, query, search["cursor"], access=access)
     except ArchiveRejected:
@@ -149,8 +157,10 @@ def _search_next_page(
     indexes = (index for index, (_, creative) in enumerate(ads) if creative in page_ids)
     listed, pages = sorted({*search["listed"], *indexes}), search["pages"] + 1
     cutoff = search.get("passed") and datetime.fromtimestamp(search["passed"], UTC)
-    is_unordered = search.get("is_unordered") or without_strays(times_of(page.ads), cutoff) is None
-    back_to = None if is_unordered else reached(page.ads)
+    is_unordered = (
+        search.get("is_unordered") or without_strays(last_shown_times(page.ads), cutoff) is None
+    )
+    back_to = None if is_unordered else listed_back_to(page.ads)
     # The Unix time that the search has gone back to. At the end of the results it is -1, which also
     # rules out undated ads, whose time counts as 0.
     reached_at = -1 if page.next_cursor is None else back_to.timestamp() if back_to else None
@@ -160,7 +170,7 @@ def _search_next_page(
         or (
             reached_at is not None and all((time or 0) > reached_at for time in checkpoint["times"])
         )
-        or pages >= most_pages(len(ads))
+        or pages >= max_search_pages(len(ads))
     ):
         return {
             **checkpoint,

@@ -17,9 +17,9 @@ from ppcfetch.archive.placements import ALL_COUNTRIES
 from ppcfetch.content.countries import Placements, add_placements
 from ppcfetch.errors import CeilingReached, DetailsFailed, Permanent, PreviewGone
 from ppcfetch.fetching.walk.fetch_page import ArchiveAccess, ask_archive
-from ppcfetch.infrastructure.database.engine import translated
-from ppcfetch.queue.postgres.kinds import Steps
-from ppcfetch.queue.worker_ports import Run
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.queue.postgres.kinds import JobStepStore
+from ppcfetch.queue.worker_ports import JobRun
 
 _SELECT_DETAILS = text("""
 SELECT details FROM ad_details WHERE advertiser_id = :advertiser AND creative_id = :creative
@@ -59,14 +59,14 @@ class AdPages(Protocol):
 
 
 def read_details(
-    run: Run, *, ad_pages: AdPages, access: ArchiveAccess, steps: Steps
+    run: JobRun, *, ad_pages: AdPages, access: ArchiveAccess, steps: JobStepStore
 ) -> Iterator[None]:
     """Fetch and store the details of one ad.
 
     If our data provider returns no details, the job still succeeds, so that operators see no
     failure. The error is saved in the job's checkpoint, for the ad's web page to show.
 
-    Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
+    Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.
     """
     ad = dict(run.lease.job.task)
     try:
@@ -80,19 +80,19 @@ def read_details(
 
 
 def read_many_details(
-    run: Run, *, ad_pages: AdPages, access: ArchiveAccess, database: Engine, steps: Steps
+    run: JobRun, *, ad_pages: AdPages, access: ArchiveAccess, database: Engine, steps: JobStepStore
 ) -> Iterator[None]:
     """Fetch and store the missing details of the job's ads, saving progress after each ad.
 
     An ad whose request fails permanently is skipped. Such failures fail the job only if the archive
     or provider rejects or garbles all of the ads.
-    Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
+    Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.
     """
     task = dict(run.lease.job.task)
     while True:
         skipped = run.lease.job.checkpoint.get("skipped", [])
         ad_ids = [ad_id for ad_id in task["creatives"] if ad_id not in skipped]
-        with translated(), database.connect() as connection:
+        with translate_db_errors(), database.connect() as connection:
             next_ids = connection.scalars(
                 _SELECT_ADS_WITHOUT_DETAILS, task | {"creatives": ad_ids}
             ).all()
@@ -119,7 +119,7 @@ def read_many_details(
 
 
 def _fetch_details(
-    run: Run, ad: Mapping[str, str], ad_pages: AdPages, access: ArchiveAccess
+    run: JobRun, ad: Mapping[str, str], ad_pages: AdPages, access: ArchiveAccess
 ) -> Generator[None, None, AdDetails]:
     def request(via: str) -> AdDetails:
         try:

@@ -56,7 +56,7 @@ class Word:
 
 
 @dataclass(frozen=True, slots=True)
-class Line:
+class OcrLine:
     """A line of an ad, from left to right."""
 
     words: Sequence[Word]
@@ -90,7 +90,7 @@ class Parts:
     sitelinks: Sequence[int]
 
 
-def parts_of(lines: Sequence[Line]) -> Parts | None:
+def parts_of(lines: Sequence[OcrLine]) -> Parts | None:
     """Assign lines to fields without using their text; None if the layout is not an ad's.
 
     The headline is the first blue text, with the display URL above and the description below it.
@@ -106,7 +106,7 @@ def parts_of(lines: Sequence[Line]) -> Parts | None:
     return Parts(above[-1], headline, _description_indexes(lines, grey, lines[above[-1]]), links)
 
 
-def fields_of(lines: Sequence[Line]) -> Words | None:
+def fields_of(lines: Sequence[OcrLine]) -> Words | None:
     """Return the fields of an ad; None if its lines are not laid out as one."""
     parts = parts_of(lines)
     if parts is None or (address := address_in(lines[parts.address])) is None:
@@ -120,7 +120,7 @@ def fields_of(lines: Sequence[Line]) -> Words | None:
     )
 
 
-def address_in(line: Line) -> Word | None:
+def address_in(line: OcrLine) -> Word | None:
     """Return the URL that makes up most of a line, if any. The remainder may be a misread logo."""
     longest = max(line.words, key=lambda word: len(word.text), default=None)
     is_alone = longest and 2 * len(longest.text) > sum(len(word.text) for word in line.words)
@@ -133,7 +133,7 @@ def is_right_to_left(text: str) -> bool:
 
 
 def _description_indexes(
-    lines: Sequence[Line], grey: Sequence[int], address: Line
+    lines: Sequence[OcrLine], grey: Sequence[int], address: OcrLine
 ) -> Sequence[int]:
     """Select the grey lines that form the description.
 
@@ -152,7 +152,7 @@ def _description_indexes(
     return indexes
 
 
-def _is_location(first: Line, second: Line, address: Line) -> bool:
+def _is_location(first: OcrLine, second: OcrLine, address: OcrLine) -> bool:
     """Return whether `first` is a pale location line above the description.
 
     A description above a black title is paler than its next line too, but has the URL's shade.
@@ -161,7 +161,7 @@ def _is_location(first: Line, second: Line, address: Line) -> bool:
     return is_paler and first.shade - address.shade > address.shade - second.shade
 
 
-def _business_name(line: Line, address: Word) -> str | None:
+def _business_name(line: OcrLine, address: Word) -> str | None:
     """Return the words from the URL's margin onwards. Logos and labels begin before it."""
     words = [
         word
@@ -172,10 +172,10 @@ def _business_name(line: Line, address: Word) -> str | None:
             else word.left >= address.left - _MARGIN_TOLERANCE
         )
     ]
-    return Line(words, line.is_blue, is_right_to_left=line.is_right_to_left).text or None
+    return OcrLine(words, line.is_blue, is_right_to_left=line.is_right_to_left).text or None
 
 
-def _join_lines(lines: Sequence[Line]) -> str:
+def _join_lines(lines: Sequence[OcrLine]) -> str:
     return _MID_WORD_BREAK_PATTERN.sub("", "\n".join(line.text for line in lines)).replace(
         "\n", " "
     )
@@ -200,10 +200,10 @@ def _reading_order(words: Sequence[Word], is_reversed: bool) -> list[Word]:  # n
     return [*ordered, *embedded, *neutral]
 
 
-def _sitelinks(line: Line) -> Iterator[str]:
+def _sitelinks(line: OcrLine) -> Iterator[str]:
     """Split a line into sitelinks, also at bullets. Drop single characters: misread arrows."""
     parts = [
-        Line(part, line.is_blue, is_right_to_left=line.is_right_to_left)
+        OcrLine(part, line.is_blue, is_right_to_left=line.is_right_to_left)
         for part in _word_groups(line)
     ]
     for part in parts[::-1] if line.is_right_to_left else parts:
@@ -212,7 +212,7 @@ def _sitelinks(line: Line) -> Iterator[str]:
         )
 
 
-def _word_groups(line: Line) -> Iterator[list[Word]]:
+def _word_groups(line: OcrLine) -> Iterator[list[Word]]:
     """Split a line's words into groups at wide gaps and at standalone symbols."""
     group: list[Word] = []
     for word in line.words:

@@ -13,13 +13,13 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.archive.ad import PreviewKind
 from ppcfetch.archive.pace import Lane, read_pace
-from ppcfetch.content.window import DueAd, Plan, Priority
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.content.window import DueAd, PendingPreviews, Priority
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.queue.job import Job
 
-LANES = 2
+PREVIEW_SLOTS = 2
 """How many domains are downloaded concurrently in the background, per route to the archive."""
-JOBS_A_LANE = 3
+MAX_JOBS_PER_SLOT = 3
 """The job limit per slot, including postponed jobs, which would otherwise pile up in an outage."""
 
 # The redundant `kind <> 'walk'` matches the condition of a partial index on `jobs`.
@@ -54,7 +54,7 @@ WHERE domain = ANY(ARRAY(
     LIMIT greatest(0, (
         SELECT least(
             :lanes - count(*) FILTER (WHERE due_at <= statement_timestamp()),
-            :lanes * {JOBS_A_LANE} - count(*)
+            :lanes * {MAX_JOBS_PER_SLOT} - count(*)
         )
         FROM jobs WHERE {_ACTIVE_JOB_SQL} AND pool = 'bulk'
     ))
@@ -63,7 +63,7 @@ WHERE domain = ANY(ARRAY(
 RETURNING domain
 """)  # noqa: S608 -- our own names
 
-# Returns one row with the fields of `Rivals`.
+# Returns one row with the fields of `CompetingWork`.
 _SELECT_COMPETING_WORK = text(f"""
 SELECT
     least(
@@ -89,7 +89,7 @@ SELECT
 
 
 @dataclass(frozen=True, slots=True)
-class Rivals:
+class CompetingWork:
     """Other work that competes with a preview job for the rate limit or for its thread."""
 
     priority: int | None
@@ -104,7 +104,7 @@ class Rivals:
     """Whether a non-preview job needs a thread: an interactive one, or one ready to search."""
 
 
-def join_line(connection: Connection, domain: str, plan: Plan) -> None:
+def enqueue_domain(connection: Connection, domain: str, plan: PendingPreviews) -> None:
     """Queue a domain last within its priority, or remove it if no previews are pending."""
     if not plan.due and plan.retry_at is None:
         connection.execute(_DEQUEUE_DOMAIN, {"domain": domain})
@@ -113,12 +113,12 @@ def join_line(connection: Connection, domain: str, plan: Plan) -> None:
     connection.execute(_ENQUEUE_DOMAIN, {**_backlog_columns(domain, plan.due), "due_at": due_at})
 
 
-def note_left(connection: Connection, domain: str, due: Sequence[DueAd]) -> None:
+def update_backlog(connection: Connection, domain: str, due: Sequence[DueAd]) -> None:
     """Update a queued domain's counts and priority from the ads that are still due."""
     connection.execute(_UPDATE_COUNTS, _backlog_columns(domain, due))
 
 
-def take_next(connection: Connection, lanes: int) -> Sequence[str]:
+def take_next_domains(connection: Connection, lanes: int) -> Sequence[str]:
     """Return the domains that should get a job now, one for each free slot.
 
     Return nothing while the archive blocks us or the request budget is used up. Each job would be
@@ -130,11 +130,11 @@ def take_next(connection: Connection, lanes: int) -> Sequence[str]:
     return connection.scalars(_TAKE_NEXT_DOMAINS, {"lanes": lanes}).all()
 
 
-def rivals_of(database: Engine, job: Job) -> Rivals:
+def read_competing_work(database: Engine, job: Job) -> CompetingWork:
     """Return the other work that a preview job may have to yield to."""
     parameters = {"domain": job.task["domain"], "job": job.id, "pool": job.pool}
-    with translated(), database.connect() as connection:
-        return Rivals(*connection.execute(_SELECT_COMPETING_WORK, parameters).one())
+    with translate_db_errors(), database.connect() as connection:
+        return CompetingWork(*connection.execute(_SELECT_COMPETING_WORK, parameters).one())
 
 
 def _backlog_columns(domain: str, due: Sequence[DueAd]) -> dict[str, object]:

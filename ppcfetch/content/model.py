@@ -9,11 +9,11 @@ from pathlib import Path
 
 TESSERACT = "Tesseract"
 RAPID = "RapidOCR"
-MODEL = "Latin"
+DEFAULT_MODEL = "Latin"
 """Tesseract's default model."""
 FOLDER = Path("/usr/share/tesseract-ocr/5/tessdata")
 """Where Debian puts Tesseract's models."""
-ADDED = Path(sys.prefix, "ocr")
+RAPID_FOLDER = Path(sys.prefix, "ocr")
 """Where `make run` puts RapidOCR, beside the packages that are in use."""
 
 WRITING_SYSTEMS = {
@@ -52,7 +52,7 @@ def installed_models() -> list[str]:
     tesseract_models = [
         name for name, file in files.items() if file.is_file() and find_spec("tesserocr")
     ]
-    has_rapid = ADDED.is_dir() or (find_spec("rapidocr") and find_spec("onnxruntime"))
+    has_rapid = RAPID_FOLDER.is_dir() or (find_spec("rapidocr") and find_spec("onnxruntime"))
     return [*tesseract_models, RAPID] if has_rapid else tesseract_models
 
 
@@ -76,7 +76,7 @@ def has_rapid_wheels() -> bool:
     return sys.version_info < (3, 15) and (sys.platform == "linux" or platform.machine() == "arm64")
 
 
-def missing_part() -> str | None:
+def ocr_install_advice() -> str | None:
     """Return installation advice if no OCR engine is installed, otherwise None."""
     if installed_engines():
         return None

@@ -9,7 +9,7 @@ from sqlalchemy import Engine, text
 
 from ppcfetch.archive.content import Picture
 from ppcfetch.content.store import store_pictures
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 
 _YOUTUBE_MIRROR_PATTERN = re.compile(r"^https://i[1-9]\.ytimg\.com/")
 """Ad previews link to the same video thumbnail on several hosts."""
@@ -38,12 +38,12 @@ class PictureCache:
         url = _YOUTUBE_MIRROR_PATTERN.sub("https://i.ytimg.com/", url)
         url_hash = sha256(url.encode(errors="replace")).digest()
         with self._locks[url_hash[0]]:
-            with translated(), self._database.connect() as connection:
+            with translate_db_errors(), self._database.connect() as connection:
                 row = connection.execute(_SELECT_PICTURE, {"address": url_hash}).one_or_none()
             if row is not None:
                 return Picture(*row)
             picture = fetch()
-            with translated(), self._database.begin() as connection:
+            with translate_db_errors(), self._database.begin() as connection:
                 store_pictures(connection, [picture])
                 values = {"address": url_hash, "hash": picture.hash, "look": picture.look}
                 connection.execute(_INSERT_PICTURE_URL, values)

@@ -9,16 +9,16 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.archive.placements import (
     ALL_COUNTRIES,
-    ASK_AGAIN_AFTER,
+    PLACEMENT_RECHECK_DELAY,
     PLATFORMS_BEGIN,
     is_looked_up,
     is_platform,
 )
-from ppcfetch.content.window import CURRENT, NEWEST, window_of
+from ppcfetch.content.window import CURRENT_ADS_SQL, NEWEST_ADS_SQL, newest_ads_parameters
 
-PAGE = 100
+ARCHIVE_PAGE_SIZE = 100
 """Ads on a full page of the archive."""
-MOST_ADS = 2_000
+MAX_PLACEMENT_ADS = 2_000
 """The maximum number of a domain's ads whose placements a user can request."""
 
 # One row per distinct state of the ads in `{}`; `known` lists placements with a definite result.
@@ -31,13 +31,15 @@ SELECT DISTINCT countries IS NOT NULL AS has_countries,
     last_shown < :platforms_begin AS is_too_old
 FROM ({}) newest LEFT JOIN ad_content USING (domain, advertiser_id, creative_id)
 """
-_SELECT_ACTIVE = text(_PLACEMENT_STATES_SQL.format(CURRENT))
-_SELECT_NEWEST = text(_PLACEMENT_STATES_SQL.format(NEWEST))
+_SELECT_ACTIVE = text(_PLACEMENT_STATES_SQL.format(CURRENT_ADS_SQL))
+_SELECT_NEWEST = text(_PLACEMENT_STATES_SQL.format(NEWEST_ADS_SQL))
 
 
-def most_pages(ads: int) -> int:
+def max_search_pages(ads: int) -> int:
     """Return the page limit for finding this many ads in one placement."""
-    return ads // PAGE + 2  # one more, for ads that were shown again since they were stored
+    return (
+        ads // ARCHIVE_PAGE_SIZE + 2
+    )  # one more, for ads that were shown again since they were stored
 
 
 def unknown_placements(
@@ -52,10 +54,10 @@ def unknown_placements(
     """Return the placements that lack a result for any of the domain's newest `window` ads.
 
     If `placements` is empty, return `[ALL_COUNTRIES]` if any ad has no country results at all. With
-    `again`, a result of "not shown there" expires after `ASK_AGAIN_AFTER`.
+    `again`, a result of "not shown there" expires after `PLACEMENT_RECHECK_DELAY`.
     """
-    parameters = {**window_of(domain, window), "platforms_begin": PLATFORMS_BEGIN}
-    parameters |= {"again": again, "fresh": ASK_AGAIN_AFTER}
+    parameters = {**newest_ads_parameters(domain, window), "platforms_begin": PLATFORMS_BEGIN}
+    parameters |= {"again": again, "fresh": PLACEMENT_RECHECK_DELAY}
     states = connection.execute(_SELECT_ACTIVE if only_active else _SELECT_NEWEST, parameters).all()
     if not placements:
         return [] if all(state.has_countries for state in states) else [ALL_COUNTRIES]

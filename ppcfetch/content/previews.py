@@ -21,12 +21,12 @@ from ppcfetch.archive.egress import Permit
 from ppcfetch.archive.ports import RateLimiter
 from ppcfetch.archive.preview.overlay import read_overlay
 from ppcfetch.catalogue.views import ContentState
-from ppcfetch.content.broken import BROKEN, is_broken_address
-from ppcfetch.content.copies import Claims
-from ppcfetch.content.line import LANES, note_left, rivals_of
-from ppcfetch.content.request import pass_on
-from ppcfetch.content.store import Reading, picture_at, script_at, store_readings
-from ppcfetch.content.window import FORBIDDEN, UNANSWERED, DueAd, Priority, due_ads
+from ppcfetch.content.broken import BROKEN_PREVIEW_ERROR, is_broken_address
+from ppcfetch.content.copies import PreviewReservations
+from ppcfetch.content.line import PREVIEW_SLOTS, read_competing_work, update_backlog
+from ppcfetch.content.request import queue_successors
+from ppcfetch.content.store import PreviewResult, picture_at, script_at, store_readings
+from ppcfetch.content.window import FORBIDDEN_ERROR, NO_RESPONSE_ERROR, DueAd, Priority, due_ads
 from ppcfetch.errors import (
     ArchiveUnavailable,
     DatabaseUnavailable,
@@ -37,20 +37,20 @@ from ppcfetch.errors import (
     Retryable,
 )
 from ppcfetch.infrastructure.clock import Clock, SystemClock
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.pool import Pool
-from ppcfetch.queue.postgres.kinds import Steps
-from ppcfetch.queue.worker_ports import Run
+from ppcfetch.queue.postgres.kinds import JobStepStore
+from ppcfetch.queue.worker_ports import JobRun
 from ppcfetch.words import _
 
-STEP = 8
+SAVE_BATCH_SIZE = 8
 """How many previews are saved per batch, which bounds the work repeated after a crash."""
-LONGEST_REST = timedelta(hours=1)
-TURN = 200
+MAX_POSTPONEMENT = timedelta(hours=1)
+MAX_ADS_PER_TURN = 200
 """After this many ads, a domain yields to other domains of the same priority."""
 INTERACTIVE_SECONDS = 10.0
 """An interactive job hands over to a new job after this long, to avoid being moved to bulk."""
-STEP_SECONDS = 2.0
+MAX_UNSAVED_SECONDS = 2.0
 """How long results may stay unsaved while waiting for a full batch."""
 NAP_SECONDS = 0.5
 
@@ -68,26 +68,28 @@ class PreviewAccess:
     clock: Clock = field(default_factory=SystemClock)
     patience: timedelta = timedelta(0)
     """The longest wait for a rate limiter before the job is postponed instead."""
-    lanes: int = LANES
+    lanes: int = PREVIEW_SLOTS
     """How many bulk preview jobs may run concurrently."""
 
 
-def read_previews(run: Run, *, access: PreviewAccess, steps: Steps, window: int) -> Iterator[None]:
+def read_previews(
+    run: JobRun, *, access: PreviewAccess, steps: JobStepStore, window: int
+) -> Iterator[None]:
     """Download a domain's previews until none is left or other work is more urgent.
 
     `window` limits the ads that are read automatically. A long wait for the rate limit postpones
     the job, so that it occupies no thread.
     Raises: LeaseLost, NotYet.
     """
-    with translated(), access.database.connect() as connection:
+    with translate_db_errors(), access.database.connect() as connection:
         due = due_ads(connection, run.lease.job.task["domain"], window)
     if due:
         yield from _PreviewRun(run, due, access, steps, window=window).read()
-    finish = partial(pass_on, job=run.lease.job, window=window, lanes=access.lanes)
+    finish = partial(queue_successors, job=run.lease.job, window=window, lanes=access.lanes)
     steps.save(run, run.lease.job.checkpoint, write=finish, ended=True)
 
 
-def read_preview(ad: DueAd, pool: Pool, *, access: PreviewAccess) -> Reading | timedelta:
+def read_preview(ad: DueAd, pool: Pool, *, access: PreviewAccess) -> PreviewResult | timedelta:
     """Return the result of one download, even a failed one, or the wait for the rate limit."""
     if reading := _read_without_request(ad, access.database):
         return reading
@@ -105,28 +107,32 @@ def read_preview(ad: DueAd, pool: Pool, *, access: PreviewAccess) -> Reading | t
         is_repeat = is_forbidden and ad.was_forbidden
         # If this starts a cooldown, the next ad's `acquire` returns the wait.
         rate_limiter.failed(permit, ArchiveUnavailable(str(failure)) if is_repeat else failure)
-        return Reading(ad, ContentState.FAILED, problem=FORBIDDEN if is_forbidden else UNANSWERED)
+        return PreviewResult(
+            ad, ContentState.FAILED, problem=FORBIDDEN_ERROR if is_forbidden else NO_RESPONSE_ERROR
+        )
     except PreviewGone as gone:
-        reading = Reading(ad, ContentState.GONE, problem=str(gone))
+        reading = PreviewResult(ad, ContentState.GONE, problem=str(gone))
     except PreviewUnreadable as unreadable:
-        reading = Reading(ad, ContentState.FAILED, problem=str(unreadable))
+        reading = PreviewResult(ad, ContentState.FAILED, problem=str(unreadable))
     except Exception:  # noqa: BLE001 - one strange preview must not keep the others from being read
         structlog.get_logger().exception("preview.failed", url=ad.preview.url)
-        reading = Reading(ad, ContentState.FAILED, problem=_("Its preview could not be read."))
+        reading = PreviewResult(
+            ad, ContentState.FAILED, problem=_("Its preview could not be read.")
+        )
     else:
         is_empty = content.words is None and content.picture is None
-        reading = Reading(ad, ContentState.NONE if is_empty else ContentState.READ, content)
+        reading = PreviewResult(ad, ContentState.NONE if is_empty else ContentState.READ, content)
     rate_limiter.succeeded(permit)
     return reading
 
 
-def _read_without_request(ad: DueAd, database: Engine) -> Reading | None:
+def _read_without_request(ad: DueAd, database: Engine) -> PreviewResult | None:
     if ad.preview.kind is PreviewKind.NONE:
-        return Reading(ad, ContentState.NONE, AdContent())
+        return PreviewResult(ad, ContentState.NONE, AdContent())
     if is_broken_address(ad.preview.url):
-        return Reading(ad, ContentState.FAILED, problem=BROKEN)
+        return PreviewResult(ad, ContentState.FAILED, problem=BROKEN_PREVIEW_ERROR)
     content = _cached_content(ad, database)
-    return Reading(ad, ContentState.READ, content) if content else None
+    return PreviewResult(ad, ContentState.READ, content) if content else None
 
 
 def _cached_content(ad: DueAd, database: Engine) -> AdContent | None:
@@ -135,7 +141,7 @@ def _cached_content(ad: DueAd, database: Engine) -> AdContent | None:
         return None
     if content := _content_in_url(ad):
         return content
-    with translated(), database.connect() as connection:
+    with translate_db_errors(), database.connect() as connection:
         if ad.preview.kind is not PreviewKind.IMAGE and (
             content := script_at(connection, ad.address)
         ):
@@ -160,11 +166,17 @@ class _PreviewRun:
     """
 
     def __init__(
-        self, run: Run, due: Sequence[DueAd], access: PreviewAccess, steps: Steps, *, window: int
+        self,
+        run: JobRun,
+        due: Sequence[DueAd],
+        access: PreviewAccess,
+        steps: JobStepStore,
+        *,
+        window: int,
     ) -> None:
         self._run, self._access, self._steps, self._preview_limit = run, access, steps, window
         self._job = run.lease.job
-        self._reservations = Claims(access.database, run.lease)
+        self._reservations = PreviewReservations(access.database, run.lease)
         self._skipped_reserved_ads = False
         ads_by_preview = defaultdict(list)
         for ad in due:
@@ -175,30 +187,30 @@ class _PreviewRun:
         self._rank_by_ad = {ad: rank for rank, ad in enumerate(due)}
         self._top_priority = due[0].priority
         self._opened_count = sum(ad.priority is Priority.OPENED for ad in due)
-        self._unsaved: list[Reading] = []
+        self._unsaved: list[PreviewResult] = []
         self._saved_count = 0
         self._ready_at: dict[PreviewKind, float] = {}
         self._started_at = self._saved_at = access.clock.monotonic()
-        self._competing = rivals_of(access.database, self._job)
+        self._competing = read_competing_work(access.database, self._job)
 
     def read(self) -> Iterator[None]:
         """Download and save until done or other work must go first. Raises: LeaseLost, NotYet."""
         while kinds := self._next_kinds():
             self._run.check()
             wait = self._read_next(kinds)
-            if wait is None and len(self._unsaved) < STEP:
+            if wait is None and len(self._unsaved) < SAVE_BATCH_SIZE:
                 continue
             if wait is None:
                 yield from self._save()
             else:
                 yield from self._wait(wait)
-            self._competing = rivals_of(self._access.database, self._job)
+            self._competing = read_competing_work(self._access.database, self._job)
             if self._should_stop():
                 break
         yield from self._save()
         if self._skipped_reserved_ads and not self._saved_count:
             # Postpone: a follow-up job would find the same ads still reserved.
-            pause = timedelta(seconds=STEP_SECONDS)
+            pause = timedelta(seconds=MAX_UNSAVED_SECONDS)
             raise NotYet("another job is reading the same previews", retry_after=pause)
 
     def _next_kinds(self) -> Sequence[PreviewKind]:
@@ -219,7 +231,7 @@ class _PreviewRun:
         elif waiting is None:
             cutoff = Priority.ACTIVE
         else:
-            cutoff = waiting if self._saved_count < TURN else waiting - 1
+            cutoff = waiting if self._saved_count < MAX_ADS_PER_TURN else waiting - 1
         # Every run must make progress, even if its first ad is beyond the cutoff.
         return cutoff if self._saved_count else max(cutoff, self._top_priority)
 
@@ -248,7 +260,7 @@ class _PreviewRun:
             self._skipped_reserved_ads = True
         elif ads:
             reading = read_preview(ads[0], self._job.pool, access=self._access)
-            if not isinstance(reading, Reading):
+            if not isinstance(reading, PreviewResult):
                 self._reservations.give_back(ads)
                 return reading
             self._unsaved += [replace(reading, ad=ad) for ad in ads]
@@ -259,14 +271,14 @@ class _PreviewRun:
     def _wait(self, wait: timedelta) -> Iterator[None]:
         """Sleep briefly, or raise NotYet if the wait is too long or too many jobs are running."""
         access = self._access
-        if access.clock.monotonic() - self._saved_at + wait.total_seconds() > STEP_SECONDS:
+        if access.clock.monotonic() - self._saved_at + wait.total_seconds() > MAX_UNSAVED_SECONDS:
             yield from self._save()
         waited = timedelta(seconds=access.clock.monotonic() - self._saved_at)
         has_slot = self._job.pool is Pool.INTERACTIVE or self._competing.older < access.lanes
         if waited + wait > access.patience or not has_slot:
             yield from self._save()
             # Wait longer the more jobs share the rate limit, so they do not all retry together.
-            delay = min(max(wait, access.pause * self._competing.jobs), LONGEST_REST)
+            delay = min(max(wait, access.pause * self._competing.jobs), MAX_POSTPONEMENT)
             raise NotYet("previews wait for the rate limit", retry_after=delay)
         access.clock.sleep(min(wait.total_seconds(), NAP_SECONDS))
         yield
@@ -287,4 +299,4 @@ class _PreviewRun:
         store_readings(connection, domain, self._unsaved)
         self._reservations.release(connection, [reading.ad for reading in self._unsaved])
         remaining_ads = [ad for queue in self._queues.values() for ads in queue for ad in ads]
-        note_left(connection, domain, remaining_ads)
+        update_backlog(connection, domain, remaining_ads)

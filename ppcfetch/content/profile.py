@@ -12,16 +12,16 @@ from sqlalchemy import Connection, text
 from ppcfetch.archive.ad import Advertiser
 from ppcfetch.fetching.walk.fetch_page import ArchiveAccess, ask_archive
 from ppcfetch.fetching.walk.postgres.profile_write import store_profile
-from ppcfetch.queue.postgres.kinds import Steps
-from ppcfetch.queue.worker_ports import Run
+from ppcfetch.queue.postgres.kinds import JobStepStore
+from ppcfetch.queue.worker_ports import JobRun
 
 _TOUCH_PROFILE = text("UPDATE advertisers SET profile_at = now() WHERE advertiser_id = :advertiser")
 
 
-def read_profile(run: Run, *, access: ArchiveAccess, steps: Steps) -> Iterator[None]:
+def read_profile(run: JobRun, *, access: ArchiveAccess, steps: JobStepStore) -> Iterator[None]:
     """Fetch and store an advertiser's profile; keep the old one if the archive has none.
 
-    Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
+    Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.
     """
     advertiser_id = run.lease.job.task["advertiser"]
     request = partial(access.archive.advertiser, advertiser_id)

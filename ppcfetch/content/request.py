@@ -18,11 +18,11 @@ from sqlalchemy import Connection, Engine, Row, text
 from ppcfetch.archive.only_country import allowed_placements
 from ppcfetch.archive.postgres.country import read_only_country
 from ppcfetch.catalogue.pages.ad import DETAILS_FAILURE
-from ppcfetch.content.line import LANES, join_line, take_next
-from ppcfetch.content.placements import most_pages, unknown_placements
+from ppcfetch.content.line import PREVIEW_SLOTS, enqueue_domain, take_next_domains
+from ppcfetch.content.placements import max_search_pages, unknown_placements
 from ppcfetch.content.window import (
     AdKey,
-    Plan,
+    PendingPreviews,
     Priority,
     mark_opened,
     plan_reading,
@@ -32,15 +32,15 @@ from ppcfetch.content.window import (
 )
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.fetching.refresh.postgres.budget import BudgetUsed, checks_left, keep_budget
+from ppcfetch.fetching.refresh.postgres.budget import BudgetUsed, checks_left, require_allowance
 from ppcfetch.fetching.refresh.price import with_margin
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.pool import Pool
 from ppcfetch.queue.after_commit import publish_committed
 from ppcfetch.queue.job import Job, NewJob
 from ppcfetch.queue.ports import Publisher
 from ppcfetch.queue.postgres.admission import admit_committed
-from ppcfetch.queue.postgres.kinds import promote, put
+from ppcfetch.queue.postgres.kinds import enqueue_jobs, promote
 from ppcfetch.words import _, plural
 
 PREVIEWS = "previews"
@@ -52,17 +52,17 @@ DETAILS = "details"
 PROFILE = "profile"
 """The kind of job that reads what the archive says about an advertiser's account."""
 
-JOBS_AT_ONCE = 10
+MAX_JOBS_PER_USER = 10
 """How many active jobs of these kinds a user may have in each pool, interactive or bulk."""
-ADS_AT_ONCE = 100
+MAX_OPENED_ADS = 100
 """The maximum number of ads that one request can prioritise."""
-DETAILS_AT_ONCE = 200
+MAX_DETAILS_ADS = 200
 """The maximum number of ads in one request for details."""
 
 _BATCH_JOB_PREFIX = "ads of "
 """A batch job reads many ads' details, with the kind `COUNTRIES` and the subject "ads of AR…"."""
 
-BEING_ASKED_ABOUT = f"""
+PENDING_DETAILS_SQL = f"""
 SELECT subject FROM jobs
 WHERE kind = 'details' AND state IN ('queued', 'running') AND kind <> 'walk'
 UNION ALL
@@ -72,7 +72,7 @@ WHERE kind = 'countries' AND subject = '{_BATCH_JOB_PREFIX}' || CAST(:advertiser
 """  # noqa: S608 -- our own text
 """Selects the ads of all active single-ad details jobs, and of `:advertiser`'s batch jobs."""
 
-ASKED_IN_VAIN = f"""
+FAILED_DETAILS_SQL = f"""
 SELECT jsonb_array_elements_text(checkpoint -> 'skipped') FROM jobs
 WHERE kind = 'countries' AND subject = '{_BATCH_JOB_PREFIX}' || CAST(:advertiser AS text)
     AND state = 'done' AND finished_at > now() - interval '1 hour'
@@ -116,7 +116,7 @@ SELECT NOT EXISTS ({DETAILS_FAILURE}) AND NOT EXISTS (
 ) FROM ads WHERE advertiser_id = :advertiser AND creative_id = :creative LIMIT 1
 """)  # noqa: S608 -- our own text
 
-_SELECT_PENDING_ADS = text(BEING_ASKED_ABOUT)
+_SELECT_PENDING_ADS = text(PENDING_DETAILS_SQL)
 
 # Counts the pages that a user's jobs still need. The daily allowance has already been charged for
 # the pages read, and for at least one per job.
@@ -146,9 +146,9 @@ def queue_previews(
     return _put_once(connection, job) if _requeue_domain(connection, domain, window).due else None
 
 
-def queue_next(connection: Connection, lanes: int = LANES) -> int:
+def queue_next(connection: Connection, lanes: int = PREVIEW_SLOTS) -> int:
     """Create jobs for the next domains in the preview queue; return how many were taken."""
-    domains = take_next(connection, lanes)
+    domains = take_next_domains(connection, lanes)
     for domain in domains:
         # If the lock is taken, its holder is about to requeue the domain anyway.
         if connection.scalar(_TRY_LOCK_SUBJECT, {"kind": PREVIEWS, "subject": domain}):
@@ -156,13 +156,13 @@ def queue_next(connection: Connection, lanes: int = LANES) -> int:
     return len(domains)
 
 
-def catch_up(database: Engine, lanes: int = LANES) -> int:
+def fill_preview_slots(database: Engine, lanes: int = PREVIEW_SLOTS) -> int:
     """Fill preview slots that an upgrade or a postponed job left free. Called periodically."""
-    with translated(), database.begin() as connection:
+    with translate_db_errors(), database.begin() as connection:
         return queue_next(connection, lanes)
 
 
-def pass_on(connection: Connection, job: Job, *, window: int, lanes: int) -> None:
+def queue_successors(connection: Connection, job: Job, *, window: int, lanes: int) -> None:
     """Queue the successors of an ending preview job: for opened ads, and for the next domain."""
     domain = job.task["domain"]
     due = _requeue_domain(connection, domain, window).due
@@ -184,9 +184,11 @@ def queue_countries(
         job.placements for job in _lock_placement_jobs(connection, domain)
     ):
         requester = _background_requester(COUNTRIES, _last_check_user(connection, domain))
-        limit = with_margin(len(placements) * most_pages(window))
+        limit = with_margin(len(placements) * max_search_pages(window))
         task = {"domain": domain}
-        put(connection, [NewJob(COUNTRIES, task, domain, requester, Pool.BULK, max_searches=limit)])
+        enqueue_jobs(
+            connection, [NewJob(COUNTRIES, task, domain, requester, Pool.BULK, max_searches=limit)]
+        )
 
 
 def queue_profile(connection: Connection, advertiser_id: str, person: int | None = None) -> None:
@@ -241,7 +243,7 @@ class ContentRequests:
         Return whether a job is reading them; False means that nothing is left to read.
         Raises: NotAllowedNow if the user has too many active requests.
         """
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             job_id = _active_job(connection, PREVIEWS, domain.name)
             if job_id is None:
                 _enforce_job_limit(connection, person)
@@ -252,14 +254,14 @@ class ContentRequests:
     def request_ads(self, domain: DomainName, ads: Iterable[AdKey], person: int) -> bool:
         """Give top priority to the ads that a user has opened, however old they are.
 
-        Deleted pictures are requested again. Unknown ads, and ads beyond `ADS_AT_ONCE`, are
+        Deleted pictures are requested again. Unknown ads, and ads beyond `MAX_OPENED_ADS`, are
         ignored. Return whether any preview is being requested.
         Raises: NotAllowedNow if the user has too many active requests.
         """
-        keys = {ad for ad in islice(ads, ADS_AT_ONCE) if "\0" not in "".join(ad)}
-        with translated(), self._engine.begin() as connection:
+        keys = {ad for ad in islice(ads, MAX_OPENED_ADS) if "\0" not in "".join(ad)}
+        with translate_db_errors(), self._engine.begin() as connection:
             transcribe_first(connection, domain.name, keys)
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             unread = unread_among(connection, domain.name, keys)
             if not unread:
                 return False
@@ -279,7 +281,7 @@ class ContentRequests:
         Raises: NotFound; NotAllowedNow if the user has too many active requests.
         """
         task = {"advertiser": advertiser_id, "creative": creative_id}
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             needed = connection.scalar(_NEEDS_DETAILS, task)
             if needed is None:
                 raise NotFound(f"there is no ad {creative_id} of advertiser {advertiser_id} here")
@@ -303,15 +305,15 @@ class ContentRequests:
         """Queue one background job for the details of several ads of an advertiser.
 
         Each ad costs one page of the user's allowance. Ads beyond the allowance or
-        `DETAILS_AT_ONCE`, and ads in progress, are skipped. Return whether any ad was queued.
+        `MAX_DETAILS_ADS`, and ads in progress, are skipped. Return whether any ad was queued.
         Raises: BudgetUsed; NotAllowedNow if the user has too many active requests.
         """
         subject, requester = f"{_BATCH_JOB_PREFIX}{advertiser_id}", _requester(person)
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             for lock in (requester, subject):
                 connection.execute(_LOCK_SUBJECT, {"kind": COUNTRIES, "subject": lock})
             pending = set(connection.scalars(_SELECT_PENDING_ADS, {"advertiser": advertiser_id}))
-            ad_ids = [ad_id for ad_id in creative_ids if ad_id not in pending][:DETAILS_AT_ONCE]
+            ad_ids = [ad_id for ad_id in creative_ids if ad_id not in pending][:MAX_DETAILS_ADS]
             if not ad_ids:
                 return False
             _enforce_job_limit(connection, person, Pool.BULK)
@@ -319,7 +321,7 @@ class ContentRequests:
             task = {"domain": advertiser_id, "creatives": ad_ids, "person": person}
             limit = with_margin(len(ad_ids))
             job = NewJob(COUNTRIES, task, subject, requester, Pool.BULK, max_searches=limit)
-            [job_id] = put(connection, [job])
+            [job_id] = enqueue_jobs(connection, [job])
             queue_profile(connection, advertiser_id, person)
         return self._publish(job_id)
 
@@ -338,7 +340,7 @@ class ContentRequests:
         nothing. Return whether any is being searched; False means that all are known.
         Raises: BudgetUsed; NotAllowedNow if the user has too many active requests.
         """
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             jobs = _lock_placement_jobs(connection, domain.name)
             pending = {code for job in jobs if (job.ads or 0) >= ads for code in job.placements}
             unknown = unknown_placements(connection, domain.name, placements, ads, again=True)
@@ -346,11 +348,11 @@ class ContentRequests:
             if not to_search:
                 return bool(unknown)
             _enforce_job_limit(connection, person, Pool.BULK)
-            keep_budget(connection, person, pages_per_day)
+            require_allowance(connection, person, pages_per_day)
             task = {"domain": domain.name, "placements": to_search, "ads": ads, "person": person}
-            requester, limit = _requester(person), len(to_search) * most_pages(ads)
+            requester, limit = _requester(person), len(to_search) * max_search_pages(ads)
             job = NewJob(COUNTRIES, task, domain.name, requester, Pool.BULK, max_searches=limit)
-            [job_id] = put(connection, [job])
+            [job_id] = enqueue_jobs(connection, [job])
         return self._publish(job_id)
 
     def _queue(self, connection: Connection, domain: DomainName, person: int) -> int | None:
@@ -366,7 +368,7 @@ class ContentRequests:
         background job that was queued meanwhile.
         """
         if job_id is not None:
-            with translated(), self._engine.begin() as connection:
+            with translate_db_errors(), self._engine.begin() as connection:
                 promote(connection, job_id, _requester(person))
         return self._publish(job_id)
 
@@ -381,11 +383,11 @@ class ContentRequests:
         return True
 
 
-def _requeue_domain(connection: Connection, domain: str, window: int) -> Plan:
+def _requeue_domain(connection: Connection, domain: str, window: int) -> PendingPreviews:
     """Return a domain's pending previews, and update its entry in the preview queue."""
     connection.execute(_LOCK_SUBJECT, {"kind": PREVIEWS, "subject": domain})
     plan = plan_reading(connection, domain, window)
-    join_line(connection, domain, plan)
+    enqueue_domain(connection, domain, plan)
     return plan
 
 
@@ -400,7 +402,7 @@ def _pages_left(connection: Connection, person: int, daily_limit: int | None) ->
 
     Raises: BudgetUsed.
     """
-    keep_budget(connection, person, daily_limit)
+    require_allowance(connection, person, daily_limit)
     remaining = checks_left(connection, person, daily_limit)
     if remaining is None:
         return None
@@ -437,14 +439,14 @@ def _put_once(connection: Connection, job: NewJob) -> int:
     """Return the active job of this kind for the same subject; queue this one if there is none."""
     connection.execute(_LOCK_SUBJECT, {"kind": job.kind, "subject": job.subject})
     active = _active_job(connection, job.kind, job.subject)
-    return put(connection, [job])[0] if active is None else active
+    return enqueue_jobs(connection, [job])[0] if active is None else active
 
 
 def _enforce_job_limit(connection: Connection, person: int, pool: Pool = Pool.INTERACTIVE) -> None:
     job_count = (
         connection.scalar(_COUNT_USER_JOBS, {"requester": _requester(person), "pool": pool}) or 0
     )
-    if job_count >= JOBS_AT_ONCE:
+    if job_count >= MAX_JOBS_PER_USER:
         raise NotAllowedNow(
             plural(
                 job_count,

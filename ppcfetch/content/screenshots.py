@@ -16,27 +16,27 @@ from PIL import Image, ImageOps
 
 from ppcfetch.archive.content import Words
 from ppcfetch.catalogue.unread import UNCLEAR
-from ppcfetch.content.layout import Line, Word, address_in, fields_of, is_right_to_left, parts_of
+from ppcfetch.content.layout import OcrLine, Word, address_in, fields_of, is_right_to_left, parts_of
 from ppcfetch.content.model import WRITING_SYSTEMS, installed_engines
 from ppcfetch.content.ocr.choice import (
+    HIGH_CONFIDENCE,
     LATIN,
     MIN_CONFIDENCE,
-    SURE,
     Models,
     is_legible,
 )
-from ppcfetch.content.ocr.engine import Found, Transcript, confidence_in
+from ppcfetch.content.ocr.engine import OcrWord, Transcript, confidence_in
 from ppcfetch.content.ocr.photos import without_photos
-from ppcfetch.content.ocr.rows import MARGIN, Row, rows_of
+from ppcfetch.content.ocr.rows import MARGIN, RowImage, rows_of
 from ppcfetch.content.ocr.shapes import likelihoods, on_white
 
 WIDTH = 720
 """Small letters are read best when the picture is enlarged to about this width."""
 BORDER = 20
 MAX_HEIGHT = 1000
-MIN_OF_ADDRESS = 55
+MIN_URL_CONFIDENCE = 55
 """The minimum confidence (0 to 100) in a display URL. It is low because URLs are not words."""
-CERTAIN = 0.9
+MIN_LIKELIHOOD = 0.9
 """The probability needed to treat a banner line as non-Latin; photos can resemble any script."""
 
 _WORD_PATTERN = re.compile(r"[^\W\d_]{3}|[\u0900-\u097f\u0e00-\u0e7f]{3}|[\u3040-\ud7a3]{2}")
@@ -108,20 +108,20 @@ class PictureReader:
         is_rtl = _is_rtl([word for row in attempt.rows for word in row])
         lines = [_to_line(row, words_by_row.get(index, ())) for index, row in enumerate(rows)]
         fields = fields_of([replace(line, is_right_to_left=is_rtl) for line in lines])
-        if fields and fields.display_url and confidence_in(url_words) < MIN_OF_ADDRESS:
+        if fields and fields.display_url and confidence_in(url_words) < MIN_URL_CONFIDENCE:
             # Drop a doubtful URL. In a non-Latin ad, blame the path and keep the host.
             host, slash, _ = fields.display_url.partition("/")
             has_foreign_path = slash and attempt.model not in WRITING_SYSTEMS[LATIN]
             fields = replace(fields, display_url=host if has_foreign_path else None)
         return Transcript(fields or "", attempt.model)
 
-    def _read_url(self, row: Row) -> Sequence[Found]:
+    def _read_url(self, row: RowImage) -> Sequence[OcrWord]:
         """Return a row's words if they form a URL, even with low confidence; else nothing."""
-        best: Sequence[Found] = ()
+        best: Sequence[OcrWord] = ()
         for model in self._models.names(LATIN):
             words = self._models.row(model, row.picture)
             best = words if address_in(_to_line(row, words)) else best
-            if confidence_in(best) >= MIN_OF_ADDRESS:
+            if confidence_in(best) >= MIN_URL_CONFIDENCE:
                 break
         return best
 
@@ -135,20 +135,24 @@ class PictureReader:
                 models = self._models.names(writing_system)
                 words = self._models.row(model := models[0], row) if models else ()
                 empty_reason = empty_reason if models else writing_system
-            confident = [Word(word.text, 0, 0) for word in words if word.confidence >= SURE]
-            texts.append(Line(confident, is_blue=False, is_right_to_left=_is_rtl(words)).text)
+            confident = [
+                Word(word.text, 0, 0) for word in words if word.confidence >= HIGH_CONFIDENCE
+            ]
+            texts.append(OcrLine(confident, is_blue=False, is_right_to_left=_is_rtl(words)).text)
         return Transcript(" ".join(filter(_WORD_PATTERN.search, texts)), model, empty_reason)
 
 
-def _other_writing_system(line: Sequence[Found], row: Image.Image) -> str | None:
+def _other_writing_system(line: Sequence[OcrWord], row: Image.Image) -> str | None:
     """Return the non-Latin writing system of a line that the Latin model read poorly, if any."""
-    if confidence_in(line) >= SURE or row.width < _MIN_ASPECT_RATIO * row.height:
+    if confidence_in(line) >= HIGH_CONFIDENCE or row.width < _MIN_ASPECT_RATIO * row.height:
         return None
     odds = likelihoods(row)
-    return next((name for name in WRITING_SYSTEMS if name != LATIN and odds[name] > CERTAIN), None)
+    return next(
+        (name for name in WRITING_SYSTEMS if name != LATIN and odds[name] > MIN_LIKELIHOOD), None
+    )
 
 
-def _is_rtl(words: Sequence[Found]) -> bool:
+def _is_rtl(words: Sequence[OcrWord]) -> bool:
     """Return whether more than a third of the words are written right to left."""
     return 3 * sum(is_right_to_left(word.text) for word in words) > len(words)
 
@@ -163,14 +167,14 @@ def _scale_and_pad(picture: Image.Image, scale: float) -> Image.Image:
     return ImageOps.expand(picture.resize(size, Image.Resampling.LANCZOS), BORDER, "white")
 
 
-def _crop_line(words: Sequence[Found], picture: Image.Image) -> Image.Image:
+def _crop_line(words: Sequence[OcrWord], picture: Image.Image) -> Image.Image:
     """Return a line of a banner as dark letters on white."""
     lefts, tops, rights, bottoms = zip(*(word.box for word in words), strict=True)
     part = picture.crop((min(lefts) - 2, min(tops) - 2, max(rights) + 2, max(bottoms) + 2))
     return ImageOps.expand(on_white(part), MARGIN, "white").convert("RGB")
 
 
-def _to_line(row: Row, words: Sequence[Found] = ()) -> Line:
+def _to_line(row: RowImage, words: Sequence[OcrWord] = ()) -> OcrLine:
     left, top, _, bottom = row.box
     placed = [Word(word.text, left + word.box[0], left + word.box[2]) for word in words]
-    return Line(placed, row.is_blue, top, bottom, row.shade, row.has_stars)
+    return OcrLine(placed, row.is_blue, top, bottom, row.shade, row.has_stars)

@@ -16,12 +16,12 @@ from typing import Any
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.archive.content import AdContent, Picture, Source, Words
+from ppcfetch.archive.content import AdContent, Picture, Words, WordsOrigin
 from ppcfetch.catalogue.views import ContentState
 from ppcfetch.content.window import DueAd, Priority, lock_advertisers
 from ppcfetch.domains.targets import domain_in
 from ppcfetch.infrastructure.database.notifications import notify
-from ppcfetch.text.comparing.index import vector_of
+from ppcfetch.text.comparing.index import build_tsvector
 from ppcfetch.text.folding import wording_key
 
 NEW_PICTURES = "ppcfetch_pictures"
@@ -35,7 +35,7 @@ CAPTURED_AT = "CASE WHEN state = 'read' THEN read_at ELSE captured_at END"
 
 
 @dataclass(frozen=True, slots=True)
-class Reading:
+class PreviewResult:
     """The result of one attempt to download an ad's preview."""
 
     ad: DueAd
@@ -141,7 +141,7 @@ def store_pictures(connection: Connection, pictures: Sequence[Picture]) -> None:
         connection.execute(_INSERT_PICTURES, [asdict(picture) for picture in in_order])
 
 
-def store_readings(connection: Connection, domain: str, readings: Sequence[Reading]) -> None:
+def store_readings(connection: Connection, domain: str, readings: Sequence[PreviewResult]) -> None:
     """Store download results for a domain's ads, and notify OCR processes of new pictures."""
     pictures = [r.content.picture for r in readings if r.content and r.content.picture]
     store_pictures(connection, pictures)
@@ -164,17 +164,17 @@ def store_readings(connection: Connection, domain: str, readings: Sequence[Readi
         notify(connection, NEW_PICTURES)
 
 
-def words_in(words: Words, source: Source | None) -> dict[str, Any]:
+def words_to_columns(words: Words, source: WordsOrigin | None) -> dict[str, Any]:
     """Convert an ad's text to column values of `ad_content`."""
     return {**asdict(words), "sitelinks": list(words.sitelinks), "source": source}
 
 
-def derived(values: Mapping[str, Any]) -> dict[str, str | None]:
+def derived_columns(values: Mapping[str, Any]) -> dict[str, str | None]:
     """Derive the columns `wording` (groups equal texts) and `search` (full-text index)."""
     texts = ("headline", "description", "business", "display_url", "call_to_action")
     return {
         "wording": wording_key(values["headline"], values["description"]),
-        "search": vector_of(
+        "search": build_tsvector(
             *(values[name] for name in texts), *values["sitelinks"], values.get("picture_text")
         ),
     }
@@ -191,7 +191,7 @@ def says_the_same(one: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
 
     If either comes from OCR, which makes errors, only normalised text and digits are compared.
     """
-    if Source.PICTURE in {one.get("source"), other.get("source")}:
+    if WordsOrigin.PICTURE in {one.get("source"), other.get("source")}:
         return _wording_and_digits(one) == _wording_and_digits(other)
     return (one["headline"], one["description"]) == (other["headline"], other["description"])
 
@@ -202,7 +202,7 @@ def _wording_and_digits(values: Mapping[str, Any]) -> tuple[str | None, list[str
 
 
 def _build_row(
-    old_row: Mapping[str, Any] | None, reading: Reading, now: datetime
+    old_row: Mapping[str, Any] | None, reading: PreviewResult, now: datetime
 ) -> dict[str, Any]:
     """Return an ad's new column values after a download attempt."""
     before = old_row or _EMPTY_CONTENT
@@ -213,7 +213,7 @@ def _build_row(
         values["earlier"] = _updated_history(before, values, now)
     return {
         **values,
-        **derived(values),
+        **derived_columns(values),
         "earlier": json.dumps(values["earlier"]),
         "state": reading.state,
         "problem": reading.problem,
@@ -239,13 +239,17 @@ def _merge_content(
         )
         values |= {"picture": picture.hash, "look": picture.look}
         if not unchanged:
-            values |= {**words_in(Words(), None), "picture_text": None, "transcribe_at": None}
+            values |= {
+                **words_to_columns(Words(), None),
+                "picture_text": None,
+                "transcribe_at": None,
+            }
     elif words is not None and (not same_address or before["picture"] is None):
         values |= {"picture": None, "look": None, "picture_text": None}
     if words is not None:
-        values |= words_in(words, Source.SCRIPT)
+        values |= words_to_columns(words, WordsOrigin.SCRIPT)
     lacks_text = values["source"] is None and values["picture_text"] is None
-    if lacks_text or values["source"] == Source.SCRIPT:
+    if lacks_text or values["source"] == WordsOrigin.SCRIPT:
         values |= dict.fromkeys(_OCR_MODEL_COLUMNS)
     return values | {
         "landing_url": values["landing_url"] or before["landing_url"],
@@ -264,7 +268,7 @@ def _updated_history(
     """Return an ad's earlier versions, oldest first, adding `before` if its text was replaced."""
     old_text = {name: before[name] for name in ("headline", "description")}
     old_text["description"] = old_text["description"] or before["picture_text"] or None
-    is_exact = before["source"] == after["source"] == Source.SCRIPT
+    is_exact = before["source"] == after["source"] == WordsOrigin.SCRIPT
     compared = ("landing_url", "picture_text", *(_EXTRA_COLUMNS if is_exact else ()))
     is_unchanged = says_the_same(before, after) and all(
         not before[name] or before[name] == after[name] for name in compared
@@ -275,6 +279,6 @@ def _updated_history(
     if is_unchanged or not had_text:
         return list(before["earlier"])
     version = {name: before[name] for name in _TEXT_COLUMNS if before[name]}
-    version["words_from"] = before["source"] or Source.PICTURE
+    version["words_from"] = before["source"] or WordsOrigin.PICTURE
     version["captured_at"] = before["captured_at"] and before["captured_at"].isoformat()
     return [*before["earlier"], {**version, **old_text, "until": now.isoformat()}]

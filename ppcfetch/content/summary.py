@@ -6,15 +6,15 @@ from datetime import date, timedelta
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.content.request import queue_content
-from ppcfetch.tracking.events.activity import SMALL, count_if_awaited
-from ppcfetch.tracking.events.day_queue import MERGE, QueuedDays, work_through
+from ppcfetch.tracking.events.activity import MAX_INLINE_ADS, count_if_awaited
+from ppcfetch.tracking.events.day_queue import MERGE_DAYS_SQL, QueuedDays, process_day_queue
 from ppcfetch.tracking.lists.summary import store_summaries
 
 _DEFER_IF_LARGE = text(f"""
 INSERT INTO event_queue (domain, task, first_day, last_day)
 SELECT :domain, 'summary', CAST(checked_at AS date), CAST(checked_at AS date)
 FROM domains JOIN fetches ON fetches.id = complete_fetch_id
-WHERE domains.domain = :domain AND ads > :small AND kind = 'refresh' {MERGE}
+WHERE domains.domain = :domain AND ads > :small AND kind = 'refresh' {MERGE_DAYS_SQL}
 """)  # noqa: S608 -- our own text
 
 
@@ -31,7 +31,7 @@ def finish_walk(
     Both take longer the more ads a domain has. So after a short (incremental) check of a large
     domain they are deferred to `finish_queued`, which workers call periodically.
     """
-    if connection.execute(_DEFER_IF_LARGE, {"domain": domain, "small": SMALL}).rowcount:
+    if connection.execute(_DEFER_IF_LARGE, {"domain": domain, "small": MAX_INLINE_ADS}).rowcount:
         return
     count_if_awaited(connection, domain)
     store_summary(connection, domain)
@@ -56,7 +56,7 @@ def finish_queued(
         )
         return queued.first_day
 
-    return work_through(engine, "summary", length, finish)
+    return process_day_queue(engine, "summary", length, finish)
 
 
 def store_summary(connection: Connection, domain: str) -> None:

@@ -18,18 +18,18 @@ import structlog
 from sqlalchemy import Engine, Row, TextClause, text
 
 from ppcfetch.archive.content import Words
-from ppcfetch.catalogue.backlog import TRANSCRIBER
+from ppcfetch.catalogue.backlog import TRANSCRIBER_FACT
 from ppcfetch.content.ocr.engine import Transcript
 from ppcfetch.content.store import NEW_PICTURES
 from ppcfetch.content.transcript import (
     IS_OUTDATED,
-    TRIED,
+    SET_TRIED_SQL,
+    cached_transcript,
     lock_picture,
-    read_before,
     store_transcript,
 )
 from ppcfetch.errors import DatabaseUnavailable
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.notifications import wait_for_notification
 from ppcfetch.infrastructure.database.releases import refuse_if_outdated
 
@@ -88,7 +88,7 @@ FROM pictures WHERE hash = :hash AND EXISTS (SELECT FROM due)
 """)  # noqa: S608 -- our own names
 
 _RECORD_LAST_TRY = text(f"""
-UPDATE ad_content SET {TRIED}
+UPDATE ad_content SET {SET_TRIED_SQL}
 WHERE picture = :hash AND {IS_OUTDATED} AND transcribe_at IS NOT NULL
 """)  # noqa: S608 -- our own names
 
@@ -159,7 +159,7 @@ def transcribe_all(
 
 
 @contextmanager
-def announced(engine: Engine, name: str) -> Iterator[None]:
+def sending_heartbeats(engine: Engine, name: str) -> Iterator[None]:
     """Send heartbeats while the OCR engine is being set up, so that open pages wait for text."""
     done = Event()
 
@@ -183,7 +183,7 @@ def transcribe_next(engine: Engine, read: AnyReader, models: Sequence[str] = ())
 
     `models` names the OCR models that `read` can use.
     """
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         picture = connection.execute(_RESERVE_NEXT_PICTURE).one_or_none()
     if picture is not None:
         _transcribe(engine, read, picture, models)
@@ -207,7 +207,7 @@ class Rereading:
         if self._cursor is None:
             return False
         values = {"models": list(models), "after": self._cursor, "step": self._step}
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             picture = connection.scalar(_SCAN_FOR_OUTDATED, values)
             lock_picture(connection, picture)
             row = connection.execute(_RESERVE_OUTDATED, values | {"hash": picture}).one_or_none()
@@ -221,21 +221,21 @@ class Rereading:
 
 def read_sample(engine: Engine, read: Reader, count: int) -> list[Words | None]:
     """Run OCR on the newest `count` pictures of text ads, without storing the results."""
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         bodies = connection.scalars(_SELECT_TEXT_AD_PICTURES, {"count": count}).all()
     return [read(body) for body in bodies]
 
 
 def _write_heartbeat(engine: Engine, statement: TextClause, values: dict[str, object]) -> None:
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         refuse_if_outdated(connection)
-        connection.execute(statement, {**values, "name": TRANSCRIBER})
+        connection.execute(statement, {**values, "name": TRANSCRIBER_FACT})
 
 
 def _transcribe(engine: Engine, read: AnyReader, picture: Row[Any], models: Sequence[str]) -> None:
-    with translated(), engine.begin() as connection:
-        cached = read_before(connection, picture.hash, models)
+    with translate_db_errors(), engine.begin() as connection:
+        cached = cached_transcript(connection, picture.hash, models)
     result = cached or read(picture.body) or ""
     transcript = result if isinstance(result, Transcript) else Transcript(result)
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         store_transcript(connection, picture.hash, transcript, models)

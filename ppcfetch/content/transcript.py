@@ -12,13 +12,13 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.archive.content import Source, Words
+from ppcfetch.archive.content import Words, WordsOrigin
 from ppcfetch.catalogue.unread import UNCLEAR
-from ppcfetch.content.broken import give_back, is_broken_text
+from ppcfetch.content.broken import is_broken_text, restore_content
 from ppcfetch.content.ocr.engine import Transcript
-from ppcfetch.content.store import derived, domain_named_in, says_the_same, words_in
+from ppcfetch.content.store import derived_columns, domain_named_in, says_the_same, words_to_columns
 from ppcfetch.content.window import lock_advertisers
-from ppcfetch.text.folding import distance
+from ppcfetch.text.folding import edit_distance
 
 VERSION = 1
 """The version of the OCR code. Raise it after an improvement to redo all stored pictures."""
@@ -34,7 +34,7 @@ IS_OUTDATED = f"""(
 )"""
 """True for a row read by older OCR code, or without ad fields and not tried with all `:models`."""
 
-TRIED = f"""
+SET_TRIED_SQL = f"""
 tried_version = {VERSION}, tried_models = ARRAY(
     SELECT unnest(CAST(:models AS text[]))
     UNION SELECT unnest(tried_models) WHERE tried_version = {VERSION} ORDER BY 1
@@ -76,21 +76,23 @@ UPDATE ad_content SET source = :source, headline = :headline, description = :des
     business = :business, display_url = :display_url, sitelinks = :sitelinks, wording = :wording,
     search = CAST(:search AS tsvector), earlier = :earlier, picture_text = :picture_text,
     to_transcribe = false, transcribe_at = NULL, named_domain = :named_domain,
-    read_by = :read_by, unread = :unread, {TRIED}
+    read_by = :read_by, unread = :unread, {SET_TRIED_SQL}
 WHERE {_AD_KEY_SQL}
 """)  # noqa: S608 -- our own names
 
-_RECORD_TRY = text(f"UPDATE ad_content SET transcribe_at = NULL, {TRIED} WHERE {_AD_KEY_SQL}")  # noqa: S608
+_RECORD_TRY = text(
+    f"UPDATE ad_content SET transcribe_at = NULL, {SET_TRIED_SQL} WHERE {_AD_KEY_SQL}"  # noqa: S608
+)
 
 
-def corrected(address: str | None, domain: str) -> str | None:
+def correct_display_url(address: str | None, domain: str) -> str | None:
     """Fix small OCR errors in the domain of an ad's display URL.
 
     For the domain `tarnside.example`, `tarnsicle.example/sale` becomes `tarnside.example/sale`.
     """
     host, slash, path = (address or "").partition("/")
     prefix = "www." if host.startswith("www.") else ""
-    if distance(host.removeprefix("www."), domain) > MAX_MISREAD:
+    if edit_distance(host.removeprefix("www."), domain) > MAX_MISREAD:
         return address
     return f"{prefix}{domain}{slash}{path}"
 
@@ -100,7 +102,9 @@ def lock_picture(connection: Connection, picture: bytes | None) -> None:
     lock_advertisers(connection, connection.scalars(_SELECT_ADVERTISERS, {"hash": picture}))
 
 
-def read_before(connection: Connection, picture: bytes, models: Sequence[str]) -> Transcript | None:
+def cached_transcript(
+    connection: Connection, picture: bytes, models: Sequence[str]
+) -> Transcript | None:
     """Return the picture's stored transcript, unless it has none or `models` may do better."""
     ad = connection.execute(
         _SELECT_TRANSCRIPT, {"hash": picture, "models": list(models)}
@@ -125,7 +129,7 @@ def store_transcript(
     for ad in connection.execute(_LOCK_WAITING_ADS, {"hash": picture, **parameters}).all():
         key = {name: getattr(ad, name) for name in ("domain", "advertiser_id", "creative_id")}
         if is_broken_text(transcript.found):
-            give_back(connection, ad, picture)
+            restore_content(connection, ad, picture)
         elif not transcript.found and ad.read_by and _model(ad) not in models:
             connection.execute(_RECORD_TRY, key | parameters)
         else:
@@ -139,15 +143,17 @@ def _transcript_columns(ad: Row[Any], transcript: Transcript) -> dict[str, Any]:
     words, banner = (result, None) if isinstance(result, Words) else (Words(), result)
     host = (words.display_url or "").partition("/")[0].removeprefix("www.")
     # The ad may be listed under several domains; correct its URL towards the most similar.
-    nearest = min(ad.targets, key=lambda target: distance(host, target))
-    words = replace(words, display_url=corrected(words.display_url, nearest))
-    values = words_in(words, Source.PICTURE if banner is None else None) | {"picture_text": banner}
+    nearest = min(ad.targets, key=lambda target: edit_distance(host, target))
+    words = replace(words, display_url=correct_display_url(words.display_url, nearest))
+    values = words_to_columns(words, WordsOrigin.PICTURE if banner is None else None) | {
+        "picture_text": banner
+    }
     earlier: list[Any] = ad.earlier
     if earlier and _has_same_text(earlier[-1], values):
         earlier = earlier[:-1]  # only the picture has changed
     return {
         **values,
-        **derived(values),
+        **derived_columns(values),
         "named_domain": domain_named_in({**values, "landing_url": ad.landing_url}),
         "earlier": json.dumps(earlier),
         "read_by": f"{transcript.model}/{VERSION}" if result and transcript.model else None,
@@ -161,6 +167,6 @@ def _model(ad: Row[Any]) -> str | None:
 
 
 def _has_same_text(before: dict[str, Any], now: dict[str, Any]) -> bool:
-    if before.get("words_from") == Source.SCRIPT:
+    if before.get("words_from") == WordsOrigin.SCRIPT:
         return False  # keep exact text in the history: it is more reliable and may be fuller
     return says_the_same(before, {**now, "description": now["description"] or now["picture_text"]})

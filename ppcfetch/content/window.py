@@ -19,8 +19,8 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.archive.ad import AdFormat, Preview
-from ppcfetch.archive.ad_codes import FORMATS, PREVIEWS
-from ppcfetch.catalogue.figures import ACTIVE, RECENT
+from ppcfetch.archive.ad_codes import FORMATS_BY_CODE, PREVIEW_KINDS_BY_CODE
+from ppcfetch.catalogue.figures import ACTIVE_PERIOD, RECENT_PERIOD
 from ppcfetch.days import archive_day_sql
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.verdicts.accounts import read_records
@@ -30,11 +30,11 @@ FIRST_DELAY = timedelta(minutes=10)
 """The delay before a failed preview is first retried. Each further delay is six times as long."""
 MAX_TRIES = 5
 """After this many failures a preview is abandoned, until the archive lists another for the ad."""
-UNANSWERED = _("The archive did not show its preview.")
+NO_RESPONSE_ERROR = _("The archive did not show its preview.")
 """This error is retried without limit, and without waiting for the next update of the domain."""
-FORBIDDEN = _("The archive refused to show its preview.")
-"""The error for HTTP 403, which is retried like `UNANSWERED`."""
-SCREEN = 24
+FORBIDDEN_ERROR = _("The archive refused to show its preview.")
+"""The error for HTTP 403, which is retried like `NO_RESPONSE_ERROR`."""
+SCREEN_ADS = 24
 """About as many ads as a page shows."""
 MAX_ADVERTISERS = 200
 """How many of a domain's advertisers, newest first, are classified as owner or other."""
@@ -70,7 +70,7 @@ CASE preview_kind WHEN 2 THEN coalesce(
 """
 
 # Each format is queried separately, because the index is ordered by format first.
-NEWEST = """
+NEWEST_ADS_SQL = """
 SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
 CROSS JOIN LATERAL (
     SELECT * FROM ads WHERE domain = :domain AND format = wanted.format
@@ -78,23 +78,23 @@ CROSS JOIN LATERAL (
 ) found
 ORDER BY last_shown DESC NULLS LAST, advertiser_id, creative_id LIMIT :window
 """
-"""Selects a domain's most recently shown ads. `window_of` supplies the parameters."""
+"""Selects a domain's most recently shown ads. `newest_ads_parameters` supplies the parameters."""
 
 # Measured from the domain's newest ad, not from today. The extra day allows for whole days.
 _ACTIVE_SINCE_SQL = f"""(
-    SELECT least(max(last_shown), now()) - interval '{ACTIVE.days + 1} days'
+    SELECT least(max(last_shown), now()) - interval '{ACTIVE_PERIOD.days + 1} days'
     FROM domain_advertisers WHERE domain = :domain
 )"""  # noqa: S608 -- our own names
 
-CURRENT = f"""
+CURRENT_ADS_SQL = f"""
 SELECT * FROM (
     SELECT *, row_number() OVER (
         ORDER BY last_shown DESC NULLS LAST, advertiser_id, creative_id
-    ) AS place FROM ({NEWEST}) newest
+    ) AS place FROM ({NEWEST_ADS_SQL}) newest
 ) numbered
-WHERE place <= {SCREEN} OR last_shown > {_ACTIVE_SINCE_SQL}
+WHERE place <= {SCREEN_ADS} OR last_shown > {_ACTIVE_SINCE_SQL}
 """  # noqa: S608 -- our own names
-"""Selects the ads of `NEWEST` that are active or on the first screen."""
+"""Selects the ads of `NEWEST_ADS_SQL` that are active or on the first screen."""
 
 # One row per ad of the subquery `{}`: its preview, the last download's outcome, and whether a
 # download is due. An ad listed under several domains or its advertiser uses the preview seen last;
@@ -131,7 +131,11 @@ ORDER BY held.asked_at DESC NULLS LAST, last_shown DESC NULLS LAST, chosen.adver
     chosen.creative_id
 """  # noqa: S608 -- our own names
 
-_RETRY_PARAMETERS = {"first_delay": FIRST_DELAY, "unanswered": UNANSWERED, "forbidden": FORBIDDEN}
+_RETRY_PARAMETERS = {
+    "first_delay": FIRST_DELAY,
+    "unanswered": NO_RESPONSE_ERROR,
+    "forbidden": FORBIDDEN_ERROR,
+}
 
 _JOIN_ADS_SQL = """
 CROSS JOIN LATERAL (
@@ -145,8 +149,8 @@ unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
     AS named (advertiser_id, creative_id)
 """
 
-_SELECT_ACTIVE = text(_STATES_SQL.format(CURRENT))
-_SELECT_NEWEST = text(_STATES_SQL.format(NEWEST))
+_SELECT_ACTIVE = text(_STATES_SQL.format(CURRENT_ADS_SQL))
+_SELECT_NEWEST = text(_STATES_SQL.format(NEWEST_ADS_SQL))
 _SELECT_BY_KEYS = text(_STATES_SQL.format(f"SELECT found.* FROM {_AD_KEYS_SQL} {_JOIN_ADS_SQL}"))  # noqa: S608 -- our own names
 _SELECT_OPENED = text(
     _STATES_SQL.format(f"""
@@ -179,7 +183,7 @@ SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
 CROSS JOIN LATERAL (
     SELECT * FROM ads
     WHERE domain = :domain AND format = wanted.format
-        AND first_shown > now() - interval '{RECENT.days} days'
+        AND first_shown > now() - interval '{RECENT_PERIOD.days} days'
     ORDER BY first_shown DESC NULLS LAST, advertiser_id, creative_id LIMIT :window / 4
 ) found
 ORDER BY first_shown DESC, advertiser_id, creative_id LIMIT :window / 4
@@ -190,7 +194,7 @@ _SELECT_ACTIVE_ADVERTISERS = text(f"""
 SELECT held.advertiser_id, held.ads, held.advertiser_id IN (
     SELECT advertiser_id FROM events
     WHERE domain = :domain AND kind = '{Kind.ADVERTISER_ACTIVE}'
-        AND day > {archive_day_sql("now()")} - {RECENT.days}
+        AND day > {archive_day_sql("now()")} - {RECENT_PERIOD.days}
 ) AS is_new
 FROM domain_advertisers held
 WHERE domain = :domain AND held.last_shown > {_ACTIVE_SINCE_SQL}
@@ -238,7 +242,7 @@ class DueAd:
 
 
 @dataclass(frozen=True, slots=True)
-class Plan:
+class PendingPreviews:
     """The previews of a domain that remain to be downloaded."""
 
     due: Sequence[DueAd]
@@ -247,9 +251,9 @@ class Plan:
     """The earliest future retry of a preview that got no response or was refused."""
 
 
-def plan_reading(connection: Connection, domain: str, window: int) -> Plan:
+def plan_reading(connection: Connection, domain: str, window: int) -> PendingPreviews:
     """Return the ads whose previews were not read, have changed or are due for another try."""
-    values = {**window_of(domain, window), **_RETRY_PARAMETERS}
+    values = {**newest_ads_parameters(domain, window), **_RETRY_PARAMETERS}
     rows = {_key(row): row for row in connection.execute(_SELECT_ACTIVE, values)} if window else {}
     is_full = 0 < window == len(rows)
     # Advertisers only affect the order, so skip their query if there is nothing to order.
@@ -258,7 +262,7 @@ def plan_reading(connection: Connection, domain: str, window: int) -> Plan:
     if is_full:
         # New ads reveal what has changed, but may not be among the most recently shown.
         new_ads = {_key(row): row for row in connection.execute(_SELECT_NEW_ADS, values)}
-        rows = dict(list(rows.items())[:SCREEN]) | new_ads | rows
+        rows = dict(list(rows.items())[:SCREEN_ADS]) | new_ads | rows
     if others and is_full:
         others_ads = connection.execute(_SELECT_OTHERS_ADS, {**values, "others": others})
         rows |= {_key(row): row for row in others_ads}
@@ -272,9 +276,9 @@ def plan_reading(connection: Connection, domain: str, window: int) -> Plan:
         row = rows[key]
         if row.is_due:
             due.setdefault(key, _due_ad(row, priority))
-        elif row.retry_at and row.problem in {UNANSWERED, FORBIDDEN}:
+        elif row.retry_at and row.problem in {NO_RESPONSE_ERROR, FORBIDDEN_ERROR}:
             retry_times.append(row.retry_at)
-    return Plan(list(due.values()), min(retry_times, default=None))
+    return PendingPreviews(list(due.values()), min(retry_times, default=None))
 
 
 def due_ads(
@@ -321,13 +325,15 @@ def transcribe_first(connection: Connection, domain: str, ads: Collection[AdKey]
 
 def want_pictures_again(connection: Connection, domain: str) -> None:
     """Request again the first screen's pictures that were deleted to free space."""
-    rows = connection.execute(_SELECT_NEWEST, {**window_of(domain, SCREEN), **_RETRY_PARAMETERS})
+    rows = connection.execute(
+        _SELECT_NEWEST, {**newest_ads_parameters(domain, SCREEN_ADS), **_RETRY_PARAMETERS}
+    )
     mark_opened(connection, domain, [_key(row) for row in rows if row.is_pruned])
 
 
-def window_of(domain: str, window: int) -> dict[str, object]:
-    """Return the SQL parameters for `NEWEST` and `CURRENT`."""
-    return {"domain": domain, "window": window, "formats": sorted(FORMATS)}
+def newest_ads_parameters(domain: str, window: int) -> dict[str, object]:
+    """Return the SQL parameters for `NEWEST_ADS_SQL` and `CURRENT_ADS_SQL`."""
+    return {"domain": domain, "window": window, "formats": sorted(FORMATS_BY_CODE)}
 
 
 def _other_advertisers(connection: Connection, domain: str) -> Sequence[str]:
@@ -354,10 +360,10 @@ def _prioritise(newest: Sequence[AdKey], others: Sequence[str]) -> Sequence[tupl
             sort_keys[advertiser, creative] = (counts[advertiser], rank_by_advertiser[advertiser])
     others_ads = sorted(sort_keys, key=sort_keys.__getitem__)
     # Ad texts are compared only once all active ads are read, so do not leave a few for later.
-    first_screen = newest if len(newest) <= SCREEN + SCREEN // 2 else newest[:SCREEN]
+    first_screen = newest if len(newest) <= SCREEN_ADS + SCREEN_ADS // 2 else newest[:SCREEN_ADS]
     ranked: dict[AdKey, Priority] = {}
     for priority, keys in (
-        (Priority.FIRST_OF_OTHERS, others_ads[:SCREEN]),
+        (Priority.FIRST_OF_OTHERS, others_ads[:SCREEN_ADS]),
         (Priority.FIRST_SCREEN, first_screen),
         (Priority.OTHERS, others_ads),
         (Priority.ACTIVE, newest),
@@ -380,13 +386,13 @@ def _key(row: Row[Any]) -> AdKey:
 
 
 def _due_ad(row: Row[Any], priority: Priority) -> DueAd:
-    kind = PREVIEWS[row.preview_kind]
+    kind = PREVIEW_KINDS_BY_CODE[row.preview_kind]
     return DueAd(
         row.advertiser_id,
         row.creative_id,
-        FORMATS[row.format],
+        FORMATS_BY_CODE[row.format],
         Preview(kind, row.preview_url, row.preview_width, row.preview_height),
         row.address,
         priority,
-        was_forbidden=row.problem == FORBIDDEN,
+        was_forbidden=row.problem == FORBIDDEN_ERROR,
     )

@@ -141,7 +141,7 @@ def unwrapped(link: str) -> str:
     """
     if "/" not in link and "?" not in link and not link.endswith(".translate.goog"):
         return link
-    link = innermost(link)
+    link = innermost_link(link)
     if _ADVERTISER_PAGE_PATTERN.match(link):
         raise InvalidDomain(
             _(
@@ -156,7 +156,7 @@ def unwrapped(link: str) -> str:
     return link
 
 
-def innermost(link: str) -> str:
+def innermost_link(link: str) -> str:
     """Return a link without its wrappers. Raises: InvalidDomain if one is damaged."""
     for _depth in range(MAX_DEPTH):
         url = _add_root_slash(link)
@@ -169,14 +169,14 @@ def innermost(link: str) -> str:
     return link
 
 
-def carried(link: str) -> Iterator[str]:
+def embedded_urls(link: str) -> Iterator[str]:
     """Yield the URLs and hosts still embedded in an unwrapped link, except referrers.
 
     They may be the destination of an unknown redirect. `unwrapped` must have accepted the link.
     """
     if "/" not in link and "?" not in link:
         return
-    for match in _EMBEDDED_URL_PATTERN.finditer(unquote(unquote(innermost(link)))):
+    for match in _EMBEDDED_URL_PATTERN.finditer(unquote(unquote(innermost_link(link)))):
         if not _REFERRER_PATTERN.fullmatch(match["name"] or ""):
             yield match["address"] or match["host"]
 

@@ -13,10 +13,10 @@ from typing import BinaryIO, cast
 from ppcfetch.errors import PpcFetchError
 from ppcfetch.words import _
 
-UTF_8, UTF_16, WINDOWS = "UTF-8", "UTF-16", "Windows-1252"
-REMEMBERED = 1000
+UTF_8, UTF_16, WINDOWS_1252 = "UTF-8", "UTF-16", "Windows-1252"
+MAX_DECODE_ERRORS = 1000
 """How many decoding errors have their position stored. Callers read ahead by fewer lines."""
-UNLIKELY = frozenset(b"\x81\x8d\x8f\x90\x9d\xff")
+NON_WINDOWS_BYTES = frozenset(b"\x81\x8d\x8f\x90\x9d\xff")
 """Bytes that are undefined in Windows-1252, or a letter (0xFF) that is very rare in names."""
 _UTF16_BOMS = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 _ADVICE_BY_MAGIC = {
@@ -60,7 +60,7 @@ class TextLines:
         self._source = _peekable(source)
         self._may_be_windows = not is_utf8
         """While only ASCII has been read, the file may still turn out to be Windows-1252."""
-        self._bad_bytes: deque[tuple[int, int]] = deque(maxlen=REMEMBERED)
+        self._bad_bytes: deque[tuple[int, int]] = deque(maxlen=MAX_DECODE_ERRORS)
         self.encoding = UTF_8
         self.count = 0
         self.size = 0
@@ -109,12 +109,16 @@ class TextLines:
             self.size += len(line)
 
     def _decode_non_ascii(self, line: bytes) -> str:
-        codec = "cp1252" if self.encoding == WINDOWS else "utf-8"
+        codec = "cp1252" if self.encoding == WINDOWS_1252 else "utf-8"
         try:
             text = line.decode(codec)
         except UnicodeDecodeError as error:
-            if self._may_be_windows and line[: error.start].isascii() and not UNLIKELY & set(line):
-                self.encoding = WINDOWS
+            if (
+                self._may_be_windows
+                and line[: error.start].isascii()
+                and not NON_WINDOWS_BYTES & set(line)
+            ):
+                self.encoding = WINDOWS_1252
                 return line.decode("cp1252")
             self._bad_bytes.append((self.count + 1, self.size + error.start + 1))
             text = line.decode(codec, errors="replace")

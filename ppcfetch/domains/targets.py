@@ -13,7 +13,7 @@ from contextlib import suppress
 from functools import lru_cache
 
 from ppcfetch.domains.domain_name import MAX_LENGTH, DomainName
-from ppcfetch.domains.link_wrappers import innermost
+from ppcfetch.domains.link_wrappers import innermost_link
 from ppcfetch.errors import InvalidAdvertiser, InvalidDomain
 from ppcfetch.words import _
 
@@ -49,7 +49,9 @@ def _candidate_id(text: str) -> str | None:
     """Return what looks intended as an advertiser ID, even if malformed; otherwise None."""
     if len(text) > MAX_LENGTH:
         return None
-    match = _ID_LIKE_PATTERN.fullmatch(text) or _ID_LIKE_PATTERN.fullmatch(innermost(text.strip()))
+    match = _ID_LIKE_PATTERN.fullmatch(text) or _ID_LIKE_PATTERN.fullmatch(
+        innermost_link(text.strip())
+    )
     return match and (match[1] or match[2] or "")
 
 

@@ -15,7 +15,7 @@ from ppcfetch.incidents.evidence import (
     Replay,
     fetches_of,
     losses,
-    still_open,
+    unfinished_domains,
     wait_until_all_ended,
 )
 from ppcfetch.incidents.naive import NaiveQueue
@@ -24,11 +24,11 @@ from ppcfetch.operations.alarms.queue import STANDSTILL_LEASES
 from ppcfetch.pool import Pool
 
 DEPLOYS = 5
-EARLY = [f"ads-{number}.example" for number in range(401, 404)]
+EARLY_DOMAINS = [f"ads-{number}.example" for number in range(401, 404)]
 """These domains are requested before the first worker starts."""
-LOAD = [f"ads-{number}.example" for number in range(404, 404 + 2 * DEPLOYS + 2)]
+LOAD_DOMAINS = [f"ads-{number}.example" for number in range(404, 404 + 2 * DEPLOYS + 2)]
 """These domains are requested two at a time, whenever a worker starts."""
-JOBS = [*EARLY, *LOAD]
+JOBS = [*EARLY_DOMAINS, *LOAD_DOMAINS]
 LATENCY = 0.15
 """The archive's response time, as a fraction of the lease period."""
 SIGNALS = (signal.SIGKILL, signal.SIGTERM)
@@ -46,15 +46,15 @@ def replay(rig: Rig) -> Replay:
     naive = _run_naive(rig)
     ours = _run_ppcfetch(rig)
     rig.behave()
-    is_reproduced = naive["lost"] >= len(EARLY) + DEPLOYS
+    is_reproduced = naive["lost"] >= len(EARLY_DOMAINS) + DEPLOYS
     return Replay("deploys", STORY, naive, ours, is_reproduced)
 
 
 def _run_naive(rig: Rig) -> Figures:
     queue = NaiveQueue(rig.redis, "deploys")
-    queue.publish(EARLY)
+    queue.publish(EARLY_DOMAINS)
     queue.join(at="$")
-    remaining = list(LOAD)
+    remaining = list(LOAD_DOMAINS)
     for number in range(DEPLOYS):
         worker = rig.start_naive("deploys", f"{HOST}-{number}")
         started_count = len(queue.started())
@@ -92,8 +92,8 @@ def _wait_for_job_start(rig: Rig, queue: NaiveQueue, started_count: int) -> None
 
 def _run_ppcfetch(rig: Rig) -> Figures:
     inspector, started_at = rig.services.inspector, time.monotonic()
-    rig.request(EARLY)
-    remaining, requested = list(LOAD), list(EARLY)
+    rig.request(EARLY_DOMAINS)
+    remaining, requested = list(LOAD_DOMAINS), list(EARLY_DOMAINS)
     for number in range(DEPLOYS):
         workers, stop_signal = rig.start_workers("interactive"), SIGNALS[number % len(SIGNALS)]
         if stop_signal == signal.SIGKILL:  # real deployments are more than a lease apart
@@ -137,4 +137,6 @@ def _alarm_threshold(rig: Rig) -> timedelta:
 def _is_time_to_deploy(rig: Rig, jobs: list[str]) -> bool:
     """Return whether a job is partly done, or all jobs have ended."""
     rows = fetches_of(rig.services.reading, jobs)
-    return any(row.pages and row.state == "active" for row in rows) or not still_open(rig, jobs)
+    return any(row.pages and row.state == "active" for row in rows) or not unfinished_domains(
+        rig, jobs
+    )

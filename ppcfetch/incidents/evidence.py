@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from sqlalchemy import Engine, text
 
 from ppcfetch.incidents.rig import Rig
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 
 Figures = Mapping[str, int | float]
 """The measurements of one queue in a replay, by name."""
@@ -97,25 +97,25 @@ class FetchEvidence:
 
 def fetches_of(engine: Engine, domains: Sequence[str]) -> list[FetchEvidence]:
     """Return every fetch of the domains, oldest first."""
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         rows = connection.execute(_SELECT_FETCHES, {"domains": list(domains)})
         return [FetchEvidence(*row) for row in rows]
 
 
 def workers_at_once(engine: Engine, domain: str) -> int:
     """Return the peak number of workers that ran the same job of a domain concurrently."""
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         return int(connection.execute(_COUNT_CONCURRENT_WORKERS, {"domain": domain}).scalar_one())
 
 
 def wait_until_all_ended(rig: Rig, domains: Sequence[str]) -> None:
     """Wait until every fetch of the domains has ended, successfully or not."""
-    rig.wait(lambda: not still_open(rig, domains), "our workers have ended all jobs")
+    rig.wait(lambda: not unfinished_domains(rig, domains), "our workers have ended all jobs")
 
 
-def still_open(rig: Rig, domains: Sequence[str]) -> set[str]:
+def unfinished_domains(rig: Rig, domains: Sequence[str]) -> set[str]:
     """Return the domains whose fetches have not ended."""
-    with translated(), rig.services.reading.connect() as connection:
+    with translate_db_errors(), rig.services.reading.connect() as connection:
         return set(domains) - set(
             connection.scalars(_SELECT_ENDED_DOMAINS, {"domains": list(domains)})
         )
@@ -130,7 +130,7 @@ def losses(rig: Rig, domains: Sequence[str]) -> dict[str, int]:
     fetches = fetches_of(rig.services.reading, domains)
     done_domains = {fetch.domain for fetch in fetches if fetch.state == "done"}
     lost_count, expected_count = 0, 0
-    with translated(), rig.services.reading.connect() as connection:
+    with translate_db_errors(), rig.services.reading.connect() as connection:
         for domain in domains:
             expected_ids = rig.truth(domain)
             stored_ids = set(connection.scalars(_SELECT_AD_IDS, {"domain": domain}))

@@ -17,9 +17,9 @@ from ppcfetch.incidents.rig import Rig
 
 WORKERS = 4
 LONG_PAGES = 70
-LONG = f"ads-{LONG_PAGES * 100 - 1}.example"
+LONG_JOB_DOMAIN = f"ads-{LONG_PAGES * 100 - 1}.example"
 """The long job's domain. Its last page is one ad short: a full one would be requested twice."""
-SHORT = [f"ads-{number}.example" for number in range(1, 11)]
+SHORT_JOB_DOMAINS = [f"ads-{number}.example" for number in range(1, 11)]
 LATENCY = 0.1
 """Each page takes this fraction of a lease period, so the long job takes about seven periods."""
 BUDGET = 2.0
@@ -34,7 +34,7 @@ STORY = (
 
 def replay(rig: Rig) -> Replay:
     """Run one long and ten short jobs with the naive workers, then with ppcfetch's."""
-    rig.behave(latency_ms=round(rig.lease * LATENCY * 1000), domain=LONG)
+    rig.behave(latency_ms=round(rig.lease * LATENCY * 1000), domain=LONG_JOB_DOMAIN)
     naive = _run_naive(rig)
     ours = _run_ppcfetch(rig)
     rig.behave()
@@ -51,45 +51,47 @@ def _run_naive(rig: Rig) -> Figures:
         for number in range(WORKERS)
     ]
     rig.wait(lambda: len(queue.pending()) == WORKERS, "the usual workers have started")
-    queue.publish([LONG])
+    queue.publish([LONG_JOB_DOMAIN])
     # If the job ends before all workers have it, the replay reports that there was no incident.
     rig.wait(
-        lambda: queue.at_once(LONG) == WORKERS or queue.finished(),
+        lambda: queue.at_once(LONG_JOB_DOMAIN) == WORKERS or queue.finished(),
         "all usual workers run the long job",
     )
     deliveries = queue.most_deliveries()
-    queue.publish(SHORT)
-    job_count = 1 + len(SHORT)
+    queue.publish(SHORT_JOB_DOMAINS)
+    job_count = 1 + len(SHORT_JOB_DOMAINS)
     rig.wait(lambda: len(queue.finished()) == job_count, "the usual workers have finished all jobs")
     rig.stop(workers)
-    waits = [seconds for name, seconds in queue.waits().items() if name != LONG]
+    waits = [seconds for name, seconds in queue.waits().items() if name != LONG_JOB_DOMAIN]
     return {
         "workers": WORKERS,
         "deliveries_of_the_long_job": deliveries,
-        "workers_on_it_at_once": queue.at_once(LONG),
+        "workers_on_it_at_once": queue.at_once(LONG_JOB_DOMAIN),
         **_wait_figures(rig, waits),
-        "archive_pages_asked_again": rig.pages_asked_again([LONG]),
+        "archive_pages_asked_again": rig.pages_asked_again([LONG_JOB_DOMAIN]),
         "lost": job_count - len(queue.finished()),
         "doubled": queue.pages_again(),
     }
 
 
 def _run_ppcfetch(rig: Rig) -> Figures:
-    engine, jobs = rig.services.reading, [LONG, *SHORT]
+    engine, jobs = rig.services.reading, [LONG_JOB_DOMAIN, *SHORT_JOB_DOMAINS]
     pools = ["interactive"] * (WORKERS - 1) + ["bulk"]
     workers = rig.start_workers(*pools, interactive_seconds=rig.lease * BUDGET)
-    rig.request([LONG])
-    rig.wait(lambda: fetches_of(engine, [LONG])[0].pages > 1, "the long job has started")
-    rig.request(SHORT)
+    rig.request([LONG_JOB_DOMAIN])
+    rig.wait(lambda: fetches_of(engine, [LONG_JOB_DOMAIN])[0].pages > 1, "the long job has started")
+    rig.request(SHORT_JOB_DOMAINS)
     wait_until_all_ended(rig, jobs)
     rig.stop(workers)
-    waits = [fetch.waited for fetch in fetches_of(engine, SHORT) if fetch.waited is not None]
+    waits = [
+        fetch.waited for fetch in fetches_of(engine, SHORT_JOB_DOMAINS) if fetch.waited is not None
+    ]
     return {
         "workers": len(workers),
-        "deliveries_of_the_long_job": fetches_of(engine, [LONG])[0].leases,
-        "workers_on_it_at_once": workers_at_once(engine, LONG),
+        "deliveries_of_the_long_job": fetches_of(engine, [LONG_JOB_DOMAIN])[0].leases,
+        "workers_on_it_at_once": workers_at_once(engine, LONG_JOB_DOMAIN),
         **_wait_figures(rig, waits),
-        "archive_pages_asked_again": rig.pages_asked_again([LONG]),
+        "archive_pages_asked_again": rig.pages_asked_again([LONG_JOB_DOMAIN]),
         **losses(rig, jobs),
     }
 

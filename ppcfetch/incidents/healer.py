@@ -12,14 +12,14 @@ from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.incidents.evidence import Figures, Replay, fetches_of, losses, wait_until_all_ended
 from ppcfetch.incidents.naive import NaiveQueue
 from ppcfetch.incidents.rig import Rig
-from ppcfetch.queue.lease import Holder
-from ppcfetch.queue.postgres.sweep import PostgresDue
+from ppcfetch.queue.lease import LeaseHolder
+from ppcfetch.queue.postgres.sweep import PostgresSweepStore
 from ppcfetch.queue.sweep import sweep
 
 JOBS = [f"ads-{number}.example" for number in range(11, 114)]
 """These domains differ from the other replays', because `incident all` uses one database."""
 ROUNDS = 200
-SWEEPERS = [Holder(f"bulk.{number}", f"healer {number}") for number in (1, 2, 3)]
+SWEEPERS = [LeaseHolder(f"bulk.{number}", f"healer {number}") for number in (1, 2, 3)]
 PAUSE = 0.02
 """The time between repair rounds, as a fraction of a lease period; jobs wait far longer."""
 STORY = (
@@ -58,7 +58,7 @@ def _run_naive(rig: Rig) -> Figures:
 
 def _run_ppcfetch(rig: Rig) -> Figures:
     services, settings = rig.services, rig.settings
-    store = PostgresDue(services.writing, settings.limits, window=settings.window)
+    store = PostgresSweepStore(services.writing, settings.limits, window=settings.window)
     rig.request(JOBS, FetchReason.IMPORT)
     for number in range(ROUNDS):
         time.sleep(rig.lease * PAUSE)

@@ -27,7 +27,7 @@ from ppcfetch.wiring.connections import open_client, open_redis
 
 GROUP = "naive"
 BLOCK_MS = 50
-PATIENCE = timedelta(seconds=5)
+NAIVE_REDIS_TIMEOUT = timedelta(seconds=5)
 
 Task = tuple[bytes, str]
 """The ID and the domain of a message that a worker has received."""
@@ -147,7 +147,7 @@ def main() -> None:
     settings = load_settings()
     addresses = find_addresses(settings)
     with ExitStack() as stack:
-        redis = open_redis(stack, addresses.redis, patience=PATIENCE)
+        redis = open_redis(stack, addresses.redis, patience=NAIVE_REDIS_TIMEOUT)
         queue = NaiveQueue(redis.reading, arguments.queue)
         archive = open_client(stack, settings, addresses.archive)
         while True:

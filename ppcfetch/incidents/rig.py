@@ -27,7 +27,7 @@ from redis import Redis
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import PpcFetchError
 from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.request import Request, request_refresh
+from ppcfetch.fetching.refresh.request import RefreshRequest, request_refresh
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from ppcfetch.infrastructure.embedded.process import start_child
@@ -41,11 +41,11 @@ from ppcfetch.wiring.local_stack import LOOPBACK, free_port
 POLL_SECONDS = 0.02
 WAIT_SECONDS = 600.0
 """This timeout only ends hung replays. It is generous, because a busy machine can be very slow."""
-ANSWER_SECONDS = 120.0
-PATIENCE = timedelta(seconds=5)
+EMULATOR_TIMEOUT_SECONDS = 120.0
+RIG_REDIS_TIMEOUT = timedelta(seconds=5)
 STOP_SECONDS = 10.0
 STALL_LEASES = 60
-ENDLESS = "1000"
+HIGH_RETRY_LIMIT = "1000"
 """A limit on starts and attempts so high that leases lost on a slow machine never fail a job."""
 
 Process = subprocess.Popen[bytes]
@@ -115,7 +115,7 @@ class Rig:
         """Request a refresh of domains, as `ppcfetch fetch` does."""
         for domain in domains:
             request_refresh(
-                Request(DomainName.parse(domain), reason, force=True),
+                RefreshRequest(DomainName.parse(domain), reason, force=True),
                 fetches=self.services.fetches,
                 publisher=self.services.publisher,
             )
@@ -151,7 +151,7 @@ class Rig:
 
     def _call_emulator(self, method: str, path: str, body: bytes | None = None) -> bytes:
         request = WebRequest(f"{self.archive}/_emulator/{path}", data=body, method=method)  # noqa: S310 - our own emulator
-        with urlopen(request, timeout=ANSWER_SECONDS) as response:  # noqa: S310 - as above
+        with urlopen(request, timeout=EMULATOR_TIMEOUT_SECONDS) as response:  # noqa: S310 - as above
             content: bytes = response.read()
             return content
 
@@ -183,13 +183,13 @@ def open_rig(lease: float, print_line: Callable[[str], None]) -> Iterator[Rig]:
             "stall_seconds": str(lease * STALL_LEASES),
             "sweep_seconds": str(lease / 4),
             "window": "1000",
-            "max_starts": ENDLESS,
-            "max_attempts": ENDLESS,
+            "max_starts": HIGH_RETRY_LIMIT,
+            "max_attempts": HIGH_RETRY_LIMIT,
         }
         settings = load_settings(**values)
         environment = {f"{PREFIX}{name.upper()}": value for name, value in values.items()}
         services = stack.enter_context(open_commands(settings))
-        client = open_redis(stack, redis.url, patience=PATIENCE).rest
+        client = open_redis(stack, redis.url, patience=RIG_REDIS_TIMEOUT).rest
         rig = Rig(folder, settings, environment, services, client, archive, print_line)
         stack.callback(rig.stop_all)
         yield rig

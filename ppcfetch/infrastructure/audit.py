@@ -11,11 +11,11 @@ from enum import StrEnum
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.pool import Pool
 
 
-class Action(StrEnum):
+class AuditAction(StrEnum):
     """The kinds of audited action. The values are stored in the log."""
 
     RETRY = "retry"
@@ -57,12 +57,12 @@ class Action(StrEnum):
     OTHER = "other"
 
     @classmethod
-    def _missing_(cls, _value: object) -> "Action":
+    def _missing_(cls, _value: object) -> "AuditAction":
         """Map an unknown action, written by a newer release, to `OTHER`."""
         return cls.OTHER
 
 
-SIGN_INS = [str(Action.SIGN_IN), str(Action.FAILED_SIGN_IN)]
+SIGN_INS = [str(AuditAction.SIGN_IN), str(AuditAction.FAILED_SIGN_IN)]
 """These actions are so frequent that short listings show them separately or omit them."""
 
 
@@ -72,12 +72,12 @@ class OperatorAction:
 
     who: str
     """The actor: a system user's name, an e-mail address, or a label such as `user 7`."""
-    action: Action
+    action: AuditAction
     reason: str | None = None
 
     def record(self, connection: Connection, target: str) -> None:
         """Write this action to the audit log, in the caller's transaction."""
-        note(connection, self, target)
+        record_audit(connection, self, target)
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,7 +116,7 @@ ORDER BY id DESC LIMIT :count
 """)
 
 
-def note(connection: Connection, action: OperatorAction, target: str) -> None:
+def record_audit(connection: Connection, action: OperatorAction, target: str) -> None:
     """Write an audit entry in the caller's transaction, so that it commits with the change."""
     connection.execute(
         _INSERT_ENTRY,
@@ -137,17 +137,19 @@ class PostgresAudit:
 
     def note(self, action: OperatorAction, target: str) -> None:
         """Write an entry in its own transaction, as for a change outside the database."""
-        with translated(), self._engine.begin() as connection:
-            note(connection, action, target)
+        with translate_db_errors(), self._engine.begin() as connection:
+            record_audit(connection, action, target)
 
     def about(
         self, target: str, *, count: int = 20, sign_ins: bool = False
     ) -> Sequence[AuditEntry]:
         """Return a target's entries, newest first: only sign-ins if `sign_ins`, else the others."""
         values = {"target": target, "count": count, "sign_ins": SIGN_INS, "only_sign_ins": sign_ins}
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             rows = connection.execute(_SELECT_ENTRIES, values).all()
         return [
-            AuditEntry(row.at, OperatorAction(row.who, Action(row.action), row.reason), row.target)
+            AuditEntry(
+                row.at, OperatorAction(row.who, AuditAction(row.action), row.reason), row.target
+            )
             for row in rows
         ]

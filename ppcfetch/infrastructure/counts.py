@@ -11,16 +11,16 @@ from threading import Lock
 BUCKETS = (0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0)
 """The upper bounds of the histogram buckets, in seconds. One more bucket holds longer times."""
 
-FORWARDED = "http_forwarded"
+UNKNOWN_PROXY_METRIC = "http_forwarded"
 """The counter of requests from a reverse proxy that is not configured in the settings."""
-OTHER_PREFIX = "http_other_prefix"
+UNKNOWN_PREFIX_METRIC = "http_other_prefix"
 """The counter of requests that a proxy serves under a path prefix that is not configured."""
 
 _lock = Lock()
 _counts: Counter[str] = Counter()
 
 
-def count(name: str, *labels: str) -> None:
+def count_metric(name: str, *labels: str) -> None:
     """Increment a counter. Labels must have few values: never a domain, a job or a worker."""
     with _lock:
         _counts[":".join((name, *labels))] += 1

@@ -53,11 +53,11 @@ class RequestFailed(Exception):
 
 
 class AddressRefused(RequestFailed):
-    """The host has no IP address that `Request.allow` accepts, so no connection was made."""
+    """The host has no IP address that `HttpRequest.allow` accepts, so no connection was made."""
 
 
 @dataclass(frozen=True, slots=True)
-class Request:
+class HttpRequest:
     """A POST, or a GET if it has no body."""
 
     url: str = field(repr=False)
@@ -80,7 +80,7 @@ class Response:
     body: bytes
 
 
-class Client:
+class HttpClient:
     """Sends one request at a time and keeps its connections. Close it after a failure.
 
     It sends no cookies, follows no redirects and takes no proxies from the environment. Beside
@@ -104,7 +104,11 @@ class Client:
         )
 
     def send(
-        self, request: Request, *, within: timedelta, is_abandoned: Callable[[], bool] | None = None
+        self,
+        request: HttpRequest,
+        *,
+        within: timedelta,
+        is_abandoned: Callable[[], bool] | None = None,
     ) -> Response:
         """Return the response; `within` covers everything from name lookup to the last byte.
 
@@ -119,7 +123,7 @@ class Client:
         if self._was_used:
             _run_on_loop(self._transport.aclose())
 
-    async def _send(self, request: Request, seconds: float) -> Response:
+    async def _send(self, request: HttpRequest, seconds: float) -> Response:
         """Try the allowed IP addresses in turn, until one connects."""
         deadline = anyio.current_time() + seconds
         try:
@@ -143,9 +147,9 @@ class Client:
                     raise
 
 
-def send(request: Request, *, within: timedelta) -> Response:
+def send(request: HttpRequest, *, within: timedelta) -> Response:
     """Send one request over a connection of its own. Raises: RequestFailed."""
-    client = Client()
+    client = HttpClient()
     try:
         return client.send(request, within=within)
     finally:
@@ -169,7 +173,7 @@ class _Attempt:
         """Whether the attempt failed on a reused connection, which a server may have closed."""
         return self._connected and self._new_stream is None and not self._has_response
 
-    async def run(self, request: Request, address: str | None) -> Response:
+    async def run(self, request: HttpRequest, address: str | None) -> Response:
         cause: Exception = TimeoutError()
         try:
             with self._scope:
@@ -181,7 +185,7 @@ class _Attempt:
                 await self._new_stream.aclose()
         raise _translate_error(cause, connected=self._connected)
 
-    async def _exchange(self, request: Request, address: str | None) -> Response:
+    async def _exchange(self, request: HttpRequest, address: str | None) -> Response:
         prepared = _build_request(request, address)
         prepared.extensions["trace"] = self._on_trace
         response = await self._transport.handle_async_request(prepared)
@@ -221,7 +225,7 @@ class _Proxy(httpx.Proxy):
         return self._credentials
 
 
-async def _allowed_addresses(request: Request) -> list[str | None]:
+async def _allowed_addresses(request: HttpRequest) -> list[str | None]:
     """Return the addresses to try in turn; None leaves the choice to httpx or the proxy."""
     if request.allow is None:
         return [None]
@@ -234,7 +238,7 @@ async def _allowed_addresses(request: Request) -> list[str | None]:
     raise AddressRefused("its address is not allowed")
 
 
-def _build_request(request: Request, address: str | None) -> httpx.Request:
+def _build_request(request: HttpRequest, address: str | None) -> httpx.Request:
     method = "GET" if request.body is None else "POST"
     headers = {"accept": "*/*", "user-agent": "ppcfetch", **request.headers}
     prepared = httpx.Request(method, request.url, headers=headers, content=request.body)

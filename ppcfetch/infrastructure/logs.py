@@ -25,7 +25,7 @@ _ATOMIC_BYTES = 4096
 
 
 class _Batch(threading.local):
-    """This thread's buffered text for each stream inside `batched`; otherwise None."""
+    """This thread's buffered text for each stream inside `batched_logs`; otherwise None."""
 
     texts: "dict[_SafeStream, str] | None" = None
 
@@ -64,7 +64,7 @@ def configure(
 
 
 @contextmanager
-def batched() -> Iterator[None]:
+def batched_logs() -> Iterator[None]:
     """Buffer this thread's log lines inside the block, and write them out by its end.
 
     Blocks must not be nested.
@@ -86,7 +86,7 @@ class _SafeStream:
         self._failures = 0
 
     def write(self, text: str) -> None:
-        """Write and flush the text, or buffer it inside `batched`."""
+        """Write and flush the text, or buffer it inside `batched_logs`."""
         if (buffers := _batch.texts) is not None:
             buffered = buffers.get(self, "")
             if not buffered or len(buffered) + len(text) <= _ATOMIC_BYTES:

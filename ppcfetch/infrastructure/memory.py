@@ -30,7 +30,7 @@ def release_memory() -> None:
         trim(0)
 
 
-def fill_gaps() -> None:
+def fill_heap_gaps() -> None:
     """Permanently fill the free gaps in the heaps. Call this before forking several children.
 
     A child that writes into a gap copies the whole page around it. Filling takes 6 MiB once, and

@@ -2,23 +2,27 @@
 
 from sqlalchemy import Engine, text
 
-from ppcfetch.infrastructure.audit import OperatorAction, job_target, note
-from ppcfetch.infrastructure.database.engine import translated
-from ppcfetch.operations.dead_jobs import Result
-from ppcfetch.queue.postgres.kinds import Kinds, cancel
+from ppcfetch.infrastructure.audit import OperatorAction, job_target, record_audit
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.operations.dead_jobs import JobActionResult
+from ppcfetch.queue.postgres.kinds import HooksByKind, cancel
 
 _SELECT_JOB_STATE = text("SELECT state FROM jobs WHERE id = :id")
 
 
-def cancel_job(engine: Engine, kinds: Kinds, job_id: int, action: OperatorAction) -> Result:
+def cancel_job(
+    engine: Engine, kinds: HooksByKind, job_id: int, action: OperatorAction
+) -> JobActionResult:
     """Cancel a queued or running job and write the audit entry, in one transaction.
 
     This needs neither Redis nor the job's worker, whose next write is refused.
     Raises: DatabaseUnavailable: it is safe to try again.
     """
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         if cancel(connection, [job_id], kinds):
-            note(connection, action, job_target(job_id))
-            return Result(job_id)
+            record_audit(connection, action, job_target(job_id))
+            return JobActionResult(job_id)
         state = connection.scalar(_SELECT_JOB_STATE, {"id": job_id})
-    return Result(job_id, refused=f"it is already {state}" if state else "there is no such job")
+    return JobActionResult(
+        job_id, refused=f"it is already {state}" if state else "there is no such job"
+    )

@@ -12,7 +12,7 @@ from time import monotonic
 from urllib.parse import urlsplit
 
 from ppcfetch.errors import Unavailable
-from ppcfetch.operations.servers import Finding, good, warn
+from ppcfetch.operations.servers import Diagnosis, good, warn
 
 _CHECK_NAME = "certificate"
 _WARNING_PERIOD = timedelta(days=14)
@@ -33,11 +33,11 @@ class SiteCertificate:
 
     def __init__(self, address: str) -> None:
         self._address = address
-        self._cached_result: Finding | str = ""
+        self._cached_result: Diagnosis | str = ""
         """The last diagnosis, or an error message if the certificate could not be read."""
         self._cache_expires_at = 0.0
 
-    def finding(self) -> Finding:
+    def finding(self) -> Diagnosis:
         """Return the diagnosis for `ppcfetch doctor`; an unreachable site is a warning."""
         try:
             return self._diagnose()
@@ -51,7 +51,7 @@ class SiteCertificate:
         diagnosis = self._diagnose()
         return f"{diagnosis.found}; {diagnosis.advice}" if diagnosis.advice else None
 
-    def _diagnose(self) -> Finding:
+    def _diagnose(self) -> Diagnosis:
         if monotonic() >= self._cache_expires_at:
             self._cache_expires_at = monotonic() + _CACHE_SECONDS
             try:
@@ -65,7 +65,7 @@ class SiteCertificate:
         return self._cached_result
 
 
-def _diagnose_expiry(address: str, start: datetime, end: datetime) -> Finding:
+def _diagnose_expiry(address: str, start: datetime, end: datetime) -> Diagnosis:
     remaining = end - datetime.now(UTC)
     verb = "expires" if remaining > timedelta(0) else "expired"
     summary = f"the certificate of {address} {verb} on {end:%Y-%m-%d %H:%M} UTC"

@@ -9,7 +9,7 @@ from datetime import timedelta
 import structlog
 from sqlalchemy import Engine, text
 
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 
 _TOLERANCE = timedelta(minutes=5)
 
@@ -75,7 +75,7 @@ def correct_future_times(engine: Engine) -> bool:
 
     Raises: DatabaseUnavailable.
     """
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         ahead: timedelta | None = connection.scalar(_SELECT_CLOCK_JUMP)
         connection.execute(_RECORD_CURRENT_TIME)
         if ahead is None or ahead <= _TOLERANCE:

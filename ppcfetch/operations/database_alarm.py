@@ -7,9 +7,9 @@ from datetime import timedelta
 from redis import Redis
 
 from ppcfetch.errors import StreamUnavailable
-from ppcfetch.infrastructure.redis.connections import command, translated
+from ppcfetch.infrastructure.redis.connections import command, translate_redis_errors
 from ppcfetch.infrastructure.redis.keys import Keys
-from ppcfetch.operations.monitoring.alarm_news import Post, log_alarm, news_of
+from ppcfetch.operations.monitoring.alarm_news import AlarmSender, build_alarm_payload, log_alarm
 
 NAME = "database_away"
 _FLAG_TTL_MS = 7 * 24 * 3600 * 1000
@@ -28,7 +28,7 @@ class DatabaseAlarm:
         keys: Keys,
         *,
         patience: timedelta,
-        post: Post | None = None,
+        post: AlarmSender | None = None,
         now: Callable[[], float] = time.monotonic,
     ) -> None:
         """Report outages that last longer than `patience`, in the log and through `post`."""
@@ -58,7 +58,7 @@ class DatabaseAlarm:
     def _set_flag(self) -> bool:
         """Return whether this process must notify: it set the flag first, or Redis is down."""
         try:
-            with translated():
+            with translate_redis_errors():
                 args = (self._key, "1", "NX", "PX", _FLAG_TTL_MS)
                 return command(self._redis, "SET", *args) is not None
         except StreamUnavailable:
@@ -68,7 +68,7 @@ class DatabaseAlarm:
     def _clear_flag(self) -> bool:
         """Return whether this process was the one that deleted the flag."""
         try:
-            with translated():
+            with translate_redis_errors():
                 return bool(command(self._redis, "DEL", self._key))
         except StreamUnavailable:
             return False
@@ -76,4 +76,4 @@ class DatabaseAlarm:
     def _notify(self, state: str, message: str) -> None:
         log_alarm(NAME, state, message)
         if self._post is not None:
-            self._post(news_of(NAME, state, message))
+            self._post(build_alarm_payload(NAME, state, message))

@@ -18,7 +18,7 @@ from ppcfetch.queue.redis.dead_letters import RedisDeadLetters
 
 
 @dataclass(frozen=True, slots=True)
-class Result:
+class JobActionResult:
     """The outcome of an operator's attempt to retry, discard or cancel one job."""
 
     job: int
@@ -36,7 +36,7 @@ def retry_dead(
     dead_jobs: DeadJobs,
     letters: RedisDeadLetters,
     publisher: Publisher,
-) -> list[Result]:
+) -> list[JobActionResult]:
     """Queue dead jobs again, from their last saved step or from the start; return each result.
 
     While Redis is unavailable, the jobs are still queued, and a worker publishes them later.
@@ -48,9 +48,9 @@ def retry_dead(
         try:
             queued = dead_jobs.retry(job_id, action, from_start=from_start)
         except (NotFound, NotAllowedNow) as refusal:
-            results.append(Result(job_id, refused=str(refusal)))
+            results.append(JobActionResult(job_id, refused=str(refusal)))
         else:
-            results.append(Result(job_id, pool=queued.pool))
+            results.append(JobActionResult(job_id, pool=queued.pool))
             to_publish |= dict(queued.jobs)
     # Delete first, so that a job that immediately fails again keeps its new dead letter.
     if _delete_dead_letters(letters, results):
@@ -64,7 +64,7 @@ def discard_dead(
     *,
     dead_jobs: DeadJobs,
     letters: RedisDeadLetters,
-) -> list[Result]:
+) -> list[JobActionResult]:
     """Hide dead jobs from lists; return the result of each.
 
     The jobs stay dead, and the checks that they belong to keep their outcome.
@@ -74,14 +74,14 @@ def discard_dead(
     for job_id in dict.fromkeys(job_ids):
         try:
             dead_jobs.discard(job_id, action)
-            results.append(Result(job_id))
+            results.append(JobActionResult(job_id))
         except NotFound as refusal:
-            results.append(Result(job_id, refused=str(refusal)))
+            results.append(JobActionResult(job_id, refused=str(refusal)))
     _delete_dead_letters(letters, results)
     return results
 
 
-def _delete_dead_letters(letters: RedisDeadLetters, results: Sequence[Result]) -> bool:
+def _delete_dead_letters(letters: RedisDeadLetters, results: Sequence[JobActionResult]) -> bool:
     """Delete the changed jobs' dead letters; return False if no job changed or Redis is down."""
     changed_ids = {result.job for result in results if result.refused is None}
     if not changed_ids:

@@ -16,19 +16,19 @@ from ppcfetch.archive.advice import Advice, advice_for
 from ppcfetch.archive.egress import EgressFacts
 from ppcfetch.archive.postgres.failing_hosts import FailingHost
 from ppcfetch.catalogue.backlog import Transcriber
-from ppcfetch.content.model import install_command, missing_part
+from ppcfetch.content.model import install_command, ocr_install_advice
 from ppcfetch.fetching.refresh.fetch import WALK
 from ppcfetch.operations.alarms import Alarm
 from ppcfetch.operations.console.dead_groups import DeadGroup
 from ppcfetch.operations.console.workers import Worker
-from ppcfetch.operations.servers import Finding, Verdict, good, warn
-from ppcfetch.operations.status import MAX_COUNTED, PoolState
+from ppcfetch.operations.servers import Diagnosis, Severity, good, warn
+from ppcfetch.operations.status import MAX_COUNTED_JOBS, PoolState
 from ppcfetch.operations.sweeper import FailedChore, SweeperTurn
 from ppcfetch.operations.verification import Verification
 from ppcfetch.words import duration
 
 
-class Condition(StrEnum):
+class PoolCondition(StrEnum):
     """A one-word summary of a pool's health."""
 
     PAUSED = "paused"
@@ -41,29 +41,29 @@ class Condition(StrEnum):
     RUNNING = "running"
 
 
-def condition_of(pool: PoolState, patience: timedelta) -> Condition:
+def condition_of(pool: PoolState, patience: timedelta) -> PoolCondition:
     """Classify a pool. `patience` is how long a due job may wait, or a heartbeat may be missing."""
     if pool.pause is not None:
-        return Condition.PAUSED
+        return PoolCondition.PAUSED
     if not pool.workers:
-        return Condition.UNKNOWN if _has_live_worker(pool, patience) else Condition.STOPPED
+        return PoolCondition.UNKNOWN if _has_live_worker(pool, patience) else PoolCondition.STOPPED
     if pool.is_paced:
-        return Condition.PACED
+        return PoolCondition.PACED
     is_behind = pool.oldest is not None and pool.oldest > patience
-    return Condition.BEHIND if is_behind else Condition.RUNNING
+    return PoolCondition.BEHIND if is_behind else PoolCondition.RUNNING
 
 
-def findings_of_alarms(alarms: Sequence[Alarm], chores: Sequence[FailedChore]) -> Iterator[Finding]:
+def diagnose_alarms(alarms: Sequence[Alarm], chores: Sequence[FailedChore]) -> Iterator[Diagnosis]:
     """Report alarms, and chores that failed in the last sweep."""
     for alarm in alarms:
-        yield Finding("alarm", Verdict.BAD, str(alarm))
+        yield Diagnosis("alarm", Severity.BAD, str(alarm))
     for chore in chores:
         yield warn("sweep", str(chore), "nothing, if this passes; else read the workers' logs")
 
 
-def findings_of_queue(
+def diagnose_queue(
     pools: Sequence[PoolState], turn: SweeperTurn | None, *, patience: timedelta
-) -> Iterator[Finding]:
+) -> Iterator[Diagnosis]:
     """Diagnose the pools, the sweep and dead jobs. These problems are at most warnings.
 
     `patience` is how long a due job may wait, or a heartbeat may be missing.
@@ -76,7 +76,7 @@ def findings_of_queue(
     )
     if dead := sum(pool.dead for pool in pools):
         advice = "ppcfetch dead list, then dead retry JOB or dead discard JOB"
-        prefix = "at least " if dead >= MAX_COUNTED else ""
+        prefix = "at least " if dead >= MAX_COUNTED_JOBS else ""
         yield warn("dead jobs", f"{prefix}{dead:,} need your decision", advice)
     else:
         yield good("dead jobs", "none")
@@ -88,7 +88,7 @@ def _has_live_worker(pool: PoolState, patience: timedelta) -> bool:
     return bool(pool.workers) or (is_renewed and not pool.has_dead_worker)
 
 
-def _diagnose_pool(status: PoolState, patience: timedelta) -> Finding:
+def _diagnose_pool(status: PoolState, patience: timedelta) -> Diagnosis:
     pool, topic = status.pool, f"pool {status.pool}"
     counts = f"workers: {status.workers}, jobs due: {status.due:,}, running: {status.running:,}"
     if status.pause is not None:
@@ -99,18 +99,18 @@ def _diagnose_pool(status: PoolState, patience: timedelta) -> Finding:
             topic, f"paused since {since}; {counts}", f"to resume it: ppcfetch resume {pool}"
         )
     condition = condition_of(status, patience)
-    if condition is Condition.STOPPED:
+    if condition is PoolCondition.STOPPED:
         advice = f"start one: ppcfetch worker --pool {pool}"
         return warn(topic, f"no worker is alive; {counts}", advice)
-    if condition is Condition.UNKNOWN and status.last_beat is not None:
+    if condition is PoolCondition.UNKNOWN and status.last_beat is not None:
         ago = f"{duration(status.last_beat)} ago"
         summary = f"Redis knows no worker, but one renewed a lease {ago}; {counts}"
         return warn(topic, summary, f"nothing, if this passes within {duration(patience)}")
-    if condition is Condition.PACED:
+    if condition is PoolCondition.PACED:
         return good(
             topic, f"{counts}; they wait for the rate limit, so more workers would not help"
         )
-    if condition is Condition.BEHIND and status.oldest is not None:
+    if condition is PoolCondition.BEHIND and status.oldest is not None:
         summary = f"{counts}; the oldest has waited for {duration(status.oldest)}"
         inspect = f"see why (ppcfetch jobs --pool {pool}, ppcfetch explain JOB)"
         probe = f"run ppcfetch worker --pool {pool} --check beside each worker"
@@ -120,7 +120,7 @@ def _diagnose_pool(status: PoolState, patience: timedelta) -> Finding:
     return good(topic, counts)
 
 
-def _diagnose_stream(status: PoolState) -> Finding:
+def _diagnose_stream(status: PoolState) -> Diagnosis:
     topic = f"stream {status.pool}"
     if not status.has_group:
         advice = f"nothing, if a worker is running: it creates the group (pool {status.pool})"
@@ -135,7 +135,7 @@ def _diagnose_stream(status: PoolState) -> Finding:
     return good(topic, "its consumer group has skipped nothing")
 
 
-def _diagnose_sweeper(turn: SweeperTurn | None, *, has_worker: bool) -> Finding:
+def _diagnose_sweeper(turn: SweeperTurn | None, *, has_worker: bool) -> Diagnosis:
     advice = "start a worker of any pool: without one, lost messages are not replaced"
     if has_worker:
         advice = "nothing, if a worker sweeps within minutes; else read the workers' logs"
@@ -147,9 +147,9 @@ def _diagnose_sweeper(turn: SweeperTurn | None, *, has_worker: bool) -> Finding:
     return good("sweeper", f"{turn.holder} sweeps")
 
 
-def finding_of_recovery(
+def diagnose_recovery(
     workers: Sequence[Worker], lease: timedelta, *, has_crash_loop: bool = False
-) -> Finding:
+) -> Diagnosis:
     """Report how soon each running worker's jobs would be taken over if it crashed."""
     running = [worker for worker in workers if worker.state != "gone"]
     max_lease = max((worker.lease for worker in running if worker.lease), default=lease)
@@ -173,7 +173,7 @@ def finding_of_recovery(
     return good("recovery", "; ".join(clauses) or "not known until a worker runs")
 
 
-def finding_of_verification(last: Verification | None) -> Finding:
+def diagnose_verification(last: Verification | None) -> Diagnosis:
     """Report the last test of whether the archive behaves as expected."""
     topic, advice = "archive's answers", "ppcfetch archive verify"
     if last is None:
@@ -185,25 +185,25 @@ def finding_of_verification(last: Verification | None) -> Finding:
     return good(topic, summary)
 
 
-def finding_of_transcriber(running: Transcriber | None, waiting: int, *, is_on: bool) -> Finding:
+def diagnose_transcriber(running: Transcriber | None, waiting: int, *, is_on: bool) -> Diagnosis:
     """Report whether the OCR process is running. `waiting` counts the ads that await OCR."""
     topic, backlog = "words in pictures", f"ads waiting: {waiting:,}"
     if running is not None:
         return good(topic, f"{running.engine} reads them; {backlog}")
     if not is_on:
         return good(topic, "not read, because PPCFETCH_TRANSCRIBE is false")
-    advice = missing_part() or "start the transcriber: ppcfetch transcribe"
+    advice = ocr_install_advice() or "start the transcriber: ppcfetch transcribe"
     return warn(topic, f"nothing reads them, so most text ads get no words; {backlog}", advice)
 
 
-def finding_of_models(awaited: Mapping[str, int]) -> Finding:
+def diagnose_ocr_models(awaited: Mapping[str, int]) -> Diagnosis:
     """Report how many pictures wait for the OCR model of each writing system."""
     counts = ", ".join(f"{name} {pictures:,}" for name, pictures in awaited.items())
     advice = f"where `ppcfetch transcribe` runs: {install_command(awaited)}"
     return warn("OCR models", f"pictures that wait for a model: {counts}", advice)
 
 
-def finding_of_settings(unknown: Sequence[str], differing: Sequence[str] = ()) -> Finding:
+def diagnose_settings(unknown: Sequence[str], differing: Sequence[str] = ()) -> Diagnosis:
     """Warn about unknown settings, and settings that differ between the site and the workers."""
     if differing:
         advice = "use the same values everywhere, then start site and workers again"
@@ -213,9 +213,9 @@ def finding_of_settings(unknown: Sequence[str], differing: Sequence[str] = ()) -
     return good("settings", "this release knows all of them")
 
 
-def finding_of_proxies(
+def diagnose_proxies(
     hops: int, *, forwarded: int, requests: int, other_prefix: int = 0
-) -> Finding:
+) -> Diagnosis:
     """Warn if the site seems to be behind a reverse proxy that it is not configured for.
 
     `hops` is the number of trusted proxies. Of all `requests`, `forwarded` had an untrusted
@@ -238,7 +238,7 @@ def finding_of_proxies(
     return good("visitors", "told apart by their addresses")
 
 
-def finding_of_egresses(egresses: Sequence[EgressFacts]) -> Finding:
+def diagnose_egresses(egresses: Sequence[EgressFacts]) -> Diagnosis:
     """Report throttled egresses, only as a warning because their cooldowns end automatically."""
     throttled = [
         f"{egress.name} is {egress.state}: {egress.why}"
@@ -251,7 +251,7 @@ def finding_of_egresses(egresses: Sequence[EgressFacts]) -> Finding:
     return good("archive", f"egresses: {len(egresses)}, none is paused")
 
 
-def findings_of_preview_hosts(failing: Sequence[FailingHost]) -> Iterator[Finding]:
+def diagnose_preview_hosts(failing: Sequence[FailingHost]) -> Iterator[Diagnosis]:
     """Warn about each host from which all downloads of ads' pictures or text fail."""
     for host in failing:
         yield warn(
@@ -262,7 +262,7 @@ def findings_of_preview_hosts(failing: Sequence[FailingHost]) -> Iterator[Findin
         )
 
 
-def findings_of_failed_checks(dead: Sequence[DeadGroup]) -> Iterator[Finding]:
+def diagnose_failed_checks(dead: Sequence[DeadGroup]) -> Iterator[Diagnosis]:
     """Warn about failed checks of domains, showing the commonest error for each known remedy."""
     errors: dict[Advice, str] = {}
     for group in dead:

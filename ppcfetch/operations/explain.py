@@ -17,32 +17,32 @@ from typing import Any
 
 from sqlalchemy import Engine, Row, text
 
-from ppcfetch.archive.pace import Lane, read_pace, read_plan
+from ppcfetch.archive.pace import Lane, read_pace, read_pace_limits
 from ppcfetch.catalogue.backlog import Backlog, read_backlog
 from ppcfetch.content.request import PREVIEWS
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound, StreamUnavailable, WaitReason
 from ppcfetch.fetching.permits.forecast import Forecast, Upcoming, read_forecast, read_upcoming
 from ppcfetch.fetching.refresh.postgres.hold import HELD_BY, read_any_pause
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.redis.keys import Keys
-from ppcfetch.operations.jobs import VIEW_COLUMNS, JobView, view_of
+from ppcfetch.operations.jobs import VIEW_COLUMNS, JobView, job_view_from_row
 from ppcfetch.operations.rate_limits import describe_rate
-from ppcfetch.operations.servers import Finding
+from ppcfetch.operations.servers import Diagnosis
 from ppcfetch.operations.stream_inspector import MessageLocation, RedisInspector
 from ppcfetch.operations.sweeper import failed_chores
 from ppcfetch.operations.worker_liveness import Liveness, read_liveness
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
-from ppcfetch.queue.lease import Limits
+from ppcfetch.queue.lease import LeaseLimits
 from ppcfetch.queue.pause import Pause
-from ppcfetch.queue.sweep import longest_gap
+from ppcfetch.queue.sweep import max_sweep_gap
 from ppcfetch.reporting.messages.due import MESSAGE
 from ppcfetch.settings import Settings
 from ppcfetch.words import duration
 
 NOTHING = timedelta(0)
-PUBLISHING = frozenset({"rebuilt", "admitted", "published"})
+PUBLISHING_CHORES = frozenset({"rebuilt", "admitted", "published"})
 """If one of these sweep tasks fails, a job may stay unpublished."""
 _MAX_JOBS_AHEAD = 1000
 """The maximum number of jobs that are counted to find a job's queue position."""
@@ -92,7 +92,7 @@ class Situation:
     job: JobView
     now: datetime
     """The time of the database."""
-    limits: Limits
+    limits: LeaseLimits
     sweep: timedelta
     """The longest time until the next sweep."""
     ahead: int = 0
@@ -100,7 +100,7 @@ class Situation:
     admitted: bool = True
     pause: Pause | None = None
     """The current pause of the job's pool, if any."""
-    refusals: tuple[Finding, ...] = ()
+    refusals: tuple[Diagnosis, ...] = ()
     """Servers that refuse writes."""
     sweep_errors: tuple[str, ...] = ()
     """Why sweeps fail to admit or publish jobs at the moment."""
@@ -163,14 +163,14 @@ def explain_job(
     settings: Settings,
     what: int | DomainName,
     *,
-    broken: Sequence[Finding] = (),
+    broken: Sequence[Diagnosis] = (),
 ) -> Explanation:
     """Explain a job, given its ID or a domain (meaning the domain's active or newest check).
 
     `broken` has the diagnoses of failing servers. Raises: NotFound.
     """
     job_id, domain = (None, what.name) if isinstance(what, DomainName) else (what, None)
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         row = connection.execute(_SELECT_JOB, {"id": job_id, "domain": domain}).one_or_none()
     if row is None:
         raise NotFound(f"no job of {what} is stored" if domain else f"there is no job {what}")
@@ -189,7 +189,7 @@ def explain_jobs(
     engine: Engine, inspector: RedisInspector, settings: Settings, job_ids: Sequence[int]
 ) -> list[Explanation]:
     """Explain several jobs, newest first, without backlogs. Unknown IDs are ignored."""
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         rows = connection.execute(_SELECT_JOBS, {"ids": list(job_ids)}).all()
     return _explain_rows(engine, inspector, settings, rows)
 
@@ -200,18 +200,20 @@ def _explain_rows(
     settings: Settings,
     rows: Sequence[Row[Any]],
     *,
-    broken: Sequence[Finding] = (),
+    broken: Sequence[Diagnosis] = (),
 ) -> list[Explanation]:
     """Explain job rows, reading shared facts once and waiting for at most one Redis timeout."""
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         pauses = {pool: read_any_pause(connection, pool) for pool in Pool}
-    errors = tuple(str(failure) for failure in failed_chores(engine) if failure.chore in PUBLISHING)
+    errors = tuple(
+        str(failure) for failure in failed_chores(engine) if failure.chore in PUBLISHING_CHORES
+    )
     situations = [
         Situation(
-            view_of(row),
+            job_view_from_row(row),
             row.now,
             settings.limits,
-            longest_gap(settings.sweep_every),
+            max_sweep_gap(settings.sweep_every),
             row.ahead,
             row.admitted,
             pauses[row.pool],
@@ -247,7 +249,7 @@ def _explain_rows(
 
 def _with_forecast(engine: Engine, explanation: Explanation) -> Explanation:
     """Add when the rate limit will allow the job's next request, and who is served next."""
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         forecast, upcoming = (
             read_forecast(connection, explanation.job.id),
             read_upcoming(connection),
@@ -273,8 +275,8 @@ def _with_rate_limit(
     """Add an outage of the archive, or else the rate limit that the job waits for."""
     job = explanation.job
     lane = Lane.PICTURES if job.kind == PREVIEWS else Lane.SEARCHES
-    with translated(), engine.connect() as connection:
-        plan, outage = read_plan(connection), read_pace(connection, lane, job.pool).outage
+    with translate_db_errors(), engine.connect() as connection:
+        plan, outage = read_pace_limits(connection), read_pace(connection, lane, job.pool).outage
     if outage:
         why = "all requests to the archive fail; ppcfetch status --egresses shows the last error"
         return replace(explanation, why=(why, *explanation.why))
@@ -286,7 +288,7 @@ def _with_rate_limit(
 
 def _with_backlog(engine: Engine, explanation: Explanation) -> Explanation:
     """Add the domain's backlog, since reading its ads continues after the job has ended."""
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         backlog = read_backlog(connection, [explanation.job.subject])
     if backlog and explanation.job.state is JobState.DONE:
         explanation = replace(
@@ -306,7 +308,7 @@ def explain(it: Situation) -> Explanation:
         case JobState.DEAD:
             why = [job.error or "no reason was stored"]
             if job.discarded_at is not None:
-                why.append(f"discarded by an operator at {moment(job.discarded_at)}")
+                why.append(f"discarded by an operator at {format_utc_time(job.discarded_at)}")
             retry = f"retry it from page {job.pages + 1:,}: ppcfetch dead retry {job.id}"
             return Explanation(
                 job, "dead", job.finished_at, tuple(why), f"nothing, unless you {retry}"
@@ -370,7 +372,7 @@ def _obstacles(facts: Situation) -> Iterator[Reason]:
     if facts.pause is not None:
         yield _describe_pause(facts.pause), _describe_pause_end(facts.pause)
     if job.state is JobState.QUEUED and job.due_at > facts.now:
-        due = f"it is due at {moment(job.due_at)}"
+        due = f"it is due at {format_utc_time(job.due_at)}"
         yield (
             _describe_postponement(facts),
             f"{due}; a sweep publishes it within {duration(facts.sweep)}",
@@ -386,7 +388,7 @@ def _describe_pause_end(pause: Pause) -> str:
     if pause.by == HELD_BY:
         return "nothing until that is corrected: ppcfetch doctor says how"
     if pause.ends_at:
-        return f"nothing until {moment(pause.ends_at)}, or: ppcfetch resume {pause.pool}"
+        return f"nothing until {format_utc_time(pause.ends_at)}, or: ppcfetch resume {pause.pool}"
     return f"nothing until you resume it: ppcfetch resume {pause.pool}"
 
 
@@ -395,13 +397,13 @@ def _describe_pause(pause: Pause) -> str:
 
 
 def _describe_cooldown(facts: Situation) -> str:
-    return f"no requests are sent to the archive until {moment(facts.now + facts.rest)}"
+    return f"no requests are sent to the archive until {format_utc_time(facts.now + facts.rest)}"
 
 
 def _describe_postponement(facts: Situation) -> str:
     job = facts.job
     error = f": {job.error}" if job.error else ""
-    until = f"not due until {moment(job.due_at)}"
+    until = f"not due until {format_utc_time(job.due_at)}"
     if job.wait_reason == WaitReason.DISK_FULL:
         return f"{until}{error}"
     if facts.rest:
@@ -436,11 +438,12 @@ def _live_lease_reasons(facts: Situation) -> Iterator[Reason]:
     """Yield what is unusual about a lease that has not expired."""
     limits, silence = facts.limits, facts.now - facts.beat
     expiry = (
-        f"its lease expires at {moment(facts.beat + limits.lease)}; then another worker continues"
+        f"its lease expires at {format_utc_time(facts.beat + limits.lease)}; "
+        "then another worker continues"
     )
     if facts.is_holder_dead:
         yield from _obstacles(facts)
-        end = moment(facts.beat + limits.lease)
+        end = format_utc_time(facts.beat + limits.lease)
         then = f"its lease ends by {end}; a free worker then continues, one suspect job at a time"
         yield f"the worker {facts.job.holder} is dead, or cut off from both servers", then
         return
@@ -459,7 +462,7 @@ def _live_lease_reasons(facts: Situation) -> Iterator[Reason]:
             "it waits, or is requeued if that takes longer than a lease",
         )
     if facts.moved is not None and facts.now - facts.moved > limits.lease:
-        end = moment(facts.moved + limits.stall)
+        end = format_utc_time(facts.moved + limits.stall)
         then = f"unless one is saved by {end}, heartbeats stop and the lease expires"
         yield f"no page was saved for {duration(facts.now - facts.moved)}", then
 
@@ -467,7 +470,10 @@ def _live_lease_reasons(facts: Situation) -> Iterator[Reason]:
 def _expired_lease_reasons(facts: Situation) -> Iterator[Reason]:
     """Yield what a job with an expired lease waits for."""
     yield from _obstacles(facts)
-    why = f"the lease of {facts.job.holder} expired at {moment(facts.beat + facts.limits.lease)}"
+    why = (
+        f"the lease of {facts.job.holder} "
+        f"expired at {format_utc_time(facts.beat + facts.limits.lease)}"
+    )
     if facts.workers is not None and facts.message is None:
         yield f"{why}, and the job has no message", _describe_next_sweep(facts)
     elif facts.message is None or facts.message.consumer is None:
@@ -514,6 +520,6 @@ def _describe_location(facts: Situation) -> str:
     return f"with the worker {message.consumer}, last heard of {duration(message.idle)} ago{again}"
 
 
-def moment(at: datetime) -> str:
+def format_utc_time(at: datetime) -> str:
     """Format a UTC time to the second."""
     return f"{at:%Y-%m-%d %H:%M:%S} UTC"

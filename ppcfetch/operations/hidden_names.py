@@ -7,9 +7,9 @@ remove the name from stored data and from later writes, so other code need not c
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.errors import NotFound
-from ppcfetch.infrastructure.audit import OperatorAction, note
-from ppcfetch.infrastructure.database.engine import translated
-from ppcfetch.reporting.messages.scope import DOMAINS
+from ppcfetch.infrastructure.audit import OperatorAction, record_audit
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.reporting.messages.scope import COVERED_DOMAINS
 from ppcfetch.tracking.suggestions.forgetting import hide_suggested
 
 # Waits for transactions that write names, and blocks new ones; see `hidden_pattern` in the schema.
@@ -34,7 +34,8 @@ UPDATE jobs SET checkpoint = '{{}}' WHERE id IN (
     SELECT id FROM jobs
     WHERE kind = 'message' AND (state = 'queued' OR state = 'dead') AND (
         strpos(CAST(checkpoint AS text), :advertiser) > 0 OR requester IN (
-            SELECT 'message:' || user_id FROM subscriptions CROSS JOIN LATERAL ({DOMAINS}) followed
+            SELECT 'message:' || user_id FROM subscriptions
+            CROSS JOIN LATERAL ({COVERED_DOMAINS}) followed
             WHERE domain = :advertiser
         )
     )
@@ -49,7 +50,7 @@ ORDER BY advertiser_id LIMIT :count
 
 def hide_name(engine: Engine, advertiser_id: str, action: OperatorAction, *, hidden: bool) -> None:
     """Hide the name of an advertiser, or let it be shown again. Raises: NotFound."""
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         parameters = {"advertiser": advertiser_id, "hidden": hidden}
         if hidden:
             connection.execute(_LOCK_NAMES)
@@ -60,7 +61,7 @@ def hide_name(engine: Engine, advertiser_id: str, action: OperatorAction, *, hid
             connection.execute(_RESET_PROFILE, parameters)
         if not connection.execute(_SET_HIDDEN, parameters).rowcount:
             raise NotFound(f"there is no advertiser {advertiser_id} here")
-        note(connection, action, f"advertiser {advertiser_id}")
+        record_audit(connection, action, f"advertiser {advertiser_id}")
 
 
 def hidden_advertisers(connection: Connection, count: int, *, after: str = "") -> list[str]:

@@ -11,7 +11,7 @@ without a column always runs.
 from sqlalchemy import Engine, TextClause, exc, text
 
 from ppcfetch.errors import PpcFetchError
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.operations.running_releases import MAY_HAVE_OTHER_RELEASE
 from ppcfetch.tracking.events.activity import COUNTING_RULES
 from ppcfetch.tracking.scope import IS_ANY_FOLLOWED
@@ -81,7 +81,7 @@ def quiet_alarms(engine: Engine) -> frozenset[str]:
 
 def _false_columns(engine: Engine, statement: TextClause) -> frozenset[str]:
     try:
-        with translated(), engine.begin() as connection:
+        with translate_db_errors(), engine.begin() as connection:
             row = connection.execute(statement).mappings().one_or_none()
     except (PpcFetchError, exc.DBAPIError):
         return frozenset()  # Skip nothing: a locked or broken table must not stop other tasks.

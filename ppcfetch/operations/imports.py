@@ -12,8 +12,8 @@ from sqlalchemy import Connection, Engine, text
 from ppcfetch.fetching.refresh.parties import IMPORT
 from ppcfetch.fetching.refresh.postgres.ends import close_fetches
 from ppcfetch.fetching.refresh.postgres.parties import leave_checks, lock_parties
-from ppcfetch.fetching.refresh.postgres.requesters import keep_from_joining
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.fetching.refresh.postgres.requesters import lock_requests
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.queue.postgres.kinds import cancel
 from ppcfetch.tracking.lists.cancelling import BATCH
 from ppcfetch.tracking.scope import is_in_a_list, is_wanted
@@ -70,7 +70,7 @@ def read_imported_checks(connection: Connection) -> Sequence[int]:
     return connection.scalars(_SELECT_IMPORTED_CHECKS).all()
 
 
-def call_off(engine: Engine, fetch_ids: Sequence[int]) -> Iterator[tuple[int, int]]:
+def cancel_imported_checks(engine: Engine, fetch_ids: Sequence[int]) -> Iterator[tuple[int, int]]:
     """Cancel the given checks that no user, list, watch or other command wants.
 
     After each committed batch, yield how many checks were examined and how many cancelled so far.
@@ -79,13 +79,13 @@ def call_off(engine: Engine, fetch_ids: Sequence[int]) -> Iterator[tuple[int, in
     cancelled = 0
     for start in range(0, len(fetch_ids), BATCH):
         batch = list(fetch_ids[start : start + BATCH])
-        with translated(), engine.begin() as connection:
+        with translate_db_errors(), engine.begin() as connection:
             cancelled += _cancel_batch(connection, batch)
         yield start + len(batch), cancelled
 
 
 def _cancel_batch(connection: Connection, fetch_ids: Sequence[int]) -> int:
-    keep_from_joining(connection, fetch_ids)
+    lock_requests(connection, fetch_ids)
     abandoned = leave_checks(connection, lock_parties(connection, fetch_ids), [IMPORT])
     ids = [check.fetch_id for check in abandoned]
     unwanted = connection.execute(_SELECT_UNWANTED_CHECKS, {"ids": ids}).all()

@@ -14,7 +14,7 @@ from ppcfetch.content.request import PREVIEWS
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.fetching.refresh.fetch import WALK
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.words import _
@@ -92,7 +92,7 @@ jobs.finished_at, jobs.error, jobs.discarded_at, jobs.needs_consent, jobs.wait_r
 (SELECT fetches.id FROM fetches WHERE fetches.job_id = jobs.id) AS fetch_id,
 jobs.task ->> 'domain' AS domain
 """
-"""The columns that `view_of` needs."""
+"""The columns that `job_view_from_row` needs."""
 
 _FILTER_CONDITIONS = {
     "pool": "pool = :pool",
@@ -118,11 +118,11 @@ class JobViews:
     def get(self, job_id: int) -> JobView:
         """Return one job. Raises: NotFound."""
         statement = text(f"SELECT {VIEW_COLUMNS} FROM jobs WHERE id = :id")  # noqa: S608 -- constant SQL
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             row = connection.execute(statement, {"id": job_id}).one_or_none()
         if row is None:
             raise NotFound(f"there is no job {job_id}")
-        return view_of(row)
+        return job_view_from_row(row)
 
     def newest(self, wanted: JobFilter, count: int | None = None) -> list[JobView]:
         """Return the newest jobs that the filter selects, at most `count` if given."""
@@ -147,12 +147,12 @@ class JobViews:
             " ORDER BY id DESC LIMIT :count"
         )
         parameters = {name: value for name, value in values.items() if value is not None}
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             rows = connection.execute(statement, {**parameters, "count": count})
-            return [view_of(row) for row in rows]
+            return [job_view_from_row(row) for row in rows]
 
 
-def view_of(row: Row[Any]) -> JobView:
+def job_view_from_row(row: Row[Any]) -> JobView:
     """Build a `JobView` from a row selected with `VIEW_COLUMNS`."""
     values = {field.name: getattr(row, field.name) for field in fields(JobView)}
     return JobView(**{**values, "pool": Pool(row.pool), "state": JobState(row.state)})

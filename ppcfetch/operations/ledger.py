@@ -11,7 +11,7 @@ from enum import StrEnum
 from redis import Redis
 from sqlalchemy import Engine, text
 
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Delivery
@@ -24,11 +24,11 @@ WHERE state IN ('queued', 'running') AND admitted
 ORDER BY id
 """)
 
-Books = tuple[Mapping[int, Pool], Sequence[Delivery]]
+LedgerSnapshot = tuple[Mapping[int, Pool], Sequence[Delivery]]
 """A snapshot of both servers: the pool of each due or running job by ID, and all live messages."""
 
 
-class Kind(StrEnum):
+class DifferenceKind(StrEnum):
     """How rows and messages can differ."""
 
     MISSING = "the job has no message"
@@ -41,22 +41,22 @@ class Kind(StrEnum):
 class Difference:
     """A job or a message without its counterpart."""
 
-    kind: Kind
+    kind: DifferenceKind
     pool: Pool
     job: int | None = None
     message: str | None = None
 
 
-def read_books(engine: Engine, client: Redis) -> Books:
+def read_ledger_snapshot(engine: Engine, client: Redis) -> LedgerSnapshot:
     """Read the jobs and their messages. Raises: DatabaseUnavailable, StreamUnavailable."""
     # Messages first: a job that ends in between then has a stray message, not a missing one.
     messages = [message for pool in Pool for message in live_messages(client, Keys(), pool)]
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         jobs = {row.id: Pool(row.pool) for row in connection.execute(_SELECT_RUNNABLE_JOBS)}
     return jobs, messages
 
 
-def differences(read: Callable[[], Books]) -> list[Difference]:
+def differences(read: Callable[[], LedgerSnapshot]) -> list[Difference]:
     """Return the differences present in two consecutive snapshots; others are transient."""
     first_pass = set(_compare(*read()))
     second_pass = _compare(*read()) if first_pass else ()
@@ -66,7 +66,7 @@ def differences(read: Callable[[], Books]) -> list[Difference]:
 class Ledger:
     """Finds differences that persist from one periodic call to the next."""
 
-    def __init__(self, read: Callable[[], Books]) -> None:
+    def __init__(self, read: Callable[[], LedgerSnapshot]) -> None:
         """Use `read` to take each snapshot."""
         self._read = read
         self._last_seen: frozenset[Difference] = frozenset()
@@ -84,11 +84,15 @@ def _compare(jobs: Mapping[int, Pool], messages: Sequence[Delivery]) -> Iterator
     for job, pool in jobs.items():
         message = first_by_job.get(job)
         if message is None:
-            yield Difference(Kind.MISSING, pool, job)
+            yield Difference(DifferenceKind.MISSING, pool, job)
         elif message.pool is not pool:
-            yield Difference(Kind.ELSEWHERE, pool, job, message.token.message_id)
+            yield Difference(DifferenceKind.ELSEWHERE, pool, job, message.token.message_id)
     for message in messages:
         if message.job_id is None or message.job_id not in jobs:
-            yield Difference(Kind.STRAY, message.pool, message.job_id, message.token.message_id)
+            yield Difference(
+                DifferenceKind.STRAY, message.pool, message.job_id, message.token.message_id
+            )
         elif message is not first_by_job[message.job_id]:
-            yield Difference(Kind.TWICE, message.pool, message.job_id, message.token.message_id)
+            yield Difference(
+                DifferenceKind.TWICE, message.pool, message.job_id, message.token.message_id
+            )

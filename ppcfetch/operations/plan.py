@@ -4,36 +4,36 @@
 """
 
 from ppcfetch.archive.advice import Advice
-from ppcfetch.archive.postgres.quota import Hold, Quota
+from ppcfetch.archive.postgres.quota import Quota, QuotaHold
 from ppcfetch.archive.sources import SOURCES
-from ppcfetch.operations.servers import Finding, good, warn
+from ppcfetch.operations.servers import Diagnosis, good, warn
 
 _CHECK_NAME = "plan"
 
 
-def finding_of_plan(quota: Quota) -> Finding:
+def diagnose_plan(quota: Quota) -> Diagnosis:
     """Report how many searches are left, or why the quota blocks work and what to do about it."""
     provider = SOURCES[quota.source].title if quota.source in SOURCES else quota.source
     renewal = f"; it renews on {quota.renews_on}" if quota.renews_on else ""
     remaining = f"searches left at {provider}: {quota.searches_left:,}"
     advice: str
     match hold := quota.hold(is_automatic=True):
-        case Hold.KEY:
+        case QuotaHold.KEY:
             summary = f"{provider} does not accept the key, so checks wait"
             advice = Advice.KEY
-        case Hold.UNREAD:
+        case QuotaHold.UNREAD:
             summary = f"the account at {provider} has not been read yet, so checks wait"
             advice = "nothing, if this passes within a minute, or else read the workers' logs"
-        case Hold.USED_UP:
+        case QuotaHold.USED_UP:
             summary = f"the plan at {provider} is used up, so checks wait{renewal}"
             advice = Advice.USED_UP
-        case Hold.HOURLY:
+        case QuotaHold.HOURLY:
             until = f"{quota.end_of(hold):%Y-%m-%d %H:%M} UTC"
             summary = f"the hourly limit at {provider} is reached, so checks wait until {until}"
             advice = Advice.HOURLY
         case _ if quota.is_low:
             summary, advice = f"the plan is about to run out, {remaining}{renewal}", Advice.USED_UP
-        case Hold.SHARE_USED:
+        case QuotaHold.SHARE_USED:
             summary = f"automatic checks have used their share of the plan, {remaining}{renewal}"
             advice = "follow fewer domains, or choose a larger plan"
         case _:

@@ -4,8 +4,8 @@ from datetime import timedelta
 
 from sqlalchemy import Engine
 
-from ppcfetch.archive.pace import Lane, read_pace, read_plan
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.archive.pace import Lane, read_pace, read_pace_limits
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.pool import Pool
 
@@ -13,10 +13,10 @@ RECENTLY = timedelta(seconds=30)
 """How recent a rate-limit wait must be to count. Waiting jobs poll far more often than this."""
 
 
-def waits_as_planned(engine: Engine, inspector: RedisInspector, pool: Pool) -> bool:
+def is_pool_throttled(engine: Engine, inspector: RedisInspector, pool: Pool) -> bool:
     """Return whether the rate limit, a cooldown or a budget holds a pool's workers back."""
-    with translated(), engine.connect() as connection:
-        if (plan := read_plan(connection)) is None:
+    with translate_db_errors(), engine.connect() as connection:
+        if (plan := read_pace_limits(connection)) is None:
             return False
         if read_pace(connection, Lane.SEARCHES, pool, is_automatic=pool is Pool.BULK).continues_at:
             return True

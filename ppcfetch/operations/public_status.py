@@ -15,7 +15,7 @@ from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.operations.verification import Verification, last_verification
 from ppcfetch.pool import Pool
 
-MOST = 10_000
+MAX_COUNTED_CHECKS = 10_000
 """The cap on the counts of active checks, and of checks that ended in the last day."""
 
 _SELECT_SUMMARY = text("""
@@ -75,7 +75,7 @@ class PublicStatus:
 
 def read_status(connection: Connection) -> PublicStatus:
     """Read the current status from the database."""
-    facts = connection.execute(_SELECT_SUMMARY, {"most": MOST}).one()
+    facts = connection.execute(_SELECT_SUMMARY, {"most": MAX_COUNTED_CHECKS}).one()
     problem = read_origin(connection).problem
     pauses = connection.execute(_SELECT_ACTIVE_PAUSES).all()
     return PublicStatus(
@@ -84,7 +84,7 @@ def read_status(connection: Connection) -> PublicStatus:
         last_done=facts.last_done,
         ended={
             FetchState(row.state): row.checks
-            for row in connection.execute(_COUNT_ENDED_CHECKS, {"most": MOST})
+            for row in connection.execute(_COUNT_ENDED_CHECKS, {"most": MAX_COUNTED_CHECKS})
         },
         pauses=[problem] if problem else sorted({pause.reason for pause in pauses}),
         is_only_bulk_paused=not problem and [pause.pool for pause in pauses] == [Pool.BULK],

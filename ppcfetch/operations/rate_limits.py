@@ -1,11 +1,11 @@
 """Describe a rate limit and name the setting that changes it, for operators' status output."""
 
-from ppcfetch.archive.pace import Lane, Plan
+from ppcfetch.archive.pace import Lane, PaceLimits
 
 SEARCH_RATE_SETTING = "PPCFETCH_ARCHIVE_REQUESTS_PER_SECOND"
 
 
-def describe_rate(plan: Plan, lane: Lane = Lane.SEARCHES) -> str:
+def describe_rate(plan: PaceLimits, lane: Lane = Lane.SEARCHES) -> str:
     """Return a clause such as "pictures are limited to 1 a second (PPCFETCH_…)"."""
     rate = plan.rates.get(lane)
     setting = "PPCFETCH_PREVIEWS_PER_SECOND" if lane.is_preview else SEARCH_RATE_SETTING

@@ -15,9 +15,9 @@ from functools import partial
 
 from sqlalchemy import Engine, TextClause, text
 
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.reporting.evidence.kept import KEPT_PICTURES
-from ppcfetch.tracking.scope import is_kept, is_wanted
+from ppcfetch.tracking.scope import is_tracked_sql, is_wanted
 from ppcfetch.tracking.suggestions.forgetting import prune_suggestions
 
 
@@ -101,14 +101,14 @@ SELECT fetches.id, fetches.domain, fetches.finished_at,
     AND fetches.id IS DISTINCT FROM domains.complete_fetch_id AND EXISTS (
         SELECT FROM fetches AS later
         WHERE later.domain = fetches.domain AND later.id > fetches.id AND (
-            fetches.state <> 'done' OR NOT {is_kept("fetches.domain")} OR EXISTS (
+            fetches.state <> 'done' OR NOT {is_tracked_sql("fetches.domain")} OR EXISTS (
                 SELECT FROM complete_checks WHERE id = later.id
                     AND finished_at < statement_timestamp() - CAST(:age AS interval)
             )
         )
     ) OR domains.ads = 0
         AND domains.attempted_at < statement_timestamp() - CAST(:age AS interval)
-        AND NOT {is_kept("fetches.domain")}
+        AND NOT {is_tracked_sql("fetches.domain")}
     AS ripe
 FROM fetches JOIN domains ON domains.domain = fetches.domain
 WHERE fetches.state <> 'active'
@@ -181,7 +181,7 @@ WITH evidence AS MATERIALIZED ({KEPT_PICTURES}), ordinary AS NOT MATERIALIZED (
         SELECT picture, bool_or(is_wanted) AS is_wanted
         FROM ad_content JOIN (
             SELECT domain, {is_wanted("domains.domain")} AS is_wanted FROM domains
-            WHERE {is_kept("domains.domain")}
+            WHERE {is_tracked_sql("domains.domain")}
             OFFSET 0
         ) listed USING (domain)
         WHERE picture IS NOT NULL GROUP BY picture
@@ -286,14 +286,14 @@ class Pruner:
         return total
 
     def _delete(self, statement: TextClause, **parameters: object) -> int:
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             parameters["count"] = self._policy.batch
             return connection.execute(statement, parameters).rowcount
 
     def _prune_fetches(self) -> int:
         after_time, after_id = self._fetch_cursor
         age, count = self._policy.fetches, self._policy.batch
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             parameters = {"age": age, "at": after_time, "id": after_id, "count": count}
             rows = connection.execute(_SELECT_OLD_FETCHES, parameters).all()
             has_more = len(rows) == count
@@ -309,7 +309,7 @@ class Pruner:
 
     def _prune_advertisers(self) -> int:
         parameters = {"after": self._advertiser_cursor, "count": self._policy.batch}
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             rows = connection.execute(_SELECT_NEXT_ADVERTISERS, parameters).all()
             has_more = len(rows) == self._policy.batch
             self._advertiser_cursor = rows[-1].advertiser_id if has_more else ""

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.archive.pace import read_ordinary_searches
+from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.words import _, number
 
@@ -21,6 +21,6 @@ def describe_retry_price(connection: Connection, job_ids: Sequence[int]) -> str:
     """Return a sentence with the maximum cost of a retry; empty if the jobs cost nothing."""
     if read_quota(connection) is None:
         return ""
-    parameters = {"ids": list(job_ids), "ordinary": read_ordinary_searches(connection)}
+    parameters = {"ids": list(job_ids), "ordinary": read_default_ceiling(connection)}
     cost = connection.scalar(_SUM_CEILINGS, parameters)
     return _("A retry may use up to {} searches of the plan.").format(number(cost)) if cost else ""

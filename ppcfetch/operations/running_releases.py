@@ -17,7 +17,7 @@ from dataclasses import dataclass
 from sqlalchemy import Connection, text
 
 from ppcfetch.infrastructure.database.releases import THIS_RELEASE, Release, read_oldest_release
-from ppcfetch.operations.servers.finding import Finding, good, warn
+from ppcfetch.operations.servers.finding import Diagnosis, good, warn
 
 SITE_CONNECTION = "ppcfetch alarms"
 TRANSCRIBER_CONNECTION = "ppcfetch transcribe"
@@ -125,7 +125,7 @@ class RunningReleases:
         return "finish the deploy: replace the processes of the older release"
 
     @property
-    def finding(self) -> Finding:
+    def finding(self) -> Diagnosis:
         """The diagnosis that `ppcfetch doctor` prints."""
         if self.problem:
             return warn("releases", self.problem, self.advice)

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping
 
 from sqlalchemy import Engine, text
 
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 
 Values = Mapping[str, object]
 """Setting values, keyed by environment variable."""
@@ -28,9 +28,9 @@ _SELECT_SETTINGS = text(
 )
 
 
-def note_settings(engine: Engine, who: str, values: Values) -> None:
+def record_shared_settings(engine: Engine, who: str, values: Values) -> None:
     """Record the start-up settings of `who`, the site or a worker. Raises: DatabaseUnavailable."""
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         connection.execute(
             _UPSERT_SETTINGS, {"name": f"{_FACT_PREFIX}{who}", "values": json.dumps(dict(values))}
         )
@@ -41,7 +41,7 @@ def differing_settings(engine: Engine, ours: Values) -> Iterator[str]:
 
     `ours` are the running command's settings. Raises: DatabaseUnavailable.
     """
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         rows = connection.execute(_SELECT_SETTINGS, {"prefix": _FACT_PREFIX}).all()
     by_process = {row.name.removeprefix(_FACT_PREFIX): json.loads(row.value) for row in rows}
     by_process["this command"] = {

@@ -17,9 +17,9 @@ from sqlalchemy import Engine, text
 from ppcfetch.errors import StreamUnavailable
 from ppcfetch.fetching.refresh.fetch import Fetch
 from ppcfetch.fetching.refresh.postgres.fetches import FETCH_COLUMNS, fetch_of
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.redis.keys import Keys
-from ppcfetch.operations.planned_waiting import waits_as_planned
+from ppcfetch.operations.planned_waiting import is_pool_throttled
 from ppcfetch.operations.stream_inspector import PoolCounts, RedisInspector
 from ppcfetch.operations.worker_liveness import read_liveness
 from ppcfetch.pool import Pool
@@ -29,7 +29,7 @@ from ppcfetch.tracking.watches.watches import PostgresWatches
 
 MAX_FETCHES = 50
 RECENT = timedelta(days=7)
-MAX_COUNTED = 10_000
+MAX_COUNTED_JOBS = 10_000
 """The cap on counts of waiting or dead jobs, which keeps queries cheap however long the queue."""
 _MAX_ADMITTED = 100_000
 """An upper bound on the number of jobs that a pool can have admitted."""
@@ -159,14 +159,14 @@ class PoolState:
 
 
 def pool_states(
-    engine: Engine, inspector: RedisInspector, *, most: int = MAX_COUNTED
+    engine: Engine, inspector: RedisInspector, *, most: int = MAX_COUNTED_JOBS
 ) -> list[PoolState]:
     """Return the state of each pool, with the counts of dead and waiting jobs capped at `most`.
 
     Raises: DatabaseUnavailable.
     """
     pauses = PostgresPauses(engine)
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         rows = connection.execute(
             _SELECT_POOL_STATES, {"pools": list(map(str, Pool)), "most": most}
         ).all()
@@ -189,7 +189,7 @@ def pool_states(
                 ),
                 messages=inspector.counts(state.pool),
                 has_group=inspector.has_group(state.pool),
-                is_paced=waits_as_planned(engine, inspector, state.pool),
+                is_paced=is_pool_throttled(engine, inspector, state.pool),
             )
             for state in states
         ]
@@ -255,7 +255,7 @@ def notable_fetches(engine: Engine) -> list[Fetch]:
 
     There are at most MAX_FETCHES of each. Raises: DatabaseUnavailable.
     """
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         rows = connection.execute(_SELECT_NOTABLE_FETCHES, {"most": MAX_FETCHES, "recent": RECENT})
         return [fetch_of(row) for row in rows]
 

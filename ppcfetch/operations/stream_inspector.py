@@ -15,14 +15,19 @@ from redis import Redis
 from redis.exceptions import ResponseError
 
 from ppcfetch.archive.egress import EgressFacts
-from ppcfetch.infrastructure.redis.connections import command, translated
-from ppcfetch.infrastructure.redis.keys import GROUP, PICTURES, SCRIPTS, Keys
-from ppcfetch.infrastructure.redis.scripts import RATE_LIMIT, STREAM, Scripts
+from ppcfetch.infrastructure.redis.connections import command, translate_redis_errors
+from ppcfetch.infrastructure.redis.keys import (
+    CONSUMER_GROUP,
+    PICTURE_LANE_KEYS,
+    SCRIPT_LANE_KEYS,
+    Keys,
+)
+from ppcfetch.infrastructure.redis.scripts import QUEUE_SCRIPTS, RATE_LIMIT_SCRIPTS, Scripts
 from ppcfetch.pool import Pool
-from ppcfetch.queue.redis.consumers import ABSENT, consumers_of, place_of
+from ppcfetch.queue.redis.consumers import MISSING_GROUP_ERRORS, consumers_of, describe_lock_owner
 from ppcfetch.queue.redis.signs_of_life import RedisSignsOfLife
 
-KEYS_A_STEP = 1000
+KEYS_PER_SCAN = 1000
 MAX_COUNTED = 1000
 
 
@@ -70,8 +75,8 @@ class RedisInspector:
     def __init__(self, client: Redis, keys: Keys) -> None:
         self.signs_of_life = RedisSignsOfLife(client, keys)
         self._client = client
-        self._stream_scripts = Scripts(client, STREAM)
-        self._rate_limit_scripts = Scripts(client, RATE_LIMIT)
+        self._stream_scripts = Scripts(client, QUEUE_SCRIPTS)
+        self._rate_limit_scripts = Scripts(client, RATE_LIMIT_SCRIPTS)
         self._keys = keys
 
     def counts(self, pool: Pool) -> PoolCounts:
@@ -80,30 +85,30 @@ class RedisInspector:
 
     def overdue(self, pool: Pool, idle: timedelta) -> int:
         """Count deliveries that have been idle for this long, up to MAX_COUNTED."""
-        return overdue(self._client, self._keys.stream(pool), GROUP, idle)
+        return overdue(self._client, self._keys.stream(pool), CONSUMER_GROUP, idle)
 
     def overdue_messages(self, pool: Pool, idle: timedelta) -> set[str]:
         """Return the message IDs of the deliveries that `overdue` counts."""
-        message_ids = _overdue_messages(self._client, self._keys.stream(pool), GROUP, idle)
+        message_ids = _overdue_messages(self._client, self._keys.stream(pool), CONSUMER_GROUP, idle)
         return {message_id.decode() for message_id in message_ids}
 
     def counted(self, beginning: str) -> int:
         """Sum the metric counters, over all processes, whose names start with `beginning`."""
-        with translated():
+        with translate_redis_errors():
             counts: Any = self._client.hgetall(self._keys.counts)
         prefix = beginning.encode()
         return sum(int(number) for name, number in counts.items() if name.startswith(prefix))
 
     def has_group(self, pool: Pool) -> bool:
         """Return whether the pool's stream has its consumer group."""
-        with translated():
+        with translate_redis_errors():
             try:
                 groups = command(self._client, "XINFO", "GROUPS", self._keys.stream(pool))
             except ResponseError as exc:
                 if "no such key" in str(exc):
                     return False
                 raise
-        return any(GROUP.encode() in group for group in groups)
+        return any(CONSUMER_GROUP.encode() in group for group in groups)
 
     def consumers(self) -> list[ConsumerView]:
         """List the consumers by pool, including reserved names that have not joined a group."""
@@ -122,18 +127,18 @@ class RedisInspector:
     def owners(self) -> dict[str, str]:
         """Map each reserved consumer name to the host, PID and release of its process."""
         prefix = self._keys.consumer("")
-        with translated():
-            keys = list(self._client.scan_iter(match=f"{prefix}*", count=KEYS_A_STEP))
+        with translate_redis_errors():
+            keys = list(self._client.scan_iter(match=f"{prefix}*", count=KEYS_PER_SCAN))
             values = self._client.mget(keys) if keys else []
         return {
-            key.decode().removeprefix(prefix): place_of(value.decode())
+            key.decode().removeprefix(prefix): describe_lock_owner(value.decode())
             for key, value in sorted(zip(keys, values, strict=True))
             if isinstance(value, bytes)
         }
 
     def name_expiries(self, names: Sequence[str]) -> dict[str, timedelta]:
         """Return the TTL of each reserved name. A heartbeat resets it to the job lease duration."""
-        with translated(), self._client.pipeline(transaction=False) as pipeline:
+        with translate_redis_errors(), self._client.pipeline(transaction=False) as pipeline:
             for name in names:
                 pipeline.pttl(self._keys.consumer(name))
             ttls = zip(names, pipeline.execute(), strict=True)
@@ -159,9 +164,9 @@ class RedisInspector:
 
     def has_waited(self, pool: Pool, egresses: Sequence[str], *, within: timedelta) -> bool:
         """Return whether any rate limit has recently made a job of the pool wait."""
-        with translated(), self._client.pipeline(transaction=False) as pipeline:
+        with translate_redis_errors(), self._client.pipeline(transaction=False) as pipeline:
             pipeline.time()
-            for keys in (self._keys, PICTURES, SCRIPTS):
+            for keys in (self._keys, PICTURE_LANE_KEYS, SCRIPT_LANE_KEYS):
                 for egress in egresses:
                     pipeline.hget(keys.pace(egress), f"waited_{pool}")
             (now, _), *waits = pipeline.execute()
@@ -191,13 +196,13 @@ def overdue(client: Redis, stream: str, group: str, idle: timedelta) -> int:
 
 def _overdue_messages(client: Redis, stream: str, group: str, idle: timedelta) -> set[bytes]:
     milliseconds = round(idle / timedelta(milliseconds=1))
-    with translated():
+    with translate_redis_errors():
         try:
             rows: Any = client.xpending_range(
                 stream, group, "-", "+", MAX_COUNTED, idle=milliseconds
             )
         except ResponseError as exc:
-            if any(marker in str(exc) for marker in ABSENT):
+            if any(marker in str(exc) for marker in MISSING_GROUP_ERRORS):
                 return set()
             raise
     return {row["message_id"] for row in rows}

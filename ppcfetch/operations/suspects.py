@@ -9,7 +9,7 @@ from datetime import timedelta
 
 from sqlalchemy import Engine, text
 
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.pool import Pool
 
@@ -43,7 +43,7 @@ def count_stranded(
     if not inspector.overdue(pool, idle):
         return 0
     turn = lease * _MAX_TURN_LEASES
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         jobs = connection.execute(
             _SELECT_INTERRUPTED_JOBS, {"pool": pool, "lease": lease, "turn": turn}
         ).all()

@@ -10,7 +10,7 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import Engine, text
 
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 
 _SELECT_SWEEPER = text("""
 SELECT holder, expires_at - clock_timestamp() AS remaining FROM turns WHERE name = 'sweeper'
@@ -62,15 +62,15 @@ class FailedChore:
         return f"{CHORES.get(self.chore, self.chore)} has failed since {since}: {self.error}"
 
 
-def sweeper_turn(engine: Engine) -> SweeperTurn | None:
+def read_sweeper_lock(engine: Engine) -> SweeperTurn | None:
     """Return whose turn it is to sweep, None if it was never taken. Raises: DatabaseUnavailable."""
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         row = connection.execute(_SELECT_SWEEPER).one_or_none()
     return None if row is None else SweeperTurn(row.holder, row.remaining)
 
 
 def failed_chores(engine: Engine) -> Sequence[FailedChore]:
     """Return the chores that failed in the last sweep, oldest failure first."""
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         rows = connection.execute(_SELECT_FAILED_CHORES).all()
     return [FailedChore(row.chore, row.error, row.since) for row in rows]

@@ -5,8 +5,8 @@ from collections.abc import Sequence
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.audit import OperatorAction, note
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.audit import OperatorAction, record_audit
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 
 _UNLIST = text("INSERT INTO unlisted_domains (domain) VALUES (:domain) ON CONFLICT DO NOTHING")
 _RELIST = text("DELETE FROM unlisted_domains WHERE domain = :domain")
@@ -17,10 +17,10 @@ def set_unlisted(
     engine: Engine, domain: DomainName, action: OperatorAction, *, unlisted: bool
 ) -> bool:
     """Unlist a domain, stored or not, or list it again; return whether anything has changed."""
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         result = connection.execute(_UNLIST if unlisted else _RELIST, {"domain": domain.name})
         if result.rowcount:
-            note(connection, action, f"domain {domain.name}")
+            record_audit(connection, action, f"domain {domain.name}")
     return bool(result.rowcount)
 
 

@@ -13,10 +13,10 @@ from sqlalchemy import Connection, exc, text
 
 from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.errors import PpcFetchError
-from ppcfetch.infrastructure.database.engine import maintenance_engine, translated
+from ppcfetch.infrastructure.database.engine import maintenance_engine, translate_db_errors
 from ppcfetch.infrastructure.database.restored import read_restore_notice
-from ppcfetch.operations.servers import Finding, good, warn
-from ppcfetch.words import duration, plain
+from ppcfetch.operations.servers import Diagnosis, good, warn
+from ppcfetch.words import duration, sanitise_text
 
 _MAX_BACKUP_AGE = timedelta(days=2)
 """If the last backup is this old, a nightly run has been missed."""
@@ -39,7 +39,7 @@ _SELECT_FAILURE = text("SELECT value FROM facts WHERE name = 'failed backup'")
 
 def note_backup(url: str) -> None:
     """Record that a backup has just been completed. Raises: DatabaseUnavailable."""
-    with translated(), maintenance_engine(url).begin() as connection:
+    with translate_db_errors(), maintenance_engine(url).begin() as connection:
         connection.execute(_RECORD_BACKUP)
 
 
@@ -49,7 +49,7 @@ def note_failed_backup(url: str, error: str) -> None:
     If the database cannot store the error, the backup is reported as overdue later instead.
     """
     with suppress(PpcFetchError, exc.DBAPIError), maintenance_engine(url).begin() as connection:
-        connection.execute(_RECORD_FAILURE, {"error": plain(error, 200)})
+        connection.execute(_RECORD_FAILURE, {"error": sanitise_text(error, 200)})
 
 
 def read_backup_problem(connection: Connection, overdue: timedelta) -> str | None:
@@ -71,7 +71,7 @@ def read_backup_age(connection: Connection) -> timedelta | None:
     return age
 
 
-def read_restore_findings(connection: Connection) -> list[Finding]:
+def read_restore_findings(connection: Connection) -> list[Diagnosis]:
     """Warn about a drill (restore rehearsal), and about an undismissed notice of a restore."""
     warnings = []
     if (origin := read_origin(connection)).drill:
@@ -85,13 +85,13 @@ def read_restore_findings(connection: Connection) -> list[Finding]:
     return warnings
 
 
-def findings_of_upkeep(
+def diagnose_upkeep(
     backup_age: timedelta | None,
     address: str,
     *,
     is_demo: bool,
     overdue: timedelta = _MAX_BACKUP_AGE,
-) -> Iterator[Finding]:
+) -> Iterator[Diagnosis]:
     """Diagnose the last backup's age, and warn if ad blockers may block the site's URL.
 
     A demo's invented ads need no backup. An `overdue` of zero means that backups are made in

@@ -16,8 +16,8 @@ from enum import StrEnum
 import msgspec
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.archive.verify import Check
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.archive.verify import ProbeResult
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 
 _UPSERT_VERIFICATION = text("""
 INSERT INTO facts (name, value)
@@ -50,7 +50,7 @@ SELECT clock_timestamp() AS now,
 """)
 
 
-class Due(StrEnum):
+class DueVerification(StrEnum):
     """The extent of the verification that is due."""
 
     FIRST_PAGE = "first page"
@@ -80,14 +80,14 @@ class Verification:
         return timedelta(days=1 if self.broken else 7)
 
 
-def store_verification(engine: Engine, checks: Sequence[Check]) -> None:
+def store_verification(engine: Engine, checks: Sequence[ProbeResult]) -> None:
     """Replace the stored result with a summary of these probes. Raises: DatabaseUnavailable."""
     parameters = {
         "checks": len(checks),
         "held": sum(probe.holds is True for probe in checks),
         "broken": [probe.name for probe in checks if probe.holds is False],
     }
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         connection.execute(_UPSERT_VERIFICATION, parameters)
 
 
@@ -102,27 +102,27 @@ def forget_verification(connection: Connection) -> None:
     connection.execute(_DELETE_VERIFICATION)
 
 
-def note_answer(engine: Engine) -> None:
+def record_good_response(engine: Engine) -> None:
     """Record that the archive has just responded as expected. Raises: DatabaseUnavailable."""
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         connection.execute(_RECORD_GOOD_RESPONSE)
 
 
-def due_question(engine: Engine) -> Due | None:
+def find_due_verification(engine: Engine) -> DueVerification | None:
     """Return the verification that is due, or None. An idle site verifies only on first start.
 
     A full verification is due if the last result has expired and a domain was checked since.
     Otherwise, one test request is due after a job has failed permanently.
     Raises: DatabaseUnavailable.
     """
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         last, activity = (
             last_verification(connection),
             connection.execute(_SELECT_LATEST_ACTIVITY).one(),
         )
     if last is None:
-        return Due.FIRST_PAGE
+        return DueVerification.FIRST_PAGE
     if activity.checked and activity.checked > last.at and activity.now - last.at > last.lasts:
-        return Due.EVERYTHING
+        return DueVerification.EVERYTHING
     has_new_failure = activity.died and activity.died > max(last.at, activity.answered or last.at)
-    return Due.ONE_QUESTION if has_new_failure else None
+    return DueVerification.ONE_QUESTION if has_new_failure else None

@@ -15,10 +15,10 @@ from typing import Any
 from sqlalchemy import Engine, text
 
 from ppcfetch.infrastructure.database.driver import driver
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.queue.liveness import find_dead
-from ppcfetch.queue.postgres.presence import key_of, read_sessions
+from ppcfetch.queue.postgres.presence import process_lock_key, read_sessions
 
 SILENT_AFTER_LEASES = 0.4
 """A heartbeat counts as missed after this fraction of a lease. Heartbeats, and an idle worker's
@@ -74,7 +74,7 @@ def read_liveness(engine: Engine, inspector: RedisInspector) -> Liveness:
 
 
 def _read_sessionless_workers(engine: Engine) -> list[Any]:
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         rows = connection.execute(_SELECT_TRACKED_WORKERS).all()
         with driver(connection) as raw:
             sessions = read_sessions(raw) if rows else None
@@ -82,6 +82,6 @@ def _read_sessionless_workers(engine: Engine) -> list[Any]:
         row
         for row in rows
         if sessions
-        and row.process_key == key_of(row.process)
+        and row.process_key == process_lock_key(row.process)
         and sessions.lacks(row.process_key, locked_on=row.server_started_at, heard_at=row.seen_at)
     ]

@@ -16,7 +16,7 @@ from ppcfetch.queue.ports import Publisher
 
 
 @contextmanager
-def or_at_the_next_sweep() -> Iterator[None]:
+def defer_if_unavailable() -> Iterator[None]:
     """Log and suppress `Unavailable` in a block whose work the next sweep would repeat."""
     try:
         yield
@@ -26,6 +26,6 @@ def or_at_the_next_sweep() -> Iterator[None]:
 
 def publish_committed(publisher: Publisher, jobs: Sequence[tuple[int, Pool]]) -> None:
     """Publish admitted jobs, unless Redis is unavailable."""
-    with or_at_the_next_sweep():
+    with defer_if_unavailable():
         if jobs:
             publisher.publish(jobs)

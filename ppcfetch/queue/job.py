@@ -23,7 +23,7 @@ class JobState(StrEnum):
     CANCELLED = "cancelled"
 
 
-ACTIVE = frozenset({JobState.QUEUED, JobState.RUNNING})
+ACTIVE_JOB_STATES = frozenset({JobState.QUEUED, JobState.RUNNING})
 
 
 @dataclass(frozen=True, slots=True)

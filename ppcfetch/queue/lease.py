@@ -16,7 +16,7 @@ from ppcfetch.queue.job import Job
 
 
 @dataclass(frozen=True, slots=True)
-class Holder:
+class LeaseHolder:
     """A worker process that can hold leases."""
 
     consumer: str
@@ -31,7 +31,7 @@ class Holder:
 
 
 @dataclass(frozen=True, slots=True)
-class Token:
+class DeliveryToken:
     """Proof that a consumer still holds a stream message.
 
     Redis increments `deliveries` whenever the message is taken over. That distinguishes a frozen
@@ -48,7 +48,7 @@ class Delivery:
     """A stream message that a consumer has received and not yet acknowledged."""
 
     pool: Pool
-    token: Token
+    token: DeliveryToken
     job_id: int | None
     """None when the message cannot be read."""
     version: int | None = 1
@@ -73,7 +73,7 @@ class Lease:
     fence: int
     """The lease's serial number within the job. It is informational only, because a database that
     lost its last commits issues the same number again."""
-    holder: Holder
+    holder: LeaseHolder
     request: str
     """The lease's random ID. A write takes effect only while the job's row has this ID."""
     recovered_from: str | None = None
@@ -83,7 +83,7 @@ class Lease:
 
 
 @dataclass(frozen=True, slots=True)
-class Absence:
+class SessionlessLease:
     """A lease whose worker has no database session, and may therefore be dead.
 
     `beat_at` is the time of the last heartbeat, so two observations of a lease compare equal only
@@ -99,7 +99,7 @@ class Absence:
 
 
 class RefusalReason(StrEnum):
-    """Why a job was not leased. `outcome.ANSWERS` says what then happens to the delivery.
+    """Why a job was not leased. `outcome.REFUSAL_ACTIONS` says what then happens to the delivery.
 
     `SETTLED` means that the job has already ended, and `EXHAUSTED` that it reached `max_starts`.
     """
@@ -129,7 +129,7 @@ class LeaseRefusal:
 
 
 @dataclass(frozen=True, slots=True)
-class Limits:
+class LeaseLimits:
     """The timeouts and retry limits of the lease protocol; the settings validate them."""
 
     lease: timedelta
@@ -150,7 +150,7 @@ class Limits:
 
 
 @dataclass(frozen=True, slots=True)
-class Budget:
+class RunBudget:
     """How long one run of a job may occupy a thread before it yields to other jobs."""
 
     pages: int

@@ -1,8 +1,8 @@
 """The ways in which a run of a job can end, and the retry policy for errors.
 
-A worker turns each run into an `Outcome`, using `decide` if the handler raised an exception.
-`ppcfetch.queue.settle` then writes the outcome to the job's row, and acknowledges the delivery (the
-job's Redis stream message) only if that write succeeded.
+A worker turns each run into an `Outcome`, using `outcome_for_error` if the handler raised an
+exception. `ppcfetch.queue.settle` then writes the outcome to the job's row, and acknowledges the
+delivery (the job's Redis stream message) only if that write succeeded.
 """
 
 from collections.abc import Mapping
@@ -27,9 +27,9 @@ from ppcfetch.queue.lease import RefusalReason
 
 FIRST_DELAY = timedelta(seconds=2)
 MAX_DELAY = timedelta(minutes=10)
-SPREAD = 0.25
+DELAY_JITTER_FRACTION = 0.25
 """A requested delay grows by up to this fraction, so that jobs do not all resume together."""
-MAX_SPREAD = timedelta(minutes=1)
+MAX_DELAY_JITTER = timedelta(minutes=1)
 """Caps that growth, so that even after hours a job resumes close to the time shown to users."""
 ATTEMPTS_IN_OUTAGE = 60
 """The attempt limit while an external server is down: five hours at about five minutes each."""
@@ -54,7 +54,7 @@ class RetryLater:
 
 
 @dataclass(frozen=True, slots=True)
-class Rest:
+class Postpone:
     """The job must wait, as when throttled: requeue it after `delay`, and count no attempt."""
 
     delay: timedelta
@@ -102,10 +102,10 @@ class Leave:
     why: str
 
 
-Outcome = Done | RetryLater | Rest | Stopped | WaitForPermit | HandBack | Spill | Dead | Leave
+Outcome = Done | RetryLater | Postpone | Stopped | WaitForPermit | HandBack | Spill | Dead | Leave
 
 
-class Answer(StrEnum):
+class DeliveryAction(StrEnum):
     """What a worker does with a delivery after it was refused the lease on the job.
 
     It leaves the message pending, settles (acknowledges) it, moves it to the stream of the job's
@@ -118,19 +118,19 @@ class Answer(StrEnum):
     DEAD_LETTER = "dead letter"
 
 
-ANSWERS: dict[RefusalReason, Answer] = {
-    RefusalReason.HELD: Answer.LEAVE,
-    RefusalReason.OTHER_POOL: Answer.MOVE,
-    RefusalReason.SETTLED: Answer.SETTLE,
-    RefusalReason.NOT_DUE: Answer.SETTLE,
-    RefusalReason.EXHAUSTED: Answer.DEAD_LETTER,
-    RefusalReason.UNKNOWN: Answer.DEAD_LETTER,
-    RefusalReason.UNKNOWN_KIND: Answer.SETTLE,
-    RefusalReason.SUSPECT: Answer.LEAVE,
+REFUSAL_ACTIONS: dict[RefusalReason, DeliveryAction] = {
+    RefusalReason.HELD: DeliveryAction.LEAVE,
+    RefusalReason.OTHER_POOL: DeliveryAction.MOVE,
+    RefusalReason.SETTLED: DeliveryAction.SETTLE,
+    RefusalReason.NOT_DUE: DeliveryAction.SETTLE,
+    RefusalReason.EXHAUSTED: DeliveryAction.DEAD_LETTER,
+    RefusalReason.UNKNOWN: DeliveryAction.DEAD_LETTER,
+    RefusalReason.UNKNOWN_KIND: DeliveryAction.SETTLE,
+    RefusalReason.SUSPECT: DeliveryAction.LEAVE,
 }
 
 
-def decide(error: Exception, job: Job, *, max_attempts: int, jitter: float) -> Outcome:
+def outcome_for_error(error: Exception, job: Job, *, max_attempts: int, jitter: float) -> Outcome:
     """Return the outcome of a run that raised `error`; `jitter` is random, from 0 to 1.
 
     Unexpected exceptions are retried.
@@ -144,7 +144,9 @@ def decide(error: Exception, job: Job, *, max_attempts: int, jitter: float) -> O
         case NeedsConsent():
             return Stopped(message)
         case NotYet():
-            return Rest(_retry_delay(job, jitter, error.retry_after), message, reason=error.reason)
+            return Postpone(
+                _retry_delay(job, jitter, error.retry_after), message, reason=error.reason
+            )
         # A doubtful error may be a fluke, so it is final only the second time in a row.
         case Permanent() if not error.is_doubtful or (job.attempts and job.error == message):
             return Dead(message)
@@ -170,7 +172,8 @@ def _retry_delay(job: Job, jitter: float, retry_after: timedelta | None) -> time
     """Return the backoff or the error's requested delay plus jitter, whichever is longer."""
     retry_after = retry_after or timedelta(0)
     return max(
-        backoff(job.attempts, jitter), retry_after + min(retry_after * SPREAD, MAX_SPREAD) * jitter
+        backoff(job.attempts, jitter),
+        retry_after + min(retry_after * DELAY_JITTER_FRACTION, MAX_DELAY_JITTER) * jitter,
     )
 
 

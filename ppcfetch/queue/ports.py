@@ -18,13 +18,13 @@ from typing import Protocol
 from ppcfetch.infrastructure.audit import OperatorAction
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import (
-    Absence,
     Delivery,
-    Holder,
+    DeliveryToken,
     Lease,
+    LeaseHolder,
     LeaseRefusal,
     PendingDelivery,
-    Token,
+    SessionlessLease,
 )
 from ppcfetch.queue.outcome import Outcome
 
@@ -44,7 +44,7 @@ class Jobs(Protocol):
         self,
         takings: Sequence[LeaseRequest],
         *,
-        holder: Holder,
+        holder: LeaseHolder,
         pool: Pool,
         suspects: bool = False,
     ) -> Mapping[int, Lease | LeaseRefusal]:
@@ -85,7 +85,7 @@ class Presence(Protocol):
     since an earlier recovery.
     """
 
-    def absences(self, job_ids: Collection[int]) -> Sequence[Absence]:
+    def absences(self, job_ids: Collection[int]) -> Sequence[SessionlessLease]:
         """Return these jobs' leases whose worker has no database session, ordered by job ID.
 
         Omit workers that lost their sessions to a database restart or failover, workers that never
@@ -93,11 +93,11 @@ class Presence(Protocol):
         """
         ...
 
-    def expire(self, absences: Sequence[Absence]) -> None:
+    def expire(self, absences: Sequence[SessionlessLease]) -> None:
         """Expire these leases now, unless they had a heartbeat after they were observed."""
         ...
 
-    def expire_dropped(self, holder: Holder, held: Sequence[Lease]) -> None:
+    def expire_dropped(self, holder: LeaseHolder, held: Sequence[Lease]) -> None:
         """Expire the leases that the database has for `holder`, except those in `held`."""
         ...
 
@@ -131,10 +131,10 @@ class DeadJobs(Protocol):
         ...
 
 
-class Due(Protocol):
+class SweepStore(Protocol):
     """The database operations of a sweep, the workers' periodic maintenance round."""
 
-    def take_turn(self, holder: Holder, length: timedelta) -> bool:
+    def take_turn(self, holder: LeaseHolder, length: timedelta) -> bool:
         """Acquire or renew the exclusive right to sweep for `length`; return whether granted."""
         ...
 
@@ -211,7 +211,7 @@ class Deliveries(Protocol):
 class Acknowledger(Protocol):
     """Renews and ends deliveries, skipping any whose token shows that it was taken over."""
 
-    def renew(self, tokens: Sequence[Token]) -> frozenset[str]:
+    def renew(self, tokens: Sequence[DeliveryToken]) -> frozenset[str]:
         """Reset the deliveries' idle time; return the IDs of the renewed messages."""
         ...
 

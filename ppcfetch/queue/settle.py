@@ -12,20 +12,20 @@ from typing import Any
 import structlog
 
 from ppcfetch.errors import StreamUnavailable
-from ppcfetch.infrastructure.counts import count
-from ppcfetch.infrastructure.logs import batched
+from ppcfetch.infrastructure.counts import count_metric
+from ppcfetch.infrastructure.logs import batched_logs
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Delivery, Lease, LeaseRefusal
 from ppcfetch.queue.outcome import (
-    ANSWERS,
-    Answer,
+    REFUSAL_ACTIONS,
     Dead,
+    DeliveryAction,
     Done,
     HandBack,
     Leave,
     Outcome,
-    Rest,
+    Postpone,
     RetryLater,
     Spill,
     Stopped,
@@ -33,10 +33,10 @@ from ppcfetch.queue.outcome import (
 )
 from ppcfetch.queue.ports import Acknowledger, Jobs
 
-EVENTS: dict[type[Outcome], str] = {
+OUTCOME_LOG_EVENTS: dict[type[Outcome], str] = {
     Done: "job.done",
     RetryLater: "job.retried",
-    Rest: "job.rested",
+    Postpone: "job.rested",
     Stopped: "job.stopped",
     WaitForPermit: "job.waited",
     HandBack: "job.handed_back",
@@ -47,7 +47,7 @@ EVENTS: dict[type[Outcome], str] = {
 
 
 @dataclass(frozen=True, slots=True)
-class Ended:
+class EndedRun:
     """A finished run of a job, waiting to be settled."""
 
     lease: Lease
@@ -61,7 +61,7 @@ class Ended:
         return self.lease.job.state is JobState.DONE
 
 
-def settle(ended: Sequence[Ended], *, jobs: Jobs, acks: Acknowledger) -> bool:
+def settle(ended: Sequence[EndedRun], *, jobs: Jobs, acks: Acknowledger) -> bool:
     """Write the runs' outcomes, then acknowledge the deliveries of the recorded runs.
 
     Return False if a delivery was left pending, because its outcome was not written or Redis is
@@ -74,7 +74,7 @@ def settle(ended: Sequence[Ended], *, jobs: Jobs, acks: Acknowledger) -> bool:
     )
     recorded = [run for run in ended if run.is_in_row or run.lease.job.id in written_ids]
     log = structlog.get_logger().bind()
-    with batched():
+    with batched_logs():
         for run in ended:
             _log_outcome(log, run, is_recorded=run.is_in_row or run.lease.job.id in written_ids)
     try:
@@ -85,27 +85,29 @@ def settle(ended: Sequence[Ended], *, jobs: Jobs, acks: Acknowledger) -> bool:
     return len(recorded) == len(ended)
 
 
-def answer(refused: Sequence[tuple[Delivery, LeaseRefusal]], *, acks: Acknowledger) -> None:
+def handle_refusals(
+    refused: Sequence[tuple[Delivery, LeaseRefusal]], *, acks: Acknowledger
+) -> None:
     """Handle the deliveries whose job was not leased, according to the reason for refusal.
 
     Raises: StreamUnavailable. Unhandled deliveries stay pending until recovery finds them.
     """
     to_acknowledge = []
     for delivery, refusal in refused:
-        match ANSWERS[refusal.why]:
-            case Answer.LEAVE:
+        match REFUSAL_ACTIONS[refusal.why]:
+            case DeliveryAction.LEAVE:
                 pass
-            case Answer.SETTLE:
+            case DeliveryAction.SETTLE:
                 to_acknowledge.append(delivery)
-            case Answer.MOVE:
+            case DeliveryAction.MOVE:
                 acks.move([delivery], refusal.pool or delivery.pool)
-            case Answer.DEAD_LETTER:
+            case DeliveryAction.DEAD_LETTER:
                 acks.dead_letter(delivery, str(refusal.why))
     if to_acknowledge:
         acks.settle(to_acknowledge)
 
 
-def _settle_deliveries(runs: Sequence[Ended], acks: Acknowledger) -> None:
+def _settle_deliveries(runs: Sequence[EndedRun], acks: Acknowledger) -> None:
     to_acknowledge = []
     to_republish: dict[Pool, list[Delivery]] = {}
     for run in runs:
@@ -122,12 +124,12 @@ def _settle_deliveries(runs: Sequence[Ended], acks: Acknowledger) -> None:
         acks.move(deliveries, pool)
 
 
-def _log_outcome(log: Any, run: Ended, *, is_recorded: bool) -> None:
+def _log_outcome(log: Any, run: EndedRun, *, is_recorded: bool) -> None:
     job = run.lease.job
-    event, reason = EVENTS[type(run.outcome)], _outcome_reason(run.outcome)
+    event, reason = OUTCOME_LOG_EVENTS[type(run.outcome)], _outcome_reason(run.outcome)
     if not is_recorded and not isinstance(run.outcome, Leave):
         event, reason = "lease.lost", "the row was leased again before the outcome was written"
-    count("jobs", event.partition(".")[2], str(job.pool))
+    count_metric("jobs", event.partition(".")[2], str(job.pool))
     log.info(
         event,
         job=job.id,
@@ -145,6 +147,11 @@ def _outcome_reason(outcome: Outcome) -> str | None:
     match outcome:
         case Leave(why):
             return why
-        case RetryLater(error=error) | Rest(error=error) | Stopped(error=error) | Dead(error=error):
+        case (
+            RetryLater(error=error)
+            | Postpone(error=error)
+            | Stopped(error=error)
+            | Dead(error=error)
+        ):
             return error
     return None

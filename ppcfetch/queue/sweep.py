@@ -16,17 +16,17 @@ import structlog
 
 from ppcfetch.errors import PpcFetchError
 from ppcfetch.pool import Pool
-from ppcfetch.queue.lease import Holder
-from ppcfetch.queue.ports import Due, Publisher, StreamMaintenance
+from ppcfetch.queue.lease import LeaseHolder
+from ppcfetch.queue.ports import Publisher, StreamMaintenance, SweepStore
 
 BATCH = 200
-RANKS = {Pool.INTERACTIVE: 0, Pool.BULK: 1}
-TURN_IN_ROUNDS = 2
+POOL_RANKS = {Pool.INTERACTIVE: 0, Pool.BULK: 1}
+SWEEP_LOCK_ROUNDS = 2
 """The right to sweep expires after this many sweep intervals without renewal."""
-JITTER = 0.1
+SWEEP_JITTER = 0.1
 """The sweep interval varies by this fraction, so that workers do not sweep in lockstep."""
 
-Schedule = Callable[[], int]
+SweepChore = Callable[[], int]
 """A chore that handles work that has become due, such as checks, and returns a count."""
 
 
@@ -54,26 +54,26 @@ def nothing_scheduled() -> int:
     return 0
 
 
-def longest_gap(every: timedelta) -> timedelta:
+def max_sweep_gap(every: timedelta) -> timedelta:
     """Return the longest time between two sweeps, given the sweep interval `every`.
 
     In the worst case the sweeping worker dies: its right to sweep must expire, and then another
     worker must begin a round.
     """
-    return every * (TURN_IN_ROUNDS + 1 + JITTER)
+    return every * (SWEEP_LOCK_ROUNDS + 1 + SWEEP_JITTER)
 
 
 def sweep(  # noqa: PLR0913 - one for each chore
-    holder: Holder,
+    holder: LeaseHolder,
     *,
-    due: Due,
+    due: SweepStore,
     publisher: Publisher,
     maintenance: StreamMaintenance,
     turn: timedelta,
-    schedule: Schedule = nothing_scheduled,
-    queue_messages: Schedule = nothing_scheduled,
-    update_alerts: Schedule = nothing_scheduled,
-    judge_wordings: Schedule = nothing_scheduled,
+    schedule: SweepChore = nothing_scheduled,
+    queue_messages: SweepChore = nothing_scheduled,
+    update_alerts: SweepChore = nothing_scheduled,
+    judge_wordings: SweepChore = nothing_scheduled,
     idle_chores: Callable[[], Collection[str]] = tuple,
 ) -> SweepReport | None:
     """Run all chores, or return None if another worker has the right to sweep.
@@ -89,7 +89,7 @@ def sweep(  # noqa: PLR0913 - one for each chore
         "rebuilt": partial(
             rebuild_after_loss, due=due, publisher=publisher, maintenance=maintenance
         ),
-        "admitted": partial(admit, due=due, publisher=publisher),
+        "admitted": partial(admit_and_publish, due=due, publisher=publisher),
         "published": partial(publish_due, due, publisher),
         "orphans": maintenance.delete_orphans,
         "forgotten": lambda: len(maintenance.forget_consumers()),
@@ -100,7 +100,9 @@ def sweep(  # noqa: PLR0913 - one for each chore
         "pruned": partial(due.prune, turn / 4),
     }
     skipped = idle_chores()
-    results = {name: attempt(name, chore) for name, chore in chores.items() if name not in skipped}
+    results = {
+        name: try_chore(name, chore) for name, chore in chores.items() if name not in skipped
+    }
     errors = {name: result for name, result in results.items() if isinstance(result, str)}
     # If any chore was skipped, there are no stored errors to clear.
     if errors or not skipped:
@@ -110,7 +112,7 @@ def sweep(  # noqa: PLR0913 - one for each chore
     )
 
 
-def attempt(chore: str, do: Callable[[], int | None]) -> int | str:
+def try_chore(chore: str, do: Callable[[], int | None]) -> int | str:
     """Run a chore and return its count. If it fails, log and return the error message."""
     try:
         return do() or 0
@@ -122,7 +124,7 @@ def attempt(chore: str, do: Callable[[], int | None]) -> int | str:
         return f"unexpected {type(error).__name__}; a worker's log has the details"
 
 
-def admit(*, due: Due, publisher: Publisher, again: Collection[int] = ()) -> int:
+def admit_and_publish(*, due: SweepStore, publisher: Publisher, again: Collection[int] = ()) -> int:
     """Release the next waiting jobs to the streams; return how many messages were added.
 
     `again` holds the IDs of jobs that were just requeued. They could not be published while their
@@ -133,7 +135,9 @@ def admit(*, due: Due, publisher: Publisher, again: Collection[int] = ()) -> int
     return publisher.publish(admitted) if admitted else 0
 
 
-def rebuild_after_loss(*, due: Due, publisher: Publisher, maintenance: StreamMaintenance) -> bool:
+def rebuild_after_loss(
+    *, due: SweepStore, publisher: Publisher, maintenance: StreamMaintenance
+) -> bool:
     """Republish all due jobs if Redis has lost its data; return whether it had.
 
     Both servers store the same random value, the epoch, so a mismatch reveals the loss. Concurrent
@@ -149,14 +153,14 @@ def rebuild_after_loss(*, due: Due, publisher: Publisher, maintenance: StreamMai
     return True
 
 
-def publish_due(due: Due, publisher: Publisher) -> int:
+def publish_due(due: SweepStore, publisher: Publisher) -> int:
     """Publish the jobs that should have a message; return how many had none."""
     return sum(publisher.publish(batch) for batch in _due_job_batches(due))
 
 
-def _due_job_batches(due: Due) -> Iterator[Sequence[tuple[int, Pool]]]:
+def _due_job_batches(due: SweepStore) -> Iterator[Sequence[tuple[int, Pool]]]:
     after: tuple[int, int] | None = None
     while batch := due.due_without_message(after, BATCH):
         yield batch
         last_job, last_pool = batch[-1]
-        after = (RANKS[last_pool], last_job)
+        after = (POOL_RANKS[last_pool], last_job)

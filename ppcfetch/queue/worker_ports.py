@@ -13,19 +13,19 @@ from typing import Protocol, TypeVar
 from ppcfetch.errors import DatabaseFull, DatabaseUnavailable, DatabaseUnfit, NotYet, WaitReason
 from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.queue.job import Job
-from ppcfetch.queue.lease import Holder, Lease
+from ppcfetch.queue.lease import Lease, LeaseHolder
 from ppcfetch.queue.liveness import SignsOfLife
 from ppcfetch.queue.pause import Pauses
 from ppcfetch.queue.ports import (
     Acknowledger,
     Deliveries,
-    Due,
     Jobs,
     Presence,
     Publisher,
     StreamMaintenance,
+    SweepStore,
 )
-from ppcfetch.queue.sweep import Schedule, nothing_scheduled
+from ppcfetch.queue.sweep import SweepChore, nothing_scheduled
 
 FIRST_REPEAT_SECONDS = 0.05
 MAX_REPEAT_SECONDS = 1.0
@@ -34,7 +34,7 @@ WAIT_FOR_SPACE = timedelta(minutes=1)
 T = TypeVar("T")
 
 
-class Run(Protocol):
+class JobRun(Protocol):
     """One execution of a leased job, as its handler sees it."""
 
     @property
@@ -51,11 +51,11 @@ class Run(Protocol):
         ...
 
 
-Handler = Callable[[Run], Iterator[object]]
+Handler = Callable[[JobRun], Iterator[object]]
 """Runs a job to its end; yields whenever it may be stopped without losing work."""
 
 
-def until_answered(run: Run, clock: Clock, write: Callable[[], T]) -> T:
+def retry_while_leased(run: JobRun, clock: Clock, write: Callable[[], T]) -> T:
     """Call `write`, retrying while the database is unavailable and the lease may be valid.
 
     `write` must itself verify the lease in the database.
@@ -74,7 +74,7 @@ def until_answered(run: Run, clock: Clock, write: Callable[[], T]) -> T:
             delay = min(delay * 2, MAX_REPEAT_SECONDS)
 
 
-class Name(Protocol):
+class ConsumerNamePort(Protocol):
     """The lock on a worker's Redis consumer name, such as `bulk.1`."""
 
     def keep(self) -> None:
@@ -90,8 +90,8 @@ class Name(Protocol):
 class WorkerPorts:
     """The storage interfaces, job handlers and callbacks that a worker process uses."""
 
-    holder: Holder
-    name: Name
+    holder: LeaseHolder
+    name: ConsumerNamePort
     jobs: Jobs
     beat_jobs: Jobs
     """For heartbeats. Like `renewing_acks` and `name`, it uses a separate connection, so that
@@ -99,24 +99,24 @@ class WorkerPorts:
     deliveries: Deliveries
     acks: Acknowledger
     renewing_acks: Acknowledger
-    due: Due
+    due: SweepStore
     publisher: Publisher
     maintenance: StreamMaintenance
     pauses: Pauses
     handlers: Mapping[str, Handler]
     """The handler for each kind of job."""
     clock: Clock
-    schedule: Schedule = nothing_scheduled
-    queue_messages: Schedule = nothing_scheduled
+    schedule: SweepChore = nothing_scheduled
+    queue_messages: SweepChore = nothing_scheduled
     """The chore that queues due notifications."""
     watch: Callable[[], None] | None = None
     """Looks for alarms after each sweep, in a thread of its own."""
     note_database: Callable[[str | None], None] = lambda _problem: None
     """Called after each try to sweep, with the database's error message, or None on success."""
-    update_alerts: Schedule = nothing_scheduled
+    update_alerts: SweepChore = nothing_scheduled
     call_next: Callable[[], timedelta | None] | None = None
     """Wakes jobs waiting for the rate limit; returns the next poll's delay, None if none wait."""
-    judge_wordings: Schedule = nothing_scheduled
+    judge_wordings: SweepChore = nothing_scheduled
     """The chore that derives events from saved ads, such as changed offers."""
     hurry: Callable[[], object] = lambda: None
     """Tells handlers that the worker is stopping, so that they end long waits in time."""

@@ -5,7 +5,7 @@ from dataclasses import replace
 from sqlalchemy import Connection
 
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.reading.act_reading import with_payers, without_payers
+from ppcfetch.tracking.news.reading.act_reading import attribute_acts, without_third_parties
 
 
 def without_strangers_acts(
@@ -13,6 +13,7 @@ def without_strangers_acts(
 ) -> list[Event]:
     """Return the events without the launches and cutbacks that are not the owner's to a viewer."""
     kept = {
-        one.id: one.is_owners for one in without_payers(with_payers(connection, events, viewer))
+        one.id: one.is_owners
+        for one in without_third_parties(attribute_acts(connection, events, viewer))
     }
     return [replace(one, is_owners=kept[one.id]) for one in events if one.id in kept]

@@ -6,12 +6,12 @@ from datetime import datetime
 from sqlalchemy import Connection
 
 from ppcfetch.tracking.brands.news import BrandNews, _read
-from ppcfetch.tracking.news.reading.selection import Span
+from ppcfetch.tracking.news.reading.selection import EventFilter
 
 
 def read_brand_news(
     connection: Connection, since: Mapping[int, datetime | None]
 ) -> Sequence[BrandNews]:
     """Return the news of alerts, new ads first. Without a moment, that is all that stands."""
-    spans = {alert: Span(known_after=moment) for alert, moment in since.items()}
+    spans = {alert: EventFilter(known_after=moment) for alert, moment in since.items()}
     return [news for _row, news in _read(connection, spans)]

@@ -4,13 +4,13 @@ from collections.abc import Sequence
 
 from sqlalchemy import Connection
 
-from ppcfetch.catalogue.figures import RECENT, AsOf
-from ppcfetch.catalogue.read_ads import read_outlines, read_whole
+from ppcfetch.catalogue.figures import RECENT_PERIOD, AsOf
+from ppcfetch.catalogue.read_ads import read_full_ads, read_outlines
 from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.catalogue.search.results import Results, look_up_words
 from ppcfetch.catalogue.several import _TAKEN_DOWN_ON, CHECKED_ON
 from ppcfetch.catalogue.views import DomainQuery, StoredAd
-from ppcfetch.text.comparing.index import words_of
+from ppcfetch.text.comparing.index import index_words
 
 
 def read_groups(
@@ -18,7 +18,7 @@ def read_groups(
 ) -> Sequence[StoredAd]:
     """Return the ads of `read_outlines` whole."""
     outlines = read_outlines(connection, query, as_of, is_short=is_short)
-    return read_whole(connection, query.domain, outlines)
+    return read_full_ads(connection, query.domain, outlines)
 
 
 def look_up(connection: Connection, typed: str, count: int) -> Results:
@@ -26,13 +26,13 @@ def look_up(connection: Connection, typed: str, count: int) -> Results:
     return look_up_words(connection, SearchWords.parse(typed), count)
 
 
-NEW_AFTER = f"greatest({CHECKED_ON} - {RECENT.days}, {_TAKEN_DOWN_ON})"
+NEW_AFTER = f"greatest({CHECKED_ON} - {RECENT_PERIOD.days}, {_TAKEN_DOWN_ON})"
 """Likewise `AsOf.recent`."""
 
 
 def searchable(*texts: str | None) -> str:
     """Return the words of an ad as search has them, without placeholders."""
-    return " ".join(word for text in texts if text for word in words_of(text))
+    return " ".join(word for text in texts if text for word in index_words(text))
 
 
 def without_hidden(advertisers: str) -> str:

@@ -5,7 +5,7 @@ from datetime import date, timedelta
 from typing import NamedTuple
 
 from ppcfetch.activity.change_words import (
-    date_count,
+    count_date_suffix,
     describe_before,
     describe_count,
     describe_formats,
@@ -13,10 +13,10 @@ from ppcfetch.activity.change_words import (
 )
 from ppcfetch.activity.comparison import compare
 from ppcfetch.activity.levels import Activity, is_big_difference
-from ppcfetch.activity.thresholds import RUNNING
-from ppcfetch.days import ACTIVE
+from ppcfetch.activity.thresholds import LAG_DAYS
+from ppcfetch.days import ACTIVE_PERIOD
 from ppcfetch.reporting.reports.facts import Facts
-from ppcfetch.words import _, isolate, plural
+from ppcfetch.words import _, isolate_bidi, plural
 
 
 class _Remark(NamedTuple):
@@ -47,7 +47,9 @@ def describe_just_ended(activity: Activity, day: date) -> str:
     """Return a sentence if many of the ads that count on a day are known to have ended by then."""
     running = activity.running_on(day) or 0
     ads = min(sum(activity.just_ended(day).values()), running)
-    words = f"The count includes {ads:,} that had just ended: an ad counts for {RUNNING} more days."
+    words = (
+        f"The count includes {ads:,} that had just ended: an ad counts for {LAG_DAYS} more days."
+    )
     return words if is_big_difference(running, running - ads) else ""
 
 
@@ -69,13 +71,16 @@ def sum_up_rivals(rivals: Sequence[Facts]) -> str:
 
 def tell_difference(name: str, activity: Activity, last: date, today: date) -> str:
     """Return the numbers of the 30 days up to `last` as a sentence, if they differ much."""
-    first = last - ACTIVE + timedelta(days=1)
+    first = last - ACTIVE_PERIOD + timedelta(days=1)
     numbers = compare(activity, first, last)
     if formats := describe_formats(activity, numbers):
-        return _("At {}, {}.").format(isolate(name), formats)
+        return _("At {}, {}.").format(isolate_bidi(name), formats)
     if not numbers.difference:
         return ""
-    dated, remark = date_count(activity, first, last, today), remark_on(activity, numbers, today)
+    dated, remark = (
+        count_date_suffix(activity, first, last, today),
+        remark_on(activity, numbers, today),
+    )
     before = (", {}" if numbers.direction else " ({})").format(describe_before(numbers))
     figures = describe_count(numbers).lower() + dated + before + (str(remark) and f"; {remark}")
-    return (_("{} had {}.") if dated else _("{} has {}.")).format(isolate(name), figures)
+    return (_("{} had {}.") if dated else _("{} has {}.")).format(isolate_bidi(name), figures)

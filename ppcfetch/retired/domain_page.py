@@ -13,7 +13,7 @@ from ppcfetch.tracking.news.rows.ranking import merge
 from ppcfetch.tracking.news.words.descriptions import describe, quote
 from ppcfetch.verdicts.rule import Verdict
 from ppcfetch.words import _
-from web.domain_page.history import Check, Event, _found_by, checks_of
+from web.domain_page.history import CheckEvent, CheckRow, _found_by, checks_of
 from web.domain_page.selection import Order
 from web.domain_page.wordings import _ranking
 from web.http.visitor import services
@@ -31,7 +31,7 @@ KINDS = {
 }
 
 
-def history_of(page: DomainPage, user_id: int | None) -> Sequence[Check]:
+def history_of(page: DomainPage, user_id: int | None) -> Sequence[CheckRow]:
     """Return `checks_of` with the most important events of each, for programs that call this."""
     read = services().catalogue.read
     events = read(read_check_events, page)
@@ -42,8 +42,10 @@ def history_of(page: DomainPage, user_id: int | None) -> Sequence[Check]:
     ]
 
 
-def _named(one: event.Event) -> Event:
-    return Event(describe(one).label, one.advertiser, quote(next(iter(one.shown), None)), one.ads)
+def _named(one: event.Event) -> CheckEvent:
+    return CheckEvent(
+        describe(one).label, one.advertiser, quote(next(iter(one.shown), None)), one.ads
+    )
 
 
 def sorted_by(order: Order, ads: Sequence[SameAds]) -> Sequence[SameAds]:

@@ -1,7 +1,13 @@
 """Retired conditions of `ppcfetch.reporting.messages.due`, for statements on `subscriptions`."""
 
 from ppcfetch.reporting.messages.due import MESSAGE
-from ppcfetch.reporting.messages.scope import ALERTS, DOMAINS, HAS_EVENTS, IS_UNTOLD, covers_brand
+from ppcfetch.reporting.messages.scope import (
+    COVERED_ALERTS,
+    COVERED_DOMAINS,
+    HAS_EVENTS,
+    IS_NEWLY_COVERED,
+    covers_brand,
+)
 from ppcfetch.tracking.watches.news import MAY_BE_FAILING
 
 IS_UPGRADING = "EXISTS (SELECT FROM wording_queue WHERE retry_at IS NULL AND is_inherited)"
@@ -14,17 +20,17 @@ EXISTS (
 )
 """
 
-_FOLLOWED = f"FROM ({DOMAINS}) AS wanted JOIN domains ON domains.domain = wanted.domain"
+_FOLLOWED = f"FROM ({COVERED_DOMAINS}) AS wanted JOIN domains ON domains.domain = wanted.domain"
 _PENDING = f"""
 {_FOLLOWED}
 WHERE {HAS_EVENTS.format(after="subscriptions.told_position")}
-    OR domains.checked_at IS NOT NULL AND {IS_UNTOLD}
+    OR domains.checked_at IS NOT NULL AND {IS_NEWLY_COVERED}
     OR domains.attempted_at > subscriptions.told_until
         AND (subscriptions.even_if_nothing OR {MAY_BE_FAILING})
 """
 _HAS_FINDINGS = f"""
 EXISTS (
-    SELECT FROM ({ALERTS}) own, coalesce(own.told_position, 0) AS after
+    SELECT FROM ({COVERED_ALERTS}) own, coalesce(own.told_position, 0) AS after
     WHERE EXISTS (SELECT FROM brand_ads WHERE alert_id = own.id AND position > after)
         OR EXISTS (SELECT FROM brand_findings WHERE alert_id = own.id AND position > after)
 )

@@ -8,10 +8,10 @@ from sqlalchemy import Connection
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.retired.news import DomainNews, gather_news, read_statuses
-from ppcfetch.tracking.news.reading.feed import MOST as MOST  # noqa: PLC0414 - released here
+from ppcfetch.tracking.news.reading.feed import FEED_PAGE_SIZE as FEED_PAGE_SIZE  # noqa: PLC0414 - released here
 from ppcfetch.tracking.news.reading.feed import into_entries
-from ppcfetch.tracking.news.reading.feed import read_addresses_until as read_addresses_until  # noqa: PLC0414
-from ppcfetch.tracking.news.reading.selection import Span, read_events
+from ppcfetch.tracking.news.reading.feed import read_url_id_cutoff as read_url_id_cutoff  # noqa: PLC0414
+from ppcfetch.tracking.news.reading.selection import EventFilter, read_events
 from ppcfetch.tracking.watches.news import read_now
 
 
@@ -33,9 +33,9 @@ def read_feed(
     viewer: int | None = None,
 ) -> Sequence[Entry]:
     """Return the newest entries, the latest first."""
-    events = read_events(connection, domains, Span(known_after=since), viewer)
+    events = read_events(connection, domains, EventFilter(known_after=since), viewer)
     entries = []
-    for own in into_entries(events)[:MOST]:
+    for own in into_entries(events)[:FEED_PAGE_SIZE]:
         first = own[0]
         [status] = read_statuses(connection, [first.domain], since)
         [news] = gather_news(connection, [replace(status, failing_since=None)], own, viewer)

@@ -10,15 +10,15 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMAT_CODES
-from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT
-from ppcfetch.days import ACTIVE, archive_day_sql, start_of_sql
+from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL
+from ppcfetch.days import ACTIVE_PERIOD, archive_day_sql, start_of_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.postgres.budget import pages_read
 from ppcfetch.retired.news import DomainNews
 from ppcfetch.retired.news import read_news as _read_news
-from ppcfetch.tracking.scope import followed_by
+from ppcfetch.tracking.scope import followed_domains_sql
 from ppcfetch.tracking.shares.debts import Debts
-from ppcfetch.tracking.shares.share import Due
+from ppcfetch.tracking.shares.share import DueDomain
 from ppcfetch.tracking.watches.finishing import read_last_forecast
 from ppcfetch.tracking.watches.news import read_now
 from ppcfetch.tracking.watches.watch_list import LookUp, read_look_ups
@@ -38,7 +38,7 @@ FROM unnest(
 """
 
 OLD_WORDINGS = text(f"""
-SELECT kept.*, advertisers.name, {CONTENT}
+SELECT kept.*, advertisers.name, {CONTENT_COLUMNS}
 {_ASKED}
 CROSS JOIN LATERAL (
     SELECT DISTINCT ON (worded.advertiser_id, worded.headline COLLATE "C", worded.wording) old.*
@@ -56,7 +56,7 @@ CROSS JOIN LATERAL (
         old.last_shown DESC NULLS LAST
 ) kept
 LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
-{WITH_CONTENT}
+{JOIN_CONTENT_SQL}
 """)
 
 NOT_ALL_READ = text(f"""
@@ -86,7 +86,7 @@ CROSS JOIN LATERAL (
 """)
 
 NEW_ADS = text(f"""
-SELECT kept.*, advertisers.name, {CONTENT}
+SELECT kept.*, advertisers.name, {CONTENT_COLUMNS}
 {_ASKED}
 CROSS JOIN unnest(CAST(:formats AS smallint[])) AS wanted (format)
 CROSS JOIN LATERAL (
@@ -99,12 +99,12 @@ CROSS JOIN LATERAL (
     ORDER BY first_shown DESC, advertiser_id, creative_id LIMIT :count
 ) kept
 LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
-{WITH_CONTENT}
+{JOIN_CONTENT_SQL}
 ORDER BY kept.first_shown DESC, kept.advertiser_id, kept.creative_id
 """)
 
 WORDINGS = text(f"""
-SELECT fetch_id, known_at, read_ads, kept.*, advertisers.name, {CONTENT}
+SELECT fetch_id, known_at, read_ads, kept.*, advertisers.name, {CONTENT_COLUMNS}
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 CROSS JOIN LATERAL (
     SELECT * FROM events, unnest(creative_ids) AS creative_id
@@ -119,7 +119,7 @@ CROSS JOIN LATERAL (
     OFFSET 0
 ) kept
 LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
-{WITH_CONTENT}
+{JOIN_CONTENT_SQL}
 ORDER BY kept.first_shown DESC, kept.advertiser_id, kept.creative_id
 """)
 
@@ -145,14 +145,14 @@ FROM unnest(CAST(:domains AS text[]), CAST(:then AS date[]), CAST(:now AS date[]
 CROSS JOIN LATERAL (
     SELECT advertiser_id FROM domain_advertisers
     WHERE domain = asked.domain
-        AND {archive_day_sql("last_shown")} > "then" - {ACTIVE.days}
-        AND {archive_day_sql("last_shown")} <= now - {ACTIVE.days}
+        AND {archive_day_sql("last_shown")} > "then" - {ACTIVE_PERIOD.days}
+        AND {archive_day_sql("last_shown")} <= now - {ACTIVE_PERIOD.days}
     ORDER BY ads DESC, advertiser_id LIMIT :count
 ) gone
 """)
 
 
-_NAMES = text(f"SELECT domain FROM ({followed_by(':user')}) followed ORDER BY domain")
+_NAMES = text(f"SELECT domain FROM ({followed_domains_sql(':user')}) followed ORDER BY domain")
 
 
 @dataclass(frozen=True, slots=True)
@@ -192,7 +192,7 @@ def forecast_of_list(connection: Connection, list_id: int) -> timedelta | None:
     return last.end if last else None
 
 
-def affordable(connection: Connection, due: Iterable[Due], share: float) -> list[Due]:
+def affordable(connection: Connection, due: Iterable[DueDomain], share: float) -> list[DueDomain]:
     """Return the checks that may start now, as `Debts.choose` does."""
     waiting = list(due)
     return Debts(connection, share).choose(waiting) if waiting and share < inf else waiting

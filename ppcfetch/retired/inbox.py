@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from sqlalchemy import Connection
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.inbox.followed import Failure, read_scope
+from ppcfetch.reporting.inbox.followed import Failure, read_followed_domains
 from ppcfetch.retired.feed import Entry, read_recent
 from ppcfetch.retired.following import watched_by
 from ppcfetch.retired.news import DomainNews, read_news
@@ -39,7 +39,7 @@ class Followed:
 
 def read_followed(connection: Connection, user_id: int, since: datetime, page: int = 1) -> Followed:
     """Return what is new for a person since a moment."""
-    scope = read_scope(connection, user_id, since)
+    scope = read_followed_domains(connection, user_id, since)
     news = read_news(connection, list(map(DomainName, scope.domains)), since, viewer=user_id)
     shown = news[(page - 1) * PAGE : page * PAGE]
     now = read_now(connection)

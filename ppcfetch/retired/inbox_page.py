@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 
-from ppcfetch.catalogue.wordings import SameAds, fold_ads
+from ppcfetch.catalogue.wordings import SameAds, group_into_cards
 from ppcfetch.catalogue.words import count_targets
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.retired.news import DomainNews
@@ -94,7 +94,7 @@ def cards_of(found: Iterable[DomainNews]) -> Sequence[SameAds]:
     cards = [
         same
         for news in found
-        for same in fold_ads(
+        for same in group_into_cards(
             one for one in news.ads if not (one.domain.advertiser_id and one.ids in listed)
         )
         if same.content.picture or same.content.wording

@@ -6,11 +6,11 @@ from datetime import date
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.tracking.events.kinds import ACTS, Kind
+from ppcfetch.tracking.events.kinds import ACT_KINDS, Kind
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.reading.history import first_of_month_to, is_unfinished
-from ppcfetch.tracking.news.reading.selection import Span, read_events, with_details
-from ppcfetch.tracking.news.rows.ranking import group, is_update, merge, rank
+from ppcfetch.tracking.news.reading.history import is_unfinished, start_of_30_days
+from ppcfetch.tracking.news.reading.selection import EventFilter, read_events, with_details
+from ppcfetch.tracking.news.rows.ranking import group_events, is_update, merge, rank
 
 _OF_A_DOMAIN = 2
 
@@ -31,10 +31,14 @@ def read_latest_moves(connection: Connection, domains: Sequence[str]) -> _Latest
     """Return each domain's latest act, and its biggest changes of 30 days up to the latest."""
     is_checking = connection.scalar(_IS_BEING_CHECKED, {"domains": list(domains)})
     may_grow = is_checking or is_unfinished(connection, domains)
-    events = read_events(connection, domains, Span(), kinds={*ACTS, Kind.WORDING_CHANGED})
+    events = read_events(
+        connection, domains, EventFilter(), kinds={*ACT_KINDS, Kind.WORDING_CHANGED}
+    )
     changes = [one for one in events if one.move and is_update(one)]
-    first_day = first_of_month_to(max((one.day for one in changes), default=date.min))
-    by_domain = group(merge(one for one in changes if one.day >= first_day), lambda one: one.domain)
+    first_day = start_of_30_days(max((one.day for one in changes), default=date.min))
+    by_domain = group_events(
+        merge(one for one in changes if one.day >= first_day), lambda one: one.domain
+    )
     acts = sorted(merge(one for one in events if one.act), key=lambda one: one.day)
     latest_acts = {one.domain: one for one in acts}.values()
     biggest = rank(

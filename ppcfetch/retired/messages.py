@@ -11,9 +11,15 @@ from ppcfetch.activity.store import read_activity
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.messages.coverage import Coverage
+from ppcfetch.reporting.messages.coverage import SubscriptionCoverage
 from ppcfetch.reporting.messages.finding import prepare
-from ppcfetch.reporting.messages.layout import Item, choose, lay_out, standing_event, worded
+from ppcfetch.reporting.messages.layout import (
+    NotificationItem,
+    introduction_event,
+    lay_out,
+    select_items,
+    with_item_text,
+)
 from ppcfetch.reporting.messages.notice import MAX_DOMAINS, MAX_FINDINGS, MAX_NAMES, Notice
 from ppcfetch.reporting.messages.running_ads import read_differences
 from ppcfetch.reporting.messages.subscriptions import Subscription
@@ -25,7 +31,7 @@ from ppcfetch.tracking.brands.news import BrandNews
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.rows.ranking import merge
-from ppcfetch.tracking.watches.news import BATCH
+from ppcfetch.tracking.watches.news import STATUS_BATCH_SIZE
 from ppcfetch.words import _, plural
 
 
@@ -46,11 +52,11 @@ def compose(
 ) -> Notice:
     """Return the notification about some domains, which follow an `opening` if there is one."""
     items = [
-        Item(replace(event, title=news.title), is_standing=is_standing)
+        NotificationItem(replace(event, title=news.title), is_standing=is_standing)
         for is_standing in (False, True)
         for news in every
         for event in (
-            [standing_event(news.domain, payer, now) for payer in news.standing]
+            [introduction_event(news.domain, payer, now) for payer in news.standing]
             if is_standing
             else merge(events_in(news, now))
         )
@@ -59,7 +65,7 @@ def compose(
     rest = [news for news in every if not (is_worth_telling(news, now) or news.failing_since)]
     quiet = [news.domain for news in rest if (news.checked_at or told_until) > told_until]
     advertisers = sum(1 for one in quiet if one.advertiser_id)
-    coverage = Coverage(
+    coverage = SubscriptionCoverage(
         told_until,
         now,
         zone,
@@ -86,15 +92,18 @@ def brand_notice(found: Sequence[BrandNews], full: Sequence[str] = ()) -> Notice
         Event(Kind.BRAND, one.domain, archive_day(one.found_at), one.found_at, finding=one)
         for one in found
     )
-    items = [Item(replace(event, title=event.domain.unicode)) for event in events]
+    items = [NotificationItem(replace(event, title=event.domain.unicode)) for event in events]
     findings = tuple(map(finding_data, found[:MAX_FINDINGS]))
     return replace(_laid_out(items, found[0].found_at, notes), findings=findings)
 
 
 def _laid_out(
-    items: Sequence[Item], now: datetime, notes: Sequence[str], opening: Notice | None = None
+    items: Sequence[NotificationItem],
+    now: datetime,
+    notes: Sequence[str],
+    opening: Notice | None = None,
 ) -> Notice:
-    shown = [worded(item, now) for item in choose(items)]
+    shown = [with_item_text(item, now) for item in select_items(items)]
     left_out = len(items) - len(shown)
     if left_out:
         notes = [plural(left_out, "There is {} more update.", "There are {} more updates."), *notes]
@@ -161,4 +170,4 @@ def with_biggest_difference(
     return replace(notice, subject=lead.removesuffix("."), lead=lead, advertisers=named)
 
 
-AT_ONCE = BATCH
+AT_ONCE = STATUS_BATCH_SIZE

@@ -2,16 +2,16 @@
 
 from collections.abc import Iterable, Iterator
 
-from ppcfetch.catalogue.wordings import changes
+from ppcfetch.catalogue.wordings import diff_words
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.rows.ranking import is_summary
-from ppcfetch.tracking.news.words.move_words import size_of
+from ppcfetch.tracking.news.words.move_words import format_price_change
 from ppcfetch.words import _, number
 
 
 def notes_on_move(event: Event) -> Iterator[str]:
     """Yield the size of a move, its variants, and its advertiser unless that is the owner."""
-    if size := size_of(event):
+    if size := format_price_change(event):
         yield size
     if is_summary(event):
         yield _("such as {}").format(event.phrase)
@@ -24,7 +24,7 @@ def notes_on_move(event: Event) -> Iterator[str]:
 def name_variants(phrase: str, variants: Iterable[str], count: int) -> str:
     """Return the words in which some of `count` other phrases differ from a phrase."""
     slots = [
-        " ".join(one.text.strip() for one in changes(phrase, other) if not one.was) or other
+        " ".join(one.text.strip() for one in diff_words(phrase, other) if not one.was) or other
         for other in variants
     ]
     rest = _(" and {} more").format(number(count - len(slots))) if count > len(slots) else ""

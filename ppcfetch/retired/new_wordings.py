@@ -15,7 +15,7 @@ from ppcfetch.retired.replaced import read_replaced
 from ppcfetch.retired.wordings import is_rereading as is_rereading  # noqa: PLC0414 - released here
 from ppcfetch.retired.wordings import without
 from ppcfetch.tracking.phrases.postgres.older_ads import NewAds as NewAds  # noqa: PLC0414 - released here
-from ppcfetch.tracking.phrases.postgres.older_ads import read_ready as read_ready  # noqa: PLC0414 - released here
+from ppcfetch.tracking.phrases.postgres.older_ads import read_ready_domains as read_ready_domains  # noqa: PLC0414 - released here
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +39,7 @@ def read_unsaid(
 def read_new_wordings(connection: Connection, asked: Iterable[NewAds]) -> Mapping[str, NewWordings]:
     """Return the new wordings of those domains that have any."""
     asked = [one for one in asked if not is_rereading(connection, one)]
-    ready = read_ready(connection, asked)
+    ready = read_ready_domains(connection, asked)
     new = {one.domain: read_unsaid(connection, one) for one in asked if one.domain in ready}
     return {
         domain: NewWordings(list(map(Wording, new[domain], before)), ready[domain])

@@ -7,19 +7,19 @@ from datetime import UTC, datetime
 from sqlalchemy import Connection
 
 from ppcfetch.catalogue.figures import AsOf
-from ppcfetch.catalogue.payers import Payer, read_payers
-from ppcfetch.catalogue.titles import read_twins
+from ppcfetch.catalogue.payers import PayingAdvertiser, read_domain_advertisers
+from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.days import archive_day, start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.retired.replaced import read_replaced
-from ppcfetch.tracking.events.kinds import SHOWN, Kind
+from ppcfetch.tracking.events.kinds import MAX_AD_IDS, Kind
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.reading.selection import Span, read_events, with_details
-from ppcfetch.tracking.news.rows.ranking import group, is_warning, merge, rank
+from ppcfetch.tracking.news.reading.selection import EventFilter, read_events, with_details
+from ppcfetch.tracking.news.rows.ranking import group_events, is_warning, merge, rank
 from ppcfetch.tracking.watches.news import read_domain_statuses
-from ppcfetch.words import plain
+from ppcfetch.words import sanitise_text
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,11 +58,11 @@ class DomainNews:
     """Ads that were not there before."""
     quiet: int = 0
     """Ads that have gone quiet since."""
-    newcomers: Sequence[Payer] = ()
+    newcomers: Sequence[PayingAdvertiser] = ()
     """Advertisers that became active, strangers first."""
     wordings: Sequence[Wording] = ()
     """New wordings, those with the most ads first."""
-    gone: Sequence[Payer] = ()
+    gone: Sequence[PayingAdvertiser] = ()
     """Advertisers without active ads since."""
     failing_since: datetime | None = None
     """It could not be read completely since then."""
@@ -72,7 +72,7 @@ class DomainNews:
     """The check in which each newcomer became active."""
     has_first_check: bool = False
     """Whether the domain was first read to its end since then."""
-    standing: Sequence[Payer] = ()
+    standing: Sequence[PayingAdvertiser] = ()
     """Strangers who pay, new or not. For a person who hears of the domain for the first time."""
     name: str | None = None
     """Of the advertiser that stands in place of the domain."""
@@ -80,7 +80,7 @@ class DomainNews:
     """What to call advertisers with equal names. All news that were read together share it."""
     away_since: Mapping[str, datetime] = field(default_factory=dict, hash=False)
     """When those newcomers were last shown that are back."""
-    strangers: Sequence[Payer] = ()
+    strangers: Sequence[PayingAdvertiser] = ()
     """Somebody else who was active all along, and has new ads."""
     lost: int = 0
     """Ads that the archive no longer lists, if next to none are left."""
@@ -95,9 +95,9 @@ class DomainNews:
     @property
     def title(self) -> str:
         """What people call the domain or advertiser."""
-        return self.twins.get(self.domain.name) or plain(self.name) or self.domain.unicode
+        return self.twins.get(self.domain.name) or sanitise_text(self.name) or self.domain.unicode
 
-    def ads_of(self, payer: Payer) -> Sequence[StoredAd]:
+    def ads_of(self, payer: PayingAdvertiser) -> Sequence[StoredAd]:
         """Return the new ads of one advertiser."""
         return [one for one in self.ads if one.ad.advertiser_id == payer.advertiser_id]
 
@@ -122,7 +122,7 @@ def read_news(
     Verdicts are those that count for the viewer. Unless `with_first`, nothing is new in a first
     check.
     """
-    span = Span(known_after=since)
+    span = EventFilter(known_after=since)
     events = read_events(connection, domains, span, viewer)
     if not with_first:
         began = read_events(connection, domains, span, kinds=[Kind.TRACKING_BEGAN])
@@ -153,7 +153,7 @@ def gather_news(
     viewer: int | None,
     *,
     ads: int = Window().new,
-    payers: Iterable[tuple[DomainName, Payer]] = (),
+    payers: Iterable[tuple[DomainName, PayingAdvertiser]] = (),
 ) -> Sequence[DomainNews]:
     """Return the statuses with their events, the worst first, then those without any.
 
@@ -161,13 +161,20 @@ def gather_news(
     domain by domain, unless they are among the `payers` that the caller has read together.
     """
     known = {(domain, payer.advertiser_id): payer for domain, payer in payers}
-    by_domain = group(events, lambda one: one.domain)
+    by_domain = group_events(events, lambda one: one.domain)
     chosen = (one for own in by_domain.values() for one in _with_few_ads(own, ads))
-    detailed = with_details(connection, rank(chosen), SHOWN)
-    twins = read_twins(connection, {key for one in detailed for key, _creative in one.ad_keys})
+    detailed = with_details(connection, rank(chosen), MAX_AD_IDS)
+    twins = read_disambiguated_names(
+        connection, {key for one in detailed for key, _creative in one.ad_keys}
+    )
     twins = {**twins, **(statuses[0].twins if statuses else {})}
-    by_domain, wordings = group(detailed, lambda one: one.domain), _wordings(connection, detailed)
-    places = {one: at for at, one in enumerate(group(merge(detailed), lambda one: one.domain))}
+    by_domain, wordings = (
+        group_events(detailed, lambda one: one.domain),
+        _wordings(connection, detailed),
+    )
+    places = {
+        one: at for at, one in enumerate(group_events(merge(detailed), lambda one: one.domain))
+    }
     found = [
         replace(
             _with_events(connection, status, by_domain.get(status.domain, ()), viewer, known=known),
@@ -196,7 +203,7 @@ def _wordings(connection: Connection, events: Sequence[Event]) -> Mapping[str, S
     """Return the new and changed wordings of each domain, with what they have replaced."""
     kinds = {Kind.WORDING_NEW, Kind.WORDING_CHANGED}
     worded = [one for one in events if one.kind in kinds and one.shown]
-    by_domain = group(worded, lambda one: one.domain.name)
+    by_domain = group_events(worded, lambda one: one.domain.name)
     new = {name: [SameAds(tuple(one.shown)) for one in own] for name, own in by_domain.items()}
     return {
         name: [
@@ -213,12 +220,12 @@ def _with_events(
     events: Sequence[Event],
     viewer: int | None,
     *,
-    known: Mapping[tuple[DomainName, str], Payer],
+    known: Mapping[tuple[DomainName, str], PayingAdvertiser],
 ) -> DomainNews:
     """Return a status with what its events say about ads and advertisers."""
     if not events:
         return status
-    by_kind = group(events, lambda one: one.kind)
+    by_kind = group_events(events, lambda one: one.kind)
     new, takedowns = by_kind.get(Kind.NEW_ADS, ()), by_kind.get(Kind.TAKEN_DOWN, ())
     came = {one.advertiser_id or "": one for one in by_kind.get(Kind.ADVERTISER_ACTIVE, ())}
     gone = dict.fromkeys(one.advertiser_id or "" for one in by_kind.get(Kind.ADVERTISER_QUIET, ()))
@@ -227,7 +234,9 @@ def _with_events(
     payers = {key: known[status.domain, key] for key in named if (status.domain, key) in known}
     if status.checked_at and (asked := named - payers.keys()):
         as_of = AsOf(archive_day(status.checked_at))
-        found = read_payers(connection, status.domain, as_of, count=0, also=asked, viewer=viewer)
+        found = read_domain_advertisers(
+            connection, status.domain, as_of, count=0, also=asked, viewer=viewer
+        )
         payers |= {one.advertiser_id: one for one in found}
     latest_first = sorted(new, key=lambda one: one.day, reverse=True)
     return replace(

@@ -5,7 +5,7 @@ from dataclasses import replace
 from datetime import datetime
 from functools import partial
 
-from ppcfetch.catalogue.payers import Payer
+from ppcfetch.catalogue.payers import PayingAdvertiser
 from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import archive_day
@@ -13,11 +13,11 @@ from ppcfetch.retired.news import DomainNews
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.rows.ranking import merge
-from ppcfetch.tracking.news.words.descriptions import WEEKDAY as WEEKDAY  # noqa: PLC0414 - released here
-from ppcfetch.tracking.news.words.descriptions import Line as Line  # noqa: PLC0414 - released here
+from ppcfetch.tracking.news.words.descriptions import MAX_WEEKDAY_AGE as MAX_WEEKDAY_AGE  # noqa: PLC0414 - released here
+from ppcfetch.tracking.news.words.descriptions import EventText as EventText  # noqa: PLC0414 - released here
 from ppcfetch.tracking.news.words.descriptions import describe, quote
-from ppcfetch.tracking.watches.news import failing as failing  # noqa: PLC0414 - released here
-from ppcfetch.tracking.watches.news import since as since  # noqa: PLC0414 - released here
+from ppcfetch.tracking.watches.news import describe_failing as describe_failing  # noqa: PLC0414 - released here
+from ppcfetch.tracking.watches.news import format_past_day as format_past_day  # noqa: PLC0414 - released here
 from ppcfetch.verdicts import Verdict
 from ppcfetch.words import _, number
 
@@ -41,10 +41,14 @@ def is_warning(news: DomainNews) -> bool:
     return bool(news.lost) or any(payer.verdict is Verdict.OTHER for payer in payers)
 
 
-def lines(news: DomainNews, now: datetime) -> Sequence[Line]:
+def lines(news: DomainNews, now: datetime) -> Sequence[EventText]:
     """Return everything that is new, the weightiest first."""
     found = [describe(event, now) for event in merge(events_in(news, now))]
-    return [*found, Line(failing(news.failing_since, now))] if news.failing_since else found
+    return (
+        [*found, EventText(describe_failing(news.failing_since, now))]
+        if news.failing_since
+        else found
+    )
 
 
 def said(same: SameAds) -> str:
@@ -69,7 +73,7 @@ def events_in(news: DomainNews, now: datetime) -> Iterator[Event]:
     """Yield the events that the fields stand for, since a program may have set or changed those."""
     event = partial(Event, domain=news.domain, day=archive_day(now), known_at=now)
 
-    def about(kind: Kind, payer: Payer, ads: int = 0) -> Event:
+    def about(kind: Kind, payer: PayingAdvertiser, ads: int = 0) -> Event:
         verdict = None if news.domain.advertiser_id else payer.verdict
         key = payer.advertiser_id
         return event(kind, advertiser_id=key, advertiser=payer.label, verdict=verdict, ads=ads)
@@ -100,6 +104,6 @@ def events_in(news: DomainNews, now: datetime) -> Iterator[Event]:
     yield from (one for one in news.events if one.kind not in _IN_FIELDS)
 
 
-def _new_ads(news: DomainNews, payer: Payer) -> int:
+def _new_ads(news: DomainNews, payer: PayingAdvertiser) -> int:
     own = [one for one in news.events if one.advertiser_id == payer.advertiser_id]
     return sum(one.new_ads for one in own) or len(news.ads_of(payer))

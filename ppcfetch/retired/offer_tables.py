@@ -12,27 +12,29 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.current_offers import CurrentOffer, Shop, fill_shops
 from ppcfetch.reporting.reports.offer_selection import OfferSelection
 from ppcfetch.reporting.reports.offers import Offer, read_all_offers
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.text.prices.benefits import Benefit, measure_terms
-from ppcfetch.tracking.events.checks import UNSHOWN
+from ppcfetch.tracking.events.checks import PHRASE_END_AGE
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.reading.selection import Span
-from ppcfetch.tracking.phrases.moves import LINGERING
+from ppcfetch.tracking.news.reading.selection import EventFilter
+from ppcfetch.tracking.phrases.moves import REPLACEMENT_GRACE
 
 
-def span_of_moves(period: Period) -> Span:
+def span_of_moves(period: ReportPeriod) -> EventFilter:
     """Return the days of the events that say what became of a period's offers."""
-    return Span(first_day=period.first - LINGERING, last_day=period.last + UNSHOWN)
+    return EventFilter(
+        first_day=period.first - REPLACEMENT_GRACE, last_day=period.last + PHRASE_END_AGE
+    )
 
 
-def is_within(event: Event, period: Period) -> bool:
+def is_within(event: Event, period: ReportPeriod) -> bool:
     """Return whether an event happened in a period. An end is only known some days later."""
     day = event.away_since if event.move and event.away_since else event.day
     return period.first <= day <= period.last
 
 
 def read_offers(
-    connection: Connection, domains: Sequence[DomainName], period: Period, viewer: int | None
+    connection: Connection, domains: Sequence[DomainName], period: ReportPeriod, viewer: int | None
 ) -> list[Offer]:
     """Return the offers that ran in a period: by state, then the latest to begin or end first."""
     selection = OfferSelection(connection, domains, period, viewer)
@@ -42,7 +44,7 @@ def read_offers(
 def read_offers_with(
     connection: Connection,
     domains: Sequence[DomainName],
-    period: Period,
+    period: ReportPeriod,
     viewer: int | None,
     *,
     events: Sequence[Event],  # noqa: ARG001 - released
@@ -52,7 +54,10 @@ def read_offers_with(
 
 
 def read_shops(
-    connection: Connection, domains: Sequence[DomainName], period: Period, offers: Iterable[Offer]
+    connection: Connection,
+    domains: Sequence[DomainName],
+    period: ReportPeriod,
+    offers: Iterable[Offer],
 ) -> Sequence[Shop]:
     """Return a shop for each domain, given their offers in the period."""
     every = list(offers)

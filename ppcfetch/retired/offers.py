@@ -3,11 +3,13 @@
 import re
 from collections.abc import Sequence
 
-from ppcfetch.text.languages.loader import files, pattern
+from ppcfetch.text.languages.loader import vocab_pattern, vocabularies
 from ppcfetch.text.prices.amounts import Amount
 from ppcfetch.text.prices.terms import AmountRole, read_terms
 
-SALE = re.compile("|".join(pattern(code, "sale").pattern for code in files()), re.IGNORECASE)
+SALE = re.compile(
+    "|".join(vocab_pattern(code, "sale").pattern for code in vocabularies()), re.IGNORECASE
+)
 """The word that ends the name of a sale."""
 
 

@@ -6,8 +6,8 @@ from functools import lru_cache
 from operator import itemgetter
 
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.catalogue.wordings import Alike, SameAds, earliest, latest
-from ppcfetch.text.folding import fold
+from ppcfetch.catalogue.wordings import OutlineGroup, SameAds, earliest_shown, latest_shown
+from ppcfetch.text.folding import fold_text
 
 SIMILAR = 0.5
 """The share of their words that a wording and its successor have in common, at least."""
@@ -17,12 +17,17 @@ MAX_OVERLAP = timedelta(days=3)
 last days may still be running."""
 
 
-def may_precede(shown: Iterable[Alike], others: Iterable[Alike]) -> Sequence[Alike]:
+def may_precede(
+    shown: Iterable[OutlineGroup], others: Iterable[OutlineGroup]
+) -> Sequence[OutlineGroup]:
     """Return those of the other wordings among which `predecessor` can find any of the shown."""
-    successors = [(earliest(ads), latest(ads), {one.advertiser_id for one in ads}) for ads in shown]
+    successors = [
+        (earliest_shown(ads), latest_shown(ads), {one.advertiser_id for one in ads})
+        for ads in shown
+    ]
     return [
         other
-        for other, ended in ((other, latest(other)) for other in others)
+        for other, ended in ((other, latest_shown(other)) for other in others)
         if any(
             _is_in_time(ended, started, last)
             and any(one.advertiser_id in advertisers for one in other)
@@ -81,7 +86,7 @@ def _words_of(wording: SameAds) -> frozenset[str]:
 
 @lru_cache(maxsize=10_000)
 def _folded(text: str) -> frozenset[str]:
-    return frozenset(fold(text).split())
+    return frozenset(fold_text(text).split())
 
 
 def _likeness(one: frozenset[str], other: frozenset[str]) -> float:

@@ -6,9 +6,9 @@ from datetime import UTC, datetime
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.archive.ad_codes import FORMATS
-from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
-from ppcfetch.catalogue.same_wording import Question, read_older
+from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
+from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, stored_ad
+from ppcfetch.catalogue.same_wording import WordingQuery, read_older
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import SameAds, wordings
 from ppcfetch.retired.predecessors import MAX_GAP, MAX_OVERLAP, predecessors
@@ -21,7 +21,7 @@ TRIES = 3
 _EVER = datetime(9999, 1, 1, tzinfo=UTC)
 
 _ENDED = text(f"""
-SELECT kept.*, advertisers.name, {CONTENT}
+SELECT kept.*, advertisers.name, {CONTENT_COLUMNS}
 FROM unnest(CAST(:domains AS text[]), CAST(:after AS timestamptz[]), CAST(:until AS timestamptz[]))
     AS asked (domain, after, until)
 CROSS JOIN unnest(CAST(:formats AS smallint[])) AS wanted (format)
@@ -32,7 +32,7 @@ CROSS JOIN LATERAL (
     ORDER BY last_shown DESC NULLS LAST, advertiser_id, creative_id LIMIT {ENDED}
 ) kept
 LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
-{WITH_CONTENT}
+{JOIN_CONTENT_SQL}
 WHERE said.wording IS NOT NULL
 """)
 
@@ -49,7 +49,9 @@ def read_replaced(
         for domain in asked:
             found[domain] = predecessors(new[domain], wordings(pool[domain]))
             replaced = {id(same): same for same in found[domain] if same}.values()
-            questions += [Question(same.ads[0], _EVER, after=same.last_shown) for same in replaced]
+            questions += [
+                WordingQuery(same.ads[0], _EVER, after=same.last_shown) for same in replaced
+            ]
         later = _by_domain(read_older(connection, questions))
         asked = list(later)
         for domain, ads in later.items():
@@ -74,7 +76,7 @@ def _read_ended(
         "domains": list(periods),
         "after": [min(after for after, _ in own) for own in periods.values()],
         "until": [max(until for _, until in own) for own in periods.values()],
-        "formats": sorted(FORMATS),
+        "formats": sorted(FORMATS_BY_CODE),
     }
     return _by_domain(map(stored_ad, connection.execute(_ENDED, values) if periods else ()))
 

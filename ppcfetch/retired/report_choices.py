@@ -5,13 +5,13 @@ from collections.abc import Mapping, Sequence
 from sqlalchemy import Connection, text
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.reports.links import Link
-from ppcfetch.reporting.reports.report import COMPARED
-from ppcfetch.tracking.scope import listed_for
+from ppcfetch.reporting.reports.links import ReportLink
+from ppcfetch.reporting.reports.report import MAX_COMPARED
+from ppcfetch.tracking.scope import listed_domains_sql
 
 _CHOICES = text(f"""
-SELECT domain FROM ({listed_for(":user")}) listed
-WHERE list_id = :list ORDER BY domain LIMIT {COMPARED}
+SELECT domain FROM ({listed_domains_sql(":user")}) listed
+WHERE list_id = :list ORDER BY domain LIMIT {MAX_COMPARED}
 """)
 
 
@@ -21,7 +21,7 @@ def read_choices(connection: Connection, list_id: int, user_id: int) -> list[Dom
     return [DomainName(name) for name in names]
 
 
-def comment_among(links: Sequence[Link], form: Mapping[str, str]) -> str:
+def comment_among(links: Sequence[ReportLink], form: Mapping[str, str]) -> str:
     """Return the comment of the latest link for the same client and period."""
     wanted = form["client"], form["from"], form["to"]
     for brief in (link.brief for link in links):

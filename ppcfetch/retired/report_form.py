@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from ppcfetch.reporting.reports.edits import Edits
-from ppcfetch.reporting.reports.links import Link
+from ppcfetch.reporting.reports.links import ReportLink
 from web.reports.saving import Form, open_form
 
 
@@ -19,7 +19,7 @@ def fields_of(edits: Edits) -> Form:
 
 def restore_draft(
     list_id: int,
-    links: Sequence[Link],
+    links: Sequence[ReportLink],
     form: Form,
     *,
     can_edit: bool,  # noqa: ARG001 - the store knows

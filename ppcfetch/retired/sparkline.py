@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.reporting.reports.trends import Trend
 from web.rendering.charts import _HEIGHT, _x
 
@@ -19,7 +19,7 @@ class Sparkline:
     end: str
 
 
-def sparkline(trend: Trend, period: Period) -> Sparkline:
+def sparkline(trend: Trend, period: ReportPeriod) -> Sparkline:
     """Return the paths of a domain's active ads."""
     most = max(1, *(active for _day, active in trend.weeks))
     points = [(_x(day, period), _HEIGHT * (1 - active / most)) for day, active in trend.weeks]

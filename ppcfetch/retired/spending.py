@@ -6,10 +6,10 @@ from typing import Any
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.archive.postgres.quota import count_searches
-from ppcfetch.fetching.permits.line import Line, is_automatic
-from ppcfetch.fetching.permits.rule import Claim
+from ppcfetch.fetching.permits.line import PermitQueue, is_automatic
+from ppcfetch.fetching.permits.rule import PermitRequest
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchKind, WalkScope
-from ppcfetch.fetching.refresh.price import Size, price_check
+from ppcfetch.fetching.refresh.price import DomainSize, price_check
 from ppcfetch.words import _, plural
 
 _NOTE_PURPOSE = text("""
@@ -36,7 +36,7 @@ def searches_for_rest(fetch: Fetch) -> int | None:
     if fetch.total is None or not fetch.total.upper:
         return None
     whole = replace(fetch, kind=FetchKind.FULL)
-    return price_check(Size(fetch.asked_at), WalkScope(), whole).estimate
+    return price_check(DomainSize(fetch.asked_at), WalkScope(), whole).estimate
 
 
 def describe_rest(fetch: Fetch) -> str:
@@ -48,7 +48,7 @@ def describe_rest(fetch: Fetch) -> str:
 
 def with_cost(bar: Any, page: Any, ask_above: int | None) -> Any:
     """Return a domain's bar with the cost of a large check, which then waits for a click."""
-    searches = price_check(Size(page.now, ads=page.ads), WalkScope()).estimate
+    searches = price_check(DomainSize(page.now, ads=page.ads), WalkScope()).estimate
     is_active = page.latest is not None and page.latest.state == "active"
     if ask_above is None or searches <= ask_above or is_active or bar.action != "check":
         return bar
@@ -72,7 +72,7 @@ def note_purpose(connection: Connection, *, is_automatic: bool) -> None:
     connection.execute(_NOTE_PURPOSE, {"is_automatic": is_automatic})
 
 
-def note_search(database: Engine, line: Line, claim: Claim) -> None:
+def note_search(database: Engine, line: PermitQueue, claim: PermitRequest) -> None:
     """Store whether a claim's search counts against the automatic share of a provider's plan."""
     job = line.jobs.get(claim.job)
     with database.begin() as connection:

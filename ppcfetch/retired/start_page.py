@@ -8,11 +8,11 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.catalogue.ads import newest_ads
 from ppcfetch.catalogue.domain_index import read_recently_checked
-from ppcfetch.catalogue.figures import RECENT, AsOf, Figures, Shown
+from ppcfetch.catalogue.figures import RECENT_PERIOD, AsOf, Figures, Shown
 from ppcfetch.catalogue.several import figures_of_all
-from ppcfetch.catalogue.titles import read_twins
+from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.catalogue.views import AdQuery, AdSort
-from ppcfetch.catalogue.wordings import SameAds, fold_ads
+from ppcfetch.catalogue.wordings import SameAds, group_into_cards
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
@@ -25,7 +25,7 @@ NEWEST = 30
 """The newest ads of a domain among which the largest group of equal ones is looked for."""
 
 IS_RECENT = f"""
-domains.checked_at > clock_timestamp() - interval '{RECENT.days} days' AS is_recent
+domains.checked_at > clock_timestamp() - interval '{RECENT_PERIOD.days} days' AS is_recent
 """
 
 _CHECKED = text(f"""
@@ -89,7 +89,7 @@ def read_checks(connection: Connection) -> Checks:
         running=[(DomainName(row.domain), row.found) for row in running],
         latest=checked[:MOST],
         changed=changed,
-        twins=read_twins(connection, named),
+        twins=read_disambiguated_names(connection, named),
     )
 
 
@@ -124,7 +124,7 @@ def _with_newest(connection: Connection, checked: CheckedDomain) -> CheckedDomai
     as_of = AsOf(archive_day(checked.checked_at))
     query = AdQuery(checked.domain, sort=AdSort.FIRST_SHOWN)
     ads = newest_ads(connection, query, NEWEST) if checked.figures.new else ()
-    new = fold_ads(stored for stored in ads if Shown.NEW in as_of.kinds(stored.ad))
+    new = group_into_cards(stored for stored in ads if Shown.NEW in as_of.kinds(stored.ad))
     visible = [same for same in new if same.content.picture or same.content.wording]
     newest = sorted(visible, key=lambda same: len(same.ads), reverse=True)
     return replace(checked, newest=newest)

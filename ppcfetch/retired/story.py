@@ -7,29 +7,29 @@ from datetime import date
 from sqlalchemy import Connection
 
 from ppcfetch.catalogue.domain_page import as_of_page
-from ppcfetch.catalogue.figures import RECENT, Figures, Shown
+from ppcfetch.catalogue.figures import RECENT_PERIOD, Figures, Shown
 from ppcfetch.catalogue.views import DomainPage, StoredAd
-from ppcfetch.catalogue.wordings import SameAds, fold_ads
+from ppcfetch.catalogue.wordings import SameAds, group_into_cards
 from ppcfetch.catalogue.words import count_active
 from ppcfetch.days import archive_day
-from ppcfetch.tracking.events.kinds import SHOWN, Kind
+from ppcfetch.tracking.events.kinds import MAX_AD_IDS, Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.history import (
-    Entry,
-    by_day,
+    HistoryRow,
     first_day_of,
-    first_of_month_to,
     headline_among,
     read_entries,
+    sort_for_history,
+    start_of_30_days,
 )
-from ppcfetch.tracking.news.reading.selection import Span, read_events, with_details
+from ppcfetch.tracking.news.reading.selection import EventFilter, read_events, with_details
 from ppcfetch.tracking.news.reading.takedowns import read_takedowns
-from ppcfetch.tracking.news.reading.timeline import _SHORT
+from ppcfetch.tracking.news.reading.timeline import _LATEST_ROWS
 from ppcfetch.tracking.news.rows.ranking import merge
-from ppcfetch.tracking.news.words.descriptions import Line, describe, name_day, still_shows
+from ppcfetch.tracking.news.words.descriptions import EventText, describe, name_day, still_shows
 from ppcfetch.words import _, number, plural, shown_day
-from web.domain_page.figures import is_known
-from web.domain_page.selection import Selection
+from web.domain_page.figures import is_complete_since
+from web.domain_page.selection import PageSelection
 from web.http.visitor import site
 
 BESIDE = 2
@@ -45,7 +45,7 @@ class Story:
     address: str | None = None
     is_warning: bool = False
     ads: Sequence[SameAds] = ()
-    line: Line | None = None
+    line: EventText | None = None
     """The whole sentence, if it is about an event."""
     since: str = ""
     before: SameAds | None = None
@@ -57,7 +57,7 @@ class Recent:
     """What happened in the 30 days that a domain's page is about."""
 
     headline: Event | None = None
-    entries: Sequence[Entry] = ()
+    entries: Sequence[HistoryRow] = ()
     """The most important ones."""
     more: int = 0
 
@@ -67,30 +67,30 @@ def read_recent(
 ) -> Recent:
     """Return the events up to the page's last check, or up to a day in the past."""
     last = as_of_page(page, on).day
-    first = first_of_month_to(last)
-    span = Span(first_day=first, last_day=on) if on else Span(warned_from=first)
+    first = start_of_30_days(last)
+    span = EventFilter(first_day=first, last_day=on) if on else EventFilter(warned_from=first)
     events = read_events(connection, [page.domain], span, viewer)
     is_down = page.as_of is not None and page.as_of.taken_down_on is not None
     takedowns = read_takedowns(connection, [page.domain]) if is_down else []
     headline = None if on else headline_among(events, takedowns, last)
     ranked = merge({one.id: one for one in (*events, *takedowns)}.values())
     return Recent(
-        headline=headline and with_details(connection, [headline], ads=SHOWN)[0],
-        entries=read_entries(connection, by_day(ranked[:_SHORT])),
-        more=len(ranked[_SHORT:]),
+        headline=headline and with_details(connection, [headline], ads=MAX_AD_IDS)[0],
+        entries=read_entries(connection, sort_for_history(ranked[:_LATEST_ROWS])),
+        more=len(ranked[_LATEST_ROWS:]),
     )
 
 
-def story_of(page: DomainPage, selection: Selection, headline: Event | None = None) -> Story:
+def story_of(page: DomainPage, selection: PageSelection, headline: Event | None = None) -> Story:
     """Return what to say first, given the event that is the domain's headline.
 
     While a domain is first read, that is nothing.
     """
     as_of = page.as_of
-    if as_of is None or not is_known(page, as_of.quiet):
+    if as_of is None or not is_complete_since(page, as_of.quiet):
         return Story(ads=_beside(page))
     total = sum(page.figures.values(), Figures())
-    is_past = selection.query.on is not None or archive_day(page.now) - as_of.day > RECENT
+    is_past = selection.query.on is not None or archive_day(page.now) - as_of.day > RECENT_PERIOD
     if headline and (headline.kind is Kind.TAKEN_DOWN or not is_past):
         return _news(page, headline, selection)
     if page.domain.advertiser_id and (total.active or is_past):
@@ -112,7 +112,7 @@ def _of_advertiser(page: DomainPage, total: Figures, then: date | None) -> Story
     return Story(f"{words} {where}", named.rows[0].domain.unicode, "#named", ads=_beside(page))
 
 
-def _quiet(page: DomainPage, selection: Selection) -> Story:
+def _quiet(page: DomainPage, selection: PageSelection) -> Story:
     last = max((payer.last_shown for payer in page.payers if payer.last_shown), default=None)
     words = _("No ads at the moment.")
     if page.is_political:
@@ -126,7 +126,7 @@ def _quiet(page: DomainPage, selection: Selection) -> Story:
     )
 
 
-def _news(page: DomainPage, event: Event, selection: Selection) -> Story:
+def _news(page: DomainPage, event: Event, selection: PageSelection) -> Story:
     line = describe(event, page.now)
     address = site().prefix + line.path
     if event.kind is Kind.TAKEN_DOWN:
@@ -147,7 +147,7 @@ def _news(page: DomainPage, event: Event, selection: Selection) -> Story:
     )
 
 
-def _usual(page: DomainPage, total: Figures, selection: Selection) -> Story:
+def _usual(page: DomainPage, total: Figures, selection: PageSelection) -> Story:
     """Say who pays for most of the ads."""
     first = max(page.payers, key=lambda payer: payer.figures.active)
     link = selection.link(advertiser_id=first.advertiser_id)
@@ -168,7 +168,7 @@ def _named_by(event: Event) -> tuple[SameAds | None, Sequence[SameAds]]:
     shown = [one for one in event.shown if still_shows(event, one)]
     if shown and event.old and event.old.ad.creative_id not in event.creative_ids:
         return SameAds((event.old,)), [SameAds((shown[0],))]
-    return None, fold_ads(filter(_is_visible, shown))[:BESIDE]
+    return None, group_into_cards(filter(_is_visible, shown))[:BESIDE]
 
 
 def _is_visible(stored: StoredAd) -> bool:
@@ -186,4 +186,4 @@ def _beside(page: DomainPage, advertiser_id: str | None = None) -> Sequence[Same
         if _is_visible(stored) and advertiser_id in {None, stored.ad.advertiser_id}
     ]
     visible.sort(key=lambda stored: stored.ad.creative_id in page.repeats)
-    return fold_ads(visible)[:BESIDE]
+    return group_into_cards(visible)[:BESIDE]

@@ -5,28 +5,34 @@ from dataclasses import replace
 from datetime import date
 from typing import NamedTuple
 
-from ppcfetch.days import ACTIVE
+from ppcfetch.days import ACTIVE_PERIOD
 from ppcfetch.text.languages import language_of
-from ppcfetch.text.languages.loader import pattern, plain
+from ppcfetch.text.languages.loader import lower_unaccented, vocab_pattern
 from ppcfetch.text.prices.terms import Terms
-from ppcfetch.tracking.phrases.changes import name_change
+from ppcfetch.tracking.phrases.changes import classify_change
 from ppcfetch.tracking.phrases.equality import are_comparable, are_equal_ads
-from ppcfetch.tracking.phrases.findings import Finding, Findings
-from ppcfetch.tracking.phrases.history import History, Sighting, Version, is_certain, last_seen
+from ppcfetch.tracking.phrases.findings import DatedMove, MoveLog
+from ppcfetch.tracking.phrases.history import (
+    AdVersion,
+    PhraseHistory,
+    Sighting,
+    is_certain,
+    last_seen,
+)
 from ppcfetch.tracking.phrases.judging import quote_offers
-from ppcfetch.tracking.phrases.keys import key_of, telling_words, without_amounts
+from ppcfetch.tracking.phrases.keys import content_words, ocr_key, without_amounts
 from ppcfetch.tracking.phrases.misreadings import credibility, is_misread
-from ppcfetch.tracking.phrases.offer_moves import OfferJudge
+from ppcfetch.tracking.phrases.offer_moves import OfferMoveDetector
 from ppcfetch.tracking.phrases.phrase import Phrase, search_keys, terms_of
 from ppcfetch.tracking.phrases.phrasebook import Phrasebook
 from ppcfetch.tracking.phrases.splitting import Place
 
-EVERYTHING = frozenset({key_of("everything")})
+EVERYTHING = frozenset({ocr_key("everything")})
 
 
 def subject_of(text: str, terms: Terms) -> frozenset[str]:
     """Return the keys of an offer's telling words."""
-    return telling_words(without_amounts(text, terms), terms.language)
+    return content_words(without_amounts(text, terms), terms.language)
 
 
 def subject_key(subject: frozenset[str]) -> str:
@@ -47,13 +53,15 @@ def name_thing(phrase: Phrase) -> str:
 def says_sale(phrase: Phrase) -> bool:
     """Return whether an offer, or its headline, calls itself a sale."""
     language = phrase.language or language_of(phrase.text)
-    return bool(pattern(language, "sale").search(plain(phrase.quote)))
+    return bool(vocab_pattern(language, "sale").search(lower_unaccented(phrase.quote)))
 
 
 class Names:
     """The headlines of offers. No phrase is taken for a slogan."""
 
-    def __init__(self, history: History, coming: Iterable[Version], domain: str = "") -> None:
+    def __init__(
+        self, history: PhraseHistory, coming: Iterable[AdVersion], domain: str = ""
+    ) -> None:
         self._history = history
 
     def is_slogan(self, phrase: Phrase) -> bool:
@@ -64,12 +72,12 @@ class Names:
         """Return whether an offer has no telling words."""
         return phrase.is_bare
 
-    def in_headline(self, version: Version) -> list[Phrase]:
+    def in_headline(self, version: AdVersion) -> list[Phrase]:
         """Return the phrases of a headline that are no offers."""
         every = self._history.phrases_in(version)
         return [one for one in every if one.place is Place.HEADLINE and not one.terms]
 
-    def pairs_in(self, version: Version) -> list[tuple[Phrase, Phrase]]:
+    def pairs_in(self, version: AdVersion) -> list[tuple[Phrase, Phrase]]:
         """Return each bare offer with the first other phrase of the headline."""
         bare = filter(self.is_bare, self._history.phrases_in(version))
         return [(one, name) for one in bare for name in self.in_headline(version)[:1]]
@@ -80,15 +88,15 @@ class Names:
 
 
 def name_offers(
-    history: History, names: Names, book: Phrasebook, versions: Sequence[Version]
-) -> list[Version]:
+    history: PhraseHistory, names: Names, book: Phrasebook, versions: Sequence[AdVersion]
+) -> list[AdVersion]:
     """Return the versions with their offers quoted. The history gains the new phrases."""
     copies = [replace(one, named_ids=[]) for one in versions]
     quote_offers(history.phrases, copies, book)
     return copies
 
 
-def has_same_subject(history: History, names: Names, new: Sighting, old: Sighting) -> bool:
+def has_same_subject(history: PhraseHistory, names: Names, new: Sighting, old: Sighting) -> bool:
     """Return whether two ads are equal but for one amount."""
     return are_equal_ads(history, new, old)
 
@@ -108,7 +116,7 @@ def has_other_conditions(new: Phrase, old: Phrase) -> bool:
 class FiledOffers:
     """Offers by their search keys."""
 
-    def __init__(self, history: History) -> None:
+    def __init__(self, history: PhraseHistory) -> None:
         self._history, self._filed = history, list[Phrase]()
 
     def file(self, phrases: Iterable[Phrase]) -> None:
@@ -136,14 +144,16 @@ class Pair(NamedTuple):
 class Pairing:
     """Pairs a new offer with those of the last 30 days."""
 
-    def __init__(self, history: History, found: Findings, filed: FiledOffers, names: Names) -> None:
+    def __init__(
+        self, history: PhraseHistory, found: MoveLog, filed: FiledOffers, names: Names
+    ) -> None:
         self._history = history
 
-    def replaced_by(self, day: date, shown: list[Sighting], replaced: set[Version]) -> list[Pair]:
+    def replaced_by(self, day: date, shown: list[Sighting], replaced: set[AdVersion]) -> list[Pair]:
         """Return the offers with the same words and another amount, the latest first."""
         pairs: dict[int, Pair] = {}
         for old in self._history.related(shown):
-            is_recent = old.version.first_day < day <= old.version.last_day + ACTIVE
+            is_recent = old.version.first_day < day <= old.version.last_day + ACTIVE_PERIOD
             if is_recent and are_comparable(self._history, shown[0], old):
                 pairs.setdefault(old.phrase.topic, Pair(shown, [])).old.append(old)
         return sorted(pairs.values(), key=lambda one: last_seen(one.old), reverse=True)
@@ -152,12 +162,12 @@ class Pairing:
 class Misreadings:
     """Weighs the readings of a domain's amounts."""
 
-    def __init__(self, history: History, found: Findings, filed: FiledOffers) -> None:
+    def __init__(self, history: PhraseHistory, found: MoveLog, filed: FiledOffers) -> None:
         self._history, self._found = history, found
 
-    def doubt(self, found: list[Finding]) -> None:
+    def doubt(self, found: list[DatedMove]) -> None:
         """Doubt those changes of one day that a wrong digit would explain."""
-        OfferJudge(self._history, self._found).doubt(found)
+        OfferMoveDetector(self._history, self._found).doubt(found)
 
     def correct(self, topics: Collection[int] | None) -> None:
         """Do nothing: a reading is corrected when the second picture is judged."""
@@ -188,4 +198,4 @@ class Misreadings:
     def is_disputed(self, new: Phrase, old: Phrase, others: Iterable[Phrase]) -> bool:
         """Return whether another reading of the old amount gives another direction."""
         readings = (old, *(one for one in others if self.is_misread(one, old, tolerance=0)))
-        return len({name_change(terms_of(one), terms_of(new))[0] for one in readings}) > 1
+        return len({classify_change(terms_of(one), terms_of(new))[0] for one in readings}) > 1

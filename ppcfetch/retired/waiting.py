@@ -6,12 +6,12 @@ from datetime import timedelta
 from sqlalchemy import Connection, text
 
 from ppcfetch.fetching.refresh.fetch import Fetch
-from ppcfetch.fetching.refresh.postgres.agreement import read_all
+from ppcfetch.fetching.refresh.postgres.agreement import continue_for_user
 from ppcfetch.fetching.refresh.postgres.fetches import FETCH_COLUMNS, fetch_of
 from ppcfetch.fetching.refresh.postgres.promotion import promotion_refusal
 from ppcfetch.fetching.refresh.postgres.requesters import add_consent
 from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS
-from ppcfetch.fetching.refresh.request import Request
+from ppcfetch.fetching.refresh.request import RefreshRequest
 from ppcfetch.tracking.watches.due import describe_limits
 
 UNTIL_WANTED = timedelta(days=3650)
@@ -26,17 +26,17 @@ def describe_waiting(unconfirmed: int, limits: Sequence[str]) -> str:
     return describe_limits(unconfirmed, [codes.get(one, one) for one in limits])
 
 
-def stays_in_bulk(connection: Connection, request: Request, fetch: Fetch) -> bool:
+def stays_in_bulk(connection: Connection, request: RefreshRequest, fetch: Fetch) -> bool:
     """Return whether a request would start a background check beyond the person's limits."""
     limits = {"at_once": request.limit, "per_day": request.pages_per_day}
     return promotion_refusal(connection, fetch.id, request.asked_by, **limits) is not None
 
 
-def join_free(connection: Connection, request: Request, job_id: int) -> None:
+def join_free(connection: Connection, request: RefreshRequest, job_id: int) -> None:
     """Continue a job's check if it has stopped, without a provider. Raises: BudgetUsed."""
     if request.gives_consent is False:
         return
     if stopped := connection.execute(_STOPPED, {"job": job_id}).one_or_none():
-        read_all(connection, None, request, fetch_of(stopped))
+        continue_for_user(connection, None, request, fetch_of(stopped))
     else:
         add_consent(connection, job_id, request.asked_by)

@@ -13,7 +13,7 @@ from ppcfetch.days import archive_day
 from ppcfetch.tracking.events.day_queue import QueuedDays
 from ppcfetch.tracking.phrases.postgres.moves import write_moves
 from ppcfetch.tracking.phrases.postgres.older_ads import NewAds, awaits_rereading
-from ppcfetch.tracking.phrases.postgres.phrase_store import NewWords, Telling, record_words
+from ppcfetch.tracking.phrases.postgres.phrase_store import NewWords, ReportingMode, record_words
 
 
 def write_news(connection: Connection, new: NewAds, columns: Mapping[str, Any]) -> None:
@@ -49,7 +49,7 @@ def without(every: Sequence[SameAds], others: Iterable[StoredAd]) -> list[SameAd
 def _write(
     connection: Connection, ads: Sequence[StoredAd], columns: Mapping[str, Any], pending: str
 ) -> None:
-    telling, day = Telling(columns["fetch"], pending), archive_day(columns["known_at"])
+    telling, day = ReportingMode(columns["fetch"], pending), archive_day(columns["known_at"])
     words = [
         NewWords(one.ad.advertiser_id, one.ad.creative_id, telling, telling, day) for one in ads
     ]

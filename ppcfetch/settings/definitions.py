@@ -4,8 +4,8 @@ A setting comes from an environment variable `PPCFETCH_<NAME>`, or from a line o
 installed server's settings file. Units are part of the names, and fractions are allowed. All errors
 are reported together.
 
-To add a setting, give `Settings` a field with limits, and list it in `SECRET` if it is secret.
-Other modules must not read its variable: pass the value down from `wiring` or `web.config`.
+To add a setting, give `Settings` a field with limits, and list it in `SECRET_SETTINGS` if it is
+secret. Other modules must not read its variable: pass the value down from `wiring` or `web.config`.
 Document it in docs/settings.md.
 """
 
@@ -31,14 +31,14 @@ from ppcfetch.archive.placements import parse_countries, parse_platform
 from ppcfetch.archive.sources import EMULATOR, GOOGLE, SOURCES
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.fetching.refresh.fetch import WalkScope
-from ppcfetch.fetching.walk.checkpoint import LOOKS_AT_NOTHING
+from ppcfetch.fetching.walk.checkpoint import EMPTY_PAGE_TRIES
 from ppcfetch.infrastructure.mail import MailServer, parse_address
 from ppcfetch.pool import Pool
-from ppcfetch.queue.lease import Budget, Limits
-from ppcfetch.settings.likely_mistakes import Slip, find_slips, harm_of
+from ppcfetch.queue.lease import LeaseLimits, RunBudget
+from ppcfetch.settings.likely_mistakes import LikelyMistake, describe_harm, find_likely_mistakes
 from ppcfetch.settings.parsing import (
     ENV_FILE,
-    Line,
+    SettingLine,
     data_folder,
     encoding_of,
     host_names,
@@ -47,15 +47,17 @@ from ppcfetch.settings.parsing import (
 )
 
 PREFIX = "PPCFETCH_"
-ELSEWHERE = frozenset({"PPCFETCH_CRASH_AT", "PPCFETCH_USER_EMAIL", "PPCFETCH_USER_PASSWORD"})
+NON_SETTING_VARIABLES = frozenset(
+    {"PPCFETCH_CRASH_AT", "PPCFETCH_USER_EMAIL", "PPCFETCH_USER_PASSWORD"}
+)
 """These variables are not settings; crash tests, `ppcfetch setup` and `user add` read them."""
 _SERVER_FILE_VARIABLE = "PPCFETCH_SETTINGS_FILE"
 """Names a server's file of settings, which is read in place of `.env`."""
 _OVERRIDE_FILES = ("site", "workers")
 """The files beside a server's file that override it for some services."""
-OF_KUBERNETES = re.compile(r"PPCFETCH_(\w+_)?(SERVICE_(HOST|PORT)|PORT_\d+_(TCP|UDP))\w*")
+KUBERNETES_PATTERN = re.compile(r"PPCFETCH_(\w+_)?(SERVICE_(HOST|PORT)|PORT_\d+_(TCP|UDP))\w*")
 """Matches the variables that Kubernetes sets for a Service named ppcfetch."""
-SECRET = frozenset(
+SECRET_SETTINGS = frozenset(
     {
         "database_url",
         "redis_url",
@@ -71,7 +73,7 @@ SECRET = frozenset(
     }
 )
 """The values of these settings never appear in an error message."""
-SHARED = (
+SHARED_SETTINGS = (
     "ask_above_pages", "countries", "full_walk_days", "lease_seconds", "overlap_hours", "previews",
     "pages_per_day", "schedule_hours", "stale_hours", "window",
 )  # fmt: skip
@@ -297,7 +299,7 @@ class Settings(BaseSettings):
     ask_above_pages: int | None = Field(default=None, ge=1, examples=[500])
     overlap_hours: float = Field(default=72, ge=0, le=8_760)
     max_starts: int = Field(default=5, ge=1)
-    max_attempts: int = Field(default=8, ge=LOOKS_AT_NOTHING)
+    max_attempts: int = Field(default=8, ge=EMPTY_PAGE_TRIES)
     sweep_seconds: Seconds = 15
     keep_fetches_days: Days = 730
     keep_jobs_days: Days = 30
@@ -436,10 +438,10 @@ class Settings(BaseSettings):
         return tuple(map(ip_network, self.webhook_networks.replace(",", " ").split()))
 
     @property
-    def limits(self) -> Limits:
+    def limits(self) -> LeaseLimits:
         """The timeouts and retry limits of the job queue."""
         lease = self.lease_seconds
-        return Limits(
+        return LeaseLimits(
             lease=timedelta(seconds=lease),
             renew=timedelta(seconds=min(self.renew_seconds or lease / 4, lease / 3)),
             stall=timedelta(seconds=self.stall_seconds or lease * 3),
@@ -447,14 +449,14 @@ class Settings(BaseSettings):
             max_attempts=self.max_attempts,
         )
 
-    def budget_of(self, pool: Pool) -> Budget:
+    def budget_of(self, pool: Pool) -> RunBudget:
         """Return how long a job may occupy a thread of the pool before it yields to others."""
         if pool is Pool.INTERACTIVE:
-            return Budget(self.interactive_pages, timedelta(seconds=self.interactive_seconds))
+            return RunBudget(self.interactive_pages, timedelta(seconds=self.interactive_seconds))
         # Waiting for the rate limit is not running time, so convert the time limit to pages.
         rate = (self.requests_per_second or inf) * len(self.egresses)
         pages = ceil(min(self.bulk_pages, self.bulk_seconds * rate))
-        return Budget(pages, timedelta(seconds=self.bulk_seconds))
+        return RunBudget(pages, timedelta(seconds=self.bulk_seconds))
 
     @property
     def reach(self) -> WalkScope:
@@ -483,7 +485,7 @@ class Settings(BaseSettings):
     @property
     def shared(self) -> Mapping[str, object]:
         """The values that site and workers must agree on, by environment variable name."""
-        return {f"{PREFIX}{name.upper()}": getattr(self, name) for name in SHARED}
+        return {f"{PREFIX}{name.upper()}": getattr(self, name) for name in SHARED_SETTINGS}
 
     @property
     def backup_overdue(self) -> timedelta:
@@ -576,7 +578,7 @@ def check_settings_file(file: Path) -> list[str]:
 
 
 def _build_settings(
-    values: Mapping[str, object], lines: Sequence[Line], *, is_of_server: bool
+    values: Mapping[str, object], lines: Sequence[SettingLine], *, is_of_server: bool
 ) -> Settings:
     """Validate the settings; raise ConfigurationError if invalid or dangerously mistyped."""
     try:
@@ -593,19 +595,19 @@ def _build_settings(
     harms = [
         f"{mistake.sentence}. {harm}"
         for mistake in _find_mistakes(lines)
-        if (harm := harm_of(mistake, dict(settings), is_real=settings.says_invented is False))
+        if (harm := describe_harm(mistake, dict(settings), is_real=settings.says_invented is False))
     ]
     if harms:
         raise ConfigurationError("\n".join(harms))
     return settings
 
 
-def _read_file_lines() -> list[Line]:
+def _read_file_lines() -> list[SettingLine]:
     file = server_file()
     return read_lines(file or ENV_FILE, is_of_server=file is not None)
 
 
-def _assigned_values(lines: Sequence[Line]) -> dict[str, str]:
+def _assigned_values(lines: Sequence[SettingLine]) -> dict[str, str]:
     """Return the last value assigned to each known setting, omitting empty values."""
     last_values = {line.name: line.value for line in lines if line.is_read}
     return {
@@ -615,7 +617,9 @@ def _assigned_values(lines: Sequence[Line]) -> dict[str, str]:
     }
 
 
-def _apply_overrides(lines: Sequence[Line], overrides: Sequence[Line]) -> list[Line]:
+def _apply_overrides(
+    lines: Sequence[SettingLine], overrides: Sequence[SettingLine]
+) -> list[SettingLine]:
     names = {line.name for line in overrides if line.is_read}
     return [*(line for line in lines if line.name not in names), *overrides]
 
@@ -625,8 +629,8 @@ def _names_in_environment() -> set[str]:
     return set(by_setting(dict.fromkeys(os.environ, "set")))
 
 
-def _find_mistakes(lines: Sequence[Line]) -> Iterator[Slip]:
-    return find_slips(lines, settings_in_environment(), Settings.model_fields)
+def _find_mistakes(lines: Sequence[SettingLine]) -> Iterator[LikelyMistake]:
+    return find_likely_mistakes(lines, settings_in_environment(), Settings.model_fields)
 
 
 def _override_warnings() -> Iterator[str]:
@@ -642,7 +646,8 @@ def _override_warnings() -> Iterator[str]:
                     is_of_server=True,
                 )
                 yield from (
-                    mistake.sentence for mistake in find_slips(lines, {}, Settings.model_fields)
+                    mistake.sentence
+                    for mistake in find_likely_mistakes(lines, {}, Settings.model_fields)
                 )
         except ConfigurationError as error:
             yield f"the {name} cannot start: {error}"
@@ -673,10 +678,10 @@ def unknown_settings() -> list[str]:
         return []  # `load_settings` says so.
     given_names = {name.upper() for name in (*os.environ, *in_file)}
     known_names = {f"{PREFIX}{name.upper()}" for name in Settings.model_fields}
-    known_names |= {*ELSEWHERE, _SERVER_FILE_VARIABLE}
+    known_names |= {*NON_SETTING_VARIABLES, _SERVER_FILE_VARIABLE}
     warnings = []
     for name in sorted(given_names - known_names):
-        if name.startswith(PREFIX) and not OF_KUBERNETES.fullmatch(name):
+        if name.startswith(PREFIX) and not KUBERNETES_PATTERN.fullmatch(name):
             similar = get_close_matches(name, known_names, n=1, cutoff=0.8)
             hint = f"did you mean {similar[0]}?" if similar else "nothing reads it"
             warnings.append(f"unknown setting {ascii(name[:MAX_NAME_LENGTH])[1:-1]}: {hint}")
@@ -710,7 +715,7 @@ def why_country_is_unread(file: Path | None = None) -> str:
     return ""
 
 
-def _describe_errors(invalid: ValidationError, file_lines: Sequence[Line]) -> str:
+def _describe_errors(invalid: ValidationError, file_lines: Sequence[SettingLine]) -> str:
     """Format validation errors for the operator, with file and line where they are known."""
     locations = {(line.name, line.value): f"{line.place}: " for line in file_lines}
     schemas = Settings.model_json_schema()["properties"]
@@ -719,7 +724,7 @@ def _describe_errors(invalid: ValidationError, file_lines: Sequence[Line]) -> st
         text = error["msg"].removeprefix("Value error, ")
         field = str(error["loc"][0]) if error["loc"] else ""
         name = f"{PREFIX}{field.upper()}"
-        if field and field not in SECRET and error["type"] != "value_error":
+        if field and field not in SECRET_SETTINGS and error["type"] != "value_error":
             text = _describe_wrong_value(str(error["input"]), schemas[field], name)
         location = locations.get((field, str(error["input"])), "")
         if not field:  # A cross-field error message begins with the name of a setting.

@@ -12,7 +12,13 @@ from difflib import get_close_matches
 from pathlib import Path
 from typing import Any
 
-from ppcfetch.settings.parsing import Line, data_folder, is_in_use, mail_addresses, meant_folder
+from ppcfetch.settings.parsing import (
+    SettingLine,
+    data_folder,
+    expand_folder,
+    is_in_use,
+    mail_addresses,
+)
 
 _THOUSANDS_PATTERN = re.compile(r"[1-9]\d{0,2}\.\d{3}")
 _SECOND_URL_PATTERN = re.compile(r"[,;\s](?:https?://|mailto:)")
@@ -27,7 +33,7 @@ _OPEN_VALUES = {
 
 
 @dataclass(frozen=True, slots=True)
-class Slip:
+class LikelyMistake:
     """A likely mistake in a setting. `sentence` is the warning, and never contains a secret."""
 
     name: str
@@ -38,9 +44,9 @@ class Slip:
     """Whether this is a valid assignment to a misspelt name, which is reported separately."""
 
 
-def find_slips(
-    lines: Sequence[Line], environment: Mapping[str, str], known: Collection[str]
-) -> Iterator[Slip]:
+def find_likely_mistakes(
+    lines: Sequence[SettingLine], environment: Mapping[str, str], known: Collection[str]
+) -> Iterator[LikelyMistake]:
     """Yield the likely mistakes in settings files and in the environment, which overrides them.
 
     `known` holds the names of all settings.
@@ -51,24 +57,28 @@ def find_slips(
         if line.name not in known:
             for name in get_close_matches(line.name, known, n=1, cutoff=0.85):
                 hint = f"{line.place}: did you mean PPCFETCH_{name.upper()}=…?"
-                yield Slip(name, line.value, hint, is_unknown=line.is_read)
+                yield LikelyMistake(name, line.value, hint, is_unknown=line.is_read)
         elif not line.is_read:
             advice = f"write PPCFETCH_{line.name.upper()}=value on a line of its own"
-            yield Slip(line.name, line.value, f"{label} is not read: {advice}, with paired quotes")
+            yield LikelyMistake(
+                line.name, line.value, f"{label} is not read: {advice}, with paired quotes"
+            )
         elif line.value not in {"", (final := last_lines[line.name]).value}:
             intended = None if final.value else line.value
-            yield Slip(line.name, intended, f"{label} is replaced by {final.place}: keep one line")
+            yield LikelyMistake(
+                line.name, intended, f"{label} is replaced by {final.place}: keep one line"
+            )
         elif line.doubt and line is final and environment.get(line.name, line.value) == line.value:
-            yield Slip(line.name, line.unexpanded, f"{label} {line.doubt}")
+            yield LikelyMistake(line.name, line.unexpanded, f"{label} {line.doubt}")
     values = {name: line.value for name, line in last_lines.items()} | {**environment}
     for name, value in values.items():
         if name in known and (problem := _find_value_problem(name, value)):
             is_in_file = name in last_lines and last_lines[name].value == value
             location = f"{last_lines[name].place}: " if is_in_file else ""
-            yield Slip(name, problem[0], f"{location}PPCFETCH_{name.upper()} {problem[1]}")
+            yield LikelyMistake(name, problem[0], f"{location}PPCFETCH_{name.upper()} {problem[1]}")
 
 
-def harm_of(slip: Slip, settings: Mapping[str, Any], *, is_real: bool) -> str | None:
+def describe_harm(slip: LikelyMistake, settings: Mapping[str, Any], *, is_real: bool) -> str | None:
     """Describe the harm of starting despite a likely mistake, or return None if it is safe.
 
     `is_real` says whether the configured source has real ads rather than emulated ones.
@@ -99,7 +109,7 @@ def harm_of(slip: Slip, settings: Mapping[str, Any], *, is_real: bool) -> str | 
 def _find_value_problem(name: str, value: str) -> tuple[str | None, str] | None:
     """Return (intended value or None, warning) for a suspicious value, else None."""
     if name == "data_dir":
-        folder, intended = data_folder(Path(value)), meant_folder(Path(value))
+        folder, intended = data_folder(Path(value)), expand_folder(Path(value))
         if folder != intended:
             return None, (
                 f"stays {folder.absolute()}, which holds data. To use {intended}, stop ppcfetch"

@@ -20,7 +20,7 @@ from dotenv.variables import Variable, parse_variables
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.settings.server_settings import (
     COMMENT,
-    Entry,
+    EnvFileEntry,
     UnreadableSettings,
     detect_encoding,
     read_entries,
@@ -40,7 +40,7 @@ _HOST_PATTERN = re.compile(r"(?:https?://)?(\[[\da-fA-F:]+\][:\d]*|[\w.:*-]+)(?:
 
 
 @dataclass(frozen=True, slots=True)
-class Line:
+class SettingLine:
     """A line of a settings file that assigns or mentions a setting."""
 
     place: str
@@ -64,7 +64,7 @@ def encoding_of(file: Path) -> str:
         raise ConfigurationError(str(error)) from None
 
 
-def entries_of(file: Path, *, is_of_server: bool) -> list[Entry]:
+def entries_of(file: Path, *, is_of_server: bool) -> list[EnvFileEntry]:
     """Return the lines of a `.env` or of a server's file. Raises: ConfigurationError, OSError."""
     try:
         if is_of_server:
@@ -77,12 +77,12 @@ def entries_of(file: Path, *, is_of_server: bool) -> list[Entry]:
         raw_text, line = binding.original
         whitespace = raw_text.removesuffix(text := raw_text.lstrip())
         name = binding.key or "" if binding.value is not None else ""
-        entries.append(Entry(line, whitespace))
-        entries.append(Entry(line + whitespace.count("\n"), text, name, binding.value or ""))
+        entries.append(EnvFileEntry(line, whitespace))
+        entries.append(EnvFileEntry(line + whitespace.count("\n"), text, name, binding.value or ""))
     return entries
 
 
-def read_lines(file: Path, *, is_of_server: bool = False) -> list[Line]:
+def read_lines(file: Path, *, is_of_server: bool = False) -> list[SettingLine]:
     """Return every mention of a setting outside comments. Raises: ConfigurationError."""
     if not (os.access(file, os.R_OK) and file.is_file()):
         return []
@@ -97,7 +97,7 @@ def read_lines(file: Path, *, is_of_server: bool = False) -> list[Line]:
         mentions = list(_find_mentions(file, entry))
         if setting := _SETTING_NAME_PATTERN.fullmatch(entry.name):
             location, name = f"{file}, line {entry.line}", setting[1].lower()
-            assignment = Line(
+            assignment = SettingLine(
                 location, name, value, is_read=True, doubt=warning, unexpanded=unexpanded
             )
             # The first mention is the assignment itself.
@@ -106,11 +106,11 @@ def read_lines(file: Path, *, is_of_server: bool = False) -> list[Line]:
     return lines
 
 
-def _find_mentions(file: Path, entry: Entry) -> Iterator[Line]:
+def _find_mentions(file: Path, entry: EnvFileEntry) -> Iterator[SettingLine]:
     for number, text in enumerate(re.split(r"\r\n?|\n", entry.text), entry.line):
         for name, raw_value in _MENTION_PATTERN.findall(COMMENT.sub("", text)):
             setting, value = name.lower().replace("-", "_"), raw_value.strip(f"{_QUOTES},;")
-            yield Line(f"{file}, line {number}", setting, value, is_read=False)
+            yield SettingLine(f"{file}, line {number}", setting, value, is_read=False)
 
 
 def _expand_variables(raw_value: str, variables: dict[str, str]) -> tuple[str, str | None]:
@@ -130,14 +130,14 @@ def _shell_syntax_warning(unquoted: str) -> str:
     return ""
 
 
-def meant_folder(typed: Path) -> Path:
+def expand_folder(typed: Path) -> Path:
     """Expand `~` and variables in a path as a shell would, and strip stray quotes."""
     return Path(os.path.expanduser(os.path.expandvars(str(typed).strip(_QUOTES))))  # noqa: PTH111 - Path's raises for an unknown user
 
 
 def data_folder(typed: Path) -> Path:
     """Return the expanded path, unless a folder with the literal name already holds data."""
-    return typed if is_in_use(typed) else meant_folder(typed)
+    return typed if is_in_use(typed) else expand_folder(typed)
 
 
 def is_in_use(folder: Path) -> bool:

@@ -42,7 +42,7 @@ class UnreadableSettings(ValueError):
     """A settings file cannot be parsed unambiguously. The message names the file and line."""
 
 
-class Entry(NamedTuple):
+class EnvFileEntry(NamedTuple):
     """One line of a settings file, or several lines if a value spans them."""
 
     line: int
@@ -75,18 +75,20 @@ def detect_encoding(file: Path) -> str:
     return encoding
 
 
-def read_entries(file: Path) -> list[Entry]:
+def read_entries(file: Path) -> list[EnvFileEntry]:
     """Return all lines of a file. Raises: UnreadableSettings, OSError."""
     entries = list(_parse_entries(file.read_bytes().decode(detect_encoding(file)), file))
     # Changing the secret key would sign all users out, so prefer the key that systemd reads.
     keys = [entry for entry in entries if entry.name == _SECRET_KEY_NAME]
     if any(key.value and not key.is_dropped_by_systemd for key in keys):
         ignored = [key for key in keys if key.is_dropped_by_systemd]
-        return [Entry(entry.line, entry.text) if entry in ignored else entry for entry in entries]
+        return [
+            EnvFileEntry(entry.line, entry.text) if entry in ignored else entry for entry in entries
+        ]
     return entries
 
 
-def with_lines(entries: Sequence[Entry], lines: Mapping[str, str]) -> str:
+def with_lines(entries: Sequence[EnvFileEntry], lines: Mapping[str, str]) -> str:
     """Return a file's text with assignments replaced or appended.
 
     `lines` maps each variable to its whole new line; an empty string removes the variable.
@@ -102,7 +104,7 @@ def with_lines(entries: Sequence[Entry], lines: Mapping[str, str]) -> str:
     return content + "".join(remaining.values())
 
 
-def _parse_entries(text: str, file: Path) -> Iterator[Entry]:
+def _parse_entries(text: str, file: Path) -> Iterator[EnvFileEntry]:
     line, follows_backslash = 1, False
     for match in _ENTRY_PATTERN.finditer(text):
         name, unquoted = match["name"] or "", match["bare"] or ""
@@ -121,11 +123,11 @@ def _parse_entries(text: str, file: Path) -> Iterator[Entry]:
         if name:
             is_dropped = follows_backslash or match["left"].strip(" \t") != name
             value = _unescape_value(match["quoted"], unquoted)
-            yield Entry(
+            yield EnvFileEntry(
                 line, match[0], name.upper() if is_setting else name, value, unquoted, is_dropped
             )
         else:
-            yield Entry(line, match[0])
+            yield EnvFileEntry(line, match[0])
         # Before version 254, systemd continues a comment after a backslash.
         follows_backslash = bool(re.fullmatch(r"\s*[#;].*\\\n", match[0]))
         line += len(re.findall(r"\r\n?|\n", match[0]))

@@ -19,13 +19,13 @@ _DIGITS_PATTERN = re.compile(r"[0-9]+")
 _OCR_LOOKALIKES = str.maketrans({"l": "i", "o": "0"})
 
 
-def fold(text: str) -> str:
+def fold_text(text: str) -> str:
     """Return the words of a text in lower case, without accents, separated by single spaces."""
     return _normalise(text).strip()
 
 
 def folded_words(text: str) -> Iterator[tuple[str, int, int]]:
-    """Yield the words of `fold`, each with where it begins and ends in the text."""
+    """Yield the words of `fold_text`, each with where it begins and ends in the text."""
     word, begin, end = "", 0, 0
     for index, letter in enumerate(f"{text} "):
         for character in _normalise_letter(letter):
@@ -43,12 +43,12 @@ def wording_key(headline: str | None, description: str | None) -> str | None:
 
     The key ignores the values of numbers, and equates letters that OCR easily confuses.
     """
-    words = fold(f"{headline or ''} {description or ''}")
+    words = fold_text(f"{headline or ''} {description or ''}")
     key = _DIGITS_PATTERN.sub("0", words.replace(" ", "")).translate(_OCR_LOOKALIKES)
     return key[:400] or None
 
 
-def distance(one: str, other: str) -> int:
+def edit_distance(one: str, other: str) -> int:
     """Return the edit distance, counting insertions, deletions, changes and adjacent swaps."""
     second_last, last = list[int](), list(range(len(other) + 1))
     for row, letter in enumerate(one, start=1):

@@ -10,19 +10,19 @@ Every argument is SQL too, never a value: `person` is a user ID such as `":user"
 from ppcfetch.verdicts.team import is_in_team
 
 
-def visible_to(person: str) -> str:
+def visible_lists_sql(person: str) -> str:
     """Return a query of the lists that a user may see. Treat other lists as nonexistent."""
-    return f"{editable_by(person)} OR lists.shared"
+    return f"{editable_lists_sql(person)} OR lists.shared"
 
 
-def editable_by(person: str) -> str:
+def editable_lists_sql(person: str) -> str:
     """Return a query of the lists that a user may edit. Only editors see notes and alerts."""
     return f"""
     SELECT * FROM lists WHERE lists.user_id = {person} OR lists.for_team AND {is_in_team(person)}
     """
 
 
-def alerts_of(person: str) -> str:
+def user_alerts_sql(person: str) -> str:
     """Return a query of the IDs of a user's brand alerts and the alerts of lists they may edit.
 
     Each brand gets one alert: the user's own if there is one, otherwise the oldest.
@@ -32,18 +32,19 @@ def alerts_of(person: str) -> str:
         SELECT own.id, own.domain, true AS is_own FROM brand_alerts own WHERE own.user_id = {person}
         UNION ALL
         SELECT attached.id, attached.domain, false
-        FROM ({editable_by(person)}) edited JOIN list_alerts ON list_alerts.list_id = edited.id
+        FROM ({editable_lists_sql(person)}) edited
+        JOIN list_alerts ON list_alerts.list_id = edited.id
         JOIN brand_alerts attached ON attached.id = list_alerts.alert_id
     ) every ORDER BY domain, is_own DESC, id
     """
 
 
-WATCHED = f"""
+WATCHED_SQL = f"""
 SELECT user_id, domain, created_at AS since, CAST(NULL AS bigint) AS list_id, is_rival FROM watches
 UNION ALL
 SELECT list_watches.user_id, domain, greatest(list_watches.created_at, added_at), list_id, is_rival
 FROM list_watches
-JOIN LATERAL ({visible_to("list_watches.user_id")}) seen ON seen.id = list_watches.list_id
+JOIN LATERAL ({visible_lists_sql("list_watches.user_id")}) seen ON seen.id = list_watches.list_id
 JOIN list_domains USING (list_id)
 """
 """Who watches which domain since when: one row per direct watch, and per watched list's domain."""
@@ -51,11 +52,11 @@ JOIN list_domains USING (list_id)
 IS_ANY_FOLLOWED = "(EXISTS (SELECT FROM watches) OR EXISTS (SELECT FROM list_domains))"
 """Whether anybody watches a domain or has one in a list."""
 
-WANTED = f"""
+WANTED_DOMAINS_SQL = f"""
 SELECT wishes.* FROM (
     SELECT user_id, domain, CASE WHEN list_id IS NULL THEN since END AS since,
         CAST(NULL AS interval) AS every
-    FROM ({WATCHED}) watched
+    FROM ({WATCHED_SQL}) watched
     WHERE NOT EXISTS (
         SELECT FROM lists WHERE id = list_id AND user_id = watched.user_id
             AND refresh_every IS NOT NULL
@@ -74,8 +75,8 @@ SELECT wishes.* FROM (
 schedule, a brand alert or one of its findings. `every` is the check interval, or null for a watch,
 which uses the site's interval. A list's schedule replaces its owner's watch of that list."""
 
-OWN = f"""
-SELECT user_id, domain FROM ({WATCHED}) watched WHERE NOT is_rival
+OWN_DOMAINS_SQL = f"""
+SELECT user_id, domain FROM ({WATCHED_SQL}) watched WHERE NOT is_rival
 UNION
 SELECT user_id, domain FROM lists JOIN list_domains ON list_id = lists.id WHERE NOT is_rival
 UNION
@@ -86,9 +87,9 @@ WHERE check_every IS NOT NULL
 """
 """Each user's own and clients' domains, and the domains that the user's brand alerts check."""
 
-PROMISED = f"""
+EXPECTED_CHECKS_SQL = f"""
 SELECT user_id, user_id AS payer, domain, since, CAST(NULL AS interval) AS every
-FROM ({WATCHED}) watched
+FROM ({WATCHED_SQL}) watched
 WHERE NOT EXISTS (SELECT FROM lists WHERE id = list_id AND lists.user_id = watched.user_id)
 UNION ALL
 SELECT reader.id, lists.user_id, domain,
@@ -103,7 +104,8 @@ UNION ALL
 SELECT user_id, user_id, domain, created_at, interval '1 day' FROM brand_alerts
 """
 """One row per reason that a user has to expect regular checks of a domain; `payer` is charged.
-Unlike `WANTED`, it includes a list's team and subscribers, even if the list's owner is disabled."""
+Unlike `WANTED_DOMAINS_SQL`, it includes a list's team and subscribers, even if the list's owner is
+disabled."""
 
 
 def _follows_sql(person: str) -> str:
@@ -115,25 +117,26 @@ def _follows_sql(person: str) -> str:
     """
     return f"""
     SELECT domain, since, is_rival, true AS is_followed
-    FROM ({WATCHED}) watched WHERE watched.user_id = {person}
+    FROM ({WATCHED_SQL}) watched WHERE watched.user_id = {person}
     UNION ALL
     SELECT domain, created_at, false, true FROM brand_alerts alert WHERE alert.user_id = {person}
     UNION ALL
     SELECT domain, added_at, is_rival, true
     FROM subscriptions chosen JOIN list_domains USING (list_id)
     WHERE chosen.user_id = {person} AND chosen.list_id IS NOT NULL
-        AND EXISTS (SELECT FROM ({visible_to(person)}) seen WHERE id = chosen.list_id OFFSET 0)
+        AND EXISTS (SELECT FROM ({visible_lists_sql(person)}) seen
+            WHERE id = chosen.list_id OFFSET 0)
     UNION ALL
     SELECT domain, added_at, is_rival, is_checked FROM (
         SELECT id, refresh_every IS NOT NULL OR for_team AND EXISTS (
             SELECT FROM list_watches WHERE list_id = edited.id AND user_id = edited.user_id
         ) AS is_checked
-        FROM ({editable_by(person)}) edited OFFSET 0
+        FROM ({editable_lists_sql(person)}) edited OFFSET 0
     ) own JOIN list_domains ON list_domains.list_id = own.id
     """
 
 
-def followed_by(person: str, list_id: str = "NULL") -> str:
+def followed_domains_sql(person: str, list_id: str = "NULL") -> str:
     """Return a query of a list's domains or, without a list, of all domains that a user follows.
 
     The inbox, notifications, feeds, downloads and the API all report news about these domains. Each
@@ -144,12 +147,12 @@ def followed_by(person: str, list_id: str = "NULL") -> str:
     WHERE {list_id} IS NULL AND is_followed GROUP BY domain
     UNION ALL
     SELECT domain, coalesce(added_at, '-infinity')
-    FROM ({visible_to(person)}) seen JOIN list_domains ON list_domains.list_id = seen.id
+    FROM ({visible_lists_sql(person)}) seen JOIN list_domains ON list_domains.list_id = seen.id
     WHERE {list_id} IS NOT NULL AND seen.id = {list_id}
     """
 
 
-def in_inbox_of(person: str) -> str:
+def inbox_domains_sql(person: str) -> str:
     """Return a query of the domains that a user follows or has in an editable list.
 
     `is_client` is false if the domain is a rival wherever it appears. The user is then not asked to
@@ -162,7 +165,7 @@ def in_inbox_of(person: str) -> str:
 
 
 def clients_of(person: str) -> str:
-    """Return a query of the clients among `in_inbox_of`. A domain may appear more than once."""
+    """Return a query of the clients among `inbox_domains_sql`. A domain may be repeated."""
     return f"SELECT domain FROM ({_follows_sql(person)}) ways WHERE NOT is_rival"
 
 
@@ -171,15 +174,15 @@ def rivals_of(person: str) -> str:
     return f"SELECT domain FROM ({_follows_sql(person)}) ways WHERE is_rival"
 
 
-def listed_for(person: str) -> str:
+def listed_domains_sql(person: str) -> str:
     """Return a query of the domains in each list that a user sees. Its rows can be locked."""
     return f"""
     SELECT list_id, domain, is_rival
-    FROM ({visible_to(person)}) seen JOIN list_domains ON list_id = seen.id
+    FROM ({visible_lists_sql(person)}) seen JOIN list_domains ON list_id = seen.id
     """
 
 
-def entry_of(list_id: str, domain: str) -> str:
+def list_entry_sql(list_id: str, domain: str) -> str:
     """Return a query of a domain's entry in a list, without any permission check."""
     return f"""
 SELECT list_id, added_at FROM list_domains WHERE list_id = {list_id} AND domain = {domain}
@@ -188,7 +191,9 @@ SELECT list_id, added_at FROM list_domains WHERE list_id = {list_id} AND domain 
 
 def is_wanted(domain: str) -> str:
     """Return the condition that at least one user wants a domain kept up to date."""
-    return f"EXISTS (SELECT FROM ({WANTED}) wanted_by WHERE wanted_by.domain = {domain})"
+    return (
+        f"EXISTS (SELECT FROM ({WANTED_DOMAINS_SQL}) wanted_by WHERE wanted_by.domain = {domain})"
+    )
 
 
 def is_in_a_list(domain: str) -> str:
@@ -199,8 +204,11 @@ def is_in_a_list(domain: str) -> str:
     )"""
 
 
-def is_kept(domain: str) -> str:
-    """Return the condition that a domain is in any list, watch or alert, even if not `WANTED`."""
+def is_tracked_sql(domain: str) -> str:
+    """Return the condition that a domain is in any list, watch or alert.
+
+    This includes domains that `WANTED_DOMAINS_SQL` leaves out.
+    """
     return f"""(
         EXISTS (SELECT FROM watches WHERE watches.domain = {domain})
         OR EXISTS (SELECT FROM list_domains WHERE list_domains.domain = {domain})

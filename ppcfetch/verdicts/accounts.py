@@ -16,8 +16,20 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.infrastructure.database.rows import as_named_tuples
 from ppcfetch.verdicts.names import likeness
-from ppcfetch.verdicts.rule import ESTABLISHED, YEAR, Account, Record, Verdict, speaks_for_owner
-from ppcfetch.verdicts.store import Key, read_flagged, read_given_verdicts, read_said
+from ppcfetch.verdicts.rule import (
+    ESTABLISHED_AFTER,
+    YEAR,
+    AccountRecord,
+    AdvertiserAccount,
+    Verdict,
+    speaks_for_owner,
+)
+from ppcfetch.verdicts.store import (
+    AdvertiserKey,
+    read_flagged,
+    read_given_verdicts,
+    read_user_verdicts,
+)
 
 # One row per key: the advertiser's name, ad count and dates (`held`), and the totals of its domain
 # (`whole`). An advertiser is established if its ads span at least :established.
@@ -59,18 +71,18 @@ CROSS JOIN LATERAL (
 
 
 def read_accounts(
-    connection: Connection, keys: Collection[Key], viewer: int | None
-) -> Mapping[Key, Account]:
+    connection: Connection, keys: Collection[AdvertiserKey], viewer: int | None
+) -> Mapping[AdvertiserKey, AdvertiserAccount]:
     """Return each advertiser's record, with the verdict that applies for the viewer."""
-    return seen_by(connection, read_records(connection, keys), viewer)
+    return accounts_for_viewer(connection, read_records(connection, keys), viewer)
 
 
 def read_verdicts_and_owners(
     connection: Connection,
-    keys: Collection[Key],
+    keys: Collection[AdvertiserKey],
     viewer: int | None,
-    said_only: Collection[Key] = (),
-) -> tuple[Mapping[Key, Verdict | None], Collection[Key]]:
+    said_only: Collection[AdvertiserKey] = (),
+) -> tuple[Mapping[AdvertiserKey, Verdict | None], Collection[AdvertiserKey]]:
     """Return the verdicts, and the advertisers whose ads are attributed to the domain's owner.
 
     This is faster than `read_accounts`, since it skips the records of advertisers with a user's
@@ -78,33 +90,40 @@ def read_verdicts_and_owners(
     """
     user_verdicts = read_given_verdicts(connection, keys, viewer)
     records = read_records(connection, {*keys}.difference(user_verdicts, said_only))
-    verdicts = user_verdicts | {key: Account(record).verdict for key, record in records.items()}
+    verdicts = user_verdicts | {
+        key: AdvertiserAccount(record).verdict for key, record in records.items()
+    }
     fractions = {key: record.share for key, record in records.items()}
     return verdicts, {
         key for key, verdict in verdicts.items() if speaks_for_owner(verdict, fractions.get(key, 0))
     }
 
 
-def seen_by(
-    connection: Connection, records: Mapping[Key, Record], viewer: int | None
-) -> Mapping[Key, Account]:
+def accounts_for_viewer(
+    connection: Connection, records: Mapping[AdvertiserKey, AccountRecord], viewer: int | None
+) -> Mapping[AdvertiserKey, AdvertiserAccount]:
     """Like `read_accounts`, but for records that are already loaded."""
     if not records:
         return {}
     domains = {domain for domain, _advertiser in records}
-    verdicts = read_said(connection, domains, viewer)
-    flagged = frozenset[Key]() if viewer is None else read_flagged(connection, domains, viewer)
+    verdicts = read_user_verdicts(connection, domains, viewer)
+    flagged = (
+        frozenset[AdvertiserKey]() if viewer is None else read_flagged(connection, domains, viewer)
+    )
     return {
-        key: Account(record, verdicts.get(key), key in flagged) for key, record in records.items()
+        key: AdvertiserAccount(record, verdicts.get(key), key in flagged)
+        for key, record in records.items()
     }
 
 
-def read_records(connection: Connection, keys: Collection[Key]) -> Mapping[Key, Record]:
+def read_records(
+    connection: Connection, keys: Collection[AdvertiserKey]
+) -> Mapping[AdvertiserKey, AccountRecord]:
     """Return each advertiser's name match and ad history, which are the same for all viewers."""
     if not keys:
         return {}
     result = connection.execute(
-        _SELECT_RECORDS, {**_key_parameters(keys), "established": ESTABLISHED}
+        _SELECT_RECORDS, {**_key_parameters(keys), "established": ESTABLISHED_AFTER}
     )
     rows = {(row.domain, row.id): row for row in as_named_tuples(result.all())}
     records = {key: _record_from_row(row) for key, row in rows.items()}
@@ -122,14 +141,14 @@ def read_records(connection: Connection, keys: Collection[Key]) -> Mapping[Key, 
     return records
 
 
-def _key_parameters(keys: Collection[Key]) -> dict[str, list[str]]:
+def _key_parameters(keys: Collection[AdvertiserKey]) -> dict[str, list[str]]:
     return {"domains": [key[0] for key in keys], "ids": [key[1] for key in keys]}
 
 
-def _record_from_row(row: Row[Any]) -> Record:
+def _record_from_row(row: Row[Any]) -> AccountRecord:
     # Another advertiser without a first date may have been there since the archive began.
     has_undated_peer = row.has_undated and row.first_shown is not None
-    return Record(
+    return AccountRecord(
         likeness=likeness(row.name, DomainName(row.domain)),
         share=(row.ads or 0) / (row.all_ads or 1),
         first_shown=row.first_shown,

@@ -20,8 +20,8 @@ from babel.languages import get_official_languages
 from cleanco import prepare_default_terms
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.text.folding import fold
-from ppcfetch.words import LOCALE, plain
+from ppcfetch.text.folding import fold_text
+from ppcfetch.words import LOCALE, sanitise_text
 
 MIN_LETTERS = 3
 """A shorter domain label proves nothing, so it is rated `SIMILAR` at best."""
@@ -79,11 +79,11 @@ class Likeness(IntEnum):
 @lru_cache(maxsize=10_000)
 def likeness(name: str | None, domain: DomainName) -> Likeness:
     """Rate how closely an advertiser's name matches the domain's label or the full domain."""
-    lowered = plain(name).lower()
-    ordinary = {word.lower() for word in _ORDINARY_WORD_PATTERN.findall(plain(name))}
+    lowered = sanitise_text(name).lower()
+    ordinary = {word.lower() for word in _ORDINARY_WORD_PATTERN.findall(sanitise_text(name))}
     label, full_domain = _normalise(domain.unicode.partition(".")[0]), _normalise(domain.unicode)
     best = max(
-        _compare_words(fold(spelling).split(), label, full_domain, ordinary)
+        _compare_words(fold_text(spelling).split(), label, full_domain, ordinary)
         for spelling in (lowered, lowered.translate(_SPELLED_OUT))
     )
     return best if len(label) >= MIN_LETTERS else min(best, Likeness.SIMILAR)
@@ -97,7 +97,7 @@ def brand_name(name: str | None, domain: DomainName) -> str:
     """
     if likeness(name, domain) < Likeness.BEGINS:
         return ""
-    words = plain(name).split()
+    words = sanitise_text(name).split()
     domain_forms = _normalise(domain.unicode), _normalise(domain.unicode.partition(".")[0])
     for spell in (str.lower, lambda word: word.lower().translate(_SPELLED_OUT)):
         spelled = [_normalise(spell(word)) for word in words]
@@ -184,4 +184,4 @@ def _native_country_names() -> Iterator[str]:
 
 
 def _normalise(text: str) -> str:
-    return fold(text).replace(" ", "")
+    return fold_text(text).replace(" ", "")

@@ -18,15 +18,15 @@ from ppcfetch.verdicts.names import Likeness
 
 YEAR = timedelta(days=330)
 """A little under a year: the archive drops older ads, so a steady advertiser may seem younger."""
-ESTABLISHED = timedelta(days=30)
+ESTABLISHED_AFTER = timedelta(days=30)
 """An advertiser is established once its ads span this long. Only then does its name count."""
-TOGETHER = timedelta(days=7)
+SAME_START_MARGIN = timedelta(days=7)
 """Advertisers whose first ads are at most this far apart count as having started together."""
-SETTLED = timedelta(days=90)
+MIN_OWNER_HISTORY = timedelta(days=90)
 """A newcomer is not suggested as the owner until its ads span this long."""
-AGENCY = 3
+MIN_AGENCY_DOMAINS = 3
 """With this many other domains, a large advertiser is more likely an agency than the owner."""
-LARGE = 0.1
+LARGE_FRACTION = 0.1
 """An advertiser is large if it has at least this fraction of a domain's ads."""
 _MAIN_FRACTION = 1 / 3
 """An unreviewed advertiser with this fraction of a domain's ads is one of its main advertisers."""
@@ -44,7 +44,7 @@ class Verdict(StrEnum):
     OTHER = "other"
 
 
-class Evidence(StrEnum):
+class VerdictBasis(StrEnum):
     """The basis of a verdict."""
 
     PERSON = "person"
@@ -57,7 +57,7 @@ class Evidence(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Said:
+class UserVerdict:
     """A verdict that a user gave."""
 
     verdict: Verdict
@@ -68,7 +68,7 @@ class Said:
 
 
 @dataclass(frozen=True, slots=True)
-class Record:
+class AccountRecord:
     """An advertiser's name match and ad history on a domain. Nothing depends on today's date."""
 
     likeness: Likeness = Likeness.NONE
@@ -96,14 +96,17 @@ class Record:
     @property
     def is_established(self) -> bool:
         """Whether it has advertised long enough for its name and `share` to be trusted."""
-        return self.paid_for >= ESTABLISHED
+        return self.paid_for >= ESTABLISHED_AFTER
 
     @property
     def follows_established(self) -> bool:
         """Whether it began over a week after an established advertiser, or may have done so."""
         if self.established_since is None:
             return False
-        return self.first_shown is None or self.first_shown > self.established_since + TOGETHER
+        return (
+            self.first_shown is None
+            or self.first_shown > self.established_since + SAME_START_MARGIN
+        )
 
     @property
     def is_newcomer(self) -> bool:
@@ -131,20 +134,20 @@ class Record:
         return self.likeness is Likeness.BEGINS and self.has_most_ads and self.paid_for >= YEAR
 
     @property
-    def proof(self) -> Evidence | None:
+    def proof(self) -> VerdictBasis | None:
         """The basis for treating it as the domain's own account, or None if there is none."""
         has_history = self.share and self.is_established and not self.is_newcomer
         if self.likeness is Likeness.SAME and has_history:
-            return Evidence.NAME
-        return Evidence.MAIN_PAYER if self.may_be_main and self.early_share * 2 > 1 else None
+            return VerdictBasis.NAME
+        return VerdictBasis.MAIN_PAYER if self.may_be_main and self.early_share * 2 > 1 else None
 
 
 @dataclass(frozen=True, slots=True)
-class Account:
+class AdvertiserAccount:
     """An advertiser of a domain, as one viewer sees it."""
 
-    record: Record = Record()
-    said: Said | None = None
+    record: AccountRecord = AccountRecord()
+    said: UserVerdict | None = None
     """The viewer's or their team's verdict, or else an operator's."""
     is_flagged: bool = False
     """Whether another user marked it as "somebody else". This never changes the verdict."""
@@ -152,12 +155,14 @@ class Account:
     @property
     def verdict(self) -> Verdict | None:
         """The verdict that applies for the viewer; None means "not reviewed"."""
-        return whose(self.said.verdict if self.said else None, is_proven=bool(self.record.proof))
+        return effective_verdict(
+            self.said.verdict if self.said else None, is_proven=bool(self.record.proof)
+        )
 
     @property
-    def evidence(self) -> Evidence | None:
+    def evidence(self) -> VerdictBasis | None:
         """The basis of the verdict, if there is one."""
-        return Evidence.PERSON if self.said else self.record.proof
+        return VerdictBasis.PERSON if self.said else self.record.proof
 
     @property
     def is_for_review(self) -> bool:
@@ -165,20 +170,24 @@ class Account:
         return self.said is None and (self.verdict is None or self.is_flagged)
 
 
-class Part(NamedTuple):
+class AdFraction(NamedTuple):
     """An advertiser's number of ads and the domain's total, within one date range."""
 
     ads: int
     all_ads: int
 
 
-def whose(said: Verdict | None, *, is_proven: bool) -> Verdict | None:
+def effective_verdict(said: Verdict | None, *, is_proven: bool) -> Verdict | None:
     """Return the user's verdict (`said`) if any, else `OWN` if ownership is proven, else None."""
     return said or (Verdict.OWN if is_proven else None)
 
 
 def advertises_for_owner(
-    verdict: Verdict | None, record: Record, parts: Sequence[Part] = (), *, at_client: bool = False
+    verdict: Verdict | None,
+    record: AccountRecord,
+    parts: Sequence[AdFraction] = (),
+    *,
+    at_client: bool = False,
 ) -> bool:
     """Return whether to present an advertiser's ads and offers as those of the domain's owner.
 
@@ -194,7 +203,9 @@ def advertises_for_owner(
     is_main = record.share >= _MAIN_FRACTION
     if not parts:
         return is_main
-    return any(ads / all_ads >= LARGE and (ads >= _MIN_ADS or is_main) for ads, all_ads in parts)
+    return any(
+        ads / all_ads >= LARGE_FRACTION and (ads >= _MIN_ADS or is_main) for ads, all_ads in parts
+    )
 
 
 def speaks_for_owner(verdict: Verdict | None, share: float) -> bool:
@@ -202,17 +213,19 @@ def speaks_for_owner(verdict: Verdict | None, share: float) -> bool:
     return verdict is not Verdict.OTHER if verdict else share >= _MAIN_FRACTION
 
 
-def suggest(record: Record, other_domains: int) -> Verdict:
+def suggest_verdict(record: AccountRecord, other_domains: int) -> Verdict:
     """Return the likeliest verdict, given how many other domains the advertiser has ads for."""
     if record.proof:
         return Verdict.OWN
     # A recent arrival needs the exact name, most of the ads and some history to be the owner.
     if record.is_unfamiliar:
         is_owner = record.likeness is Likeness.SAME and record.has_most_ads
-        return Verdict.OWN if is_owner and record.paid_for >= SETTLED else Verdict.OTHER
+        return Verdict.OWN if is_owner and record.paid_for >= MIN_OWNER_HISTORY else Verdict.OTHER
     # Small advertisers are unrelated, and so are short-lived ones without the exact name.
-    if record.share < LARGE or not (record.is_established or record.likeness is Likeness.SAME):
+    if record.share < LARGE_FRACTION or not (
+        record.is_established or record.likeness is Likeness.SAME
+    ):
         return Verdict.OTHER
-    if record.likeness or (record.has_most_ads and other_domains < AGENCY):
+    if record.likeness or (record.has_most_ads and other_domains < MIN_AGENCY_DOMAINS):
         return Verdict.OWN
     return Verdict.PARTNER if record.has_most_ads or record.paid_for >= YEAR else Verdict.OTHER

@@ -13,13 +13,13 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
-from ppcfetch.infrastructure.audit import Action, OperatorAction, note
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, record_audit
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.verdicts.rule import Said, Verdict
+from ppcfetch.verdicts.rule import UserVerdict, Verdict
 from ppcfetch.verdicts.team import is_in_team, is_team_domain
 
-Key = tuple[str, str]
+AdvertiserKey = tuple[str, str]
 """A domain and the ID of an advertiser."""
 
 MARKED_OTHER = """
@@ -82,7 +82,7 @@ WHERE domain = :domain AND {_user_or_team_sql(":user")} ORDER BY advertiser_id, 
 """)
 
 
-def seen_verdicts(condition: str) -> str:
+def viewer_verdicts_sql(condition: str) -> str:
     """Return SQL that selects the verdict that applies for `:viewer`, per domain and advertiser.
 
     That is the latest from the viewer or their team, else an operator's. A null viewer is an
@@ -97,7 +97,7 @@ def seen_verdicts(condition: str) -> str:
     """
 
 
-_DOMAIN_VERDICTS_SQL = seen_verdicts("domain = ANY(CAST(:domains AS text[]))")
+_DOMAIN_VERDICTS_SQL = viewer_verdicts_sql("domain = ANY(CAST(:domains AS text[]))")
 _SELECT_VERDICTS = planned_once(_DOMAIN_VERDICTS_SQL)
 _SELECT_VERDICT_VALUES = planned_once(f"""
 SELECT domain, advertiser_id, verdict FROM ({_DOMAIN_VERDICTS_SQL}) seen
@@ -109,20 +109,20 @@ WHERE domain = ANY(CAST(:domains AS text[])) AND verdict = 'other' AND set_by <>
 """)
 
 
-def read_said(
+def read_user_verdicts(
     connection: Connection, domains: Collection[str], viewer: int | None
-) -> Mapping[Key, Said]:
+) -> Mapping[AdvertiserKey, UserVerdict]:
     """Return the user verdicts that apply for the viewer on these domains, with author and time."""
     rows = connection.execute(_SELECT_VERDICTS, {"domains": list(domains), "viewer": viewer}).all()
     return {
-        (domain, advertiser): Said(_VERDICT_BY_VALUE[verdict], set_by, set_at, by_operator)
+        (domain, advertiser): UserVerdict(_VERDICT_BY_VALUE[verdict], set_by, set_at, by_operator)
         for domain, advertiser, verdict, set_by, set_at, by_operator, _is_trusted in rows
     }
 
 
 def read_given_verdicts(
-    connection: Connection, keys: Collection[Key], viewer: int | None
-) -> dict[Key, Verdict | None]:
+    connection: Connection, keys: Collection[AdvertiserKey], viewer: int | None
+) -> dict[AdvertiserKey, Verdict | None]:
     """Return the user verdicts that apply for the viewer, omitting keys that have none."""
     requested = set(keys)
     parameters = {"domains": list({domain for domain, _advertiser in requested}), "viewer": viewer}
@@ -134,7 +134,9 @@ def read_given_verdicts(
     }
 
 
-def read_flagged(connection: Connection, domains: Collection[str], viewer: int) -> frozenset[Key]:
+def read_flagged(
+    connection: Connection, domains: Collection[str], viewer: int
+) -> frozenset[AdvertiserKey]:
     """Return the domains' advertisers that other users have marked as "somebody else"."""
     rows = connection.execute(_SELECT_FLAGGED, {"domains": list(domains), "viewer": viewer})
     return frozenset((domain, advertiser) for domain, advertiser in rows.all())
@@ -189,16 +191,16 @@ def remove_marks(connection: Connection, advertiser_id: str, action: OperatorAct
 
 
 def note_removed_mark(
-    connection: Connection, action: OperatorAction, key: Key, set_by: int
+    connection: Connection, action: OperatorAction, key: AdvertiserKey, set_by: int
 ) -> None:
     """Write to the audit log that an operator removed a user's "somebody else" verdict."""
     domain, advertiser_id = key
     detail = f"{advertiser_id}: other, set by user {set_by}"
     entry = replace(action, reason="; ".join(filter(None, (detail, action.reason))))
-    note(connection, entry, verdicts_target(DomainName(domain)))
+    record_audit(connection, entry, verdicts_target(DomainName(domain)))
 
 
-def count_for_team(connection: Connection, user_id: int) -> None:
+def share_verdicts_with_team(connection: Connection, user_id: int) -> None:
     """Share a team member's existing verdicts with the team."""
     connection.execute(_SHARE_WITH_TEAM, {"user": user_id})
 
@@ -208,7 +210,7 @@ def verdicts_target(domain: DomainName) -> str:
     return f"verdicts {domain.name}"
 
 
-def version_of(domain: str) -> str:
+def verdicts_version_sql(domain: str) -> str:
     """Return SQL for a string that changes with the verdicts that anonymous visitors see."""
     return f"""(
         SELECT concat(count(*), ' ', sum(extract(epoch FROM set_at)))
@@ -228,21 +230,21 @@ class PostgresVerdicts:
 
     def remove(self, domain: DomainName, advertiser_id: str, user_id: int | None = None) -> None:
         """Delete a user's verdict on an advertiser, or everybody's if `user_id` is None."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             _write_verdict(connection, domain, advertiser_id, verdict=None, user_id=user_id)
 
     def change(
         self, domain: DomainName, advertiser_id: str, verdict: Verdict | None, user_id: int
     ) -> None:
         """Like `set`, but the advertiser needs no ads for the domain, and None deletes."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             _write_verdict(connection, domain, advertiser_id, verdict=verdict, user_id=user_id)
 
     def set_all(
         self, advertisers: Collection[tuple[DomainName, str]], verdict: Verdict, user_id: int
     ) -> None:
         """Store a verdict for all (domain, advertiser ID) pairs atomically. Raises: NotFound."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             for domain, advertiser_id in sorted(advertisers, key=lambda key: (key[0].name, key[1])):
                 parameters = {"domain": domain.name, "advertiser": advertiser_id}
                 if not connection.scalar(_SELECT_ADVERTISES, parameters):
@@ -267,12 +269,12 @@ def _write_verdict(
     }
     connection.execute(_COPY_VERDICT_TO_TEAM, parameters)
     changes = [
-        (Action.REMOVE_VERDICT, f"{row.verdict}, set by user {row.set_by}")
+        (AuditAction.REMOVE_VERDICT, f"{row.verdict}, set by user {row.set_by}")
         for row in connection.execute(_DELETE_DIFFERING_VERDICTS, parameters)
     ]
     if verdict and connection.execute(_UPSERT_VERDICT, parameters).rowcount:
-        changes.append((Action.SET_VERDICT, verdict.value))
+        changes.append((AuditAction.SET_VERDICT, verdict.value))
     actor = "a program" if user_id is None else f"user {user_id}"
     for action, detail in changes:
         entry = OperatorAction(actor, action, f"{advertiser_id}: {detail}")
-        note(connection, entry, verdicts_target(domain))
+        record_audit(connection, entry, verdicts_target(domain))

@@ -3,10 +3,10 @@
 from collections.abc import Iterator, Mapping
 
 from ppcfetch.verdicts.names import Likeness
-from ppcfetch.verdicts.rule import TOGETHER, Record, Verdict
+from ppcfetch.verdicts.rule import SAME_START_MARGIN, AccountRecord, Verdict
 from ppcfetch.words import _, duration
 
-VERDICTS: Mapping[Verdict | None, str] = {
+VERDICT_LABELS: Mapping[Verdict | None, str] = {
     Verdict.OWN: _("Own account"),
     Verdict.PARTNER: _("Partner"),
     Verdict.OTHER: _("Somebody else"),
@@ -19,7 +19,7 @@ _LIKENESS_LABELS = {
 }
 
 
-def facts_of(record: Record) -> Iterator[str]:
+def verdict_reasons(record: AccountRecord) -> Iterator[str]:
     """Yield the reasons for a verdict or suggestion, such as "name matches the domain"."""
     if record.likeness:
         yield _LIKENESS_LABELS[record.likeness]
@@ -32,7 +32,7 @@ def facts_of(record: Record) -> Iterator[str]:
     percent = _format_percent(record.share)
     if not (record.first_shown and record.last_shown):
         yield _("ran {} of the ads").format(percent)
-    elif record.paid_for < TOGETHER:
+    elif record.paid_for < SAME_START_MARGIN:
         yield _("ran {} of the ads, in less than a week").format(percent)
     else:
         yield _("ran {} of the ads, for about {}").format(percent, duration(record.paid_for))

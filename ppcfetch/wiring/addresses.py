@@ -27,7 +27,7 @@ DEMO_RIVALS = ("cobblecrow.example", "fernhide.example", "stout-welt.example")
 DEMO_CLIENT = "tarnside.example"
 """The shop that the demo's user works for, which competes with `DEMO_RIVALS`."""
 DEMO_EMAIL, DEMO_LIST = "demo@ppcfetch.example", "Tarnside Boots"
-EXAMPLES = (
+EXAMPLE_DOMAINS = (
     DEMO_RIVALS[0],
     DEMO_CLIENT,
     DEMO_RIVALS[2],

@@ -22,8 +22,8 @@ from ppcfetch.infrastructure.redis.connections import Connections
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.alarms import Alarms
 from ppcfetch.operations.jobs import JobViews
-from ppcfetch.operations.ledger import Books, read_books
-from ppcfetch.operations.servers import Finding, database_facts, examine_servers, redis_facts
+from ppcfetch.operations.ledger import LedgerSnapshot, read_ledger_snapshot
+from ppcfetch.operations.servers import Diagnosis, database_facts, examine_servers, redis_facts
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.queue.postgres.dead_jobs import PostgresDeadJobs
 from ppcfetch.queue.postgres.pauses import PostgresPauses
@@ -37,7 +37,7 @@ from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.connections import make_alarms, open_engine, open_redis
 from ppcfetch.wiring.kinds import KINDS
 
-PATIENCE = timedelta(seconds=2)
+COMMAND_REDIS_TIMEOUT = timedelta(seconds=2)
 """How long a command waits for Redis."""
 
 
@@ -64,9 +64,9 @@ class CommandServices:
     inspector: RedisInspector
     audit: PostgresAudit
     alarms: Alarms
-    read_books: Callable[[], Books]
+    read_books: Callable[[], LedgerSnapshot]
     """Reads the jobs in PostgreSQL and their messages in Redis, to compare them."""
-    examine_servers: Callable[[], list[Finding]]
+    examine_servers: Callable[[], list[Diagnosis]]
 
 
 @contextmanager
@@ -82,7 +82,7 @@ def open_commands(
     with ExitStack() as stack:
         open_pool = partial(open_engine, stack, addresses.database, "ppcfetch command", size=2)
         reading, writing = open_pool(read_only=True), open_pool()
-        clients = open_redis(stack, addresses.redis, patience=PATIENCE)
+        clients = open_redis(stack, addresses.redis, patience=COMMAND_REDIS_TIMEOUT)
         services, reason = command_services(settings, reading, writing, clients), ""
         if not even_if_outdated:
             with suppress(DatabaseUnavailable):
@@ -115,7 +115,7 @@ def command_services(
         inspector=RedisInspector(redis, keys),
         audit=PostgresAudit(writing),
         alarms=make_alarms(reading, clients, settings),
-        read_books=partial(read_books, reading, redis),
+        read_books=partial(read_ledger_snapshot, reading, redis),
         examine_servers=partial(
             examine_servers,
             partial(database_facts, writing, reading),

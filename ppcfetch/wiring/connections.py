@@ -17,7 +17,7 @@ from ppcfetch.archive.egress import Proxy
 from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
 from ppcfetch.archive.sources.client import Pay
 from ppcfetch.archive.sources.clients import CLIENTS
-from ppcfetch.archive.sources.source import DEADLINE
+from ppcfetch.archive.sources.source import ARCHIVE_TIMEOUT
 from ppcfetch.archive.transport import Transport
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ConfigurationError
@@ -28,20 +28,25 @@ from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.infrastructure.embedded import running
 from ppcfetch.infrastructure.redis.connections import Connections, connect
 from ppcfetch.infrastructure.redis.keys import Keys
-from ppcfetch.operations.alarms import Alarms, causes
+from ppcfetch.operations.alarms import Alarms, build_alarm_causes
 from ppcfetch.operations.database_alarm import DatabaseAlarm
 from ppcfetch.operations.idleness import quiet_alarms
-from ppcfetch.operations.monitoring.alarm_news import AlarmWebhook, Post, by_all, mail
+from ppcfetch.operations.monitoring.alarm_news import (
+    AlarmSender,
+    AlarmWebhook,
+    combine_senders,
+    mail_alarm,
+)
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from ppcfetch.settings import Settings
 from ppcfetch.settings.parsing import mail_addresses
 from ppcfetch.wiring.addresses import find_source, source_key
 
-MAX_BLOCK = timedelta(seconds=2)
+MAX_STREAM_BLOCK = timedelta(seconds=2)
 """The longest blocking read from a Redis stream."""
-MAX_ANSWER = timedelta(seconds=5)
-MIN_ANSWER = timedelta(milliseconds=500)
-REST_AFTER_CHANGE = timedelta(seconds=30)
+MAX_REDIS_TIMEOUT = timedelta(seconds=5)
+MIN_REDIS_TIMEOUT = timedelta(milliseconds=500)
+FORMAT_CHANGE_COOLDOWN = timedelta(seconds=30)
 """How long the archive counts as unavailable when its response format seems to have changed."""
 PAGE_LOG_KEPT = timedelta(days=14)
 
@@ -76,8 +81,8 @@ def open_engine(  # noqa: PLR0913 - keywords with defaults
 
 def open_redis(stack: ExitStack, url: str, *, patience: timedelta) -> Connections:
     """Return Redis clients whose timeout is `patience`, clamped to between 0.5 and 5 seconds."""
-    timeout = max(min(MAX_ANSWER, patience), MIN_ANSWER)
-    clients = connect(url, block=MAX_BLOCK, answer=timeout)
+    timeout = max(min(MAX_REDIS_TIMEOUT, patience), MIN_REDIS_TIMEOUT)
+    clients = connect(url, block=MAX_STREAM_BLOCK, answer=timeout)
     stack.callback(clients.close)
     return clients
 
@@ -116,7 +121,7 @@ def open_client(  # noqa: PLR0913 - half are keyword-only
         make_client(
             on_extra=limiter.charge,
             is_on_trial=limiter.is_on_trial,
-            rest_after_change=REST_AFTER_CHANGE,
+            rest_after_change=FORMAT_CHANGE_COOLDOWN,
         )
         if limiter
         else make_client()
@@ -132,24 +137,24 @@ def _client_factory(settings: Settings, url: str, pay: Pay | None) -> Callable[.
         return partial(ArchiveClient, url)
     # A job may wait for one lease period before its request, and must still finish before it counts
     # as stalled.
-    deadline = max(settings.limits.stall - settings.limits.lease, DEADLINE)
+    deadline = max(settings.limits.stall - settings.limits.lease, ARCHIVE_TIMEOUT)
     return partial(
         CLIENTS[source.name],
         source,
         source_key(settings, source),
         pay=pay,
         deadline=deadline,
-        stop_within=min(settings.limits.lease / 2, DEADLINE),
+        stop_within=min(settings.limits.lease / 2, ARCHIVE_TIMEOUT),
     )
 
 
 def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarms:
     """Return the alarms, which workers evaluate and commands display."""
     lease, folder = settings.limits.lease, settings.data_dir / "postgres"
-    post = poster(settings)
+    post = make_alarm_sender(settings)
     return Alarms(
         engine,
-        causes(
+        build_alarm_causes(
             engine,
             redis.rest,
             lease=lease,
@@ -169,18 +174,20 @@ def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarm
 
 def make_database_alarm(redis: Connections, settings: Settings) -> DatabaseAlarm:
     """Return the alarm for an unavailable database, which every process needs."""
-    return DatabaseAlarm(redis.rest, Keys(), patience=settings.limits.lease, post=poster(settings))
+    return DatabaseAlarm(
+        redis.rest, Keys(), patience=settings.limits.lease, post=make_alarm_sender(settings)
+    )
 
 
-def poster(settings: Settings) -> Post | None:
+def make_alarm_sender(settings: Settings) -> AlarmSender | None:
     """Return a function that sends alarms by webhook and e-mail; None if neither is configured."""
-    senders: list[Post] = []
+    senders: list[AlarmSender] = []
     if settings.alarm_url:
         senders.append(AlarmWebhook(settings.alarm_url.get_secret_value()))
     if settings.alarm_mail and settings.mail_server:
         addresses = mail_addresses(settings.alarm_mail)
-        senders += [partial(mail, settings.mail_server, address) for address in addresses]
-    return by_all(senders, f"{settings.links_to}/ops") if senders else None
+        senders += [partial(mail_alarm, settings.mail_server, address) for address in addresses]
+    return combine_senders(senders, f"{settings.links_to}/ops") if senders else None
 
 
 def pruner(engine: Engine, settings: Settings, *, skip: int = 0) -> Pruner:

@@ -10,9 +10,9 @@ from functools import partial
 from ppcfetch.archive.pace import Lane
 from ppcfetch.infrastructure.database.engine import Engine
 from ppcfetch.infrastructure.redis.connections import Connections
-from ppcfetch.infrastructure.redis.keys import PICTURES, SCRIPTS
-from ppcfetch.operations.console.activity import LastHour
-from ppcfetch.operations.console.overview import Overview, read_overview
+from ppcfetch.infrastructure.redis.keys import PICTURE_LANE_KEYS, SCRIPT_LANE_KEYS
+from ppcfetch.operations.console.activity import ThroughputReader
+from ppcfetch.operations.console.overview import ConsoleOverview, read_overview
 from ppcfetch.operations.explain import Explanation, explain_job, explain_jobs
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.settings import Settings
@@ -24,7 +24,7 @@ class Console:
     """The services available to the console's views."""
 
     commands: CommandServices
-    overview: Callable[[], Overview]
+    overview: Callable[[], ConsoleOverview]
     explain_job: Callable[[int], Explanation]
     explain_jobs: Callable[[Sequence[int]], Sequence[Explanation]]
 
@@ -38,12 +38,14 @@ def make_console(
     # Each lane (kind of request to the ad archive) has its own rate limit state in Redis.
     lanes = {
         Lane.SEARCHES: inspector,
-        Lane.PICTURES: RedisInspector(redis.rest, PICTURES),
-        Lane.SCRIPTS: RedisInspector(redis.rest, SCRIPTS),
+        Lane.PICTURES: RedisInspector(redis.rest, PICTURE_LANE_KEYS),
+        Lane.SCRIPTS: RedisInspector(redis.rest, SCRIPT_LANE_KEYS),
     }
     return Console(
         commands=commands,
-        overview=partial(read_overview, reading, lanes, commands.alarms, LastHour(), lease=lease),
+        overview=partial(
+            read_overview, reading, lanes, commands.alarms, ThroughputReader(), lease=lease
+        ),
         explain_job=lambda job: explain_job(
             reading, inspector, settings, job, broken=commands.examine_servers()
         ),

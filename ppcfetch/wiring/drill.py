@@ -14,9 +14,9 @@ from contextlib import suppress
 from datetime import timedelta
 
 from ppcfetch.archive.postgres.country import country_of_checks
-from ppcfetch.archive.postgres.origin import Origin, read_origin, require_same_country
+from ppcfetch.archive.postgres.origin import DataOrigin, read_origin, require_same_country
 from ppcfetch.errors import NotAllowedNow, PpcFetchError
-from ppcfetch.infrastructure.database.engine import Engine, maintenance_engine, translated
+from ppcfetch.infrastructure.database.engine import Engine, maintenance_engine, translate_db_errors
 from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.infrastructure.redis.connections import Connections
 from ppcfetch.settings import Settings
@@ -47,13 +47,13 @@ def _read_country_unless_drill(settings: Settings) -> str | None:
     """Return the country to search in, or None for all. Raises: NotAllowedNow in a drill."""
     from ppcfetch.wiring.local_stack import running_database  # noqa: PLC0415 - only for commands
 
-    origin, country = Origin(), settings.only_country
+    origin, country = DataOrigin(), settings.only_country
     if settings.database_url is None and not (settings.data_dir / "postgres").is_dir():
         return country
     with (
         suppress(PpcFetchError),
         running_database(settings) as url,
-        translated(),
+        translate_db_errors(),
         maintenance_engine(url, silence=_DATABASE_TIMEOUT).connect() as connection,
     ):
         origin = read_origin(connection)

@@ -20,10 +20,10 @@ from pathlib import Path
 
 import structlog
 
-from ppcfetch.content.model import missing_part
+from ppcfetch.content.model import ocr_install_advice
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure import logs
-from ppcfetch.infrastructure.database import WAITING
+from ppcfetch.infrastructure.database import DB_WAIT_MESSAGE
 from ppcfetch.infrastructure.embedded import folder as files
 from ppcfetch.infrastructure.embedded import running
 from ppcfetch.infrastructure.embedded.installed import postgres_servers, stream_servers
@@ -38,7 +38,7 @@ from ppcfetch.infrastructure.embedded.supervisor import (
 )
 from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from ppcfetch.infrastructure.embedded.wheels import require_local
-from ppcfetch.infrastructure.memory import fill_gaps, release_memory
+from ppcfetch.infrastructure.memory import fill_heap_gaps, release_memory
 from ppcfetch.pool import Pool
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import (
@@ -137,7 +137,7 @@ class LocalStack:
     def run_once(self, name: str, module: str, *arguments: str, is_shown: bool = True) -> list[str]:
         """Run a module to completion and return its output lines; `is_shown` also prints them."""
         program = self._program(name, module, *arguments)
-        return self._supervisor.run_once(program, is_shown=is_shown, notices=(WAITING,))
+        return self._supervisor.run_once(program, is_shown=is_shown, notices=(DB_WAIT_MESSAGE,))
 
     def look_after_servers(self) -> None:
         """Restart an embedded server that has died; it keeps its data and address.
@@ -187,7 +187,7 @@ class LocalStack:
     def _start_transcriber(self) -> None:
         if not may_transcribe(self._settings):
             return
-        missing = missing_part()
+        missing = ocr_install_advice()
         if self._ocr_lock is not None:
             if missing:
                 self._print_line("Installing RapidOCR in the background, to read pictures …")
@@ -267,7 +267,7 @@ def _import_shared_code() -> None:
         for module in _SHARED_CODE:
             import_module(module)
         gc.collect()
-        fill_gaps()  # A child that allocated in a gap of the heap would copy the whole page.
+        fill_heap_gaps()  # A child that allocated in a gap of the heap would copy the whole page.
         release_memory()
 
 

@@ -12,25 +12,31 @@ import structlog
 
 from ppcfetch.archive.client import ArchiveClient
 from ppcfetch.archive.postgres.country import choose_country, is_country_final, read_only_country
-from ppcfetch.archive.postgres.origin import AdKind, Origin, note_source, read_kind, read_origin
+from ppcfetch.archive.postgres.origin import (
+    AdKind,
+    DataOrigin,
+    read_kind,
+    read_origin,
+    record_source,
+)
 from ppcfetch.archive.sources.source import Source
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.fetching.refresh.postgres.hold import GuardedPauses, ReleasePauses
 from ppcfetch.infrastructure.clock import Clock
-from ppcfetch.infrastructure.database.engine import Engine, translated
+from ppcfetch.infrastructure.database.engine import Engine, translate_db_errors
 from ppcfetch.operations.verification import forget_verification
 from ppcfetch.queue.postgres.pauses import PostgresPauses
-from ppcfetch.queue.worker_ports import Handler, Run, until_answered
+from ppcfetch.queue.worker_ports import Handler, JobRun, retry_while_leased
 
 
-def start_with(database: Engine, source: Source) -> Origin:
+def register_source(database: Engine, source: Source) -> DataOrigin:
     """Record the source at startup, and return the origin. Raises: DatabaseUnavailable.
 
     A change of source discards the last `archive verify` result. A database with no country and no
     check yet adopts the source's country. That happens only at startup, or a running worker would
     undo a later choice of all countries in `ppcfetch setup`.
     """
-    with translated(), database.begin() as connection:
+    with translate_db_errors(), database.begin() as connection:
         if source.only_country and not (
             source.is_invented and read_kind(connection) is AdKind.REAL
         ):
@@ -39,17 +45,17 @@ def start_with(database: Engine, source: Source) -> Origin:
         # If no source is recorded yet, only a paid provider counts as a change.
         if source.is_billed if previous is None else previous.name != source.name:
             forget_verification(connection)
-        return note_source(connection, source)
+        return record_source(connection, source)
 
 
-def refuse_unread_country(database: Engine, mistake: str) -> None:
+def refuse_mistyped_country(database: Engine, mistake: str) -> None:
     """Raise ConfigurationError if a mistyped setting would let a first check read all countries.
 
     `mistake` comes from `why_country_is_unread`, and is usually empty.
     """
     if not mistake:
         return
-    with translated(), database.connect() as connection:
+    with translate_db_errors(), database.connect() as connection:
         if not read_only_country(connection) and not is_country_final(connection):
             harm = "A mistyped line would tie this database to all countries for good."
             raise ConfigurationError(f"{harm} {mistake}")
@@ -63,24 +69,24 @@ def open_pauses(database: Engine, source: Source, on_release: Callable[[], None]
     """
     if not source.address:
         return ReleasePauses(database)
-    origin = start_with(database, source)
+    origin = register_source(database, source)
     if origin.warning and not origin.drill:
         structlog.get_logger().error("source.refused", message=origin.warning)
     return GuardedPauses(database, source, on_release)
 
 
-def in_country_of(
+def with_database_country(
     database: Engine, archive: ArchiveClient, clock: Clock, handler: Handler
 ) -> Handler:
     """Wrap a job handler so that each run first sets the client to the database's country."""
 
     def read_country() -> str | None:
-        with translated(), database.begin() as connection:
+        with translate_db_errors(), database.begin() as connection:
             return read_only_country(connection)
 
     @wraps(handler)
-    def handle(run: Run) -> Iterator[object]:
-        archive.only_country = until_answered(run, clock, read_country)
+    def handle(run: JobRun) -> Iterator[object]:
+        archive.only_country = retry_while_leased(run, clock, read_country)
         yield from handler(run)
 
     return handle

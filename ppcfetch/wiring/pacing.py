@@ -11,7 +11,7 @@ from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 
-from ppcfetch.archive.pace import ORDINARY_SEARCHES, Lane, Plan, note_plan
+from ppcfetch.archive.pace import DEFAULT_SEARCH_CEILING, Lane, PaceLimits, record_pace_limits
 from ppcfetch.archive.postgres.blocks import forget_search_blocks
 from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.archive.postgres.quota import choose_provider, read_quota
@@ -20,44 +20,48 @@ from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
 from ppcfetch.archive.rate_limit.shared import RateRules, RedisRateLimiter
 from ppcfetch.fetching.permits.gate import Gate
 from ppcfetch.infrastructure.clock import Clock
-from ppcfetch.infrastructure.database.engine import Engine, translated
+from ppcfetch.infrastructure.database.engine import Engine, translate_db_errors
 from ppcfetch.infrastructure.redis.connections import Connections
-from ppcfetch.infrastructure.redis.keys import PICTURES, SCRIPTS, Keys
+from ppcfetch.infrastructure.redis.keys import PICTURE_LANE_KEYS, SCRIPT_LANE_KEYS, Keys
 from ppcfetch.pool import Pool
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import find_source, is_invented
 
-FIRST_REST = timedelta(minutes=15)
-SEARCHES_AT_ONCE = 5
+FIRST_BLOCK_COOLDOWN = timedelta(minutes=15)
+SEARCH_BURST = 5
 """The burst size for searches at the default rate: enough for a domain with 400 ads."""
-PREVIEWS_AT_ONCE = 24
+PICTURE_BURST = 24
 """The burst size for pictures: about one web page of ads."""
-SCRIPTS_A_PICTURE = 0.4
+SCRIPT_RATE_FACTOR = 0.4
 """Scripts get this fraction of the picture rate: their host blocks two a second in minutes."""
-NO_BURST = 1.1
+MIN_SCRIPT_BURST = 1.1
 """The smallest bucket: one request, plus a fraction as users' head start over bulk jobs."""
-NO_LIMIT = 1000
+FULL_BUCKET_RATE = 1000
 """At this many searches a second or more, a new bucket starts full so that no job waits for it."""
 
-_REDIS_KEYS = {Lane.SEARCHES: Keys(), Lane.PICTURES: PICTURES, Lane.SCRIPTS: SCRIPTS}
+_REDIS_KEYS = {
+    Lane.SEARCHES: Keys(),
+    Lane.PICTURES: PICTURE_LANE_KEYS,
+    Lane.SCRIPTS: SCRIPT_LANE_KEYS,
+}
 
 Limiters = Mapping[Lane, PoliteRateLimiter]
 
 
-def plan_of(settings: Settings) -> Plan:
+def build_pace_limits(settings: Settings) -> PaceLimits:
     """Return the configured limits. Cooldowns default to long unless the archive is an emulator."""
     cooldown = None
     if settings.block_rest_minutes is not None:
         cooldown = timedelta(minutes=settings.block_rest_minutes)
     elif settings.is_cautious or (settings.source_address and not is_invented(settings)):
-        cooldown = FIRST_REST
+        cooldown = FIRST_BLOCK_COOLDOWN
     picture_rate = settings.pictures_per_second
     rates = {
         Lane.SEARCHES: settings.requests_per_second,
         Lane.PICTURES: picture_rate,
-        Lane.SCRIPTS: picture_rate and picture_rate * SCRIPTS_A_PICTURE,
+        Lane.SCRIPTS: picture_rate and picture_rate * SCRIPT_RATE_FACTOR,
     }
-    plan = Plan(
+    plan = PaceLimits(
         settings.egresses,
         rates,
         settings.requests_per_day,
@@ -65,7 +69,7 @@ def plan_of(settings: Settings) -> Plan:
         interactive_pages=settings.interactive_pages,
         bulk_pages=settings.budget_of(Pool.BULK).pages,
         is_billed=settings.is_billed,
-        ordinary_searches=settings.ask_above_pages or ORDINARY_SEARCHES,
+        ordinary_searches=settings.ask_above_pages or DEFAULT_SEARCH_CEILING,
     )
     reserve = _lane_rules(settings, plan, Lane.SEARCHES).reserve_at(
         settings.requests_per_second or 0
@@ -81,12 +85,12 @@ def publish_limits(
     A new provider or key resets blocks and buckets. A worker whose source or country does not
     match the database runs no jobs, so it stores nothing.
     """
-    plan = plan_of(settings)
-    with translated(), database.begin() as connection:
+    plan = build_pace_limits(settings)
+    with translate_db_errors(), database.begin() as connection:
         origin = read_origin(connection)
         if origin.kind and not origin.accepts(find_source(settings)):
             return
-        note_plan(connection, plan)
+        record_pace_limits(connection, plan)
         provider = settings.source if plan.is_billed else None
         key = settings.source_key and settings.source_key.get_secret_value()
         if is_changed := choose_provider(connection, provider, key or None):
@@ -100,7 +104,7 @@ def open_limiters(
 ) -> Limiters:
     """Publish the limits, and return a limiter for each lane. `consumer` is the worker's name."""
     publish_limits(settings, database, redis, clock, consumer=consumer)
-    plan = plan_of(settings)
+    plan = build_pace_limits(settings)
     buckets = partial(_buckets, settings, database, redis, clock, consumer=consumer)
 
     def limiter(lane: Lane) -> PoliteRateLimiter:
@@ -120,7 +124,7 @@ def open_gate(
 ) -> Gate:
     """Return the gate, which decides which waiting job may send the next search."""
     buckets = _buckets(settings, database, redis, clock, lane=Lane.SEARCHES, consumer=consumer)
-    return Gate(database, buckets, plan_of(settings))
+    return Gate(database, buckets, build_pace_limits(settings))
 
 
 def _buckets(
@@ -132,7 +136,7 @@ def _buckets(
     lane: Lane,
     consumer: str,
 ) -> RedisRateLimiter:
-    plan = plan_of(settings)
+    plan = build_pace_limits(settings)
     rules = _lane_rules(settings, plan, lane)
     is_billed = plan.is_billed and not lane.is_preview
     return RedisRateLimiter(
@@ -148,14 +152,14 @@ def _buckets(
 
 
 def _provider_limits(
-    database: Engine, plan: Plan, rules: RateRules
+    database: Engine, plan: PaceLimits, rules: RateRules
 ) -> tuple[float | None, RateRules]:
     """Return the search rate and bucket rules that the provider's quota currently allows.
 
     The rate is None until the quota is known, since a guess would set the bucket's size. Searches
     are suspended until then anyway.
     """
-    with translated(), database.connect() as connection:
+    with translate_db_errors(), database.connect() as connection:
         quota = read_quota(connection)
     if quota is None or quota.ends_at is None:
         return None, rules
@@ -165,18 +169,18 @@ def _provider_limits(
     return plan.rates[Lane.SEARCHES], rules
 
 
-def _lane_rules(settings: Settings, plan: Plan, lane: Lane) -> RateRules:
+def _lane_rules(settings: Settings, plan: PaceLimits, lane: Lane) -> RateRules:
     # With long cooldowns, a reduced rate recovers day by day instead of with each response.
     rules = RateRules(recovery=0, longest_rest=plan.first_rest) if plan.first_rest else RateRules()
     # Limit the trial request after a cooldown: if its worker dies, all others wait for it.
     rules = replace(rules, trial=min(rules.trial, settings.limits.lease / 2))
     if lane is Lane.SCRIPTS:
-        return replace(rules, burst=max(NO_BURST, plan.rates[lane] or 0))
+        return replace(rules, burst=max(MIN_SCRIPT_BURST, plan.rates[lane] or 0))
     if lane is Lane.PICTURES:
-        rules = replace(rules, burst=PREVIEWS_AT_ONCE)
+        rules = replace(rules, burst=PICTURE_BURST)
         is_default = settings.previews_per_second is None
         return replace(rules, reserve=0.93, starts_full=True) if is_default else rules
     # "Cautious" means that the archive may be Google's own and no rate is configured.
     if settings.is_cautious:
-        return replace(rules, burst=SEARCHES_AT_ONCE, reserve=0.75, starts_full=True)
-    return replace(rules, starts_full=(plan.rates[lane] or 0) >= NO_LIMIT)
+        return replace(rules, burst=SEARCH_BURST, reserve=0.75, starts_full=True)
+    return replace(rules, starts_full=(plan.rates[lane] or 0) >= FULL_BUCKET_RATE)

@@ -9,10 +9,10 @@ from ppcfetch.archive.rate_limit.billed import update_quota
 from ppcfetch.archive.sources.client import ProviderClient
 from ppcfetch.infrastructure.database.engine import Engine
 from ppcfetch.infrastructure.database.restored import is_drill
-from ppcfetch.queue.sweep import attempt
+from ppcfetch.queue.sweep import try_chore
 
 
-def follow_account(
+def start_quota_updates(
     database: Engine, client: ArchiveClient, *, then: Callable[[], None]
 ) -> Callable[[], None]:
     """Update the quota now, in a thread, and return a callback that updates it again when due.
@@ -28,10 +28,10 @@ def follow_account(
             update_quota(database, client.account, force=force)
 
     first_update = partial(update, force=True)
-    Thread(target=attempt, args=["account", first_update], name="account", daemon=True).start()
+    Thread(target=try_chore, args=["account", first_update], name="account", daemon=True).start()
 
     def update_if_due() -> None:
-        attempt("account", update)
+        try_chore("account", update)
         then()
 
     return update_if_due

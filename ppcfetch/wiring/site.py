@@ -54,7 +54,7 @@ from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.connections import make_alarms, open_engine, open_redis
 from ppcfetch.wiring.console import Console, make_console
 
-PATIENCE = timedelta(seconds=1)
+SITE_REDIS_TIMEOUT = timedelta(seconds=1)
 """How long a request waits for Redis. After a timeout, a worker publishes the job later."""
 _READERS_IDLE_SECONDS = 60
 """Idle connections outlast a user's pause between pages, as new ones must replan every query."""
@@ -129,7 +129,7 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
         open_pool = partial(open_engine, stack, addresses.database, "ppcfetch site", size=threads)
         reading = open_pool(read_only=True, idle_seconds=_READERS_IDLE_SECONDS)
         writing = open_pool()
-        clients = open_redis(stack, addresses.redis, patience=PATIENCE)
+        clients = open_redis(stack, addresses.redis, patience=SITE_REDIS_TIMEOUT)
         redis = clients.rest
         publisher = RedisPublisher(redis, Keys())
         probe = ConnectionProbe(addresses.database)

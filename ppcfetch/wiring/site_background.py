@@ -9,18 +9,18 @@ from ppcfetch.infrastructure.database.releases import with_release
 from ppcfetch.infrastructure.mail import send
 from ppcfetch.infrastructure.memory import RELEASE_EVERY, limit_free_memory, release_memory
 from ppcfetch.infrastructure.redis.keys import Keys
-from ppcfetch.operations.monitoring.background import repeating, watch_without_workers
+from ppcfetch.operations.monitoring.background import repeat_in_background, watch_without_workers
 from ppcfetch.operations.monitoring.shared_counts import sharing_counts
 from ppcfetch.operations.running_releases import SITE_CONNECTION
-from ppcfetch.operations.shared_settings import note_settings
-from ppcfetch.queue.lease import Holder
+from ppcfetch.operations.shared_settings import record_shared_settings
+from ppcfetch.queue.lease import LeaseHolder
 from ppcfetch.queue.redis.consumers import this_process
-from ppcfetch.queue.sweep import TURN_IN_ROUNDS, attempt
+from ppcfetch.queue.sweep import SWEEP_LOCK_ROUNDS, try_chore
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.connections import make_alarms, open_engine, open_redis
 from ppcfetch.wiring.drill import watch_database
-from ppcfetch.wiring.site import PATIENCE
+from ppcfetch.wiring.site import SITE_REDIS_TIMEOUT
 
 _ROUNDS_TO_PRUNE = 20
 """Old mail and unconfirmed accounts are deleted once in this many maintenance rounds.
@@ -35,24 +35,28 @@ def site_background(settings: Settings) -> Iterator[None]:
     with ExitStack() as stack:
         application = with_release(SITE_CONNECTION)
         engine = open_engine(stack, addresses.database, application, size=1, ping=False)
-        redis = open_redis(stack, addresses.redis, patience=PATIENCE)
+        redis = open_redis(stack, addresses.redis, patience=SITE_REDIS_TIMEOUT)
         check_alarms = partial(
             watch_without_workers,
             engine,
             make_alarms(engine, redis, settings),
             watch_database(engine, redis, settings),
-            holder=Holder("site", this_process()),
-            turn=every * TURN_IN_ROUNDS,
+            holder=LeaseHolder("site", this_process()),
+            turn=every * SWEEP_LOCK_ROUNDS,
         )
-        attempt("settings", partial(note_settings, engine, "the site", settings.shared))
-        stack.enter_context(repeating("alarms", check_alarms, every))
+        try_chore("settings", partial(record_shared_settings, engine, "the site", settings.shared))
+        stack.enter_context(repeat_in_background("alarms", check_alarms, every))
         server = settings.mail_server
         sender = None if server is None else partial(send, server)
         mail, site = AccountMail(engine), settings.links_to
-        stack.enter_context(repeating("account mail", partial(mail.send_due, sender, site), every))
+        stack.enter_context(
+            repeat_in_background("account mail", partial(mail.send_due, sender, site), every)
+        )
         prune = partial(mail.work, None, site)
-        stack.enter_context(repeating("old account mail", prune, every * _ROUNDS_TO_PRUNE))
+        stack.enter_context(
+            repeat_in_background("old account mail", prune, every * _ROUNDS_TO_PRUNE)
+        )
         limit_free_memory()
-        stack.enter_context(repeating("memory", release_memory, RELEASE_EVERY))
+        stack.enter_context(repeat_in_background("memory", release_memory, RELEASE_EVERY))
         stack.enter_context(sharing_counts(redis.rest, Keys()))
         yield

@@ -18,21 +18,21 @@ from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.rate_limit.local import LocalRateLimiter
 from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
 from ppcfetch.archive.recording.journal import Journal
-from ppcfetch.archive.verify import Session, answers_as_expected, verify
+from ppcfetch.archive.verify import ProbeContext, answers_as_expected, verify
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotYet, Retryable
 from ppcfetch.fetching.permits.gate import Gate
 from ppcfetch.infrastructure.clock import Clock, SystemClock
-from ppcfetch.infrastructure.database.engine import Engine, translated
+from ppcfetch.infrastructure.database.engine import Engine, translate_db_errors
 from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.operations.verification import (
-    Due,
-    due_question,
-    note_answer,
+    DueVerification,
+    find_due_verification,
+    record_good_response,
     store_verification,
 )
 from ppcfetch.pool import Pool
-from ppcfetch.queue.sweep import attempt
+from ppcfetch.queue.sweep import try_chore
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import find_source
 from ppcfetch.wiring.connections import open_client
@@ -70,7 +70,7 @@ class Verifier:
     def start(self) -> None:
         """Call `run` in a thread, unless one is running. Waiting for permits can take minutes."""
         if self._thread is None or not self._thread.is_alive():
-            self._thread = Thread(target=attempt, args=["verify", self.run], daemon=True)
+            self._thread = Thread(target=try_chore, args=["verify", self.run], daemon=True)
             self._thread.start()
 
     def stop(self) -> None:
@@ -81,7 +81,7 @@ class Verifier:
         """Run the verification that is due, unless requests to the archive are suspended."""
         if (due := _due(self._settings, self._database)) is None:
             return
-        with translated(), self._database.connect() as connection:
+        with translate_db_errors(), self._database.connect() as connection:
             if read_pace(connection).continues_at:
                 return
             country = read_only_country(connection)
@@ -115,26 +115,26 @@ class Verifier:
         raise NotYet("not requested: the rate limit allows none at the moment")
 
 
-def _due(settings: Settings, database: Engine) -> Due | None:
+def _due(settings: Settings, database: Engine) -> DueVerification | None:
     """Return which verification is due, or None if there is none or this worker must not run it.
 
     Paid providers are skipped, because their searches cost money and their API is documented. So
     are restore rehearsals (drills), and sources that do not match the database.
     """
     source = find_source(settings)
-    if source.is_billed or (due := due_question(database)) is None or is_drill(database):
+    if source.is_billed or (due := find_due_verification(database)) is None or is_drill(database):
         return None
-    with translated(), database.connect() as connection:
+    with translate_db_errors(), database.connect() as connection:
         origin = read_origin(connection)
     return due if origin.kind is None or origin.accepts(source) else None
 
 
-def _ask_what_is_due(due: Due, session: Session, database: Engine) -> bool:
+def _ask_what_is_due(due: DueVerification, session: ProbeContext, database: Engine) -> bool:
     """Run the due probes and store the result. Return True if a single spot check was enough."""
-    if due is Due.ONE_QUESTION and answers_as_expected(session):
-        note_answer(database)
+    if due is DueVerification.ONE_QUESTION and answers_as_expected(session):
+        record_good_response(database)
         return True
-    probes = verify(session, with_one_search=due is Due.FIRST_PAGE)
+    probes = verify(session, with_one_search=due is DueVerification.FIRST_PAGE)
     # If even the first probe was inconclusive, there is nothing to store.
     if probes[0].holds is not None:
         store_verification(database, probes)
@@ -148,7 +148,7 @@ def open_session(
     acquire: Acquire | None = None,
     *,
     limiter: PoliteRateLimiter | None = None,
-) -> Iterator[Session]:
+) -> Iterator[ProbeContext]:
     """Yield the clients for the probes, which record their traffic in `journal`.
 
     Pass `acquire` to share the workers' rate limit; otherwise an in-process limiter is used.
@@ -167,7 +167,7 @@ def open_session(
 
     domain = DomainName.parse(settings.archive_control_domain)
     with ExitStack() as stack:
-        yield Session(
+        yield ProbeContext(
             open_client(stack, settings, source.address, limiter, connect=journal.connect),
             stack.enter_context(
                 PreviewClient(

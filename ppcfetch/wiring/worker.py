@@ -26,11 +26,11 @@ from ppcfetch.archive.transport import Transport
 from ppcfetch.content.chart_samples import ChartSampler
 from ppcfetch.content.countries import read_countries
 from ppcfetch.content.details import read_details, read_many_details
-from ppcfetch.content.line import LANES
+from ppcfetch.content.line import PREVIEW_SLOTS
 from ppcfetch.content.picture_cache import PictureCache
-from ppcfetch.content.previews import STEP, PreviewAccess, read_previews
+from ppcfetch.content.previews import SAVE_BATCH_SIZE, PreviewAccess, read_previews
 from ppcfetch.content.profile import read_profile
-from ppcfetch.content.request import COUNTRIES, DETAILS, PREVIEWS, PROFILE, catch_up
+from ppcfetch.content.request import COUNTRIES, DETAILS, PREVIEWS, PROFILE, fill_preview_slots
 from ppcfetch.content.summary import finish_queued, finish_walk
 from ppcfetch.errors import ConfigurationError, DatabaseUnavailable, StreamUnavailable, Unavailable
 from ppcfetch.fetching.permits.gate import Gate
@@ -50,34 +50,39 @@ from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.clock_change import correct_future_times
 from ppcfetch.operations.idleness import idle_chores
 from ppcfetch.operations.monitoring.shared_counts import sharing_counts
-from ppcfetch.operations.servers import Verdict, database_facts, examine_servers, redis_facts
+from ppcfetch.operations.servers import Severity, database_facts, examine_servers, redis_facts
 from ppcfetch.operations.servers.new_connections import ConnectionProbe, check_redis_login
-from ppcfetch.operations.shared_settings import note_settings
-from ppcfetch.operations.sweeper import sweeper_turn
+from ppcfetch.operations.shared_settings import record_shared_settings
+from ppcfetch.operations.sweeper import read_sweeper_lock
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pauses
 from ppcfetch.queue.postgres.jobs import PostgresJobs
-from ppcfetch.queue.postgres.kinds import Kinds, Steps
+from ppcfetch.queue.postgres.kinds import HooksByKind, JobStepStore
 from ppcfetch.queue.postgres.pauses import PostgresPauses
-from ppcfetch.queue.postgres.presence import PostgresPresence, show_presence
-from ppcfetch.queue.postgres.sweep import PostgresDue, forget_worker, note_worker, read_epoch
-from ppcfetch.queue.postgres.worker_runs import begin_run, forget_run, note_deaths
-from ppcfetch.queue.redis.consumers import ConsumerName, take_name, this_process
+from ppcfetch.queue.postgres.presence import PostgresPresence, hold_presence_lock
+from ppcfetch.queue.postgres.sweep import (
+    PostgresSweepStore,
+    read_epoch,
+    register_worker,
+    unregister_worker,
+)
+from ppcfetch.queue.postgres.worker_runs import begin_run, forget_run, mark_dead_workers
+from ppcfetch.queue.redis.consumers import ConsumerName, lock_consumer_name, this_process
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
 from ppcfetch.queue.redis.signs_of_life import RedisSignsOfLife
 from ppcfetch.queue.redis.stream import RedisAcknowledger, RedisDeliveries, RedisPublisher
-from ppcfetch.queue.sweep import TURN_IN_ROUNDS, Schedule
-from ppcfetch.queue.worker_ports import Handler, Run, WorkerPorts
-from ppcfetch.reporting.messages.delivery import Outlet, send_message
+from ppcfetch.queue.sweep import SWEEP_LOCK_ROUNDS, SweepChore
+from ppcfetch.queue.worker_ports import Handler, JobRun, WorkerPorts
+from ppcfetch.reporting.messages.delivery import NotificationSender, send_message
 from ppcfetch.reporting.messages.due import MESSAGE, queue_due
 from ppcfetch.settings import Settings, why_country_is_unread
 from ppcfetch.tracking.brands.chore import update_alerts
 from ppcfetch.tracking.events.activity import count_queued
-from ppcfetch.tracking.events.day_queue import Failures
-from ppcfetch.tracking.events.past import fill_past
-from ppcfetch.tracking.lists.summary import store_missing
+from ppcfetch.tracking.events.day_queue import DeferredErrors
+from ppcfetch.tracking.events.past import backfill_events
+from ppcfetch.tracking.lists.summary import store_missing_summaries
 from ppcfetch.tracking.phrases.postgres.rules_upgrade import queue_outdated
-from ppcfetch.tracking.phrases.postgres.wording_queue import judge_wordings
+from ppcfetch.tracking.phrases.postgres.wording_queue import process_wording_queue
 from ppcfetch.tracking.suggestions.job import fetch_suggestions
 from ppcfetch.tracking.suggestions.request import SUGGESTIONS
 from ppcfetch.tracking.watches.schedule import schedule
@@ -92,20 +97,20 @@ from ppcfetch.wiring.connections import (
 )
 from ppcfetch.wiring.drill import watch_database
 from ppcfetch.wiring.kinds import KINDS
-from ppcfetch.wiring.origin import in_country_of, open_pauses, refuse_unread_country
+from ppcfetch.wiring.origin import open_pauses, refuse_mistyped_country, with_database_country
 from ppcfetch.wiring.pacing import (
     Limiters,
+    build_pace_limits,
     open_gate,
     open_limiters,
-    plan_of,
     publish_limits,
 )
-from ppcfetch.wiring.quota import follow_account
+from ppcfetch.wiring.quota import start_quota_updates
 from ppcfetch.wiring.verification import Verifier
 
-BESIDE_SLOTS = 5
+EXTRA_CONNECTIONS = 5
 """Connections on top of one per job thread: for admission, sweeps, events, alarms and pauses."""
-LEASING = 2
+LEASE_CONNECTIONS = 2
 """One connection for the main loop, which takes leases, and one for recording job outcomes."""
 _PRUNE_SKIPS = 19
 """After finding nothing to delete, pruning skips this many sweeps (five minutes in all)."""
@@ -123,18 +128,18 @@ class Tools:
     clock: Clock
     consumer: str
     """The worker's consumer name in Redis, such as `bulk.1`."""
-    kinds: Kinds
+    kinds: HooksByKind
     connect: Callable[[Proxy | None], Transport] = Transport
     stopping: ExitStack = field(default_factory=ExitStack)
     """Callbacks to run as soon as the worker begins to shut down."""
 
     @property
-    def steps(self) -> Steps:
+    def steps(self) -> JobStepStore:
         """The store in which handlers save a job's progress."""
-        return Steps(self.database, self.clock, self.kinds)
+        return JobStepStore(self.database, self.clock, self.kinds)
 
 
-def all_kinds(tools: Tools) -> Mapping[str, Handler]:
+def build_handlers(tools: Tools) -> Mapping[str, Handler]:
     """Return the handler for each built-in kind of job."""
     settings, patience = tools.settings, tools.settings.limits.lease
     source = find_source(settings)
@@ -150,7 +155,7 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
     limiters = _limiters(tools)
     rate_limiter = limiters[Lane.SEARCHES]
     gate = _gate(tools) if settings.requests_per_second else None
-    ordinary = plan_of(settings).ordinary_searches
+    ordinary = build_pace_limits(settings).ordinary_searches
     meter = Meter(tools.database, ordinary, settings.pages_per_day) if source.is_billed else None
     archive = open_client(
         tools.stack,
@@ -186,7 +191,7 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
     )
     access = ArchiveAccess(archive, rate_limiter, tools.clock, patience, gate, meter)
 
-    def countries(run: Run) -> Iterator[None]:
+    def countries(run: JobRun) -> Iterator[None]:
         return read_countries(
             run,
             access=access,
@@ -210,7 +215,7 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
         database=tools.database,
         steps=tools.steps,
     )
-    outlet = Outlet(settings.links_to, settings.mail_server, settings.private_networks)
+    outlet = NotificationSender(settings.links_to, settings.mail_server, settings.private_networks)
     message = partial(send_message, database=tools.database, steps=tools.steps, outlet=outlet)
 
     def if_supported(feature: Feature, handler: Handler) -> Handler:
@@ -238,12 +243,12 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
             ),
         ),
     }
-    in_country = partial(in_country_of, tools.database, archive, tools.clock)
+    in_country = partial(with_database_country, tools.database, archive, tools.clock)
     handlers = {kind: in_country(handler) for kind, handler in search_handlers.items()}
     return {**handlers, PREVIEWS: previews, MESSAGE: message}
 
 
-def _skip_job(run: Run, *, steps: Steps) -> Iterator[None]:
+def _skip_job(run: JobRun, *, steps: JobStepStore) -> Iterator[None]:
     """Finish a job that the source does not support, without a request or a result."""
     steps.save(run, {}, ended=True)
     yield
@@ -284,7 +289,7 @@ def _preview_access(tools: Tools, limiters: Limiters) -> PreviewAccess:
             PreviewKind.PAGE: limiters[Lane.PICTURES],
             PreviewKind.SCRIPT: limiters[Lane.SCRIPTS],
         },
-        pause=timedelta(seconds=STEP / rate) if rate else timedelta(0),
+        pause=timedelta(seconds=SAVE_BATCH_SIZE / rate) if rate else timedelta(0),
         database=tools.database,
         clock=tools.clock,
         patience=settings.limits.lease / 2,
@@ -297,7 +302,7 @@ def _preview_slots(settings: Settings) -> int:
 
     One thread keeps several egresses (proxies) busy, so every fourth egress adds one domain.
     """
-    return LANES + len(settings.egresses) // 4
+    return PREVIEW_SLOTS + len(settings.egresses) // 4
 
 
 @contextmanager
@@ -306,8 +311,8 @@ def open_worker(
     *,
     pool: Pool,
     threads: int,
-    make_handlers: Callable[[Tools], Mapping[str, Handler]] = all_kinds,
-    kinds: Kinds = KINDS,
+    make_handlers: Callable[[Tools], Mapping[str, Handler]] = build_handlers,
+    kinds: HooksByKind = KINDS,
 ) -> Iterator[WorkerPorts]:
     """Yield a worker's services. On exit, its consumer name is released before Redis is closed.
 
@@ -320,10 +325,10 @@ def open_worker(
         open_pool = partial(
             _open_pool, stack, addresses.database, process=process, lease=limits.lease
         )
-        engine = open_pool(f"ppcfetch {pool}", size=threads + BESIDE_SLOTS)
+        engine = open_pool(f"ppcfetch {pool}", size=threads + EXTRA_CONNECTIONS)
         redis = open_redis(stack, addresses.redis, patience=limits.renew)
         _require_healthy_servers(engine, redis)
-        refuse_unread_country(engine, why_country_is_unread())
+        refuse_mistyped_country(engine, why_country_is_unread())
         # Clear an earlier database's marker from Redis now. Otherwise, until the first sweep, the
         # next worker would think that this one belongs to another installation.
         RedisStreamMaintenance(redis.rest, keys).forget_other_epoch(read_epoch(engine))
@@ -338,7 +343,7 @@ def open_worker(
         publish = partial(publish_limits, settings, engine, redis, tools.clock, consumer=consumer)
         pauses = open_pauses(engine, find_source(settings), publish)
         open_jobs = partial(PostgresJobs, limits=limits, kinds=kinds, runs=handlers.keys())
-        leasing = open_pool(f"ppcfetch lease {pool}", size=LEASING, one_plan=True)
+        leasing = open_pool(f"ppcfetch lease {pool}", size=LEASE_CONNECTIONS, one_plan=True)
         yield WorkerPorts(
             holder=name.holder,
             name=name,
@@ -351,7 +356,7 @@ def open_worker(
             ),
             acks=RedisAcknowledger(redis.rest, keys, pool),
             renewing_acks=RedisAcknowledger(redis.renewing, keys, pool),
-            due=PostgresDue(
+            due=PostgresSweepStore(
                 engine, limits, pruner(engine, settings, skip=_PRUNE_SKIPS).prune, settings.window
             ),
             publisher=RedisPublisher(redis.rest, keys),
@@ -377,7 +382,7 @@ def open_worker(
             hurry=tools.stopping.close,
             idle_chores=partial(idle_chores, engine),
             note_database=watch_database(engine, redis, settings),
-            is_first_start=sweeper_turn(engine) is None,
+            is_first_start=read_sweeper_lock(engine) is None,
             note_failure=mark_crashed,
             log_in=partial(_check_logins, ConnectionProbe(addresses.database), addresses.redis),
         )
@@ -401,7 +406,7 @@ def _open_pool(
 ) -> Engine:
     """Return a pool whose connections each show other workers that this process is alive."""
     engine = open_engine(stack, url, application, size=size, lease=lease, one_plan=one_plan)
-    show_presence(engine, process, lease)
+    hold_presence_lock(engine, process, lease)
     return engine
 
 
@@ -418,8 +423,8 @@ def _derive_events(database: Engine, settings: Settings, sampler: ChartSampler |
     """
     done, time_limit = 0, settings.sweep_every / 4
     finish = partial(finish_queued, previews=settings.previews, placements=settings.placements)
-    with Failures() as failures:
-        for derive in (finish, count_queued, judge_wordings, fill_past):
+    with DeferredErrors() as failures:
+        for derive in (finish, count_queued, process_wording_queue, backfill_events):
             with failures.kept():
                 done += derive(database, time_limit)
         if sampler:
@@ -433,7 +438,7 @@ def _make_monitor(tools: Tools) -> Callable[[], None]:
     alarms = make_alarms(tools.database, tools.redis, settings)
     if settings.is_billed:
         client = open_client(tools.stack, settings, tools.addresses.archive, connect=tools.connect)
-        return follow_account(tools.database, client, then=alarms.watch)
+        return start_quota_updates(tools.database, client, then=alarms.watch)
     if not tools.addresses.archive or is_invented(settings):
         return alarms.watch
     verifier = Verifier(settings, tools.database, _limiters(tools), tools.clock, gate=_gate(tools))
@@ -454,7 +459,7 @@ def _require_healthy_servers(database: Engine, redis: Connections) -> None:
         partial(redis_facts, redis.rest, Keys()),
         partial(read_epoch, database),
     )
-    faults = [finding for finding in findings if finding.verdict is Verdict.BAD]
+    faults = [finding for finding in findings if finding.verdict is Severity.BAD]
     if any(fault.away for fault in faults):
         raise Unavailable("; ".join(fault.found for fault in faults if fault.away))
     if faults:
@@ -475,21 +480,21 @@ def _register_worker(
 ) -> ConsumerName:
     """Reserve a consumer name, and register this worker as alive until `stack` closes."""
     lease = settings.limits.lease
-    name = take_name(redis.renewing, Keys(), pool=pool, process=process, lease=lease)
+    name = lock_consumer_name(redis.renewing, Keys(), pool=pool, process=process, lease=lease)
 
     def release() -> None:
         # If a server is unavailable, the registration there expires by itself.
         with suppress(StreamUnavailable):
             name.release()
         with suppress(DatabaseUnavailable):
-            forget_worker(database, name.holder)
+            unregister_worker(database, name.holder)
 
     stack.callback(release)
     stack.enter_context(sharing_counts(redis.rest, Keys()))
-    turn = settings.sweep_every * TURN_IN_ROUNDS
-    note_deaths(database, name.holder.consumer)
-    note_worker(database, name.holder, turn, threads=threads, lease=lease)
-    note_settings(database, "workers", settings.shared)
+    turn = settings.sweep_every * SWEEP_LOCK_ROUNDS
+    mark_dead_workers(database, name.holder.consumer)
+    register_worker(database, name.holder, turn, threads=threads, lease=lease)
+    record_shared_settings(database, "workers", settings.shared)
     return name
 
 
@@ -515,7 +520,7 @@ def _record_run(stack: ExitStack, database: Engine, process: str, pool: Pool) ->
 
 def _make_scheduler(
     settings: Settings, engine: Engine, redis: Connections, pauses: Pauses
-) -> Schedule:
+) -> SweepChore:
     """Return the sweep task that queues outdated watched domains and waiting previews."""
     queue_checks = partial(
         schedule,
@@ -532,6 +537,10 @@ def _make_scheduler(
     def run() -> int:
         correct_future_times(engine)
         PostgresPauses(engine).end_expired()
-        return catch_up(engine, _preview_slots(settings)) + queue_checks() + store_missing(engine)
+        return (
+            fill_preview_slots(engine, _preview_slots(settings))
+            + queue_checks()
+            + store_missing_summaries(engine)
+        )
 
     return run

@@ -9,10 +9,10 @@ from collections.abc import Iterator
 
 from ppcfetch.infrastructure import logs
 from ppcfetch.pool import Pool
-from ppcfetch.queue.worker_ports import Handler, Run
+from ppcfetch.queue.worker_ports import Handler, JobRun
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.worker import open_worker
-from workers.pool import Work, WorkerPool
+from workers.pool import WorkerConfig, WorkerPool
 from workers.threads import SystemThreads
 
 
@@ -23,7 +23,7 @@ def main() -> int:
     parser.add_argument("--print-starts", action="store_true")
     chosen = parser.parse_args()
     pool, settings = Pool.BULK, load_settings()
-    work = Work(pool, chosen.threads, settings.limits, settings.sweep_every)
+    work = WorkerConfig(pool, chosen.threads, settings.limits, settings.sweep_every)
     logs.configure(pool=str(pool))
     handlers = {"empty": _handler(prints=chosen.print_starts)}
     with open_worker(
@@ -35,7 +35,7 @@ def main() -> int:
 
 
 def _handler(*, prints: bool) -> Handler:
-    def run(lease: Run) -> Iterator[None]:
+    def run(lease: JobRun) -> Iterator[None]:
         if prints:
             line = f"{lease.lease.job.id} {time.monotonic_ns()}\n"
             os.write(sys.stdout.fileno(), line.encode())

@@ -17,7 +17,7 @@ from ppcfetch.infrastructure.redis.connections import connect
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.pool import Pool
 from ppcfetch.queue.redis.stream import RedisPublisher
-from ppcfetch.wiring.connections import MAX_BLOCK
+from ppcfetch.wiring.connections import MAX_STREAM_BLOCK
 from tests.bench.raw_worker import GROUP, STREAM
 from tests.support.servers.embedded import libpq
 from tests.support.source import ROOT
@@ -50,7 +50,7 @@ class Queues:
     def __post_init__(self) -> None:
         """Connect."""
         self.client = Redis.from_url(self.redis)
-        self.clients = connect(self.redis, block=MAX_BLOCK)
+        self.clients = connect(self.redis, block=MAX_STREAM_BLOCK)
         self.publisher = RedisPublisher(self.clients.rest, Keys())
         self.connection = psycopg.connect(libpq(self.database), autocommit=True)
         self.stream = Keys().stream(Pool.BULK)

@@ -13,7 +13,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchReason, WalkScope
 from ppcfetch.fetching.refresh.postgres.spending import read_sizes
 from ppcfetch.fetching.refresh.price import price_check
-from ppcfetch.fetching.refresh.request import Request
+from ppcfetch.fetching.refresh.request import RefreshRequest
 from tests.bench.test_requests import DOMAINS, fewest_pages
 from tests.contract.archive.paced_rig import PacedWorker
 from tests.contract.database_rig import RealRig
@@ -63,7 +63,9 @@ def test_searches_billed_for_200_domains(database_url, redis_url, source, *, per
             prices = {domain: price_check(size, reach) for domain, size in sizes.items()}
 
             for domain in Random(1).sample(DOMAINS, len(DOMAINS)):
-                asked = Request(DomainName(domain), FetchReason.IMPORT, force=True, reach=reach)
+                asked = RefreshRequest(
+                    DomainName(domain), FetchReason.IMPORT, force=True, reach=reach
+                )
                 postgres.fetches.request(asked)
             read_all(worker)
 
@@ -80,7 +82,7 @@ def test_searches_billed_for_200_domains(database_url, redis_url, source, *, per
         with worker.engine.connect() as connection:
             sizes = read_sizes(connection, DOMAINS[::5])
         for domain in sizes:
-            asked = Request(DomainName(domain), FetchReason.IMPORT, force=True, reach=FULL)
+            asked = RefreshRequest(DomainName(domain), FetchReason.IMPORT, force=True, reach=FULL)
             postgres.fetches.request(asked)
         read_all(worker)
         prices = {domain: price_check(size, FULL) for domain, size in sizes.items()}
@@ -92,7 +94,7 @@ def read_all(worker):
     worker.work()
     while rows := worker.postgres.run(ACTIVE):
         for domain in (row.subject for row in rows if row.needs_consent):
-            agreed = Request(DomainName(domain), FetchReason.COMMAND, gives_consent=True)
+            agreed = RefreshRequest(DomainName(domain), FetchReason.COMMAND, gives_consent=True)
             worker.postgres.fetches.request(agreed)
         worker.passes(min(max(worker.work() or timedelta(0), timedelta(0)), DAY / 24))
 

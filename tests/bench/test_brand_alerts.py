@@ -8,7 +8,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.tracking.brands.alerts import Alerts
 from ppcfetch.tracking.brands.chore import update_alerts
 from ppcfetch.tracking.brands.news import read_alert_events
-from ppcfetch.tracking.news.reading.selection import Span
+from ppcfetch.tracking.news.reading.selection import EventFilter
 from tests.contract.database_rig import RealRig
 
 STORED, NEW, ROUNDS = 20_000, 1_000, 9
@@ -59,7 +59,8 @@ def fill(rig, ads):
 
 def match_and_report(rig, first):
     spans = {
-        key: Span(known_after=now) for key, now in rig.run("SELECT id, now() FROM brand_alerts")
+        key: EventFilter(known_after=now)
+        for key, now in rig.run("SELECT id, now() FROM brand_alerts")
     }
     rig.run(_ADS, first=first, count=NEW)
     rig.run(_CHECKS, first=first)

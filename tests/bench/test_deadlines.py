@@ -5,7 +5,7 @@ from time import thread_time
 
 from sqlalchemy import create_engine, text
 
-from ppcfetch.infrastructure.database.driver import ask, lent
+from ppcfetch.infrastructure.database.driver import borrow_raw, run_prepared
 from ppcfetch.infrastructure.database.engine import make_engine
 
 PAIRS = 15
@@ -15,8 +15,8 @@ MAX_RATIO = 1.5
 
 def statements(engine):
     for _ in range(200):
-        with lent(engine) as raw:
-            ask(raw, b"SELECT 1 AS one", {})
+        with borrow_raw(engine) as raw:
+            run_prepared(raw, b"SELECT 1 AS one", {})
 
 
 def transactions(engine):
@@ -27,7 +27,7 @@ def transactions(engine):
 
 def copied_rows(engine):
     query = "COPY (SELECT repeat('x', 300) FROM generate_series(1, 10000)) TO STDOUT"
-    with lent(engine) as raw, raw.cursor().copy(query) as rows:
+    with borrow_raw(engine) as raw, raw.cursor().copy(query) as rows:
         b"".join(rows)
 
 

@@ -13,7 +13,7 @@ import pytest
 from sqlalchemy import create_engine, text
 
 from ppcfetch.text.folding import wording_key
-from ppcfetch.tracking.events.past import fill_past
+from ppcfetch.tracking.events.past import backfill_events
 from tests.bench.baseline import GUARDED_RELEASE, unpack_baseline
 from tests.bench.huge import ADS, HUGE
 from tests.contract.pages_rig import ad, lease_of, page, row, walk
@@ -122,7 +122,7 @@ def test_ending_a_check_that_has_found_two_million_ads_reads_none_of_them(huge):
         assert end_check(huge, name, found_before=ADS) == 0
 
     steps, begun = [], perf_counter()
-    while fill_past(huge, timedelta(0)):
+    while backfill_events(huge, timedelta(0)):
         steps.append(perf_counter() - begun - sum(steps))
     size = row(huge, SIZE)
     print(f"its past: {len(steps)} steps, {sum(steps):.0f} s, the longest {max(steps):.1f} s,")

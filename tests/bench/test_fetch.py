@@ -16,7 +16,7 @@ import pytest
 
 from ppcfetch.archive.ad import Query
 from ppcfetch.archive.rate_limit.shared import RateRules, burst_of
-from ppcfetch.archive.transport import Request, Transport
+from ppcfetch.archive.transport import ArchiveRequest, Transport
 from ppcfetch.archive.wire.page import PATH, request_body
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchReason
@@ -84,7 +84,7 @@ def bare_loop(address: str, domain: str, requests_per_second: int) -> float:
     for number in count():
         while perf_counter() < begun + (number - free) / requests_per_second:
             pass
-        request = Request(address + PATH, request_body(query, cursor))
+        request = ArchiveRequest(address + PATH, request_body(query, cursor))
         with transport.exchange(request, within=timedelta(minutes=1)) as reply:
             cursor = json.loads(reply.body).get("2")
         if cursor is None:

@@ -14,7 +14,7 @@ from web.domain_page.cache import PageCache
 
 MEDIUM = "medium.example"
 LIMIT, MAX_BEHIND_LAST_AD = 3, 10
-"""Behind a period's last ad, a list passes `LOOKED_AT` ads, more than the smaller domain has."""
+"""Behind a period's last ad, a list passes `MAX_SCANNED_ADS`, more than the smaller domain has."""
 
 
 def ago(days):

@@ -9,7 +9,7 @@ from time import perf_counter
 
 from tests.support.shops import store_shops
 from tests.support.site import open_test_site
-from web.pages.robots import DOMAINS
+from web.pages.robots import MAX_SITEMAP_DOMAINS
 
 SIZES = 10_000, 100_000
 WARM_UP, ROUNDS, LIMIT = 5, 21, 1.5
@@ -31,7 +31,7 @@ def pages_of(site, size):
         "index by running ads, last page": (f"/domains?after=0:{idle[-51]}", 50),
         "index by name, first page": ("/domains?by=name", 50),
         "index by name, last page": (f"/domains?by=name&after={names[-51]}", 50),
-        "sitemap, first file": ("/sitemap-first.xml", min(size, DOMAINS)),
+        "sitemap, first file": ("/sitemap-first.xml", min(size, MAX_SITEMAP_DOMAINS)),
         "sitemap, last file": (f"/sitemap-after-{names[-10_000]}.xml", 9_999),
     }
 

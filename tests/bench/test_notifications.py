@@ -11,12 +11,12 @@ from ppcfetch.infrastructure.database.snapshot import snapshot
 from ppcfetch.reporting.messages.finding import prepare
 from ppcfetch.reporting.messages.rhythm import Rhythm
 from ppcfetch.reporting.messages.running_ads import with_running_ads
-from ppcfetch.reporting.messages.subscriptions import Choice
-from ppcfetch.reporting.messages.writing import Places, write_html, write_text
+from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions
+from ppcfetch.reporting.messages.writing import NoticeUrls, write_html, write_text
 from tests.bench.test_inbox import CASES, LIMIT, ROUNDS, WARM_UP, pages_of
 from tests.support.site import ADA, open_test_site
 
-PLACES = Places("https://ads.example", "https://ads.example/stop")
+PLACES = NoticeUrls("https://ads.example", "https://ads.example/stop")
 TABLE_LIMIT = 10
 """The weekly table reads every followed domain, so it may grow with their number."""
 
@@ -24,7 +24,7 @@ TABLE_LIMIT = 10
 def subscribed(site, case):
     """Store a person's domains; return a subscription that was last told a week ago."""
     pages_of(site, **case)
-    site.services.subscriptions.add(ADA.id, Choice())
+    site.services.subscriptions.add(ADA.id, SubscriptionOptions())
     site.run("UPDATE watches SET created_at = now() - interval '30 days'")
     site.run(
         "UPDATE subscriptions"

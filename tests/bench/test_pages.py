@@ -16,7 +16,7 @@ import pytest
 import structlog
 
 from ppcfetch.catalogue.ads import PageToken
-from ppcfetch.catalogue.export import FileFormat, Selection, export_ads
+from ppcfetch.catalogue.export import ExportSelection, FileFormat, export_ads
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.catalogue.search.results import look_up_words
@@ -190,7 +190,7 @@ def test_an_export_of_two_million_ads_against_copy(address: str) -> None:
             assert sum(map(len, rows))
         copied = perf_counter() - start
     start, first, largest = perf_counter(), 0.0, 0
-    for part in export_ads(engine, Selection(DomainName(HUGE)), FileFormat.CSV):
+    for part in export_ads(engine, ExportSelection(DomainName(HUGE)), FileFormat.CSV):
         first = first or perf_counter() - start
         largest = max(largest, len(part))
     exported = perf_counter() - start

@@ -19,7 +19,7 @@ from sqlalchemy import text
 
 from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.settings import Settings
-from ppcfetch.tracking.phrases.postgres.wording_queue import judge_wordings
+from ppcfetch.tracking.phrases.postgres.wording_queue import process_wording_queue
 from tests.bench.test_news import LETTERS, check, say
 from tests.contract.tracking.over_time.conftest import product  # noqa: F401 - a fixture
 from tests.contract.tracking.over_time.year.installation import DEFAULTS
@@ -97,7 +97,7 @@ def sweep(site, *, traces_memory=False):
     before, began, cpu = buffers_by_table(engine), perf_counter(), cpu_seconds(backend)
     if traces_memory:
         tracemalloc.start()
-    while judge_wordings(engine, USUAL.sweep_every / 4) or site.run(_LEFT):
+    while process_wording_queue(engine, USUAL.sweep_every / 4) or site.run(_LEFT):
         pass
     spent = cpu_seconds(backend) - cpu, perf_counter() - began, tracemalloc.get_traced_memory()[1]
     tracemalloc.stop()

@@ -22,9 +22,9 @@ from ppcfetch.archive.pace import Lane
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.request import Request
+from ppcfetch.fetching.refresh.request import RefreshRequest
 from ppcfetch.settings import Settings
-from ppcfetch.wiring.pacing import plan_of
+from ppcfetch.wiring.pacing import build_pace_limits
 from tests.contract.archive.paced_rig import PacedWorker
 from tests.contract.database_rig import RealRig
 from tests.support.archives.emulated import InProcess
@@ -60,7 +60,7 @@ def test_requests_for_200_domains(database_url, redis_url, previews):
             reach = worker.start(previews=previews, previews_per_second=10_000).settings.reach
             for domain in Random(1).sample(DOMAINS, len(DOMAINS)):
                 postgres.fetches.request(
-                    Request(DomainName(domain), FetchReason.IMPORT, force=True, reach=reach)
+                    RefreshRequest(DomainName(domain), FetchReason.IMPORT, force=True, reach=reach)
                 )
             worker.finish()
             assert postgres.run("SELECT DISTINCT state FROM jobs") == [("done",)]
@@ -90,7 +90,7 @@ def report(name, worker, pages, seen):
             fewest[lane_of(request)] += address not in seen
             again += [request] * (address in seen)
             seen.add(address)
-    rates = plan_of(Settings(archive_url=worker.settings.archive_url)).rates
+    rates = build_pace_limits(Settings(archive_url=worker.settings.archive_url)).rates
     print(f"\n{name}: {sent.total():,} requests, {sent.total() / fewest.total():.3f} of the fewest")
     for lane in Lane:
         hours = sent[lane] / rates[lane] / 3600

@@ -25,7 +25,7 @@ from tests.support.routes import METRICS
 from tests.support.site import open_test_site
 from web.domain_page.cache import PageCache
 from web.domain_page.watching import SharedProgress
-from web.http.visitor import API, cookie_name
+from web.http.visitor import API_PREFIX, cookie_name
 
 LIMIT, ROUNDS = 1.5, 15
 FEW = 100
@@ -79,7 +79,7 @@ def request(site, address, *, is_signed_in=False):
     site.app.extensions["ppcfetch.progress"] = SharedProgress(catalogue.state)
     for limiter in site.app.extensions["limiter"]:
         limiter.reset()
-    if is_signed_in and address.startswith(API):
+    if is_signed_in and address.startswith(API_PREFIX):
         headers = {"Authorization": "Bearer ppcfetch_key-1"}
     elif is_signed_in and address == METRICS.address:
         headers = METRICS.headers

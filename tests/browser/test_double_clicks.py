@@ -12,7 +12,7 @@ from tests.contract.web.test_second_factor import app_code
 from tests.support.routes import AD, BRAND, BUSY, NEW_PASSWORD, store_examples
 from tests.support.site import ADA, BOB, OPERATOR, PASSWORD
 from tests.support.waiting import PATIENCE, wait_until
-from web.http.double_clicks import ONE_TIME
+from web.http.double_clicks import ONE_TIME_ENDPOINTS
 
 pytestmark = pytest.mark.proof
 
@@ -175,4 +175,4 @@ def test_every_one_time_form_works_when_it_is_clicked_twice(site, address, windo
     manage_lists(clicker)
     manage_people(clicker)
 
-    assert clicker.line.repeated == ONE_TIME
+    assert clicker.line.repeated == ONE_TIME_ENDPOINTS

@@ -6,7 +6,7 @@ import pytest
 from playwright.sync_api import expect
 
 from ppcfetch.days import archive_today
-from ppcfetch.reporting.reports.period import DAY, Period
+from ppcfetch.reporting.reports.period import DAY, ReportPeriod
 from tests.browser.accessibility import violations
 from tests.browser.test_site_in_a_browser import sign_in
 from tests.contract.web.test_competitor_report import FORM
@@ -227,7 +227,7 @@ def test_typing_during_an_update_replaces_another_tabs_text_in_the_open(open_for
 
 @pytest.mark.quick
 def test_typed_dates_show_their_draft_and_outlast_a_reload(open_form, site):
-    page, recent = open_form(), Period.until(archive_today())
+    page, recent = open_form(), ReportPeriod.until(archive_today())
     comment(page).fill("Recent")
     page.get_by_label("From", exact=True).fill(str(recent.last - 6 * DAY))
     expect(comment(page)).to_have_value("")

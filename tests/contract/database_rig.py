@@ -13,10 +13,10 @@ from ppcfetch.archive.ad import Ad, ArchivePage
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import WALK, FetchReason, Freshness, WalkTask
 from ppcfetch.fetching.refresh.postgres.bulk_request import PostgresImports
-from ppcfetch.fetching.refresh.postgres.ends import KINDS, stop_check
+from ppcfetch.fetching.refresh.postgres.ends import JOB_HOOKS, stop_check
 from ppcfetch.fetching.refresh.postgres.fetches import PostgresFetches
 from ppcfetch.fetching.refresh.postgres.requesters import PostgresRequesters
-from ppcfetch.fetching.refresh.request import Fetches, RefreshResult, Request
+from ppcfetch.fetching.refresh.request import Fetches, RefreshRequest, RefreshResult
 from ppcfetch.fetching.walk.checkpoint import Checkpoint, checkpoint_after
 from ppcfetch.fetching.walk.postgres.page_write import PostgresPages
 from ppcfetch.fetching.walk.run_job import Pages, Progress
@@ -25,14 +25,14 @@ from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job
-from ppcfetch.queue.lease import Holder, Lease, LeaseRefusal
+from ppcfetch.queue.lease import Lease, LeaseHolder, LeaseRefusal
 from ppcfetch.queue.pause import Pauses
-from ppcfetch.queue.ports import DeadJobs, Due, Jobs, LeaseRequest
-from ppcfetch.queue.postgres.admission import WINDOW
+from ppcfetch.queue.ports import DeadJobs, Jobs, LeaseRequest, SweepStore
+from ppcfetch.queue.postgres.admission import ADMISSION_WINDOW
 from ppcfetch.queue.postgres.dead_jobs import PostgresDeadJobs
 from ppcfetch.queue.postgres.jobs import PostgresJobs, job_of
 from ppcfetch.queue.postgres.pauses import PostgresPauses
-from ppcfetch.queue.postgres.sweep import PostgresDue
+from ppcfetch.queue.postgres.sweep import PostgresSweepStore
 from ppcfetch.tracking.lists.lists import PostgresLists
 from ppcfetch.tracking.watches.watches import PostgresWatches
 from tests.support import builders
@@ -46,8 +46,8 @@ KEEPING = RetentionPolicy(
 LEASE = LIMITS.lease
 MOMENT = timedelta(seconds=10)
 """Little beside a lease, yet more than the real time between two steps of a test."""
-ANNA = Holder("interactive.1", "anna")
-BERT = Holder("interactive.2", "bert")
+ANNA = LeaseHolder("interactive.1", "anna")
+BERT = LeaseHolder("interactive.2", "bert")
 
 _TIMES = {
     "pauses": ("ends_at",),
@@ -80,7 +80,7 @@ class _Ports(ABC):
 
     jobs: Jobs
     fetches: Fetches
-    due: Due
+    due: SweepStore
     pages: Pages
     pauses: Pauses
     dead: DeadJobs
@@ -103,7 +103,7 @@ class _Ports(ABC):
     ) -> RefreshResult:
         """Request a fetch, also of a fresh domain."""
         name = DomainName(domain)
-        request = Request(
+        request = RefreshRequest(
             name, reason, asked_by=who, force=True, limit=limit, pages_per_day=pages_per_day
         )
         return self.fetches.request(request)
@@ -116,7 +116,7 @@ class _Ports(ABC):
     def take(
         self,
         job_id: int,
-        holder: Holder = ANNA,
+        holder: LeaseHolder = ANNA,
         *,
         pool: Pool = Pool.INTERACTIVE,
         request: str = "",
@@ -129,7 +129,7 @@ class _Ports(ABC):
     def lease(
         self,
         job_id: int,
-        holder: Holder = ANNA,
+        holder: LeaseHolder = ANNA,
         *,
         pool: Pool = Pool.INTERACTIVE,
         request: str = "",
@@ -208,15 +208,15 @@ class RealRig(_Ports):
         self.url = url
         self.engine = engine or make_engine(url, application="contract", pool_size=8, lease=LEASE)
         super().__init__(
-            jobs=PostgresJobs(self.engine, LIMITS, KINDS, runs={WALK}),
+            jobs=PostgresJobs(self.engine, LIMITS, JOB_HOOKS, runs={WALK}),
             fetches=PostgresFetches(self.engine),
-            due=PostgresDue(self.engine, LIMITS, Pruner(self.engine, KEEPING).prune),
+            due=PostgresSweepStore(self.engine, LIMITS, Pruner(self.engine, KEEPING).prune),
             pages=PostgresPages(self.engine),
             pauses=PostgresPauses(self.engine),
-            dead=PostgresDeadJobs(self.engine, KINDS, WINDOW),
+            dead=PostgresDeadJobs(self.engine, JOB_HOOKS, ADMISSION_WINDOW),
         )
         self.audit = PostgresAudit(self.engine)
-        self.imports = PostgresImports(self.engine, WINDOW)
+        self.imports = PostgresImports(self.engine, ADMISSION_WINDOW)
         self.requesters = PostgresRequesters(self.engine, self.engine)
         self.watches = PostgresWatches(self.engine, self.engine)
         self.lists = PostgresLists(self.engine, self.engine)
@@ -247,8 +247,8 @@ class RealRig(_Ports):
     def let_in(self, *, window: int) -> None:
         self.fetches = PostgresFetches(self.engine, window)
         prune = Pruner(self.engine, KEEPING).prune
-        self.due = PostgresDue(self.engine, LIMITS, prune, window)
-        self.dead = PostgresDeadJobs(self.engine, KINDS, window)
+        self.due = PostgresSweepStore(self.engine, LIMITS, prune, window)
+        self.dead = PostgresDeadJobs(self.engine, JOB_HOOKS, window)
 
     def run(self, statement: str, **values: object) -> Sequence[Row[Any]]:
         """Run a statement; return its rows."""
@@ -267,7 +267,7 @@ class RealRig(_Ports):
 
     def empty(self) -> None:
         """Delete all rows but the epoch, and admit as many jobs as usual."""
-        self.let_in(window=WINDOW)
+        self.let_in(window=ADMISSION_WINDOW)
         with self.engine.begin() as connection:
             empty_tables(connection)
 

@@ -11,14 +11,14 @@ from sqlalchemy import Engine, text
 from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage, Preview, PreviewKind, TotalRange
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import WALK, FetchReason, WalkScope, WalkTask
-from ppcfetch.fetching.refresh.postgres.ends import KINDS
+from ppcfetch.fetching.refresh.postgres.ends import JOB_HOOKS
 from ppcfetch.fetching.refresh.postgres.fetches import PostgresFetches
-from ppcfetch.fetching.refresh.request import Request
+from ppcfetch.fetching.refresh.request import RefreshRequest
 from ppcfetch.fetching.walk.checkpoint import Checkpoint
 from ppcfetch.fetching.walk.postgres.page_write import PostgresPages
 from ppcfetch.fetching.walk.run_job import Progress
 from ppcfetch.pool import Pool
-from ppcfetch.queue.lease import Holder, Lease
+from ppcfetch.queue.lease import Lease, LeaseHolder
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.postgres.jobs import PostgresJobs
 from tests.support.fakes.tables import LIMITS
@@ -57,12 +57,12 @@ def page(*ads: Ad, cursor: str | None = "next", total: TotalRange | None = None)
 
 def lease_of(engine: Engine, domain: str = "shoes.example") -> Lease:
     """Return the lease of a full walk through a domain, which is requested unless it is active."""
-    request = Request(
+    request = RefreshRequest(
         DomainName(domain), FetchReason.SCHEDULE, force=True, reach=WalkScope(full=True)
     )
     job_id = PostgresFetches(engine).request(request).fetch.job_id or 0
-    lease = PostgresJobs(engine, LIMITS, KINDS, runs={WALK}).take_lease(
-        [LeaseRequest(job_id, f"r{job_id}")], holder=Holder("bulk.1", "p1"), pool=Pool.BULK
+    lease = PostgresJobs(engine, LIMITS, JOB_HOOKS, runs={WALK}).take_lease(
+        [LeaseRequest(job_id, f"r{job_id}")], holder=LeaseHolder("bulk.1", "p1"), pool=Pool.BULK
     )[job_id]
     assert isinstance(lease, Lease), lease
     return lease

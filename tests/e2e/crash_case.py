@@ -12,7 +12,7 @@ from redis import Redis
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.request import Request, request_refresh
+from ppcfetch.fetching.refresh.request import RefreshRequest, request_refresh
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.site import Services, open_site
 from tests.e2e.crash_points import Point
@@ -264,8 +264,8 @@ class Case:
         self.deployment.query(f"{statement} RETURNING 1", *values)
 
 
-def _request(domain: str) -> Request:
-    return Request(parse_target(domain), FetchReason.COMMAND)
+def _request(domain: str) -> RefreshRequest:
+    return RefreshRequest(parse_target(domain), FetchReason.COMMAND)
 
 
 def _has_met(crashing: Process, action: str) -> bool:

@@ -53,7 +53,7 @@ WRITES = {
     "endings.take": "UPDATE event_queue SET retry_at",
     "endings.store": "UPDATE ad_versions SET pending",
 }
-"""Each transaction of `judge_wordings`, by the first of these statements that changes a row."""
+"""Each transaction of `process_wording_queue`, by the first of these that changes a row."""
 
 
 class Trap:

@@ -24,7 +24,7 @@ from redis import Redis
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.request import Request, request_refresh
+from ppcfetch.fetching.refresh.request import RefreshRequest, request_refresh
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.local_stack import free_port
 from ppcfetch.wiring.site import open_site
@@ -228,7 +228,7 @@ class Deployment:
             redis_url=self.redis,
             window=self.settings.get("PPCFETCH_WINDOW", 32),
         )
-        requests = [Request(DomainName(domain), reason, asked_by=who) for domain in domains]
+        requests = [RefreshRequest(DomainName(domain), reason, asked_by=who) for domain in domains]
         with open_site(settings, threads=1) as site:
             return [
                 request_refresh(one, fetches=site.fetches, publisher=site.publisher).fetch.id

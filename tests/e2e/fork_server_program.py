@@ -54,7 +54,7 @@ _PHRASES = (
 
 def _fill_caches() -> None:
     """Build the tables and patterns that would take each child up to a few seconds."""
-    http.Client()  # loads the certificate authorities, and starts no thread
+    http.HttpClient()  # loads the certificate authorities, and starts no thread
     DomainName.parse("github.io")  # loads both lists of public suffixes
     likeness("Tarnside Ltd", DomainName("tarnside.example"))  # loads the names of all countries
     for phrase in _PHRASES:

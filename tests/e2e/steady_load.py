@@ -25,7 +25,7 @@ from redis import Redis
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import Unavailable
 from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.request import Request, request_refresh
+from ppcfetch.fetching.refresh.request import RefreshRequest, request_refresh
 from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from ppcfetch.settings import load_settings
@@ -94,7 +94,7 @@ class Run:
         """Request a check of a domain."""
         with suppress(Unavailable):
             request_refresh(
-                Request(DomainName(domain), FetchReason.COMMAND),
+                RefreshRequest(DomainName(domain), FetchReason.COMMAND),
                 fetches=self.services.fetches,
                 publisher=self.services.publisher,
             )

@@ -8,7 +8,7 @@ import pytest
 from redis import Redis
 
 from ppcfetch.errors import ConfigurationError, StreamUnavailable
-from ppcfetch.infrastructure.redis.keys import GROUP, Keys
+from ppcfetch.infrastructure.redis.keys import CONSUMER_GROUP, Keys
 from ppcfetch.operations.alarms.queue import MAX_DELIVERIES
 from ppcfetch.pool import Pool
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
@@ -142,7 +142,7 @@ def test_the_usual_mistakes_of_other_programs_on_our_streams_are_named(
 
     def take(pool: Pool, consumer: str) -> None:
         streams = {Keys().stream(pool): ">"}
-        assert redis.xreadgroup(GROUP, consumer, streams, count=1)
+        assert redis.xreadgroup(CONSUMER_GROUP, consumer, streams, count=1)
 
     with serving(receive) as receiver, Redis.from_url(deployment.redis) as redis:
         deployment.settings["PPCFETCH_ALARM_URL"] = receiver.address
@@ -152,7 +152,7 @@ def test_the_usual_mistakes_of_other_programs_on_our_streams_are_named(
         # The fourteen-hour night: a worker "rescues" the job that another one runs.
         take(Pool.INTERACTIVE, "worker-1")
         for number in range(MAX_DELIVERIES + 1):
-            redis.xautoclaim(Keys().stream(Pool.INTERACTIVE), GROUP, f"worker-{number}", 0)
+            redis.xautoclaim(Keys().stream(Pool.INTERACTIVE), CONSUMER_GROUP, f"worker-{number}", 0)
         # The healer: jobs that have waited are published again.
         for _ in range(5):
             redis.xadd(Keys().stream(Pool.INTERACTIVE), {FIELD: encode(2)})

@@ -3,7 +3,7 @@
 import pytest
 from redis import Redis
 
-from ppcfetch.words import moment
+from ppcfetch.words import format_moment
 from tests.e2e.deployment import assert_truth
 from tests.e2e.loopback import ask
 from tests.support.waiting import wait_until
@@ -32,7 +32,7 @@ def test_a_rest_outlasts_its_worker_and_redis_and_the_checks_finish_afterwards(d
     wait_until(lambda: deployment.query(IN_LINE), describe="the next check waits as well")
 
     assert deployment.requests()["total"] == 3
-    until = moment(deployment.one("SELECT rest_until FROM blocks"))
+    until = format_moment(deployment.one("SELECT rest_until FROM blocks"))
     for domain in (DOMAIN, OTHER):
         assert until in ask(f"{deployment.site}/domains/{domain}").text
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from ppcfetch.content.model import missing_part
+from ppcfetch.content.model import ocr_install_advice
 from tests.e2e.deployment import SHORT_LEASES, Deployment
 from tests.e2e.loopback import ask
 from tests.support.servers.embedded import require
@@ -66,7 +66,7 @@ def test_ads_have_their_words_pictures_and_countries(deployment: Deployment) -> 
         assert (row["source"] == "script") == bool(said)
         assert (row["picture"] is None) == (ad["style"] in {"local", "search"})
 
-    require("the model for Latin alphabets", found=missing_part() is None)
+    require("the model for Latin alphabets", found=ocr_install_advice() is None)
     deployment.command("transcribe")
     waiting = "SELECT count(*) FROM ad_content WHERE to_transcribe"
     wait_until(lambda: deployment.one(waiting) == 0, describe="all pictures are read")

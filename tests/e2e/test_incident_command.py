@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from ppcfetch.cli.incident import NOT_SHOWN
+from ppcfetch.cli.incident import NOT_REPRODUCED_MESSAGE
 from tests.support.source import ROOT
 
 pytestmark = pytest.mark.proof
@@ -39,7 +39,7 @@ def replayed(incident: str, lease: int = 1) -> dict[str, Any]:
     )
     assert run.stdout, run.stderr
     found = {replay["incident"]: replay for replay in json.loads(run.stdout)}
-    if lease == 1 and NOT_SHOWN in run.stderr:
+    if lease == 1 and NOT_REPRODUCED_MESSAGE in run.stderr:
         missed = [name for name, replay in found.items() if not replay["shown"]]
         return found | {name: replayed(name, lease=5)[name] for name in missed}
     assert run.returncode == 0, run.stdout + run.stderr

@@ -5,7 +5,7 @@ import signal
 import pytest
 from redis import Redis
 
-from ppcfetch.infrastructure.database.connection import PROMPT_SECONDS
+from ppcfetch.infrastructure.database.connection import SHORT_TIMEOUT_SECONDS
 from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from tests.e2e.deployment import SHORT_LEASES, SLOW_PAGE_MS, Deployment, assert_truth
@@ -92,7 +92,7 @@ def test_a_worker_that_is_asked_to_stop_ends_though_the_database_hangs(
     A worker that gives up on the database first ends in order. So the stall limit is shorter than
     any wait for a server, and the many threads bring enough connections that none waits for one.
     """
-    seconds = str(PROMPT_SECONDS - 2)
+    seconds = str(SHORT_TIMEOUT_SECONDS - 2)
     visitor = deployment.visitor()
     deployment.behave(latency_ms=SLOW_PAGE_MS)
     worker = deployment.start_worker(

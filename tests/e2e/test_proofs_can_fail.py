@@ -20,7 +20,7 @@ FETCHES = "ppcfetch/fetching/refresh/postgres/fetches.py"
 COMMITTED = "self._engine.begin() as connection:\n            row, joined"
 NOT_COMMITTED = "self._engine.connect() as connection:\n            row, joined"
 RECEIVER = "workers/receiver.py"
-RECOVER = "self._recover(free) or self._await_interrupted(free)"
+RECOVER = "self._recover(free) or self._recover_at_startup(free)"
 
 SABOTAGES = (
     (MATRIX, Mutant("", KINDS, CHECKPOINT, "SET pages", "after/pages.write_page:plain:2:kill")),

@@ -6,7 +6,7 @@ from datetime import date, datetime, timedelta
 from sqlalchemy import create_engine
 
 from ppcfetch.days import archive_day
-from ppcfetch.tracking.events.past import fill_past
+from ppcfetch.tracking.events.past import backfill_events
 from tests.support.waiting import wait_until
 
 DAY = timedelta(days=1)
@@ -21,7 +21,7 @@ def wrong_events(deployment, domains):
     try:
         # Beside the workers, so that nobody waits for the turn of a dead sweeper to end.
         wait_until(
-            lambda: not fill_past(engine, DAY) and not deployment.query(UNFINISHED),
+            lambda: not backfill_events(engine, DAY) and not deployment.query(UNFINISHED),
             describe="the past is filled in",
         )
     finally:

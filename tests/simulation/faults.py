@@ -9,7 +9,7 @@ import random
 from dataclasses import dataclass
 from enum import Enum
 
-from ppcfetch.queue.lease import Limits
+from ppcfetch.queue.lease import LeaseLimits
 from tests.simulation.wires import Server, Side
 
 CALLS: dict[Server, tuple[str, ...]] = {
@@ -115,7 +115,7 @@ class Fault:
     """The call it waits for; None: time alone decides."""
     side: Side = Side.BEFORE
 
-    def cost(self, limits: Limits) -> int:
+    def cost(self, limits: LeaseLimits) -> int:
         """Return how many starts this may cost one job (L3)."""
         cost = KINDS[self.kind][1]
         if cost is Cost.EACH_LEASE:

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 
 from ppcfetch.fetching.refresh.fetch import WALK, FetchState
 from ppcfetch.fetching.walk.run_job import MAX_BARREN_PAGES
-from ppcfetch.queue.job import ACTIVE, JobState
+from ppcfetch.queue.job import ACTIVE_JOB_STATES, JobState
 from ppcfetch.queue.outcome import MAX_DELAY
 from tests.simulation.process import Process
 from tests.support.fakes.tables import JobRow
@@ -95,7 +95,7 @@ class Judge:
     def _leftovers(self) -> list[str]:
         """I6, I12: what is neither ended nor cleared away."""
         database, redis = self.world.database, self.world.redis
-        left = [f"{row.job}" for row in self._walks() if row.job.state in ACTIVE]
+        left = [f"{row.job}" for row in self._walks() if row.job.state in ACTIVE_JOB_STATES]
         left += [f"{f}" for f in database.fetches.values() if f.state is FetchState.ACTIVE]
         for pool, stream in redis.state.streams.items():
             pending = stream.group.pending if stream.group else {}

@@ -11,7 +11,7 @@ from ppcfetch.errors import ArchiveRejected, ArchiveUnavailable, ArchiveUnreadab
 from ppcfetch.fetching.refresh.fetch import WalkTask
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job
-from ppcfetch.queue.lease import Lease, Limits
+from ppcfetch.queue.lease import Lease, LeaseLimits
 from ppcfetch.queue.outcome import ATTEMPTS_IN_OUTAGE, Dead, Outcome
 
 Shown = tuple[datetime | None, datetime | None]
@@ -28,7 +28,7 @@ FACTS = (
 class Ledger:
     """The facts of one run; jobs are counted by ID."""
 
-    limits: Limits
+    limits: LeaseLimits
     now: Callable[[], float]
     cost: int = 0
     """How many starts the faults so far may have cost a job."""

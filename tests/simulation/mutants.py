@@ -51,28 +51,28 @@ def read(table: str) -> Iterator[Mutant]:
 SAFEGUARDS = r"""
 workers/leases.py
 * a lease is requested again under the same id (unit/workers/test_leases.py)
--                     takings, holder=
-+                     [LeaseRequest(t.job_id, uuid.uuid4().hex) for t in takings], holder=
+-                     requests, holder=
++                     [LeaseRequest(t.job_id, uuid.uuid4().hex) for t in requests], holder=
 * a second message of a running job replaces the first (unit/workers/test_leases.py)
-- mine.delivery = delivery
+- running.delivery = delivery
 + pass
 * a worker runs one suspect at a time (unit/workers/test_lease_faults.py)
-- if not suspects or self._runs_suspect():
+- if not suspects or self._is_running_suspect():
 + if not suspects:
 * the suspect that ran longest ago is first (unit/workers/test_lease_faults.py)
 - job_id = min(suspects, key=lambda job_id: suspects[job_id][0])
 + job_id = next(iter(suspects))
 * a waiting suspect is offered to other workers (unit/workers/test_crash_loops.py)
-- if suspects and now >= self._offer_at and
+- if suspects and now >= self._next_offer_at and
 + if False and
 * a waiting suspect is offered once a heartbeat (unit/workers/test_crash_loops.py)
--  and now >= self._offer_at
+-  and now >= self._next_offer_at
 workers/active_leases.py
 * a job in a crash loop stays a suspect despite progress (seeds)
 - starts > 1 or self._lease.crashes_often
 + starts > 1
 * a job in a crash loop gives way to other suspects (unit/workers/test_crash_loops.py)
-- self.pages > 0 and is_long
+- self.pages > 0 and ran_long_enough
 + False
 ppcfetch/queue/postgres/crash_loops.py
 * a second recovery is a crash loop (contract/queue/postgres/test_crash_loops.py)
@@ -96,7 +96,7 @@ ppcfetch/operations/suspects.py
 -  and message.idle < turn * len(jobs)
 ppcfetch/operations/worker_liveness.py
 * an idle worker needs no sign of life (contract/operations/test_worker_liveness.py)
--  and (owes_sign or is_silent)
+-  and (is_sign_expected or is_silent)
 * a worker that gave up its jobs needs no sign of life (contract/operations/test_worker_liveness.py)
 -  and heartbeat_age >= row.missing_for
 ppcfetch/queue/redis/signs_of_life.py
@@ -105,12 +105,12 @@ ppcfetch/queue/redis/signs_of_life.py
 + pass
 workers/pool.py
 * a worker with jobs leaves a sign of life (seeds)
-- self._start("sign-of-life", self._sign_of_life.run)
+- self._start_thread("sign-of-life", self._sign_of_life.run)
 + pass
 workers/sign_of_life.py
 * a sign of life lasts for a lease while the database fails (unit/workers/test_deaths.py)
-- self._lease if self._is_cut_off() else _LENGTH
-+ _LENGTH
+- self._lease if self._is_cut_off() else _KEY_TTL
++ _KEY_TTL
 * a sign of life covers the request for a lease (unit/workers/test_deaths.py)
 - self._is_leasing or self._leases.all()
 + self._leases.all()
@@ -119,26 +119,26 @@ workers/receiver.py
 - recovered = self._recover(free) or self
 + recovered = self
 * a restarted worker takes its interrupted jobs first (unit/workers/test_deaths.py)
--  or self._await_interrupted(free)
+-  or self._recover_at_startup(free)
 * only a worker that starts holds back new jobs (unit/workers/test_deaths.py)
-- self._hold_back_until = -math.inf
-+ self._hold_back_until = None
+- self._startup_deadline = -math.inf
++ self._startup_deadline = None
 * a delivery whose job has a heartbeat is left (unit/workers/test_receiver.py)
-- return [one for one in old if one.job_id not in held]
-+ return old
+- return [delivery for delivery in candidates if delivery.job_id not in leased_ids]
++ return candidates
 * recovery looks on to the end of the list (unit/workers/test_receiver.py)
-- while len(claimed) < free and (found :=
-+ if len(claimed) < free and (found :=
+- while len(claimed) < free and
++ if len(claimed) < free and
 * a token seen unchanged for a lease is old enough (unit/workers/test_receiver.py)
-- one.is_idle or self._seen_since[one.delivery.token] <= seen_before
-+ one.is_idle
+- entry.is_idle or self._first_seen[entry.delivery.token] <= cutoff
++ entry.is_idle
 * what our name held at the start is old enough (unit/workers/test_receiver.py)
-- -math.inf if is_left else now
+- -math.inf if is_inherited else now
 + now
 * an absence before an outage does not count after it (unit/workers/test_deaths.py)
 -             self._deaths.begin_look()
--             self._look_at = -math.inf
-+             self._look_at = -math.inf
+-             self._next_scan_at = -math.inf
++             self._next_scan_at = -math.inf
 * a failed read is followed by a repair (unit/workers/test_deaths.py)
 - self._leases.needs_repair = True
 + pass
@@ -147,28 +147,28 @@ workers/deaths.py
 - self._presence.expire(unexpired)
 + pass
 * a process that has lost its sessions gets a second to return (unit/workers/test_deaths.py)
-- asked - self._since[absence] >= GRACE_SECONDS
+- queried_at - self._absent_since[absence] >= GRACE_SECONDS
 + True
 * a process with a sign of life keeps its jobs (unit/workers/test_deaths.py)
 -  if absence.process_key not in alive
 * an absence is forgotten when the process is back (unit/workers/test_deaths.py)
-- self._earlier, self._since = self._since, {}
-+ self._earlier = self._since
+- self._last_scan, self._absent_since = self._absent_since, {}
++ self._last_scan = self._absent_since
 * a suspect stays with the living worker that claimed it (unit/workers/test_deaths.py)
-- (held.job_id, held.token.consumer) in left
-+ held.job_id in dict(left)
+- (entry.job_id, entry.token.consumer) in dead_leases
++ entry.job_id in dict(dead_leases)
 workers/repair.py
 * a repair ends the leases that were dropped (unit/workers/test_deaths.py)
 - ports.presence.expire_dropped(ports.holder, running)
 + pass
 * a repair leaves running jobs alone (unit/workers/test_deaths.py)
-- [held.lease for held in self._leases.all()]
+- [active.lease for active in self._leases.all()]
 + []
 * a repair publishes the jobs that have no message (unit/workers/test_deaths.py)
 - publish_due(ports.due, ports.publisher)
 + pass
 * a repair claims each message once (unit/workers/test_deaths.py)
-- delivery.token.message_id not in self._claimed
+- delivery.token.message_id not in self._claimed_ids
 + True
 ppcfetch/queue/postgres/presence.py
 * a process with one session left is alive (contract/queue/postgres/test_presence.py)
@@ -203,22 +203,22 @@ ppcfetch/queue/postgres/presence.py
 + if False:
 workers/heartbeat.py
 * rows get heartbeats (unit/workers/test_leases.py)
--         self._beat(alive)
+-         self._renew_leases(live_runs)
 +         pass
 * deliveries are renewed (unit/workers/test_receiver.py)
--             self._renew(alive)
+-             self._renew_deliveries(live_runs)
 +             pass
 * losing a delivery stops no job (unit/workers/test_leases.py)
-- self._acks.renew([one.delivery.token for one in alive])
-+ [o.revoke('gone') for o in alive if not self._acks.renew([o.delivery.token])]
+- self._acks.renew([run.delivery.token for run in live_runs])
++ [o.revoke('gone') for o in live_runs if not self._acks.renew([o.delivery.token])]
 * a job that was leased again is stopped (unit/workers/test_leases.py)
-- one.revoke(f"job {one.lease.job.id} was leased again or cancelled")
+- run.revoke(f"job {run.lease.job.id} was leased again or cancelled")
 + pass
 * the local deadline counts from the sending of a heartbeat (unit/workers/test_leases.py)
-- one.beaten(sent)
-+ one.beaten(self._clock.monotonic())
+- run.beaten(sent_at)
++ run.beaten(self._clock.monotonic())
 * a worker asked to stop gives its starts back first (unit/workers/test_leases.py)
-- if stopping and self._refunds:
+- if stopping and self._may_refund:
 + if False:
 * heartbeats continue after SIGTERM (e2e/test_fetches.py::test_a_long_page_is_stored_after_sigterm)
 -     while not finished.is_set():
@@ -227,18 +227,18 @@ workers/heartbeat.py
 -             leave(EXIT_STUCK)
 +             pass
 * a process whose name another one has stops (unit/workers/test_leases.py)
--             self._name.keep()
+-             self._name_lock.keep()
 +             pass
 workers/active_leases.py
 * without an accepted heartbeat work ends at the local deadline (unit/fetching/walk/test_run_job.py)
-- if silence > self._limits.local_deadline.total_seconds():
-+ if silence < 0:
+- if elapsed > self._limits.local_deadline.total_seconds():
++ if elapsed < 0:
 * a job without progress gets no heartbeats (unit/workers/test_leases.py)
-- return self._now() - self._progressed > self._limits.stall.total_seconds()
+- return self._now() - self._last_progress_at > self._limits.stall.total_seconds()
 + return False
 workers/pool.py
 * a worker that stops waits for its running jobs (unit/workers/test_pool.py)
-- while any(not held.is_unresponsive() for held in self.leases.all()):
+- while any(not active.is_unresponsive() for active in self.leases.all()):
 + while False:
 * a process that cannot end ends in time (unit/workers/test_pool.py)
 -             self._threads.exit(self._exit_code or EXIT_STUCK)
@@ -251,11 +251,11 @@ workers/pool.py
 +             except ZeroDivisionError:
 workers/settler.py
 * a lease stays active until it is settled (unit/workers/test_pool.py)
--         self._ended.put((held, ended))
-+         self._leases.drop(held); self._ended.put((held, ended))
+-         self._ended_runs.put((held, ended))
++         self._leases.drop(held); self._ended_runs.put((held, ended))
 * an outcome without an answer is written again (unit/workers/test_settling.py)
-- left = self._still_ours(left, str(silent))
-+ left = []
+- remaining = self._drop_lost_leases(remaining, str(error))
++ remaining = []
 workers/consumer.py
 * a worker that is asked to stop hands its jobs back (unit/workers/test_leases.py)
 - if self.stopping.is_set() or self.paused.is_set():
@@ -265,29 +265,31 @@ workers/consumer.py
 + if self.stopping.is_set():
 ppcfetch/queue/settle.py
 * the row is written before the delivery is settled (unit/workers/test_settling.py)
-- known = [e for e in ended if e.is_in_row or e.lease.job.id in ours]
-+ known = list(ended)
+- recorded = [run for run in ended if run.is_in_row or run.lease.job.id in written_ids]
++ recorded = list(ended)
 * a job that is handed back gets a new message (unit/workers/test_leases.py)
-- moved.setdefault(end.delivery.pool, []).append(end.delivery)
-+ settled.append(end.delivery)
+- to_republish.setdefault(run.delivery.pool, []).append(run.delivery)
++ to_acknowledge.append(run.delivery)
 ppcfetch/queue/outcome.py
 * a message of a job that another worker has is left (unit/workers/test_receiver.py)
-- RefusalReason.HELD: Answer.LEAVE,
-+ RefusalReason.HELD: Answer.SETTLE,
+- RefusalReason.HELD: DeliveryAction.LEAVE,
++ RefusalReason.HELD: DeliveryAction.SETTLE,
 * a message of a suspect is left (unit/workers/test_lease_faults.py)
-- RefusalReason.SUSPECT: Answer.LEAVE,
-+ RefusalReason.SUSPECT: Answer.SETTLE,
+- RefusalReason.SUSPECT: DeliveryAction.LEAVE,
++ RefusalReason.SUSPECT: DeliveryAction.SETTLE,
 * a message in the wrong pool is moved (unit/workers/test_leases.py)
-- RefusalReason.OTHER_POOL: Answer.MOVE,
-+ RefusalReason.OTHER_POOL: Answer.LEAVE,
+- RefusalReason.OTHER_POOL: DeliveryAction.MOVE,
++ RefusalReason.OTHER_POOL: DeliveryAction.LEAVE,
 * waiting for the archive uses up no attempt (unit/fetching/walk/test_run_job.py)
-- return Rest(_wait(job, jitter, error.retry_after), text, reason=error.reason)
-+ return RetryLater(_wait(job, jitter, error.retry_after), text)
+- return Postpone(
+-                 _retry_delay(job, jitter, error.retry_after), message, reason=error.reason
++ return RetryLater(
++                 _retry_delay(job, jitter, error.retry_after), message
 * a job outlasts an archive that fails for one domain (seeds)
 - max_attempts = max(max_attempts, ATTEMPTS_IN_OUTAGE)
 + pass
 * an unreadable answer is asked for again (seeds)
-- case Permanent() if not error.is_doubtful or (job.attempts and job.error == text):
+- case Permanent() if not error.is_doubtful or (job.attempts and job.error == message):
 + case Permanent():
 ppcfetch/queue/sweep.py
 * the sweeper publishes what has no message (unit/workers/test_turns.py)
@@ -301,8 +303,8 @@ ppcfetch/queue/sweep.py
 +     maintenance.ensure_groups(); maintenance.restore(epoch)
 ppcfetch/queue/worker_ports.py
 * a full disk makes a job wait (unit/fetching/walk/test_run_job.py)
--         except (DatabaseFull, DatabaseUnfit) as lack:
-+         except ZeroDivisionError as lack:
+-         except (DatabaseFull, DatabaseUnfit) as error:
++         except ZeroDivisionError as error:
 ppcfetch/queue/after_commit.py
 * a request needs no Redis (unit/workers/test_turns.py)
 -     except Unavailable as error:
@@ -312,8 +314,8 @@ ppcfetch/fetching/walk/run_job.py
 - if after.lap_pages >= progress.job.pages - progress.barren + MAX_BARREN_PAGES:
 + if False:
 * a task that only a newer release can read waits for it (unit/fetching/walk/test_run_job.py)
-- except (InvalidDomain, KeyError, TypeError, ValueError) as unknown:
-+ except ZeroDivisionError as unknown:
+- except (InvalidDomain, KeyError, TypeError, ValueError) as error:
++ except ZeroDivisionError as error:
 ppcfetch/fetching/walk/fetch_page.py
 * nobody asks the archive without a permit (seeds)
 - while not isinstance(permit := access.acquire(run.lease.job), Permit):
@@ -360,8 +362,8 @@ ppcfetch/queue/postgres/admission.py
 -         FOR UPDATE SKIP LOCKED
 +         FOR UPDATE
 * no client can hold the lock of admission (contract/queue/postgres/test_admission.py)
-- cursor.execute(_ONE_BY_ONE + ADMIT + commit, {"window": window})
-+ raw.execute(b"BEGIN"); cursor.execute(_ONE_BY_ONE)
+- cursor.execute(_LOCK_ADMISSION + ADMIT + commit, {"window": window})
++ raw.execute(b"BEGIN"); cursor.execute(_LOCK_ADMISSION)
 +             cursor.execute(ADMIT, {"window": window}); raw.execute(b"COMMIT")
 ppcfetch/queue/postgres/sweep.py
 * a running bulk job without heartbeat is published (contract/queue/postgres/test_sweep.py)
@@ -399,8 +401,8 @@ ppcfetch/fetching/refresh/postgres/ends.py
 -     ORDER BY domain
 +     ORDER BY domain DESC
 * a retry is refused when a newer fetch has read the domain (contract/fetching/refresh/test_fetches_end.py)
--         if newer is not None:
-+         if newer == 0:
+-         if newer_id is not None:
++         if newer_id == 0:
 ppcfetch/infrastructure/database/engine.py
 * a worker paused inside a transaction loses it before its lease (contract/infrastructure/database/test_engine.py)
 -         "idle_in_transaction_session_timeout": _milliseconds(idle),
@@ -412,8 +414,8 @@ ppcfetch/infrastructure/redis/connections.py
 + retry=Retry(NoBackoff(), 3),
 ppcfetch/queue/redis/consumers.py
 * the group begins at 0 (contract/queue/redis/test_stream_receive.py)
-- GROUP, "0", "MKSTREAM")
-+ GROUP, "$", "MKSTREAM")
+- CONSUMER_GROUP, "0", "MKSTREAM")
++ CONSUMER_GROUP, "$", "MKSTREAM")
 ppcfetch/queue/redis/scripts/prelude.lua
 * live is what is pending or will be delivered (contract/queue/redis/test_stream_publish.py)
 - and (pending(stream, id) ~= nil or behind(id, last_delivered(stream)))
@@ -464,7 +466,7 @@ ppcfetch/queue/sweep.py
 +     except ZeroDivisionError as error:
 ppcfetch/fetching/walk/next_step.py
 * a refused cursor starts the walk again (unit/fetching/walk/test_run_job.py)
-- ArchiveRejected) and at.checkpoint.may_restart:
+- ArchiveRejected) and walk.checkpoint.may_restart:
 + ArchiveRejected) and False:
 * paging: a full page without a cursor is asked for again (unit/fetching/walk/test_next_step.py)
 - if lacks_cursor(at.checkpoint, reply) and
@@ -475,7 +477,7 @@ ppcfetch/fetching/walk/next_step.py
 - and not has_doubted_reply(job):
 + and False:
 * paging: one unreadable reply costs no old cursor (unit/fetching/walk/test_next_step.py)
-- and not has_doubted_reply(at.job):
+- and not has_doubted_reply(walk.job):
 + and False:
 ppcfetch/fetching/walk/billing.py
 * paging: a repeat goes past the cache (contract/tracking/over_time/test_one_bad_reply.py)
@@ -491,16 +493,16 @@ ppcfetch/fetching/refresh/ending.py
 -  or (is_short and self.partly_read_at is not None)
 ppcfetch/fetching/walk/run_job.py
 * a page is stored before its cursor is judged (unit/fetching/walk/test_run_job.py)
--                 progress = _store(run, page, after, pages=pages, clock=clock)
+-                 progress = _store_page(run, page, after, pages=pages, clock=clock)
 +                 if before.is_cycle(after.cursor): raise ArchiveChanged('x', field='2')
-+                 progress = _store(run, page, after, pages=pages, clock=clock)
++                 progress = _store_page(run, page, after, pages=pages, clock=clock)
 ppcfetch/archive/wire/answer.py
 * a byte order mark before an answer is skipped (unit/archive/test_wire_answers.py)
-- return body.strip().removeprefix(_MARK).lstrip().removeprefix(_GUARD).lstrip()
-+ return body.strip().removeprefix(_GUARD).lstrip()
+- return body.strip().removeprefix(_BOM).lstrip().removeprefix(_XSSI_PREFIX).lstrip()
++ return body.strip().removeprefix(_XSSI_PREFIX).lstrip()
 ppcfetch/archive/wire/rows.py
 * ads of another domain are not stored for this one (unit/archive/test_wire_rows.py)
-- if self.domain and (mismatch := _mismatch(row, self.domain)):
+- if self.domain and (mismatch := _describe_mismatch(row, self.domain)):
 + if False:
 ppcfetch/tracking/scope.py
 * a brand's guardian follows its domain (contract/tracking/over_time/test_year.py)
@@ -514,7 +516,7 @@ ppcfetch/tracking/scope.py
 + users.id = wishes.user_id
 ppcfetch/tracking/lists/lists.py
 * a list's checks end with it (contract/tracking/over_time/test_year.py)
-- names = connection.scalars(_NAMES, {"list": list_id}).all()
+- names = connection.scalars(_SELECT_DOMAINS, {"list": list_id}).all()
 + names = []
 ppcfetch/tracking/lists/people.py
 * a shared list is handed on to its subscribers (contract/tracking/over_time/test_year.py)
@@ -537,20 +539,20 @@ ppcfetch/reporting/reports/links.py
 + if True:
 ppcfetch/reporting/reports/withdrawals.py
 * a link keeps what an edited ad said (contract/web/test_mentions.py)
-- if not ads:
-+ if not any(ads.values()):
+- if not reread_times:
++ if not any(reread_times.values()):
 * a merged event withdraws nothing from a link (contract/web/test_corrected_links.py)
 - for row in successors if
 + for row in () if
 * a link corrects the figures of a stop without a row (contract/web/test_corrected_links.py)
-- claims = dict(_read_undone_falls(connection, brief, grounds))
+- claims = dict(_read_withdrawn_falls(connection, brief, grounds))
 + claims = {}
 ppcfetch/reporting/reports/corrections.py
 * a link corrects nothing about a removed rival (contract/web/test_corrected_links.py)
-- drop_fallen(body, losses.removed)
+- drop_invalidated(body, losses.removed)
 + pass
 * a link's correction does not name an unticked stop (contract/web/test_corrected_links.py)
-- if not is_told:
+- if not has_row:
 + if False:
 ppcfetch/reporting/reports/clause_cuts.py
 * a link keeps the other wordings of a withdrawn cut (contract/web/test_corrected_links.py)
@@ -558,7 +560,7 @@ ppcfetch/reporting/reports/clause_cuts.py
 + True
 ppcfetch/activity/revision.py
 * activity: late ads that have ended only move a fall (unit/activity/test_revision.py)
-- if moved := _move(total, fall):
+- if moved := _redate_fall(total, fall):
 + if moved := None:
 ppcfetch/reporting/reports/page_cuts.py
 * a link keeps the launch of a withdrawn offer (unit/reporting/test_page_cuts.py)
@@ -576,8 +578,8 @@ migrations/versions/0072_corrected_links.sql
 + NULL;
 ppcfetch/tracking/events/checks.py
 * a stranger ends no takedown (contract/tracking/over_time/test_year.py)
-- if ads := back + moved:
-+ if ads := before.new:
+- if ads := returned + moved:
++ if ads := previous.new:
 * an advertiser that is listed late is news (contract/tracking/over_time/test_year.py)
 - bool(is_recent or not values["is_first"])
 + bool(is_recent)
@@ -585,7 +587,7 @@ ppcfetch/tracking/events/checks.py
 - AND (state = 'quiet' AND last_shown <= away_since) IS NOT true
 + AND true
 * a takedown lasts until ads return (contract/tracking/events/test_checks.py)
-- if ads := back + moved:
+- if ads := returned + moved:
 + if ads := 1:
 * no window hides a new ad (contract/tracking/over_time/test_crowded_year.py)
 - FROM found,
@@ -604,7 +606,7 @@ ppcfetch/fetching/refresh/postgres/missing_ads.py
 ppcfetch/fetching/refresh/missing_ads.py
 * a short check can begin a takedown (contract/tracking/over_time/test_year.py)
 - if every is None:
-+ if every is None and not (of_running := Shrinkage()).lost:
++ if every is None and not (running_loss := Shrinkage()).lost:
 ppcfetch/tracking/watches/due.py
 * a Stop postpones nobody else's check (contract/tracking/over_time/test_year.py)
 - coalesce(domains.checked_at + rhythm.every
@@ -618,7 +620,7 @@ ppcfetch/tracking/phrases/postgres/older_ads.py
 + OR old.format
 ppcfetch/tracking/phrases/postgres/pending.py
 * a wording waits for the older ads (contract/tracking/over_time/test_late_wordings.py)
-- if not (is_all_read or read_ready(connection, [older])):
+- if not (is_all_read or read_ready_domains(connection, [older])):
 + if False:
 ppcfetch/tracking/phrases/judging.py
 * a wording is told once (contract/tracking/events/test_wordings.py)
@@ -645,15 +647,15 @@ ppcfetch/tracking/brands/suspects.py
 + :alert AND false AND
 ppcfetch/reporting/messages/finding.py
 * a notification does not go by the clock (contract/reporting/messages/test_when.py)
-- else Span(after=after)
-+ else Span(known_after=self._since)
+- else EventFilter(after=after)
++ else EventFilter(known_after=self._since)
 ppcfetch/reporting/messages/due.py
 * a notification is planned anew after a clock change (contract/tracking/over_time/test_crowded_year.py)
 - if row.is_planned_too_late:
 + if False:
 ppcfetch/reporting/messages/due_rule.py
 * a late notification waits for checks (contract/tracking/over_time/test_crowded_year.py)
-- if not (news.has_checks if is_late else news.has_missed_checks):
+- if not (facts.has_checks if is_late else facts.has_missed_checks):
 + if True:
 ppcfetch/reporting/messages/writing.py
 * a webhook links the domains that it cuts (contract/tracking/over_time/test_crowded_year.py)
@@ -665,7 +667,7 @@ ppcfetch/reporting/messages/coverage.py
 + if checked:
 ppcfetch/tracking/news/rows/ranking.py
 * new ads of somebody else are a warning (contract/tracking/over_time/test_crowded_year.py)
-- and event.kind in _PAYING
+- and event.kind in _ADVERTISING_KINDS
 + and event.kind is Kind.ADVERTISER_ACTIVE
 ppcfetch/verdicts/rule.py
 * a name counts only with a history (contract/tracking/over_time/test_newcomers.py)
@@ -676,7 +678,7 @@ ppcfetch/verdicts/rule.py
 + or False
 ppcfetch/tracking/lists/roles.py
 * a client's stranger ranks before a rival (contract/reporting/messages/test_layout.py)
-- read_rivals(connection, user_id, [*told]) if told else frozenset()
+- read_rivals(connection, user_id, [*notable]) if notable else frozenset()
 + frozenset()
 ppcfetch/operations/alarms/storage.py
 * an overdue backup is an alarm (contract/cli/test_upkeep.py)
@@ -688,11 +690,11 @@ ppcfetch/cli/database.py
 + pass
 ppcfetch/tracking/lateness/stoppages.py
 * the inbox says why checks have stopped (contract/web/test_stoppages.py)
-- if pace.block or (pace.hold in _HOLDS and not is_planned) else
+- if pace.block or (pace.hold in _LASTING_HOLDS and not is_planned) else
 + if pace.block else
 ppcfetch/reporting/messages/delivery.py
 * a dead mail server is noted (contract/reporting/messages/test_stoppages.py)
-- "is_failing": is_ours
+- "is_failing": is_our_fault
 + "is_failing": False
 ppcfetch/accounts/undelivered.py
 * an undelivered invitation is listed (contract/web/test_stoppages.py)
@@ -708,15 +710,15 @@ ppcfetch/reporting/reports/list_addresses.py
 + DELETE FROM reports WHERE user_id = (SELECT user_id FROM lists WHERE id = :list) AND
 ppcfetch/verdicts/store.py
 * the team keeps a leaver's verdict (contract/web/test_team.py)
-- connection.execute(_LEAVE_TO_TEAM, values)
+- connection.execute(_COPY_VERDICT_TO_TEAM, parameters)
 + pass
 ppcfetch/tracking/watches/requests.py
 * a list's checks are charged to its owner (contract/web/test_team.py)
-- self.wish(owner, window)
+- self.wish(owner_id, window)
 + self.wish(user_id, window)
 ppcfetch/infrastructure/database/restored.py
 * restore: sessions and links end (contract/operations/test_restore.py)
-- connection.execute(_END_ACCESS)
+- connection.execute(_REVOKE_SESSIONS_AND_LINKS)
 + pass
 * restore: positions follow the clock (contract/operations/test_restore.py)
 - CAST(extract(epoch FROM clock_timestamp()) * 100000 AS bigint)
@@ -757,7 +759,7 @@ web/templates/lists/offers.html
 + offers of the last 30 days
 web/inbox/page.py
 * the inbox names watched lists (contract/web/test_rivals.py)
-- watched_lists=watched_lists[:listed]
+- watched_lists=watched_lists[:watch_limit]
 + watched_lists=()
 web/templates/inbox/decide.html
 * two cards fit on the first screen (browser/test_inbox.py)
@@ -765,29 +767,29 @@ web/templates/inbox/decide.html
 + is_brief=false
 ppcfetch/tracking/shares/debts.py
 * a large check delays only its owner (contract/tracking/watches/test_due.py)
-- for debt in self._owed.values() if debt < self._large)
-+ for debt in self._owed.values())
+- for debt in self._debts.values() if debt < self._large_debt)
++ for debt in self._debts.values())
 ppcfetch/tracking/shares/fitting.py
 * a full check that does not fit is postponed (contract/tracking/over_time/test_spending.py)
-- may_postpone and not (may_be_full and price.estimate <= most)
+- may_postpone and not (may_be_full and price.estimate <= limit)
 + may_postpone and False
 ppcfetch/archive/sources/searchapi/responses.py
 * a paid plan's allowance counts as left (contract/tracking/over_time/test_spending.py)
-- count_of(plan.searches_left)
-+ count_of(plan.remaining_credits)
+- clamp_count(plan.searches_left)
++ clamp_count(plan.remaining_credits)
 ppcfetch/fetching/permits/meter.py
 * a later check has a ceiling like the first (contract/tracking/over_time/test_random_spending.py)
 - if row.searches + searches > ceiling:
 + if row.searches + searches > ceiling and job.task.get("unconfirmed"):
 * only one check takes a person's last search (contract/fetching/permits/test_meter.py)
-- connection.execute(_LOCK_PLAN)
+- connection.execute(_LOCK_QUOTA)
 + pass
 ppcfetch/fetching/refresh/postgres/spending.py
 * reading all keeps to the daily allowance (contract/tracking/over_time/test_spending.py)
 - (self.today, WaitReason.DAILY_ALLOWANCE),
 + (None, WaitReason.DAILY_ALLOWANCE),
 * a person agrees to a tenth of the plan (contract/tracking/over_time/test_random_spending.py)
-- // _AGREED_PART
+- // _AGREED_PLAN_DIVISOR
 + // 1
 * a watched giant stops at its watcher's share (contract/tracking/over_time/test_spending.py)
 - (self.automatic if purpose == "automatic" else None, WaitReason.SHARE),
@@ -798,7 +800,7 @@ ppcfetch/tracking/shares/domain_shares.py
 + self.demands[name].cost
 ppcfetch/tracking/shares/share.py
 * shares: a person's small need is assured (unit/tracking/test_domain_shares.py)
-- if len(within) == len(spent):
+- if len(eligible) == len(spent):
 + if True:
 ppcfetch/tracking/shares/attempts.py
 * shares: a failed check ends its agreement (contract/tracking/over_time/test_agreements.py)
@@ -825,10 +827,10 @@ ppcfetch/tracking/watches/stopped.py
 - WHERE is_at_ceiling OR limited_by IS NOT NULL
 + WHERE limited_by IS NOT NULL
 * watches: a first check needs an agreement (contract/tracking/over_time/test_random_spending.py)
-- and (wish.user_id, wish.domain) not in unagreed
+- and (watch.user_id, watch.domain) not in unagreed
 + and True
 * watches: it goes on whoever began it (contract/tracking/over_time/test_watches.py)
-- if not (binds_watcher and row.payer == str(wish.user_id)):
+- if not (is_watch_limit and row.payer == str(watch.user_id)):
 + if row.reason == "schedule":
 * watches: it goes on once in an interval (contract/tracking/over_time/test_watches.py)
 - (continued_at > clock_timestamp() - every) IS NOT true
@@ -847,14 +849,14 @@ ppcfetch/fetching/refresh/postgres/ends.py
 + greatest(0, CASE
 ppcfetch/tracking/shares/fitting.py
 * watches: a stopped check is no worse than none (contract/tracking/over_time/test_watches.py)
-- if due.may_continue and (continued := _fit_rest(due, stopped, size, reach, room=room)):
-+ if due.may_continue and ((continued := _fit_rest(due, stopped, size, reach, room=room)) or True):
+- continued := _fit_continuation(due, stopped, size, reach, budget=room)
++ (continued := _fit_continuation(due, stopped, size, reach, budget=room)) or True
 * watches: waiting costs one search a check (contract/tracking/over_time/test_large_domains.py)
-- is_newest_page=not is_try,
+- is_newest_page=not is_retry,
 + is_newest_page=False,
 * watches: growth postpones no full check that fits (contract/tracking/over_time/test_watches.py)
-- most = short.estimate + room.part(_OPTIONAL_PART)
-+ most = min(short.estimate + room.part(_OPTIONAL_PART), price.unattended)
+- limit = short.estimate + budget.part(_FULL_CHECK_FRACTION)
++ limit = min(short.estimate + budget.part(_FULL_CHECK_FRACTION), price.unattended)
 ppcfetch/fetching/refresh/price.py
 * watches: a doubt spends no share (contract/tracking/over_time/test_watches.py)
 - if size.doubted_from and reach == reach.without_full_checks:
@@ -864,7 +866,7 @@ ppcfetch/activity/recount.py
 - act=replace(act, before=before, after=after, started=started or act.started)
 + act=replace(act, before=before, started=started or act.started)
 * activity: a cutback waits until its ads no longer count (contract/activity/test_recount.py)
-- total.running[min(last + RUNNING + 1, TODAY)]
+- total.running[min(last + LAG_DAYS + 1, TODAY)]
 + total.running[min(last + 1, TODAY)]
 ppcfetch/activity/levels.py
 * activity: a past day has its count, not its level (contract/activity/test_recount.py)
@@ -872,8 +874,8 @@ ppcfetch/activity/levels.py
 + ads, unseen = self.regular[
 ppcfetch/activity/rules.py
 * activity: one removed ad blocks no stop (contract/activity/test_recount.py)
-- if max(total.stored[weeks], default=0) > few:
-+ if any(total.stored[weeks]):
+- if max(total.stored[fortnight], default=0) > max_unlisted:
++ if any(total.stored[fortnight]):
 ppcfetch/activity/counting.py
 * activity: an ad counts for three more days (contract/activity/test_recount.py)
 - least(last + :grace + 1, missed)
@@ -883,18 +885,18 @@ ppcfetch/activity/counting.py
 + WHERE is_counted AND is_listed AND turn IN ('start',
 ppcfetch/activity/change_words.py
 * activity: a replaced set is explained (unit/activity/test_comparison.py)
-- if 2 * replaced > new and
+- if 2 * replaced > new_count and
 + if False and
 * activity: one removed ad is not why no ad runs (unit/activity/test_comparison.py)
 - is_big_difference(running, running - removed) or
 + removed > 0 or
 ppcfetch/activity/comparison.py
 * activity: an arrow needs the levels to agree (unit/activity/test_comparison.py)
-- has_arrow = numbers.is_average or _do_levels_agree(activity, numbers)
+- has_arrow = result.is_average or _do_levels_agree(activity, result)
 + has_arrow = True
 * activity: removed ads make no fall (unit/activity/test_comparison.py)
-- _direction(max(before - removed, 0), ads)
-+ _direction(before, ads)
+- _big_change_sign(max(before - removed, 0), ads)
++ _big_change_sign(before, ads)
 """  # noqa: E501 - an entry names its tests on one line
 
 ALL = tuple(read(SAFEGUARDS))

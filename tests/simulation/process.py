@@ -11,12 +11,12 @@ from ppcfetch.errors import LeaseLost, PpcFetchError, StreamUnavailable
 from ppcfetch.fetching.refresh.fetch import WALK
 from ppcfetch.fetching.walk.run_job import Progress, run_job
 from ppcfetch.pool import Pool
-from ppcfetch.queue.worker_ports import Run, WorkerPorts
+from ppcfetch.queue.worker_ports import JobRun, WorkerPorts
 from tests.simulation.scheduler import Scheduler, Signal
 from tests.simulation.servers import Visit
 from tests.simulation.wires import Server, Wire
 from workers.active_leases import ActiveLeases
-from workers.pool import EXIT_THREAD_DIED, Work, WorkerPool
+from workers.pool import EXIT_THREAD_DIED, WorkerConfig, WorkerPool
 
 if TYPE_CHECKING:
     from tests.simulation.world import World
@@ -204,7 +204,7 @@ class Process:
         except PpcFetchError as unavailable:
             self.die(f"could not start: {unavailable}")
             return
-        work = Work(
+        work = WorkerConfig(
             pool=self.post.pool,
             threads=self.post.slots,
             limits=world.limits,
@@ -248,7 +248,7 @@ class Process:
             signs_of_life=self._signs,
         )
 
-    def _walk(self, run: Run) -> Iterator[Progress | None]:
+    def _walk(self, run: JobRun) -> Iterator[Progress | None]:
         visit = Visit(self.world, self, run)
         return run_job(
             run,

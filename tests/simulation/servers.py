@@ -21,10 +21,10 @@ from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.fetching.walk.checkpoint import Checkpoint
 from ppcfetch.fetching.walk.run_job import Progress
 from ppcfetch.pool import Pool
-from ppcfetch.queue.lease import Absence, Holder, Lease, LeaseRefusal, Limits
+from ppcfetch.queue.lease import Lease, LeaseHolder, LeaseLimits, LeaseRefusal, SessionlessLease
 from ppcfetch.queue.outcome import Outcome
 from ppcfetch.queue.ports import LeaseRequest
-from ppcfetch.queue.worker_ports import Run
+from ppcfetch.queue.worker_ports import JobRun
 from tests.simulation.ledger import Ledger
 from tests.simulation.scheduler import Signal
 from tests.simulation.wires import Server
@@ -46,7 +46,7 @@ MAX_CRASHES = 7
 class WatchedDatabase(FakeDatabase):
     """The database in memory; what it did is noted, even if its answer gets lost."""
 
-    def __init__(self, ledger: Ledger, *, limits: Limits, now: Callable[[], float]) -> None:
+    def __init__(self, ledger: Ledger, *, limits: LeaseLimits, now: Callable[[], float]) -> None:
         super().__init__(limits=limits, now=now)
         self.ledger = ledger
         self.processes: Sequence[Process] = ()
@@ -64,7 +64,7 @@ class WatchedDatabase(FakeDatabase):
         self,
         takings: Sequence[LeaseRequest],
         *,
-        holder: Holder,
+        holder: LeaseHolder,
         pool: Pool,
         suspects: bool = False,
     ) -> Mapping[int, Lease | LeaseRefusal]:
@@ -83,7 +83,7 @@ class WatchedDatabase(FakeDatabase):
             if process.must_keep(job_id, request) and not self.rewound:
                 self.ledger.violation(f"L5: job {job_id} was taken from the living {process.name}")
 
-    def expire(self, absences: Sequence[Absence]) -> None:
+    def expire(self, absences: Sequence[SessionlessLease]) -> None:
         held = self._held_rows()
         super().expire(absences)
         for row in held:
@@ -92,7 +92,7 @@ class WatchedDatabase(FakeDatabase):
                 self.ledger.expired["dead holder" if is_true else "living holder"] += 1
                 self.ledger.expired_early(row.job)
 
-    def expire_dropped(self, holder: Holder, held: Sequence[Lease]) -> None:
+    def expire_dropped(self, holder: LeaseHolder, held: Sequence[Lease]) -> None:
         before = self._held_rows()
         super().expire_dropped(holder, held)
         for row in before:
@@ -260,7 +260,7 @@ class SimArchive:
 class Visit:
     """What one run sees of the archive and the rate limit (ports Archive and RateLimiter)."""
 
-    def __init__(self, world: "World", process: "Process", run: Run) -> None:
+    def __init__(self, world: "World", process: "Process", run: JobRun) -> None:
         self._world = world
         self._process = process
         self._run = run

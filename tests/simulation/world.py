@@ -10,9 +10,9 @@ from typing import Any
 from ppcfetch.archive.rate_limit.shared import RateRules
 from ppcfetch.errors import DatabaseUnavailable, NotAllowedNow, StreamUnavailable
 from ppcfetch.fetching.refresh.fetch import FetchReason, WalkScope
-from ppcfetch.fetching.refresh.request import Request, request_refresh
+from ppcfetch.fetching.refresh.request import RefreshRequest, request_refresh
 from ppcfetch.pool import Pool
-from ppcfetch.queue.lease import Budget, Limits
+from ppcfetch.queue.lease import LeaseLimits, RunBudget
 from tests.simulation.fates import Fates
 from tests.simulation.faults import draw, draw_clogs
 from tests.simulation.judge import Judge
@@ -67,7 +67,7 @@ class World:
         self.dice = random.Random(seed)
         self.scheduler = Scheduler(self.dice)
         self.story: list[str] = []
-        self.limits = Limits(
+        self.limits = LeaseLimits(
             lease=LEASE,
             renew=LEASE / 4,
             stall=LEASE * 3,
@@ -77,8 +77,8 @@ class World:
         pages = self.dice.randint(1, 3)
         self.reach = WalkScope()
         self.budgets = {
-            Pool.INTERACTIVE: Budget(pages, timedelta(seconds=5)),
-            Pool.BULK: Budget(pages + 1, timedelta(seconds=7)),
+            Pool.INTERACTIVE: RunBudget(pages, timedelta(seconds=5)),
+            Pool.BULK: RunBudget(pages + 1, timedelta(seconds=7)),
         }
         self.sweep_every = LEASE / 4
         self.ledger = Ledger(self.limits, now=lambda: self.scheduler.now)
@@ -212,11 +212,11 @@ class World:
             self._will_ask(6 * LEASE.total_seconds(), 0, FetchReason.SCHEDULE)
 
     def _will_ask(self, at: float, number: int, reason: FetchReason) -> None:
-        request = Request(a_domain(number), reason, asked_by=1, force=True, reach=self.reach)
+        request = RefreshRequest(a_domain(number), reason, asked_by=1, force=True, reach=self.reach)
         self.asking += 1
         self.scheduler.spawn(partial(self._ask, at, request))
 
-    def _ask(self, at: float, request: Request) -> None:
+    def _ask(self, at: float, request: RefreshRequest) -> None:
         """Request a refresh, again while no answer comes, as a person would."""
         self.scheduler.sleep(at)
         while True:

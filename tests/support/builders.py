@@ -8,14 +8,14 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import WALK, WalkTask
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job, JobState
-from ppcfetch.queue.lease import Holder, Lease, Limits
+from ppcfetch.queue.lease import Lease, LeaseHolder, LeaseLimits
 
 NOON = datetime(2026, 11, 30, 12, tzinfo=UTC)
 BLUEBIRD = DomainName("bluebird.example")
-HOLDER = Holder("interactive.1", "process 7")
+HOLDER = LeaseHolder("interactive.1", "process 7")
 
 
-def a_limits(**changes: Any) -> Limits:
+def a_limits(**changes: Any) -> LeaseLimits:
     """Return limits with a lease of a minute."""
     values: dict[str, Any] = {
         "lease": timedelta(seconds=60),
@@ -24,7 +24,7 @@ def a_limits(**changes: Any) -> Limits:
         "max_starts": 5,
         "max_attempts": 8,
     }
-    return Limits(**{**values, **changes})
+    return LeaseLimits(**{**values, **changes})
 
 
 def a_job(**changes: Any) -> Job:

@@ -18,16 +18,16 @@ import atheris
 
 with atheris.instrument_imports(include=["ppcfetch"]):
     from ppcfetch.archive.preview.script import read_script
-    from ppcfetch.archive.sources.failures import refuse
+    from ppcfetch.archive.sources.failures import raise_for_provider_error
     from ppcfetch.archive.sources.searchapi import responses as searchapi
     from ppcfetch.archive.sources.serpapi import responses as serpapi
-    from ppcfetch.archive.transport import Reply
+    from ppcfetch.archive.transport import ArchiveResponse
     from ppcfetch.archive.wire.page import read_page
     from ppcfetch.domains.domain_list import DomainList
     from ppcfetch.domains.domain_name import DomainName
     from ppcfetch.errors import PpcFetchError
     from ppcfetch.pool import Pool
-    from ppcfetch.queue.lease import Token
+    from ppcfetch.queue.lease import DeliveryToken
     from ppcfetch.queue.redis.stream import decode, encode
 
 from fixtures.emulator.archive import Archive
@@ -71,7 +71,9 @@ def read_provided(data: bytes) -> None:
         serpapi.read_account,
         searchapi.read_suggestions,
         searchapi.read_account,
-        lambda body: refuse(Reply(429, {}, body), provider="It", now=NOW),
+        lambda body: raise_for_provider_error(
+            ArchiveResponse(429, {}, body), provider="It", now=NOW
+        ),
     ]
     for read in readers:
         with suppress(PpcFetchError):
@@ -97,7 +99,7 @@ def provided() -> Iterator[bytes]:
 
 def read_message(data: bytes) -> None:
     """Read a message of the queue."""
-    decode(Pool.BULK, Token("1-1", "fuzz", 1), [b"d", data])
+    decode(Pool.BULK, DeliveryToken("1-1", "fuzz", 1), [b"d", data])
 
 
 def scripts() -> Iterator[bytes]:

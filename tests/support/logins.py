@@ -5,7 +5,7 @@ from threading import Lock
 import psycopg
 from sqlalchemy import make_url
 
-from ppcfetch.infrastructure.database.grants import Part, grant
+from ppcfetch.infrastructure.database.grants import LoginPurpose, grant
 from tests.support.servers.embedded import libpq
 
 _CHANGING_ROLES = Lock()
@@ -21,5 +21,7 @@ def as_login(url, part):
                 server.execute("SET scram_iterations = 1")  # a third of the cost of connecting
             server.execute(f"CREATE ROLE {login} LOGIN PASSWORD 'any'")
         if not server.execute(_IS_GRANTED, [login]).fetchone():
-            grant(url, login, Part(part))  # makes every connection plan its statements again
+            grant(
+                url, login, LoginPurpose(part)
+            )  # makes every connection plan its statements again
     return make_url(url).set(username=login, password="any").render_as_string(hide_password=False)

@@ -15,8 +15,8 @@ from babel import Locale
 from PIL import Image, ImageDraw, ImageFont
 
 from fixtures.emulator.previews.fonts import font
-from ppcfetch.content.model import ADDED
-from ppcfetch.content.ocr.shapes import NAMES, UNIT, WEIGHTS, ZERO, patterns
+from ppcfetch.content.model import RAPID_FOLDER
+from ppcfetch.content.ocr.shapes import SYSTEM_NAMES, UNIT, WEIGHTS, ZERO, patterns
 
 EUROPEAN = ["Roboto", "Arimo-Regular", "NotoSans-Regular", "DejaVuSans", "FreeSans"]
 EUROPEAN += ["Arimo-Bold", "Tinos-Regular", "Arimo-Regular"]
@@ -40,7 +40,7 @@ SOURCES = {
     **{
         name: (locale, [f"NotoSans{name}-Regular"], 200)
         for name, locale in zip(
-            NAMES[11:],
+            SYSTEM_NAMES[11:],
             ["hy", "bn", "am", "ka", "gu", "kn", "km", "ml", "my", "si", "ta", "te", "lo", "pa"],
             strict=True,
         )
@@ -100,13 +100,15 @@ def drawn_line(name, seeded):
 
 
 def main():
-    sys.path.append(str(ADDED))
+    sys.path.append(str(RAPID_FOLDER))
     np, seeded = import_module("numpy"), random.Random(1)
-    labels = [number for number, name in enumerate(NAMES) for _ in range(SOURCES[name][2])]
-    lines = np.stack([np.float32(patterns(drawn_line(NAMES[one], seeded))) for one in labels])
-    truth, mean = np.eye(len(NAMES), dtype="float32")[labels], lines.mean(axis=0)
+    labels = [number for number, name in enumerate(SYSTEM_NAMES) for _ in range(SOURCES[name][2])]
+    lines = np.stack(
+        [np.float32(patterns(drawn_line(SYSTEM_NAMES[one], seeded))) for one in labels]
+    )
+    truth, mean = np.eye(len(SYSTEM_NAMES), dtype="float32")[labels], lines.mean(axis=0)
     lines -= mean
-    weights, drift, spread = np.zeros((lines.shape[1], len(NAMES)), "float32"), 0, 0
+    weights, drift, spread = np.zeros((lines.shape[1], len(SYSTEM_NAMES)), "float32"), 0, 0
     for epoch in range(EPOCHS):  # Adam
         for batch in np.array_split(seeded.sample(range(len(lines)), len(lines)), 80):
             odds = np.exp(lines[batch] @ weights)

@@ -14,23 +14,23 @@ from ppcfetch.archive.egress import DIRECT, Permit
 from ppcfetch.archive.ports import Archive
 from ppcfetch.errors import ArchiveUnreadable, Retryable
 from ppcfetch.fetching.refresh.fetch import WALK, FetchReason
-from ppcfetch.fetching.refresh.request import RefreshResult, Request, request_refresh
-from ppcfetch.fetching.walk.billing import History
+from ppcfetch.fetching.refresh.request import RefreshRequest, RefreshResult, request_refresh
+from ppcfetch.fetching.walk.billing import CheckHistory
 from ppcfetch.fetching.walk.run_job import Progress, run_job
 from ppcfetch.pool import Pool
-from ppcfetch.queue.lease import Budget, Limits
+from ppcfetch.queue.lease import LeaseLimits, RunBudget
 from ppcfetch.queue.outcome import Outcome
 from ppcfetch.queue.ports import Deliveries
-from ppcfetch.queue.settle import Ended
-from ppcfetch.queue.sweep import Schedule, SweepReport, nothing_scheduled, sweep
-from ppcfetch.queue.worker_ports import Run, WorkerPorts
+from ppcfetch.queue.settle import EndedRun
+from ppcfetch.queue.sweep import SweepChore, SweepReport, nothing_scheduled, sweep
+from ppcfetch.queue.worker_ports import JobRun, WorkerPorts
 from tests.support.builders import BLUEBIRD, a_limits, a_page, an_ad
 from tests.support.fakes.consumer import FakeDeliveries, FakeName
 from tests.support.fakes.database import FakeDatabase
 from tests.support.fakes.redis import FakeRedis
 from workers.active_leases import ActiveLease, ActiveLeases
 from workers.admitter import Admitter
-from workers.consumer import Consumer
+from workers.consumer import JobRunner
 from workers.heartbeat import Heartbeat
 from workers.leases import Leasing
 from workers.receiver import Receiver
@@ -121,8 +121,8 @@ class Seat:
 
     ports: WorkerPorts
     pool: Pool
-    limits: Limits
-    budget: Budget | None = None
+    limits: LeaseLimits
+    budget: RunBudget | None = None
     leases: ActiveLeases = field(default_factory=ActiveLeases)
     stopping: threading.Event = field(default_factory=threading.Event)
     paused: threading.Event = field(default_factory=threading.Event)
@@ -143,7 +143,7 @@ class Seat:
         self.settler = Settler(
             self.ports, leases=self.leases, admitter=self.admitter, ended=SimpleQueue()
         )
-        self.consumer = Consumer(
+        self.consumer = JobRunner(
             handlers=self.ports.handlers,
             clock=self.ports.clock,
             stopping=self.stopping,
@@ -164,7 +164,7 @@ class Seat:
     def finish(self, held: ActiveLease) -> Outcome:
         """Run a leased job as a worker thread does, and settle its outcome."""
         outcome = self.consumer.run(held)
-        self.settler.settle([(held, Ended(held.lease, held.delivery, outcome))])
+        self.settler.settle([(held, EndedRun(held.lease, held.delivery, outcome))])
         self.admitter.look()
         return outcome
 
@@ -179,7 +179,7 @@ class Seat:
 class Stage:
     """The servers, the archive, and any number of workers."""
 
-    def __init__(self, *, pages: int = 3, limits: Limits | None = None) -> None:
+    def __init__(self, *, pages: int = 3, limits: LeaseLimits | None = None) -> None:
         self.limits = limits or a_limits()
         self.clock = StageClock()
         self.database = FakeDatabase(limits=self.limits, now=self.clock.monotonic)
@@ -193,14 +193,14 @@ class Stage:
 
     def request(self, reason: FetchReason = FetchReason.PERSON, *, who: int = 1) -> RefreshResult:
         """Request a refresh of the domain, as the site does."""
-        request = Request(BLUEBIRD, reason, asked_by=who, window=timedelta(days=1))
+        request = RefreshRequest(BLUEBIRD, reason, asked_by=who, window=timedelta(days=1))
         return request_refresh(request, fetches=self.database, publisher=self.redis)
 
     def worker(
         self,
         pool: Pool = Pool.INTERACTIVE,
         *,
-        budget: Budget | None = None,
+        budget: RunBudget | None = None,
         deliveries: Deliveries | None = None,
     ) -> Seat:
         """Start a worker process; each takes the lowest free name of its pool."""
@@ -235,7 +235,7 @@ class Stage:
             signs_of_life=self.redis,
         )
 
-    def walk(self, run: Run) -> Iterator[Progress | None]:
+    def walk(self, run: JobRun) -> Iterator[Progress | None]:
         """Read the archive for a job."""
         return run_job(
             run,
@@ -245,11 +245,11 @@ class Stage:
             clock=self.clock,
             patience=self.limits.lease,
             ask_above=self.ask_above,
-            read_history=lambda task: History(found=self.database.get(task.fetch_id).found),
+            read_history=lambda task: CheckHistory(found=self.database.get(task.fetch_id).found),
         )
 
     def sweep(
-        self, seat: Seat, *, turn: timedelta = MINUTE, schedule: Schedule = nothing_scheduled
+        self, seat: Seat, *, turn: timedelta = MINUTE, schedule: SweepChore = nothing_scheduled
     ) -> SweepReport | None:
         """Run one round of the sweeper in a worker."""
         return sweep(

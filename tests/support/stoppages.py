@@ -3,10 +3,15 @@
 from datetime import timedelta
 
 from ppcfetch.archive.egress import DIRECT
-from ppcfetch.archive.pace import Lane, Plan, note_plan
-from ppcfetch.archive.postgres.blocks import note_block
-from ppcfetch.archive.postgres.quota import Hold, choose_provider, note_account, note_refusal
-from ppcfetch.archive.sources.source import Account
+from ppcfetch.archive.pace import Lane, PaceLimits, record_pace_limits
+from ppcfetch.archive.postgres.blocks import record_block
+from ppcfetch.archive.postgres.quota import (
+    QuotaHold,
+    choose_provider,
+    record_provider_account,
+    record_provider_refusal,
+)
+from ppcfetch.archive.sources.source import ProviderAccount
 
 CAUSES = {"key": "does not accept our key", "used up": "are used up", "block": "has blocked"}
 """What people read about each."""
@@ -15,11 +20,13 @@ REST = timedelta(hours=1)
 
 def stop_checks(engine, cause):
     with engine.begin() as connection:
-        plan = Plan((DIRECT,), {Lane.SEARCHES: 0.2}, None, REST, is_billed=cause != "block")
-        note_plan(connection, plan)
+        plan = PaceLimits((DIRECT,), {Lane.SEARCHES: 0.2}, None, REST, is_billed=cause != "block")
+        record_pace_limits(connection, plan)
         if cause == "block":
-            note_block(connection, DIRECT, of_previews=False, first=REST, asked=REST, reason="403")
+            record_block(
+                connection, DIRECT, of_previews=False, first=REST, asked=REST, reason="403"
+            )
             return
         choose_provider(connection, "serpapi")
-        note_account(connection, Account(searches_left=250))
-        note_refusal(connection, Hold(cause))
+        record_provider_account(connection, ProviderAccount(searches_left=250))
+        record_provider_refusal(connection, QuotaHold(cause))

@@ -3,7 +3,7 @@
 from typing import Any, NamedTuple
 
 from ppcfetch.reporting.messages.webhook_data import read_domains_data
-from ppcfetch.tracking.news.reading.selection import Span, read_events, with_details
+from ppcfetch.tracking.news.reading.selection import EventFilter, read_events, with_details
 from ppcfetch.tracking.news.rows.ranking import merge
 from ppcfetch.tracking.news.words.descriptions import describe
 from ppcfetch.tracking.watches.news import read_domain_statuses, read_now
@@ -20,7 +20,7 @@ class Told(NamedTuple):
 
 def read_told(connection, domain, since, viewer=0):
     [status] = read_domain_statuses(connection, [domain], since)
-    events = read_events(connection, [domain], Span(known_after=since), viewer)
+    events = read_events(connection, [domain], EventFilter(known_after=since), viewer)
     lines = [describe(one, read_now(connection)) for one in with_details(connection, merge(events))]
     [data] = read_domains_data(connection, [status], events, viewer, standing={})
     return Told(status, events, lines, data)

@@ -3,8 +3,8 @@
 from datetime import timedelta
 
 from ppcfetch.tracking.events.activity import count_queued
-from ppcfetch.tracking.events.past import fill_past
-from ppcfetch.tracking.phrases.postgres.wording_queue import judge_wordings
+from ppcfetch.tracking.events.past import backfill_events
+from ppcfetch.tracking.phrases.postgres.wording_queue import process_wording_queue
 
 
 def judge_now(engine):
@@ -13,5 +13,5 @@ def judge_now(engine):
         connection.exec_driver_sql("UPDATE wording_queue SET retry_at = NULL")
         connection.exec_driver_sql("UPDATE event_queue SET retry_at = NULL")
     count_queued(engine, timedelta(days=1))
-    fill_past(engine, timedelta(days=1))
-    judge_wordings(engine, timedelta(days=1))
+    backfill_events(engine, timedelta(days=1))
+    process_wording_queue(engine, timedelta(days=1))

@@ -8,7 +8,7 @@ from datetime import timedelta
 from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
-from ppcfetch.queue.lease import Budget
+from ppcfetch.queue.lease import RunBudget
 from ppcfetch.queue.outcome import Done, Spill
 from tests.support.stage import Stage
 
@@ -73,7 +73,7 @@ def test_a_large_domain_holds_no_interactive_worker_for_long() -> None:
     """Behind the budget the rest continues in the bulk pool, from the checkpoint."""
     stage = Stage(pages=5)
     stage.request()
-    budget = Budget(pages=2, time=timedelta(seconds=20))
+    budget = RunBudget(pages=2, time=timedelta(seconds=20))
 
     interactive = stage.worker(budget=budget).work()
     bulk = stage.worker(Pool.BULK).work()

@@ -2,16 +2,16 @@
 
 import pytest
 
-from ppcfetch.catalogue.words import HIDDEN, UNREADABLE, public_error
+from ppcfetch.catalogue.words import HIDDEN_ERROR, UNREADABLE_ERROR, public_error
 from ppcfetch.errors import ArchiveRejected, ArchiveUnavailable
-from ppcfetch.queue.outcome import Dead, RetryLater, decide
+from ppcfetch.queue.outcome import Dead, RetryLater, outcome_for_error
 from tests.support.builders import a_job
 
 SECRET = "SELECT key FROM accounts WHERE host = '10.0.0.7': no"
 
 
 def stored(error: Exception, attempts: int = 0) -> str:
-    outcome = decide(error, a_job(attempts=attempts), max_attempts=8, jitter=0.5)
+    outcome = outcome_for_error(error, a_job(attempts=attempts), max_attempts=8, jitter=0.5)
     assert isinstance(outcome, RetryLater | Dead)
     return outcome.error
 
@@ -30,7 +30,7 @@ def stored(error: Exception, attempts: int = 0) -> str:
 )
 def test_an_unexpected_text_is_stored_and_hidden(text: str) -> None:
     assert "SELECT key" in text
-    assert public_error(text).endswith((HIDDEN, UNREADABLE))
+    assert public_error(text).endswith((HIDDEN_ERROR, UNREADABLE_ERROR))
     assert "SELECT" not in public_error(text)
 
 

@@ -4,7 +4,16 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from ppcfetch.words import _load, ago, day, duration, moment, number, plural, with_one_full_stop
+from ppcfetch.words import (
+    _load_translations,
+    ago,
+    day,
+    duration,
+    format_moment,
+    number,
+    plural,
+    with_one_full_stop,
+)
 
 NOW = datetime(2026, 11, 30, 12, 0, tzinfo=UTC)
 
@@ -16,16 +25,16 @@ def test_numbers_have_separators_and_the_right_plural() -> None:
 
 def test_a_catalogue_is_used_only_if_it_exists(tmp_path) -> None:
     catalogue = tmp_path / "messages.po"
-    assert _load(catalogue).gettext("unknown") == "unknown"
-    assert _load(catalogue).ngettext("{} ad", "{} ads", 2) == "{} ads"
+    assert _load_translations(catalogue).gettext("unknown") == "unknown"
+    assert _load_translations(catalogue).ngettext("{} ad", "{} ads", 2) == "{} ads"
 
     catalogue.write_text('msgid "unknown"\nmsgstr "ungeklärt"\n', encoding="utf-8")
-    assert _load(catalogue).gettext("unknown") == "ungeklärt"
+    assert _load_translations(catalogue).gettext("unknown") == "ungeklärt"
 
 
 def test_dates_are_in_utc() -> None:
     assert (day(NOW), day(None)) == ("30 Nov 2026", "unknown")
-    assert moment(NOW) == "30 Nov 2026, 12:00 UTC"
+    assert format_moment(NOW) == "30 Nov 2026, 12:00 UTC"
 
 
 @pytest.mark.parametrize(

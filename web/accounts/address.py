@@ -6,13 +6,13 @@ No response reveals whether the new address already has an account.
 from http import HTTPStatus
 
 from flask import Blueprint, make_response, redirect, render_template, request, url_for
-from werkzeug.wrappers import Response as Answer
+from werkzeug.wrappers import Response
 
 from ppcfetch.accounts.address_changes import AddressChanges
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.words import _
-from web.accounts.own_password import INCORRECT, knows_password
+from web.accounts.own_password import INCORRECT_PASSWORD, knows_password
 from web.accounts.password_links import require_reachable, send_queued_mail
 from web.accounts.views import account_page
 from web.http.visitor import require_user, services, site
@@ -21,11 +21,11 @@ blueprint = Blueprint("address", __name__)
 
 
 @blueprint.post("/account/address")
-def request_change() -> Answer:
+def request_change() -> Response:
     """Send a confirmation link to the new address."""
     user = require_user()
     if not knows_password(user):
-        return account_page(INCORRECT)
+        return account_page(INCORRECT_PASSWORD)
     try:
         _address_changes().request(user.id, _parse_new_address())
     except NotAllowedNow as error:
@@ -35,7 +35,7 @@ def request_change() -> Answer:
 
 
 @blueprint.get("/account/address/<token>")
-def show_confirmation(token: str) -> Answer:
+def show_confirmation(token: str) -> Response:
     """Ask whether to change the address. Opening the link changes nothing."""
     try:
         email = _address_changes().new_address(require_user().id, token)
@@ -45,7 +45,7 @@ def show_confirmation(token: str) -> Answer:
 
 
 @blueprint.post("/account/address/<token>")
-def confirm(token: str) -> Answer:
+def confirm(token: str) -> Response:
     """Change the address, and send a notification to the old address."""
     try:
         _address_changes().confirm(require_user().id, token)

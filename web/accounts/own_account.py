@@ -5,14 +5,14 @@ from http import HTTPStatus
 
 import structlog
 from flask import Blueprint, Response, redirect, request, url_for
-from werkzeug.wrappers import Response as Answer
+from werkzeug.wrappers import Response as BaseResponse
 
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.words import _
-from web.accounts.own_password import INCORRECT, knows_password
+from web.accounts.own_password import INCORRECT_PASSWORD, knows_password
 from web.accounts.views import account_page
-from web.http.notes import Note, leave_note
+from web.http.notes import FlashMessage, set_flash
 from web.http.visitor import require_user, services, sign_out
 
 DELETED = _("Your account was deleted.")
@@ -21,7 +21,7 @@ blueprint = Blueprint("own_account", __name__)
 
 
 @blueprint.post("/account/keys")
-def create_key() -> Answer:
+def create_key() -> BaseResponse:
     """Create an API key and display it. It cannot be displayed again."""
     user = require_user()
     may_request = "may_request" in request.form
@@ -35,14 +35,14 @@ def create_key() -> Answer:
 
 
 @blueprint.post("/account/keys/<int:key_id>/delete")
-def delete_key(key_id: int) -> Answer:
+def delete_key(key_id: int) -> BaseResponse:
     """Delete an API key, which stops working immediately."""
     services().keys.remove(key_id, require_user().id)
     return redirect(url_for("accounts.show", _anchor="keys"), HTTPStatus.SEE_OTHER)
 
 
 @blueprint.get("/account/data.json")
-def download() -> Answer:
+def download() -> BaseResponse:
     """Return everything that is stored about the user, as a JSON download."""
     user_data = services().read_own_data(require_user().id)
     response = Response(json.dumps(user_data, indent=2), mimetype="application/json")
@@ -51,11 +51,11 @@ def download() -> Answer:
 
 
 @blueprint.post("/account/delete")
-def delete() -> Answer:
+def delete() -> BaseResponse:
     """Delete the account and sign out. Data that other users also use is retained."""
     user = require_user()
     if not knows_password(user):
-        return account_page(INCORRECT)
+        return account_page(INCORRECT_PASSWORD)
     try:
         services().delete_user(EmailAddress(user.email))
     except NotAllowedNow as error:
@@ -63,5 +63,5 @@ def delete() -> Answer:
     structlog.get_logger().info("user.deleted", user=user.id)
     response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
     sign_out(response)
-    leave_note(response, Note(DELETED))
+    set_flash(response, FlashMessage(DELETED))
     return response

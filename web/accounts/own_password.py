@@ -8,7 +8,7 @@ from ppcfetch.errors import NotFound
 from ppcfetch.words import _
 from web.http.visitor import services
 
-INCORRECT = _("Your current password is incorrect.")
+INCORRECT_PASSWORD = _("Your current password is incorrect.")
 
 
 def knows_password(user: User) -> bool:

@@ -10,32 +10,34 @@ from threading import Thread
 
 import structlog
 from flask import Blueprint, make_response, redirect, render_template, request, url_for
-from werkzeug.wrappers import Response as Answer
+from werkzeug.wrappers import Response
 
-from ppcfetch.accounts.links import LIFE, LinkExpired
+from ppcfetch.accounts.links import LINK_TTL, LinkExpired
 from ppcfetch.accounts.passwords import MIN_PASSWORD_LENGTH
 from ppcfetch.accounts.users import MAX_EMAIL_LENGTH, EmailAddress, User
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.infrastructure.mail import parse_address
-from ppcfetch.queue.sweep import attempt
+from ppcfetch.queue.sweep import try_chore
 from ppcfetch.words import _, duration
 from web.accounts.own_password import second_factors
-from web.http.notes import Note, leave_note
-from web.http.return_path import here
+from web.http.notes import FlashMessage, set_flash
+from web.http.return_path import return_url
 from web.http.visitor import services, sign_in, site
 
-SENT = _("If this address can be used here, a link is on its way. It works once, within {}.")
-KEYS_STAY = _("Your API keys still work. Delete those that you do not know.")
+LINK_SENT_MESSAGE = _(
+    "If this address can be used here, a link is on its way. It works once, within {}."
+)
+API_KEYS_REMINDER = _("Your API keys still work. Delete those that you do not know.")
 
 blueprint = Blueprint("passwords", __name__)
 
 
-def forgotten_form(status: int = HTTPStatus.OK, problem: str | None = None) -> Answer:
+def forgotten_form(status: int = HTTPStatus.OK, problem: str | None = None) -> Response:
     """Render the "forgot password" form, or whom to contact if the site sends no e-mail."""
     page = render_template(
         "accounts/forgotten.html",
         problem=problem,
-        done=SENT.format(duration(LIFE)) if "sent" in request.args else None,
+        done=LINK_SENT_MESSAGE.format(duration(LINK_TTL)) if "sent" in request.args else None,
         email=request.form.get("email", "")[:MAX_EMAIL_LENGTH],
         has_expired=status == HTTPStatus.GONE,
         sends_mail=services().send_mail is not None,
@@ -48,13 +50,13 @@ FORMS = {"passwords.send": forgotten_form}
 
 
 @blueprint.get("/password")
-def show_forgotten() -> Answer:
+def show_forgotten() -> Response:
     """Show the form for a forgotten password."""
     return forgotten_form()
 
 
 @blueprint.post("/password")
-def send() -> Answer:
+def send() -> Response:
     """E-mail a reset link to the submitted address, if it has an account."""
     try:
         return send_link(EmailAddress.parse(request.form.get("email", "")), is_new=False)
@@ -63,7 +65,7 @@ def send() -> Answer:
 
 
 @blueprint.get("/password/<token>")
-def show_new(token: str) -> Answer:
+def show_new(token: str) -> Response:
     """Show the form for a new password. The link stays valid until the form is submitted."""
     try:
         return _new_password_form(services().links.owner(token))
@@ -72,7 +74,7 @@ def show_new(token: str) -> Answer:
 
 
 @blueprint.post("/password/<token>")
-def set_new(token: str) -> Answer:
+def set_new(token: str) -> Response:
     """Set the password, which ends all of the user's sessions, and sign this browser in.
 
     An account with a second factor must also submit a valid code, or nothing changes.
@@ -94,24 +96,26 @@ def set_new(token: str) -> Answer:
     except LinkExpired as expired:
         return forgotten_form(HTTPStatus.GONE, str(expired))
     structlog.get_logger().info("user.password_changed", user=user.id)
-    response = redirect(here() or url_for("pages.home"), HTTPStatus.SEE_OTHER)
+    response = redirect(return_url() or url_for("pages.home"), HTTPStatus.SEE_OTHER)
     sign_in(response, user, with_code=with_code, method=method)
     remind_of_keys(response, user)
     return response
 
 
-def remind_of_keys(response: Answer, user: User) -> None:
+def remind_of_keys(response: Response, user: User) -> None:
     """Warn that API keys survive a password change, since an intruder may have created some."""
     if services().keys.of(user.id):
-        leave_note(response, Note(KEYS_STAY, url_for("accounts.show", _anchor="keys")))
+        set_flash(
+            response, FlashMessage(API_KEYS_REMINDER, url_for("accounts.show", _anchor="keys"))
+        )
 
 
-def send_link(email: EmailAddress, *, is_new: bool) -> Answer:
+def send_link(email: EmailAddress, *, is_new: bool) -> Response:
     """Queue a password link with `queue_link`, and redirect to a page that reports the outcome.
 
     Raises: NotAllowedNow if the address cannot be mailed.
     """
-    return_path = here() if here() != url_for("pages.home") else None
+    return_path = return_url() if return_url() != url_for("pages.home") else None
     if not queue_link(email, is_new=is_new, return_path=return_path):
         return redirect(url_for("passwords.show_forgotten"), HTTPStatus.SEE_OTHER)
     endpoint = "accounts.show_register" if is_new else "passwords.show_forgotten"
@@ -146,7 +150,7 @@ def send_queued_mail() -> None:
     queue, send_mail = services().account_mail, services().send_mail
     if queue is not None and send_mail is not None:
         send_next = partial(queue.send_next, send_mail, site().address)
-        Thread(target=attempt, args=("account mail", send_next), daemon=True).start()
+        Thread(target=try_chore, args=("account mail", send_next), daemon=True).start()
 
 
 def require_reachable(email: EmailAddress) -> None:
@@ -165,7 +169,7 @@ def require_reachable(email: EmailAddress) -> None:
         )
 
 
-def _new_password_form(user: User, problem: str | None = None) -> Answer:
+def _new_password_form(user: User, problem: str | None = None) -> Response:
     account = services().users.by_email(EmailAddress(user.email))
     page = render_template(
         "accounts/new_password.html",

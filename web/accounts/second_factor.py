@@ -16,16 +16,16 @@ import pyotp
 from flask import Blueprint, make_response, redirect, render_template, request, url_for
 from markupsafe import Markup
 from werkzeug.exceptions import BadRequest, Forbidden
-from werkzeug.wrappers import Response as Answer
+from werkzeug.wrappers import Response
 
 from ppcfetch.accounts.second_factor import CodeKind
 from ppcfetch.accounts.users import User
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.words import _
-from web.accounts.own_password import INCORRECT, knows_password, second_factors
+from web.accounts.own_password import INCORRECT_PASSWORD, knows_password, second_factors
 from web.accounts.views import finish_sign_in
-from web.http.notes import Note, leave_note
-from web.http.return_path import here
+from web.http.notes import FlashMessage, set_flash
+from web.http.return_path import return_url
 from web.http.visitor import current_session, require_user, services, session_token, sign_in, site
 from web.rendering.formatting import qr_code
 
@@ -34,9 +34,9 @@ _SECRET_PATTERN = re.compile("[A-Z2-7]{32}")
 blueprint = Blueprint("second_factor", __name__)
 
 
-def _code_form(status: int = HTTPStatus.OK, problem: str | None = None) -> Answer:
+def _code_form(status: int = HTTPStatus.OK, problem: str | None = None) -> Response:
     page = render_template(
-        "accounts/code.html", problem=problem, next=here() or url_for("pages.home")
+        "accounts/code.html", problem=problem, next=return_url() or url_for("pages.home")
     )
     return make_response(page, status)
 
@@ -46,16 +46,16 @@ FORMS = {"second_factor.send_code": _code_form}
 
 
 @blueprint.get("/login/code")
-def ask_code() -> Answer:
+def ask_code() -> Response:
     """Prompt for the second-factor code, after the user has entered the correct password."""
     session = current_session()
     if session is None or not session.awaits_code:
-        return redirect(url_for("accounts.show_sign_in", next=here()), HTTPStatus.SEE_OTHER)
+        return redirect(url_for("accounts.show_sign_in", next=return_url()), HTTPStatus.SEE_OTHER)
     return _code_form()
 
 
 @blueprint.post("/login/code")
-def send_code() -> Answer:
+def send_code() -> Response:
     """Verify the submitted TOTP or recovery code, and complete the sign-in."""
     session = current_session()
     if session is None or not session.awaits_code:
@@ -68,12 +68,12 @@ def send_code() -> Answer:
     if kind is CodeKind.RECOVERY:
         codes_left = second_factors().recovery_codes_left(session.user.id)
         message = _("Recovery codes left: {}. You can get new ones under Account.")
-        leave_note(response, Note(message.format(codes_left)))
+        set_flash(response, FlashMessage(message.format(codes_left)))
     return response
 
 
 @blueprint.get("/account/second-factor")
-def show(problem: str | None = None) -> Answer:
+def show(problem: str | None = None) -> Response:
     """Show the second factor's settings, or its setup page. `problem` is an error to display."""
     user, is_required = _require_setup_user(), second_factors().is_required()
     codes_left = second_factors().recovery_codes_left(user.id)
@@ -86,13 +86,13 @@ def show(problem: str | None = None) -> Answer:
 
 
 @blueprint.post("/account/second-factor")
-def turn_on() -> Answer:
+def turn_on() -> Response:
     """Store the secret, end all other sessions, and show the recovery codes."""
     user, secret = _require_setup_user(), _secret_in_form()
     if secret is None:
         raise BadRequest
     if not knows_password(user):
-        return show(INCORRECT)
+        return show(INCORRECT_PASSWORD)
     try:
         codes = second_factors().add(user.id, secret, request.form.get("code", ""))
     except NotAllowedNow as error:
@@ -105,11 +105,11 @@ def turn_on() -> Answer:
 
 
 @blueprint.post("/account/second-factor/change")
-def change() -> Answer:
+def change() -> Response:
     """Verify password and code, then renew the recovery codes or turn the second factor off."""
     user = require_user()
     if not knows_password(user):
-        return show(INCORRECT)
+        return show(INCORRECT_PASSWORD)
     try:
         second_factors().use_code(user.id, request.form.get("code", ""))
     except NotAllowedNow as error:
@@ -146,10 +146,10 @@ def _qr_code(secret: str, user: User) -> Markup:
     return qr_code(uri)
 
 
-def _recovery_codes_page(user: User, codes: Sequence[str]) -> Answer:
+def _recovery_codes_page(user: User, codes: Sequence[str]) -> Response:
     return _render("recovery_codes", None, codes=codes, has_keys=bool(services().keys.of(user.id)))
 
 
-def _render(name: str, problem: str | None, **context: object) -> Answer:
+def _render(name: str, problem: str | None, **context: object) -> Response:
     page = render_template(f"accounts/{name}.html", problem=problem, **context)
     return make_response(page, HTTPStatus.UNPROCESSABLE_ENTITY if problem else HTTPStatus.OK)

@@ -8,24 +8,24 @@ from http import HTTPStatus
 
 import structlog
 from flask import Blueprint, make_response, redirect, render_template, request, url_for
-from werkzeug.wrappers import Response as Answer
+from werkzeug.wrappers import Response
 
-from ppcfetch.accounts.links import LIFE
+from ppcfetch.accounts.links import LINK_TTL
 from ppcfetch.accounts.passwords import MIN_PASSWORD_LENGTH
 from ppcfetch.accounts.registration import Registration
 from ppcfetch.accounts.users import (
     MAX_EMAIL_LENGTH,
-    Account,
     AddressTaken,
     EmailAddress,
     User,
+    UserAccount,
     add_user,
 )
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.words import _, duration
-from web.accounts.own_password import INCORRECT, knows_password, second_factors
-from web.accounts.password_links import SENT, remind_of_keys, send_link
-from web.http.return_path import here
+from web.accounts.own_password import INCORRECT_PASSWORD, knows_password, second_factors
+from web.accounts.password_links import LINK_SENT_MESSAGE, remind_of_keys, send_link
+from web.http.return_path import return_url
 from web.http.visitor import (
     await_code,
     current_session,
@@ -37,10 +37,10 @@ from web.http.visitor import (
     site,
 )
 
-WRONG = _("Wrong e-mail address or password.")
+WRONG_CREDENTIALS = _("Wrong e-mail address or password.")
 NOT_CREATED = _("This account could not be created. If you already have one, sign in.")
 DISABLED = _("This account is disabled. Please ask the operators of this site.")
-DONE = {
+ACCOUNT_CONFIRMATIONS = {
     "password": _("Password changed. You have been signed out everywhere else."),
     "address": _("Your address has changed."),
     "confirmation": _("If that address can be used here, a link to confirm it is on its way."),
@@ -54,12 +54,12 @@ MAX_RUNNING = 100
 blueprint = Blueprint("accounts", __name__)
 
 
-def sign_in_form(status: int = HTTPStatus.OK, problem: str | None = None) -> Answer:
+def sign_in_form(status: int = HTTPStatus.OK, problem: str | None = None) -> Response:
     """Render the sign-in form, preserving the submitted e-mail address."""
     return _render_form("accounts/login.html", status, problem)
 
 
-def register_form(status: int = HTTPStatus.OK, problem: str | None = None) -> Answer:
+def register_form(status: int = HTTPStatus.OK, problem: str | None = None) -> Response:
     """Render the registration form, preserving the submitted e-mail address."""
     return _render_form("accounts/register.html", status, problem)
 
@@ -69,13 +69,13 @@ FORMS = {"accounts.send_sign_in": sign_in_form, "accounts.send_register": regist
 
 
 @blueprint.get("/login")
-def show_sign_in() -> Answer:
+def show_sign_in() -> Response:
     """Show the form for signing in."""
     return sign_in_form()
 
 
 @blueprint.post("/login")
-def send_sign_in() -> Answer:
+def send_sign_in() -> Response:
     """Verify the credentials, then sign the user in or prompt for the second factor."""
     account = _find_submitted_account()
     password = request.form.get("password", "")
@@ -84,30 +84,34 @@ def send_sign_in() -> Answer:
     if account is None or not is_correct:
         structlog.get_logger().warning("login.failed")
         services().sessions.note_wrong_password(account.user.id if account else None)
-        return sign_in_form(HTTPStatus.UNPROCESSABLE_ENTITY, WRONG)
+        return sign_in_form(HTTPStatus.UNPROCESSABLE_ENTITY, WRONG_CREDENTIALS)
     if account.is_disabled:
         return sign_in_form(HTTPStatus.FORBIDDEN, DISABLED)
     if passwords.is_outdated(account.password_hash):
         services().users.set_password(account.user.id, passwords.hash(password))
     if account.has_second_factor:
-        response = redirect(url_for("second_factor.ask_code", next=here()), HTTPStatus.SEE_OTHER)
+        response = redirect(
+            url_for("second_factor.ask_code", next=return_url()), HTTPStatus.SEE_OTHER
+        )
         await_code(response, account.user)
         return response
     return finish_sign_in(account.user, "password")
 
 
 @blueprint.get("/register")
-def show_register() -> Answer:
+def show_register() -> Response:
     """Show the registration form, or the confirmation that a link is being e-mailed."""
     if "sent" in request.args:
         return make_response(
-            render_template("accounts/registered.html", sent=SENT.format(duration(LIFE)))
+            render_template(
+                "accounts/registered.html", sent=LINK_SENT_MESSAGE.format(duration(LINK_TTL))
+            )
         )
     return register_form()
 
 
 @blueprint.post("/register")
-def send_register() -> Answer:
+def send_register() -> Response:
     """Register a new user.
 
     If the site sends e-mail, the user must prove ownership of the address through a link that sets
@@ -132,7 +136,7 @@ def send_register() -> Answer:
 
 
 @blueprint.post("/logout")
-def send_sign_out() -> Answer:
+def send_sign_out() -> Response:
     """End the session."""
     response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
     sign_out(response)
@@ -140,18 +144,18 @@ def send_sign_out() -> Answer:
 
 
 @blueprint.get("/account")
-def show() -> Answer:
+def show() -> Response:
     """Show the user's account settings and running checks."""
     return account_page()
 
 
 @blueprint.post("/account/password")
-def change_password() -> Answer:
+def change_password() -> Response:
     """Change the password, which ends all of the user's sessions, and sign this browser back in."""
     user, session, passwords = require_user(), current_session(), services().passwords
     new_password = request.form.get("password", "")
     if not knows_password(user):
-        return account_page(INCORRECT)
+        return account_page(INCORRECT_PASSWORD)
     try:
         passwords.check(new_password, email=user.email)
     except NotAllowedNow as error:
@@ -165,13 +169,13 @@ def change_password() -> Answer:
 
 
 @blueprint.post("/account/sign-out-others")
-def sign_out_others() -> Answer:
+def sign_out_others() -> Response:
     """End the sessions in all other browsers."""
     services().sessions.end_others(require_user().id, keep=session_token())
     return redirect(url_for("accounts.show", done="elsewhere"), HTTPStatus.SEE_OTHER)
 
 
-def _find_submitted_account() -> Account | None:
+def _find_submitted_account() -> UserAccount | None:
     try:
         email = EmailAddress.parse(request.form.get("email", ""))
     except NotAllowedNow:
@@ -187,22 +191,22 @@ def _require_allowed(email: EmailAddress, policy: Registration) -> EmailAddress:
     return email
 
 
-def finish_sign_in(user: User, method: str, *, with_code: bool = False) -> Answer:
+def finish_sign_in(user: User, method: str, *, with_code: bool = False) -> Response:
     """Begin a session, and redirect to the page that the user came from.
 
     `method` is for the audit log. `with_code` means that the second factor was verified.
     """
-    response = redirect(here() or url_for("pages.home"), HTTPStatus.SEE_OTHER)
+    response = redirect(return_url() or url_for("pages.home"), HTTPStatus.SEE_OTHER)
     sign_in(response, user, with_code=with_code, method=method)
     structlog.get_logger().info("login.succeeded", user=user.id)
     return response
 
 
-def _render_form(template: str, status: int, problem: str | None) -> Answer:
+def _render_form(template: str, status: int, problem: str | None) -> Response:
     page = render_template(
         template,
         problem=problem,
-        next=here() or url_for("pages.home"),
+        next=return_url() or url_for("pages.home"),
         email=request.form.get("email", "")[:MAX_EMAIL_LENGTH],
         shortest=MIN_PASSWORD_LENGTH,
         sends_mail=services().send_mail is not None,
@@ -210,12 +214,12 @@ def _render_form(template: str, status: int, problem: str | None) -> Answer:
     return make_response(page, status)
 
 
-def account_page(problem: str | None = None, new_key: str | None = None) -> Answer:
+def account_page(problem: str | None = None, new_key: str | None = None) -> Response:
     """Render the account page, optionally with an error message or a newly created API key."""
     page = render_template(
         "accounts/account.html",
         problem=problem,
-        done=DONE.get(request.args.get("done", "")),
+        done=ACCOUNT_CONFIRMATIONS.get(request.args.get("done", "")),
         new_key=new_key,
         sends_mail=services().send_mail is not None,
         codes_left=second_factors().recovery_codes_left(require_user().id),

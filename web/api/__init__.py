@@ -24,11 +24,11 @@ from web.api.answers import (
 )
 from web.api.following import ListRows, Lists, NewList
 from web.api.news import Since, WatchedNews
-from web.api.openapi import document_of
+from web.api.openapi import build_openapi_document
 from web.api.operations import Operation
 from web.api.questions import AdFilter, ManyDomains, Search
 from web.api.suggestions import Name, Suggestions
-from web.http.visitor import API, site
+from web.http.visitor import API_PREFIX, site
 
 OPERATIONS = (
     Operation(domains.get_domain, "/domains/{domain}", Domain),
@@ -110,7 +110,7 @@ OPERATIONS = (
     ),
 )
 
-blueprint = Blueprint("api", __name__, url_prefix=API.rstrip("/"))
+blueprint = Blueprint("api", __name__, url_prefix=API_PREFIX.rstrip("/"))
 for _operation in OPERATIONS:
     blueprint.add_url_rule(
         _operation.rule, _operation.name, _operation.as_view(), methods=[_operation.method]
@@ -120,4 +120,4 @@ for _operation in OPERATIONS:
 @blueprint.get("/openapi.json")
 def openapi() -> Response:
     """Serve the OpenAPI document."""
-    return Response(document_of(OPERATIONS, site().prefix), mimetype="application/json")
+    return Response(build_openapi_document(OPERATIONS, site().prefix), mimetype="application/json")

@@ -2,8 +2,14 @@
 
 from ppcfetch.domains.targets import parse_advertiser
 from web.api.answers import Ads, Check, Checks
-from web.api.domains import ads_of, confirm_check, latest_checks, one_check, start_check
-from web.api.operations import Reply
+from web.api.domains import (
+    confirm_check,
+    latest_checks,
+    read_target_ads,
+    read_target_check,
+    start_check,
+)
+from web.api.operations import ApiResponse
 from web.api.questions import AdFilter
 
 
@@ -12,7 +18,7 @@ def list_advertiser_ads(advertiser: str, question: AdFilter) -> Ads:
 
     Pass `next` of a response as `after` to get the following page.
     """
-    return ads_of(parse_advertiser(advertiser), question)
+    return read_target_ads(parse_advertiser(advertiser), question)
 
 
 def list_advertiser_checks(advertiser: str) -> Checks:
@@ -22,10 +28,10 @@ def list_advertiser_checks(advertiser: str) -> Checks:
 
 def get_advertiser_check(advertiser: str, check: str) -> Check:
     """Return how a check of an advertiser is doing. Ask again while `state` is `active`."""
-    return one_check(parse_advertiser(advertiser), check)
+    return read_target_check(parse_advertiser(advertiser), check)
 
 
-def request_advertiser_check(advertiser: str) -> Reply:
+def request_advertiser_check(advertiser: str) -> ApiResponse:
     """Request a check of all ads of an advertiser, or join the one that is running.
 
     It works like a check of a domain, and uses the same budget. If the archive does not know the

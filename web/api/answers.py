@@ -16,16 +16,16 @@ from ppcfetch.archive.ad import Advertiser as Profile
 from ppcfetch.archive.details import AdDetails, CountryImpressions, Targeting
 from ppcfetch.catalogue.details import read_ad_details
 from ppcfetch.catalogue.figures import Figures
-from ppcfetch.catalogue.payers import Payer
+from ppcfetch.catalogue.payers import PayingAdvertiser
 from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import SameAds, landing_page
 from ppcfetch.catalogue.words import public_error
 from ppcfetch.days import archive_day
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchState, WalkScope
-from ppcfetch.fetching.refresh.price import Price, Size, price_check
+from ppcfetch.fetching.refresh.price import CheckCost, DomainSize, price_check
 from ppcfetch.verdicts import Verdict
-from web.domain_page.payers import evidence_of
+from web.domain_page.payers import explain_verdict
 from web.http.visitor import current_user, may_browse, services
 
 
@@ -338,7 +338,7 @@ class LookedUpDomains(Answer):
     domains: list[LookedUp]
 
 
-def with_details(found: Sequence[StoredAd]) -> list[Ad]:
+def serialise_ads(found: Sequence[StoredAd]) -> list[Ad]:
     """Return ads as the API shows them, with their details and their advertisers' profiles."""
     ads, read = [stored.ad for stored in found], services().catalogue.read
     details = read(read_ad_details, ads)
@@ -381,17 +381,17 @@ def ad_of(stored: StoredAd, details: AdDetails | None = None, profile: Profile |
     )
 
 
-def advertiser_of(payer: Payer) -> DomainAdvertiser:
+def advertiser_of(payer: PayingAdvertiser) -> DomainAdvertiser:
     """Return an advertiser of a domain as the API shows it."""
     user = current_user()
     return DomainAdvertiser(
-        **numbers_of(payer.figures),
+        **ad_count_fields(payer.figures),
         advertiser_id=payer.advertiser_id,
         advertiser=payer.name,
         account=payer.verdict,
         verdict=payer.verdict or "unknown",
         suggested=payer.suggested,
-        reason=evidence_of(payer, user.id if user else None, with_others=may_browse()),
+        reason=explain_verdict(payer, user.id if user else None, with_others=may_browse()),
         ads=payer.ads,
         first_shown=day_of(payer.first_shown),
         last_shown=day_of(payer.last_shown),
@@ -412,16 +412,18 @@ def wording_of(same: SameAds) -> Wording:
     )
 
 
-def check_of(
+def serialise_check(
     fetch: Fetch,
     *,
     is_asking: bool = False,
     is_unknown: bool = False,
     is_political: bool = False,
-    rest: Price | None = None,
+    rest: CheckCost | None = None,
 ) -> Check:
     """Return a check as the API shows it. `rest` is the cost to finish one that `is_asking`."""
-    rest = (rest or price_check(Size(fetch.asked_at), WalkScope(), fetch)) if is_asking else None
+    rest = (
+        (rest or price_check(DomainSize(fetch.asked_at), WalkScope(), fetch)) if is_asking else None
+    )
     return Check(
         id=fetch.id,
         domain=fetch.domain.name,
@@ -440,7 +442,7 @@ def check_of(
     )
 
 
-def numbers_of(figures: Figures) -> dict[str, int]:
+def ad_count_fields(figures: Figures) -> dict[str, int]:
     """Return the counts of active, new and gone-quiet ads under their API field names."""
     return {"active": figures.active, "new": figures.new, "gone_quiet": figures.quiet}
 

@@ -7,7 +7,7 @@ from pydantic import Field
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.tracking.brands.alerts import read_alerts
-from ppcfetch.tracking.brands.findings import PAGE, Finding, Review, read_findings
+from ppcfetch.tracking.brands.findings import FINDINGS_PER_PAGE, Finding, Review, read_findings
 from ppcfetch.verdicts import Verdict
 from web.api.answers import Answer
 from web.api.questions import Question
@@ -20,7 +20,7 @@ class FindingFilter(Question):
     review: Review = Field(
         default=Review.UNKNOWN, description="`unknown`, `other`, `own`, `partner` or `unrelated`"
     )
-    page: int = Field(default=1, ge=1, le=10_000, description=f"of {PAGE} findings")
+    page: int = Field(default=1, ge=1, le=10_000, description=f"of {FINDINGS_PER_PAGE} findings")
 
 
 class BrandQuote(Answer):

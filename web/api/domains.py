@@ -13,7 +13,7 @@ from flask import url_for
 
 from ppcfetch.catalogue.ads import read_page_token
 from ppcfetch.catalogue.figures import Figures
-from ppcfetch.catalogue.overview import BATCH, DomainRow, read_rows
+from ppcfetch.catalogue.overview import OVERVIEW_BATCH_SIZE, DomainOverview, read_domain_overviews
 from ppcfetch.catalogue.partial import read_partly_read
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.views import DomainQuery
@@ -32,23 +32,23 @@ from web.api.answers import (
     Domain,
     LookedUp,
     LookedUpDomains,
+    ad_count_fields,
     advertiser_of,
-    check_of,
-    numbers_of,
-    with_details,
+    serialise_ads,
+    serialise_check,
     wording_of,
 )
-from web.api.operations import Reply
+from web.api.operations import ApiResponse
 from web.api.questions import AdFilter, ManyDomains
 from web.domain_page.every_ad import list_query
-from web.domain_page.outlines import with_faces
+from web.domain_page.outlines import load_ad_groups
 from web.domain_page.reading import read_domain
 from web.domain_page.refreshing import request_check as request_as_person
 from web.http.problems import InvalidQuestion, WrongValue
-from web.http.visitor import require_requests, services, site
+from web.http.visitor import require_write_key, services, site
 
 MAX_ID = 2**63 - 1
-WORDINGS = 100
+MAX_API_WORDINGS = 100
 
 
 def get_domain(domain: str) -> Domain:
@@ -65,7 +65,7 @@ def get_domain(domain: str) -> Domain:
         by_wording(page.choice.outlines), key=lambda ads: -sum(len(ad.ids) for ad in ads)
     )
     return Domain(
-        **numbers_of(sum(page.figures.values(), Figures())),
+        **ad_count_fields(sum(page.figures.values(), Figures())),
         domain=page.domain.name,
         checked_at=page.freshness.checked_at,
         is_outdated=page.freshness.is_stale(page.now, site().stale_window),
@@ -73,7 +73,7 @@ def get_domain(domain: str) -> Domain:
         ads=page.ads,
         running_ads=page.running_ads,
         advertisers=[advertiser_of(payer) for payer in page.payers],
-        wordings=[wording_of(group) for group in with_faces(page, groups[:WORDINGS])],
+        wordings=[wording_of(group) for group in load_ad_groups(page, groups[:MAX_API_WORDINGS])],
         only_country=site().only_country,
         is_partial=bool(services().catalogue.read(read_partly_read, [page.domain])),
         words_known=page.choice.with_words,
@@ -86,10 +86,10 @@ def list_ads(domain: str, question: AdFilter) -> Ads:
 
     Pass `next` of a response as `after` to get the following page.
     """
-    return ads_of(DomainName.parse(domain), question)
+    return read_target_ads(DomainName.parse(domain), question)
 
 
-def ads_of(target: DomainName, question: AdFilter) -> Ads:
+def read_target_ads(target: DomainName, question: AdFilter) -> Ads:
     """Return a page of the ads of a domain or advertiser. Raises: NotFound, InvalidQuestion."""
     try:
         period = Period(question.first_day, question.last_day)
@@ -113,7 +113,7 @@ def ads_of(target: DomainName, question: AdFilter) -> Ads:
     services().catalogue.progress(target)  # Raises NotFound for an unknown target.
     page = services().catalogue.ads(query, question.limit)
     return Ads(
-        ads=with_details(page.ads),
+        ads=serialise_ads(page.ads),
         next=page.older,
         is_partial=bool(services().catalogue.read(read_partly_read, [target])),
         coverage=_read_coverage(filters) if period or filters.platform else None,
@@ -139,10 +139,10 @@ def list_checks(domain: str) -> Checks:
 
 def get_check(domain: str, check: str) -> Check:
     """Return how a check is doing. Ask again while `state` is `active`."""
-    return one_check(DomainName.parse(domain), check)
+    return read_target_check(DomainName.parse(domain), check)
 
 
-def one_check(name: DomainName, check: str) -> Check:
+def read_target_check(name: DomainName, check: str) -> Check:
     """Return a check of a domain or advertiser by its ID. Raises: NotFound."""
     check_id = int(check) if check.isascii() and check.isdigit() else 0
     with suppress(NotFound):
@@ -152,7 +152,7 @@ def one_check(name: DomainName, check: str) -> Check:
     raise NotFound(f"there is no check {check} of {name}")
 
 
-def request_check(domain: str) -> Reply:
+def request_check(domain: str) -> ApiResponse:
     """Request a check of a domain, or join the one that is running.
 
     Poll the URL in `Location` for its progress. If the domain is up to date, the last check is
@@ -161,9 +161,9 @@ def request_check(domain: str) -> Reply:
     return start_check(DomainName.parse(domain))
 
 
-def start_check(name: DomainName) -> Reply:
+def start_check(name: DomainName) -> ApiResponse:
     """Request a check of a domain or advertiser for the owner of the API key."""
-    user = require_requests()
+    user = require_write_key()
     try:
         return _check_response(request_as_person(name, user), HTTPStatus.ACCEPTED)
     except AlreadyFresh:
@@ -183,11 +183,11 @@ def read_all(domain: str, check: str) -> Check:
 
 def confirm_check(name: DomainName, check: str) -> Check:
     """Give consent for a check that is `asking` to read the remaining ads. Raises: NotFound."""
-    user = require_requests()
-    if one_check(name, check).state is CheckState.ASKING:
+    user = require_write_key()
+    if read_target_check(name, check).state is CheckState.ASKING:
         with suppress(AlreadyFresh):
             request_as_person(name, user, gives_consent=True)
-    return one_check(name, check)
+    return read_target_check(name, check)
 
 
 def look_up(question: ManyDomains) -> LookedUpDomains:
@@ -202,8 +202,10 @@ def look_up(question: ManyDomains) -> LookedUpDomains:
     domains = list(dict.fromkeys(names.values()))
     rows = {
         row.domain: row
-        for start in range(0, len(domains), BATCH)
-        for row in services().catalogue.read(read_rows, domains[start : start + BATCH])
+        for start in range(0, len(domains), OVERVIEW_BATCH_SIZE)
+        for row in services().catalogue.read(
+            read_domain_overviews, domains[start : start + OVERVIEW_BATCH_SIZE]
+        )
     }
     partial = {entry.target for entry in services().catalogue.read(read_partly_read, domains)}
     return LookedUpDomains(
@@ -223,7 +225,7 @@ def latest_checks(domain: DomainName) -> list[Check]:
     read = services().catalogue.read
     cost_left = read(read_price, domain.name, site().reach, progress.latest) if is_asking else None
     return [
-        check_of(
+        serialise_check(
             fetch,
             is_asking=is_asking and fetch is progress.latest,
             is_unknown=progress.is_unknown_advertiser and fetch.state is FetchState.DONE,
@@ -238,23 +240,25 @@ def _check_with_status(fetch: Fetch) -> Check:
     """Serialise a check, with the fields that depend on its domain's or advertiser's status."""
     may_differ = fetch.needs_consent or fetch.domain.advertiser_id
     latest = latest_checks(fetch.domain) if may_differ else ()
-    return next((check for check in latest if check.id == fetch.id), check_of(fetch))
+    return next((check for check in latest if check.id == fetch.id), serialise_check(fetch))
 
 
-def _check_response(fetch: Fetch, status: int) -> Reply:
+def _check_response(fetch: Fetch, status: int) -> ApiResponse:
     """Build the response to a check request, with the URL to poll in `Location`."""
     url = url_for("api.get_check", domain=fetch.domain.name, check=fetch.id)
     if advertiser := fetch.domain.advertiser_id:
         url = url_for("api.get_advertiser_check", advertiser=advertiser, check=fetch.id)
     has_begun = fetch.pages or fetch.needs_consent
-    return Reply(
-        _check_with_status(fetch) if status == HTTPStatus.OK or has_begun else check_of(fetch),
+    return ApiResponse(
+        _check_with_status(fetch)
+        if status == HTTPStatus.OK or has_begun
+        else serialise_check(fetch),
         status,
         {"Location": url},
     )
 
 
-def _serialise_row(given: str, row: DomainRow, *, is_partial: bool) -> LookedUp:
+def _serialise_row(given: str, row: DomainOverview, *, is_partial: bool) -> LookedUp:
     return LookedUp(
         given=given,
         is_partial=is_partial,

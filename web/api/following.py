@@ -14,16 +14,16 @@ from pydantic import Field
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, NotFound
-from ppcfetch.tracking.lists.lists import MAX_DOMAINS, MAX_NAME_LENGTH, KeptList
+from ppcfetch.tracking.lists.lists import MAX_DOMAINS, MAX_NAME_LENGTH, UserDomainList
 from ppcfetch.tracking.lists.roles import Role
 from ppcfetch.tracking.lists.rows import Standing, read_list_rows, with_takedowns
 from ppcfetch.verdicts import Verdict
 from web.api.answers import Answer, RunningAds, day_of
-from web.api.operations import Reply
+from web.api.operations import ApiResponse
 from web.api.questions import Question
 from web.http.problems import InvalidQuestion, WrongValue
-from web.http.requests import requests
-from web.http.visitor import require_requests, require_user, services
+from web.http.requests import check_service
+from web.http.visitor import require_user, require_write_key, services
 
 MAX_DIGITS = 18
 
@@ -120,23 +120,25 @@ def parse_list_id(list_id: str) -> int:
     return int(list_id)
 
 
-def create_list(question: NewList) -> Reply:
+def create_list(question: NewList) -> ApiResponse:
     """Create a list, and request checks of its outdated domains.
 
     If any domain name is invalid, nothing is created. Needs an API key that may request checks.
     """
-    user, domains = require_requests(), _parse_domains(question.domains)
+    user, domains = require_write_key(), _parse_domains(question.domains)
     if question.read_all and not question.watch:
         raise InvalidQuestion(WrongValue(name="read_all", problem="needs `watch`"))
     clients = set(domains)
     rivals = [rival for rival in _parse_domains(question.rivals, "rivals") if rival not in clients]
-    list_id, warning = requests().create_list(question.name, domains, user.id, rivals)
+    list_id, warning = check_service().create_list(question.name, domains, user.id, rivals)
     if question.watch:
         services().lists.watch(list_id, user.id)
     if question.read_all:
         services().watches.agree(user.id, dict.fromkeys([*domains, *rivals]))
     url = url_for("api.get_list", list_id=list_id)
-    return Reply(_read_list_with_rows(list_id, warning), HTTPStatus.CREATED, {"Location": url})
+    return ApiResponse(
+        _read_list_with_rows(list_id, warning), HTTPStatus.CREATED, {"Location": url}
+    )
 
 
 def _parse_domains(texts: Sequence[str], field: str = "domains") -> Sequence[DomainName]:
@@ -185,7 +187,7 @@ def _read_list_with_rows(list_id: int, warning: str = "") -> ListRows:
     )
 
 
-def _summarise_list(domain_list: KeptList, user_id: int) -> KeptDomains:
+def _summarise_list(domain_list: UserDomainList, user_id: int) -> KeptDomains:
     return KeptDomains(
         id=domain_list.id,
         name=domain_list.name,

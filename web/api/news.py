@@ -12,16 +12,16 @@ from typing import Any
 from flask import request, url_for
 from pydantic import Field, field_validator
 
-from ppcfetch.reporting.inbox.news import Selection
+from ppcfetch.reporting.inbox.news import NewsSelection
 from ppcfetch.reporting.inbox.watched import NewsPage, read_news_page
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.reading.selection import Span
-from ppcfetch.tracking.news.rows.act_rows import is_of_others
+from ppcfetch.tracking.news.reading.selection import EventFilter
+from ppcfetch.tracking.news.rows.act_rows import is_third_party_act
 from ppcfetch.tracking.news.words.act_words import act_data
 from ppcfetch.tracking.news.words.descriptions import describe
 from ppcfetch.tracking.phrases.moves import MoveKind
-from ppcfetch.tracking.watches.watch_list import read_since
+from ppcfetch.tracking.watches.watch_list import read_news_start
 from ppcfetch.verdicts import Verdict
 from web.api.answers import Answer, RunningAds
 from web.api.questions import Question
@@ -132,8 +132,8 @@ def get_news(question: Since) -> WatchedNews:
     user_id, read = require_user().id, services().catalogue.read
     if question.list:
         services().lists.get(question.list, user_id)  # Raises if the user may not see the list.
-    since = read(read_since, question.since)
-    selection = Selection(_event_span(question, since), question.list, question.page)
+    since = read(read_news_start, question.since)
+    selection = NewsSelection(_event_span(question, since), question.list, question.page)
     news_page = read(read_news_page, user_id, selection, since, also_since=question.since)
     return WatchedNews(
         since=news_page.since,
@@ -160,11 +160,11 @@ def get_news(question: Since) -> WatchedNews:
     )
 
 
-def _event_span(question: Since, since: datetime) -> Span:
+def _event_span(question: Since, since: datetime) -> EventFilter:
     """Return the range of events to read. `after` overrides the default start of a week ago."""
     if question.after is not None and question.since is None:
-        return Span(after=question.after, until=question.until)
-    return Span(after=question.after, until=question.until, known_after=since)
+        return EventFilter(after=question.after, until=question.until)
+    return EventFilter(after=question.after, until=question.until, known_after=since)
 
 
 def _next_page_url(question: Since, news_page: NewsPage) -> str | None:
@@ -196,6 +196,6 @@ def _serialise_event(event: Event) -> NewsEvent:
         sentence=str(event_text),
         move=event.move.kind if event.move else None,
         **(act_data(event, event.act) if event.act else {}),
-        paid_by=event.advertiser_id if is_of_others(event) else None,
+        paid_by=event.advertiser_id if is_third_party_act(event) else None,
         level=event.move.level if event.move else None,
     )

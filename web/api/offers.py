@@ -15,8 +15,8 @@ from web.api.answers import Answer
 from web.api.following import parse_list_id
 from web.api.questions import Day, Question
 from web.http.visitor import require_user, services
-from web.lists.offers import describe_left_out, rows_of
-from web.lists.periods import period_of
+from web.lists.offers import describe_left_out, offer_export_rows
+from web.lists.periods import parse_list_period
 
 
 class OfferPeriod(Question):
@@ -75,12 +75,12 @@ class Offers(Answer):
 
 def list_offers(list_id: str, question: OfferPeriod) -> Offers:
     """Return the offers that the domains of a list ran in a period."""
-    user, period = require_user(), period_of(question.first_day, question.last_day)
+    user, period = require_user(), parse_list_period(question.first_day, question.last_day)
     domain_list = services().lists.get(parse_list_id(list_id), user.id)
     offers = services().catalogue.read(read_list_offers, domain_list.id, period, user.id)
     return Offers(
         first_day=period.first,
         last_day=period.last,
-        offers=list(map(ListOffer.model_validate, rows_of(offers))),
+        offers=list(map(ListOffer.model_validate, offer_export_rows(offers))),
         warning=describe_left_out(offers) or None,
     )

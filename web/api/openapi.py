@@ -15,8 +15,8 @@ from pydantic import BaseModel
 from pydantic.json_schema import JsonSchemaMode, models_json_schema
 
 from web.api.operations import Operation
-from web.http.problems import TYPE, Problem
-from web.http.visitor import API
+from web.http.problems import PROBLEM_MIME_TYPE, Problem
+from web.http.visitor import API_PREFIX
 
 REFERENCE = "#/components/schemas/{model}"
 DESCRIPTION = """\
@@ -38,7 +38,7 @@ PROBLEMS = {
 
 
 @cache
-def document_of(operations: Sequence[Operation], prefix: str = "") -> str:
+def build_openapi_document(operations: Sequence[Operation], prefix: str = "") -> str:
     """Return the OpenAPI document as JSON. `prefix` is the path under which the site is served."""
     schemas, components = _build_schemas(operations)
     paths: dict[str, dict[str, Any]] = {}
@@ -49,7 +49,7 @@ def document_of(operations: Sequence[Operation], prefix: str = "") -> str:
     document = {
         "openapi": "3.1.0",
         "info": {"title": "ppcfetch", "version": version("ppcfetch"), "description": DESCRIPTION},
-        "servers": [{"url": prefix + API.rstrip("/")}],
+        "servers": [{"url": prefix + API_PREFIX.rstrip("/")}],
         "security": [{}, {"key": []}],
         "paths": paths,
         "components": {
@@ -58,7 +58,7 @@ def document_of(operations: Sequence[Operation], prefix: str = "") -> str:
             "responses": {
                 str(int(status)): {
                     "description": text,
-                    "content": {TYPE: {"schema": _PROBLEM_SCHEMA}},
+                    "content": {PROBLEM_MIME_TYPE: {"schema": _PROBLEM_SCHEMA}},
                 }
                 for status, text in PROBLEMS.items()
             },

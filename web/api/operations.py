@@ -21,7 +21,7 @@ MAX_BODY_BYTES = 2**20
 
 
 @dataclass(frozen=True, slots=True)
-class Reply:
+class ApiResponse:
     """A response body with a custom status or headers."""
 
     answer: Answer
@@ -29,7 +29,7 @@ class Reply:
     headers: Mapping[str, str] = field(default_factory=dict)
 
 
-View = Callable[..., Answer | Reply]
+View = Callable[..., Answer | ApiResponse]
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,7 +76,7 @@ class Operation:
         def respond(**path: str) -> Response:
             arguments = {} if self.question is None else {"question": _parse_request(self.question)}
             result = self.view(**path, **arguments)
-            reply = result if isinstance(result, Reply) else Reply(result)
+            reply = result if isinstance(result, ApiResponse) else ApiResponse(result)
             body = reply.answer.model_dump_json()
             return Response(body, reply.status, reply.headers, mimetype="application/json")
 

@@ -19,14 +19,14 @@ from web.api.answers import (
     FoundAdvertiser,
     FoundDomain,
     NamedDomain,
+    ad_count_fields,
     day_of,
-    numbers_of,
-    with_details,
+    serialise_ads,
 )
-from web.api.questions import MAX_TYPED, Search
+from web.api.questions import MAX_API_QUERY_LENGTH, Search
 from web.domain_page.reading import read_domain
 from web.http.visitor import current_user, services, site
-from web.rendering.formatting import plain
+from web.rendering.formatting import sanitise_text
 
 
 def get_advertiser(advertiser: str) -> Advertiser:
@@ -50,7 +50,7 @@ def get_advertiser(advertiser: str) -> Advertiser:
         domain_count=page.domain_count,
         domains=[
             AdvertiserDomain(
-                **numbers_of(row.figures),
+                **ad_count_fields(row.figures),
                 domain=row.domain.name,
                 ads=row.ads,
                 first_shown=day_of(row.first_shown),
@@ -63,7 +63,7 @@ def get_advertiser(advertiser: str) -> Advertiser:
 
 def _advertiser_totals(page: DomainPage) -> AllAds:
     return AllAds(
-        **numbers_of(sum(page.figures.values(), Figures())),
+        **ad_count_fields(sum(page.figures.values(), Figures())),
         checked_at=page.freshness.checked_at,
         is_partial=bool(services().catalogue.read(read_partly_read, [page.domain])),
         ads=page.ads,
@@ -82,12 +82,12 @@ def get_ad(advertiser: str, ad: str) -> Ad:
     """Return an ad, as it was last seen."""
     page = services().catalogue.ad(advertiser, ad)
     last_seen = max(page.sightings, key=lambda stored: stored.last_fetch_id, default=page.newest)
-    return with_details([replace(page.newest, domain=last_seen.domain)])[0]
+    return serialise_ads([replace(page.newest, domain=last_seen.domain)])[0]
 
 
 def search(question: Search) -> Found:
     """Search for domains, advertisers and words in ads."""
-    user, query = current_user(), plain(question.q, MAX_TYPED)
+    user, query = current_user(), sanitise_text(question.q, MAX_API_QUERY_LENGTH)
     results = services().catalogue.read(
         search_for, user.id if user else None, query, question.limit
     )
@@ -105,7 +105,7 @@ def search(question: Search) -> Found:
             )
             for hit in results.advertisers
         ],
-        ads=with_details(results.ads.ads),
+        ads=serialise_ads(results.ads.ads),
         ad_count=results.ads.count,
         notes=list(results.notes),
     )

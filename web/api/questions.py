@@ -11,9 +11,9 @@ from ppcfetch.catalogue.period import parse_day
 from ppcfetch.catalogue.views import AdSort
 from web.domain_page.selection import MAX_ID_LENGTH
 
-MOST_DOMAINS = 1_000
-MOST_ADS = 100
-MAX_TYPED = 200
+MAX_LOOK_UP_DOMAINS = 1_000
+MAX_ADS_PER_RESPONSE = 100
+MAX_API_QUERY_LENGTH = 200
 
 
 Day = Annotated[date | None, BeforeValidator(lambda given: parse_day(given and str(given)))]
@@ -56,16 +56,20 @@ class AdFilter(Question):
         description="`last_shown` or `first_shown`, newest first; with `to`, the second by default",
     )
     after: str | None = Field(default=None, description="`next` of the previous page")
-    limit: int = Field(default=MOST_ADS, ge=1, le=MOST_ADS, description="up to 100 ads")
+    limit: int = Field(
+        default=MAX_ADS_PER_RESPONSE, ge=1, le=MAX_ADS_PER_RESPONSE, description="up to 100 ads"
+    )
 
 
 class Search(Question):
     """What to search for."""
 
     q: str = Field(
-        min_length=1, max_length=MAX_TYPED, description="words and filters, as on the search page"
+        min_length=1,
+        max_length=MAX_API_QUERY_LENGTH,
+        description="words and filters, as on the search page",
     )
-    limit: int = Field(default=20, ge=1, le=MOST_ADS, description="up to 100 ads")
+    limit: int = Field(default=20, ge=1, le=MAX_ADS_PER_RESPONSE, description="up to 100 ads")
 
 
 class ManyDomains(Question):
@@ -73,6 +77,6 @@ class ManyDomains(Question):
 
     domains: list[str] = Field(
         min_length=1,
-        max_length=MOST_DOMAINS,
+        max_length=MAX_LOOK_UP_DOMAINS,
         description="names or links of up to 1,024 characters",
     )

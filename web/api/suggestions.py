@@ -8,10 +8,10 @@ from pydantic import Field
 
 from ppcfetch.tracking.suggestions.answers import MAX_LENGTH, MIN_LENGTH, SearchState, read_search
 from web.api.answers import Answer
-from web.api.operations import Reply
+from web.api.operations import ApiResponse
 from web.api.questions import Question
-from web.http.requests import ask_by_name
-from web.http.visitor import require_requests, require_user, services
+from web.http.requests import queue_name_search
+from web.http.visitor import require_user, require_write_key, services
 
 
 class Name(Question):
@@ -70,13 +70,13 @@ def get_suggestions(question: Name) -> Suggestions:
     )
 
 
-def request_suggestions(question: Name) -> Reply:
+def request_suggestions(question: Name) -> ApiResponse:
     """Ask the archive for advertisers and domains with a name.
 
     Poll `Location` while the state is `waiting`. An answer of the last 24 hours is returned at
     once, with status 200. Needs an API key that may request checks.
     """
-    ask_by_name(question.q, require_requests().id)
+    queue_name_search(question.q, require_write_key().id)
     result = get_suggestions(question)
     status = HTTPStatus.ACCEPTED if result.state is SearchState.WAITING else HTTPStatus.OK
-    return Reply(result, status, {"Location": url_for("api.get_suggestions", q=result.q)})
+    return ApiResponse(result, status, {"Location": url_for("api.get_suggestions", q=result.q)})

@@ -19,23 +19,27 @@ from ppcfetch.domains.targets import parse_advertiser, parse_target
 from ppcfetch.errors import InvalidAdvertiser, NotAllowedNow, NotFound
 from ppcfetch.reporting.inbox.reviews import read_review
 from ppcfetch.reporting.messages.rhythm import Rhythm
-from ppcfetch.reporting.messages.subscriptions import Choice
-from ppcfetch.tracking.brands.accounts import MAX_OFFERED, Account, read_accounts
+from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions
+from ppcfetch.tracking.brands.accounts import (
+    MAX_OFFERED_ACCOUNTS,
+    BrandAccount,
+    read_brand_accounts,
+)
 from ppcfetch.tracking.brands.ads import MAX_ADVERTISERS
 from ppcfetch.tracking.brands.alerts import Alert, Alerts, read_alerts
 from ppcfetch.tracking.brands.companies import read_companies
-from ppcfetch.tracking.brands.findings import PAGE, Review
-from ppcfetch.tracking.brands.matching import DISTINCTIVE, MAX_WORDS
-from ppcfetch.tracking.brands.progress import is_following_up
-from ppcfetch.tracking.brands.suspects import GIANT, MAX_CHECKED
-from ppcfetch.tracking.suggestions.answers import read_answers
+from ppcfetch.tracking.brands.findings import FINDINGS_PER_PAGE, Review
+from ppcfetch.tracking.brands.matching import DISTINCTIVE_LENGTH, MAX_WORDS
+from ppcfetch.tracking.brands.progress import has_pending_search
+from ppcfetch.tracking.brands.suspects import LARGE_SUSPECT_ADS, MAX_CHECKED_SUSPECTS
+from ppcfetch.tracking.suggestions.answers import read_cached_suggestions
 from ppcfetch.verdicts import Verdict
-from ppcfetch.verdicts.words import VERDICTS
+from ppcfetch.verdicts.words import VERDICT_LABELS
 from ppcfetch.words import _, plural
 from web.deciding import rows
-from web.deciding.rows import REVIEWS
-from web.domain_page.selection import one_of
-from web.http.notes import Note, leave_note
+from web.deciding.rows import REVIEW_LABELS
+from web.domain_page.selection import parse_enum
+from web.http.notes import FlashMessage, set_flash
 from web.http.visitor import require_user, services, site
 from web.inbox.menu import count_waiting
 
@@ -64,23 +68,25 @@ def show(domain: str) -> Response:
     brand, read = DomainName.parse(domain), services().catalogue.read
     if (alert := _find_alert(brand)) is None:
         return _render_form(brand)
-    review_filter = one_of(Review, request.args.get("review")) or Review.UNKNOWN
+    review_filter = parse_enum(Review, request.args.get("review")) or Review.UNKNOWN
     user_id = require_user().id
-    findings = read(read_review, user_id, alert.id, review_filter, page=rows.asked_page())
+    findings = read(
+        read_review, user_id, alert.id, review_filter, page=rows.requested_page_number()
+    )
     count_waiting()  # Updates the menu's count of pending reviews.
     return make_response(
         render_template(
             "brands/findings.html",
             alert=alert,
             found=findings,
-            answers=read(read_answers, alert.searches),
-            is_following_up=read(is_following_up, alert.id),
+            answers=read(read_cached_suggestions, alert.searches),
+            is_following_up=read(has_pending_search, alert.id),
             is_sent=services().subscriptions.cover_brand(user_id, brand),
             chosen=review_filter,
-            reviews=REVIEWS,
+            reviews=REVIEW_LABELS,
             max_advertisers=MAX_ADVERTISERS,
-            max_checked=MAX_CHECKED,
-            giant=GIANT,
+            max_checked=MAX_CHECKED_SUSPECTS,
+            giant=LARGE_SUSPECT_ADS,
         )
     )
 
@@ -95,13 +101,13 @@ def edit(domain: str) -> Response:
 def save(domain: str) -> Response:
     """Create or update an alert. On invalid input, show the form again with the user's entries."""
     brand, user_id = DomainName.parse(domain), require_user().id
-    accounts = services().catalogue.read(read_accounts, brand, user_id)
+    accounts = services().catalogue.read(read_brand_accounts, brand, user_id)
     try:
         _alert_store().save(
             user_id, brand, request.form.get("words", ""), _submitted_verdicts(accounts)
         )
         if "mail" in request.form and _offers_mail(brand):
-            services().subscriptions.add(user_id, Choice(rhythm=Rhythm.AT_ONCE))
+            services().subscriptions.add(user_id, SubscriptionOptions(rhythm=Rhythm.AT_ONCE))
     except (NotAllowedNow, InvalidAdvertiser) as error:
         return _render_form(brand, str(error))
     return _redirect_with_note(url_for("brands.show", domain=brand.name), _("Saved."))
@@ -110,9 +116,9 @@ def save(domain: str) -> Response:
 @blueprint.post("/<domain>/reviews")
 def review(domain: str) -> Response:
     """Give all selected findings the submitted review."""
-    brand, new_review = DomainName.parse(domain), one_of(Review, request.form.get("review"))
+    brand, new_review = DomainName.parse(domain), parse_enum(Review, request.form.get("review"))
     selected = set(request.form.getlist("finding"))
-    if new_review is None or len(selected) > PAGE:
+    if new_review is None or len(selected) > FINDINGS_PER_PAGE:
         raise BadRequest
     _alert_store().review(require_user().id, brand, list(map(parse_target, selected)), new_review)
     review_filter, page = request.args.get("review"), request.args.get("page")
@@ -133,7 +139,7 @@ def delete(domain: str) -> Response:
 def _render_form(domain: DomainName, problem: str | None = None) -> Response:
     alert = _find_alert(domain)
     alert = alert if alert and alert.is_own else None
-    accounts = services().catalogue.read(read_accounts, domain, require_user().id)
+    accounts = services().catalogue.read(read_brand_accounts, domain, require_user().id)
     words = ", ".join(alert.words) if alert else _suggest_brand_word(domain)
     # A new alert also pre-ticks the accounts that already count as own or as partners.
     allowed = [
@@ -147,7 +153,7 @@ def _render_form(domain: DomainName, problem: str | None = None) -> Response:
         domain=domain,
         alert=alert,
         accounts=accounts,
-        verdicts=VERDICTS,
+        verdicts=VERDICT_LABELS,
         words=request.form.get("words", words),
         allowed=request.form.getlist("allowed") if problem else allowed,
         offers_mail=_offers_mail(domain),
@@ -161,17 +167,19 @@ def _render_form(domain: DomainName, problem: str | None = None) -> Response:
 def _suggest_brand_word(domain: DomainName) -> str:
     """Return a domain's first word if it is long enough to be distinctive, else all its words."""
     words = domain.unicode.partition(".")[0].title().split("-")
-    return words[0] if len(words[0]) > DISTINCTIVE else " ".join(words)
+    return words[0] if len(words[0]) > DISTINCTIVE_LENGTH else " ".join(words)
 
 
-def _submitted_verdicts(accounts: Sequence[Account]) -> Mapping[str, Verdict | None]:
+def _submitted_verdicts(accounts: Sequence[BrandAccount]) -> Mapping[str, Verdict | None]:
     """Return the form's verdicts by advertiser ID, with None for an account that was unticked.
 
     Raises: InvalidAdvertiser, NotAllowedNow.
     """
     typed_ids = re.findall(r"[^\s,;]+", request.form.get("accounts", ""))
-    if len(typed_ids) > MAX_OFFERED:
-        raise NotAllowedNow(_("Please add at most {} accounts at once.").format(MAX_OFFERED))
+    if len(typed_ids) > MAX_OFFERED_ACCOUNTS:
+        raise NotAllowedNow(
+            _("Please add at most {} accounts at once.").format(MAX_OFFERED_ACCOUNTS)
+        )
     changes: dict[str, Verdict | None] = {}
     for account in accounts:
         if account.advertiser_id in request.form.getlist("allowed"):
@@ -202,5 +210,5 @@ def _alert_store() -> Alerts:
 
 def _redirect_with_note(url: str, message: str) -> Response:
     response = redirect(url, HTTPStatus.SEE_OTHER)
-    leave_note(response, Note(message))
+    set_flash(response, FlashMessage(message))
     return response

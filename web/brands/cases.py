@@ -12,23 +12,29 @@ from werkzeug.exceptions import BadRequest
 from werkzeug.wrappers import Response
 
 from ppcfetch.catalogue.profiles import read_profiles
-from ppcfetch.catalogue.titles import read_twins
+from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import NotFound
-from ppcfetch.reporting.evidence.stored import Choice
-from ppcfetch.tracking.brands.cases import MAX_ADS, Case, read_case, read_exhibits, read_payers_of
+from ppcfetch.reporting.evidence.stored import BrandAds
+from ppcfetch.tracking.brands.cases import (
+    MAX_ADS,
+    Case,
+    read_case,
+    read_exhibits,
+    read_look_alike_advertisers,
+)
 from ppcfetch.tracking.brands.findings import Review
 from ppcfetch.tracking.brands.marking import find_brand
 from ppcfetch.words import _
 from web.brands import evidence
-from web.deciding.rows import REVIEWS
-from web.domain_page.selection import one_of
-from web.http.notes import Note, leave_note
+from web.deciding.rows import REVIEW_LABELS
+from web.domain_page.selection import parse_enum
+from web.http.notes import FlashMessage, set_flash
 from web.http.visitor import require_user, services
-from web.rendering.formatting import MAX_TEXT_LENGTH, ad_text, marked
+from web.rendering.formatting import MAX_TEXT_LENGTH, ad_text, highlight_matches
 
-PAGE = 48
+CASE_PAGE_SIZE = 48
 
 blueprint = Blueprint("cases", __name__, url_prefix="/brands/<domain>/suspects/<suspect>")
 
@@ -37,30 +43,34 @@ blueprint = Blueprint("cases", __name__, url_prefix="/brands/<domain>/suspects/<
 def show(domain: str, suspect: str) -> Response:
     """List a case's ads. A domain with a single advertiser redirects to that advertiser's case."""
     case, read = _require_case(domain, suspect), services().catalogue.read
-    advertisers = {} if case.suspect.advertiser_id else read(read_payers_of, case.suspect)
+    advertisers = (
+        {} if case.suspect.advertiser_id else read(read_look_alike_advertisers, case.suspect)
+    )
     if len(advertisers) == 1:
         return redirect(
             url_for("cases.show", domain=case.brand.name, suspect=next(iter(advertisers)))
         )
-    page_count = max(1, -(-len(case.ads) // PAGE))
+    page_count = max(1, -(-len(case.ads) // CASE_PAGE_SIZE))
     page = min(max(1, request.args.get("page", 1, type=int)), page_count)
 
     def highlight_brand(text: str | None, longest: int = MAX_TEXT_LENGTH) -> Markup:
-        return marked(find_brand(ad_text(text, longest), case.words))
+        return highlight_matches(find_brand(ad_text(text, longest), case.words))
 
     html = render_template(
         "brands/case.html",
         case=case,
         payers=advertisers,
-        twins=read(read_twins, [case.suspect.name, *advertisers]),
+        twins=read(read_disambiguated_names, [case.suspect.name, *advertisers]),
         profile=read(read_profiles, [case.suspect.name]).get(case.suspect.name),
-        exhibits=read(read_exhibits, case, case.ads[(page - 1) * PAGE : page * PAGE]),
+        exhibits=read(
+            read_exhibits, case, case.ads[(page - 1) * CASE_PAGE_SIZE : page * CASE_PAGE_SIZE]
+        ),
         page=page,
         pages=page_count,
-        reviews=REVIEWS,
+        reviews=REVIEW_LABELS,
         max_ads=MAX_ADS,
         ad_text=highlight_brand,  # The ad cards render their text with this function.
-        **(evidence.gaps_of(case.suspect.name, case.ads) if case.ads else {}),
+        **(evidence.gaps_context(case.suspect.name, case.ads) if case.ads else {}),
     )
     return make_response(html)
 
@@ -71,7 +81,9 @@ def download(domain: str, suspect: str) -> Response:
     case = _require_case(domain, suspect)
     if not case.suspect.advertiser_id or not case.ads:
         return redirect(_case_url(case))
-    case_ads = Choice(case.ads, case.words, [look_alike.unicode for look_alike in case.look_alikes])
+    case_ads = BrandAds(
+        case.ads, case.words, [look_alike.unicode for look_alike in case.look_alikes]
+    )
     return evidence.download(case.suspect.name, choice=case_ads)
 
 
@@ -87,7 +99,7 @@ def complete(domain: str, suspect: str) -> Response:
 @blueprint.post("/review")
 def review(domain: str, suspect: str) -> Response:
     """Store the submitted review for a suspect and its look-alike domains."""
-    case, answer = _require_case(domain, suspect), one_of(Review, request.form.get("review"))
+    case, answer = _require_case(domain, suspect), parse_enum(Review, request.form.get("review"))
     alerts, user_id = services().alerts, require_user().id
     if answer is None or alerts is None:
         raise BadRequest
@@ -96,7 +108,7 @@ def review(domain: str, suspect: str) -> Response:
     if case.suspect not in case.findings:
         services().verdicts.change(case.brand, case.suspect.name, answer.verdict, user_id)
     response = redirect(_case_url(case), HTTPStatus.SEE_OTHER)
-    leave_note(response, Note(_("Saved.")))
+    set_flash(response, FlashMessage(_("Saved.")))
     return response
 
 

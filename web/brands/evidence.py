@@ -14,23 +14,23 @@ from threading import BoundedSemaphore
 
 from flask import Blueprint, Response, g, redirect, render_template, request, url_for
 from werkzeug.utils import secure_filename
-from werkzeug.wrappers import Response as Answer
+from werkzeug.wrappers import Response as BaseResponse
 
-from ppcfetch.archive.pace import read_ordinary_searches
+from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.archive.sources.source import Feature
-from ppcfetch.content.request import DETAILS_AT_ONCE
+from ppcfetch.content.request import MAX_DETAILS_ADS
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.fetching.refresh.price import describe_price, with_margin
 from ppcfetch.infrastructure.database.spool import spooled
 from ppcfetch.reporting.evidence.gaps import (
-    Gaps,
-    count_at_least,
+    EvidenceGaps,
+    min_ad_count,
     read_gaps,
     request_countries,
     request_unread,
 )
-from ppcfetch.reporting.evidence.kept import MAX_KEPT, read_keeping
-from ppcfetch.reporting.evidence.stored import Choice, Subject, read_subject
+from ppcfetch.reporting.evidence.kept import MAX_KEPT_PICTURES, read_picture_retention
+from ppcfetch.reporting.evidence.stored import BrandAds, EvidenceSubject, read_subject
 from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE
 from ppcfetch.words import _, number
 from web.http.requests import require_feature
@@ -63,28 +63,28 @@ def of_ad(advertiser_id: str, creative_id: str) -> Response:
 def prepare(advertiser_id: str) -> str:
     """Show what the evidence of an advertiser still lacks."""
     subject = _require_downloadable(advertiser_id)
-    return render_template("brands/evidence.html", subject=subject, **gaps_of(advertiser_id))
+    return render_template("brands/evidence.html", subject=subject, **gaps_context(advertiser_id))
 
 
 @blueprint.post("/advertisers/<advertiser_id>/evidence")
-def complete(advertiser_id: str) -> Answer:
+def complete(advertiser_id: str) -> BaseResponse:
     """Request the data that is still missing from an advertiser's ads."""
     g.back = url_for("evidence.prepare", advertiser_id=advertiser_id)
     request_missing(_require_downloadable(advertiser_id).advertiser_id)
     return redirect(g.back, HTTPStatus.SEE_OTHER)
 
 
-def gaps_of(advertiser_id: str, ads: Sequence[str] | None = None) -> Mapping[str, object]:
+def gaps_context(advertiser_id: str, ads: Sequence[str] | None = None) -> Mapping[str, object]:
     """Return the template context of `brands/gaps.html` for the given ad IDs, by default all."""
     read = services().catalogue.read
     gaps = _read_capped_gaps(advertiser_id, ads)
     ad_count = len(gaps.next_countries)
     return {
         "gaps": gaps,
-        "price": describe_price(ad_count, max(with_margin(ad_count), read(read_ordinary_searches))),
-        "keeping": read(read_keeping, advertiser_id, require_user().id),
-        "max_kept": MAX_KEPT,
-        "at_once": DETAILS_AT_ONCE,
+        "price": describe_price(ad_count, max(with_margin(ad_count), read(read_default_ceiling))),
+        "keeping": read(read_picture_retention, advertiser_id, require_user().id),
+        "max_kept": MAX_KEPT_PICTURES,
+        "at_once": MAX_DETAILS_ADS,
     }
 
 
@@ -108,7 +108,7 @@ def request_missing(advertiser_id: str, ads: Sequence[str] | None = None) -> Non
             request_countries(gaps, content, user_id, site().pages_per_day)
 
 
-def _read_capped_gaps(advertiser_id: str, ads: Sequence[str] | None) -> Gaps:
+def _read_capped_gaps(advertiser_id: str, ads: Sequence[str] | None) -> EvidenceGaps:
     """Return the ads' gaps, capping country requests by data source and the user's allowance."""
     read, source = services().catalogue.read, site().source
     gaps, limit = read(read_gaps, advertiser_id, ads), None
@@ -116,14 +116,14 @@ def _read_capped_gaps(advertiser_id: str, ads: Sequence[str] | None) -> Gaps:
         limit = 0
     elif source.is_billed:
         # An exhausted allowance sets no cap, so that the request is refused with an explanation.
-        limit = allowance_left(read(read_ordinary_searches)) or None
+        limit = allowance_left(read(read_default_ceiling)) or None
     return replace(gaps, next_countries=gaps.next_countries[:limit])
 
 
-def _require_downloadable(advertiser_id: str) -> Subject:
+def _require_downloadable(advertiser_id: str) -> EvidenceSubject:
     """Return the advertiser, if it has at most `MAX_ADS` ads. Raises: NotFound, NotAllowedNow."""
     read = services().catalogue.read
-    if read(count_at_least, advertiser_id) <= MAX_ADS:
+    if read(min_ad_count, advertiser_id) <= MAX_ADS:
         subject = read(read_subject, advertiser_id, None)
         if subject.ads <= MAX_ADS:
             return subject
@@ -135,7 +135,7 @@ def _require_downloadable(advertiser_id: str) -> Subject:
 
 
 def download(
-    advertiser_id: str, creative_id: str | None = None, *, choice: Choice | None = None
+    advertiser_id: str, creative_id: str | None = None, *, choice: BrandAds | None = None
 ) -> Response:
     """Send the ZIP of an advertiser, of one ad, or of chosen ads. Raises: NotAllowedNow."""
     write = services().write_evidence

@@ -8,7 +8,9 @@ from flask import Blueprint
 from web.deciding import rows
 
 blueprint = Blueprint("deciding", __name__)
-blueprint.record_once(lambda state: state.app.jinja_env.globals.update(review_words=rows.REVIEWS))
+blueprint.record_once(
+    lambda state: state.app.jinja_env.globals.update(review_words=rows.REVIEW_LABELS)
+)
 blueprint.add_app_template_global(rows.keys_of, "keys_of")
 blueprint.add_app_template_global(rows.reason_of, "reason_of")
 blueprint.add_app_template_global(rows.answers_to, "answers_to")

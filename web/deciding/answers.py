@@ -15,17 +15,17 @@ from werkzeug.wrappers import Response
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import NotFound
-from ppcfetch.reporting.inbox.decisions import MAX_QUESTIONS, PAGE
+from ppcfetch.reporting.inbox.decisions import MAX_QUESTIONS, REVIEW_PAGE_SIZE
 from ppcfetch.tracking.brands.findings import Review
 from ppcfetch.words import _, plural
 from web.deciding import blueprint
-from web.deciding.rows import FINDING, PAYER, REVIEWS, is_in_place
-from web.domain_page.selection import one_of
-from web.http.notes import Note, leave_note
+from web.deciding.rows import FINDING, PAYER, REVIEW_LABELS, is_htmx_request
+from web.domain_page.selection import parse_enum
+from web.http.notes import FlashMessage, set_flash
 from web.http.visitor import require_user, services
 from web.rendering.formatting import safe_path
 
-MAX_KEYS = 2 * PAGE * MAX_QUESTIONS
+MAX_KEYS = 2 * REVIEW_PAGE_SIZE * MAX_QUESTIONS
 
 _Keys = Sequence[tuple[DomainName, str]]
 
@@ -37,18 +37,20 @@ def decide() -> Response:
     if "only" in request.form:
         raw_answer, _space, keys = request.form["only"].partition(" ")
         rows = [keys]
-    answer, keys_by_kind = one_of(Review, raw_answer), _parse_keys(rows)
+    answer, keys_by_kind = parse_enum(Review, raw_answer), _parse_keys(rows)
     if answer is None or (answer is Review.UNRELATED and keys_by_kind[PAYER]):
         raise BadRequest(_("Choose one of the verdicts that the page offers."))
     _store_reviews(keys_by_kind[FINDING], answer)
     _store_verdicts(keys_by_kind[PAYER], answer)
-    if is_in_place():
+    if is_htmx_request():
         return Response(status=HTTPStatus.NO_CONTENT)
     next_url = safe_path(request.form.get("next"), url_for("pages.home"))
     response = redirect(next_url, HTTPStatus.SEE_OTHER)
     marked = plural(len(rows), "{} company was marked", "{} companies were marked")
-    note = f"{marked} “{REVIEWS[answer]}”." if rows else _("Select at least one company first.")
-    leave_note(response, Note(note))
+    note = (
+        f"{marked} “{REVIEW_LABELS[answer]}”." if rows else _("Select at least one company first.")
+    )
+    set_flash(response, FlashMessage(note))
     return response
 
 
@@ -57,7 +59,7 @@ def _parse_keys(rows: Iterable[str]) -> Mapping[str, _Keys]:
     keys = {tuple(key.split("/")) for row in rows for key in row.replace("\0", "").split()}
     keys_by_kind: dict[str, list[tuple[DomainName, str]]] = {FINDING: [], PAYER: []}
     if len(keys) > MAX_KEYS:
-        raise BadRequest(_("Choose a verdict for at most {} advertisers.").format(PAGE))
+        raise BadRequest(_("Choose a verdict for at most {} advertisers.").format(REVIEW_PAGE_SIZE))
     for kind, *parts in sorted(keys):
         match parts:
             case [domain, target] if kind in keys_by_kind:

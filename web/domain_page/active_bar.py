@@ -7,7 +7,7 @@ as SerpApi bills each request as a "search". `freshness` calls this module and a
 from datetime import timedelta
 
 from ppcfetch.accounts.users import User
-from ppcfetch.catalogue.views import DomainPage, Waiting
+from ppcfetch.catalogue.views import DomainPage, WaitStatus
 from ppcfetch.catalogue.words import (
     count_ads,
     public_error,
@@ -15,24 +15,31 @@ from ppcfetch.catalogue.words import (
 from ppcfetch.errors import WaitReason
 from ppcfetch.fetching.permits.forecast import Forecast
 from ppcfetch.fetching.refresh.fetch import Fetch
-from ppcfetch.fetching.refresh.postgres.agreement import Rest
+from ppcfetch.fetching.refresh.postgres.agreement import RemainingCost
 from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS
 from ppcfetch.queue.pause import Pause
-from ppcfetch.words import _, duration, moment, number, plural, roughly
-from web.domain_page.bar import Bar, State, describe_total, joined
-from web.domain_page.estimates import PROMPT, left_of, pages_of, wait_of
+from ppcfetch.words import _, duration, format_moment, number, plural, rough_duration
+from web.domain_page.bar import BarState, FreshnessBar, describe_total, join_details
+from web.domain_page.estimates import (
+    PICKUP_TIME,
+    describe_queue_wait,
+    describe_time_left,
+    expected_page_range,
+)
 from web.rendering.costs import (
     count_searches,
     describe_hourly_limit,
     describe_shortfall,
 )
-from web.rendering.formatting import plain
+from web.rendering.formatting import sanitise_text
 
 _LOCAL_WAIT_REASONS = frozenset({*PAYER_LIMITS, WaitReason.DISK_FULL})
 """These reasons would make a job wait even if the archive were reachable."""
 
 
-def active_bar(page: DomainPage, fetch: Fetch, user: User | None, rest: Rest | None) -> Bar:
+def active_bar(
+    page: DomainPage, fetch: Fetch, user: User | None, rest: RemainingCost | None
+) -> FreshnessBar:
     """Return the bar of an active check, without its button.
 
     `rest` is the check's remaining cost, or None if requests are free.
@@ -40,17 +47,21 @@ def active_bar(page: DomainPage, fetch: Fetch, user: User | None, rest: Rest | N
     return _waiting_bar(page, fetch, user) or _running_bar(page, fetch, rest)
 
 
-def _waiting_bar(page: DomainPage, fetch: Fetch, user: User | None) -> Bar | None:
+def _waiting_bar(page: DomainPage, fetch: Fetch, user: User | None) -> FreshnessBar | None:
     """Return the bar of a paused, postponed or queued check; None to show its progress."""
     waiting = page.waiting
     so_far = _describe_ads_so_far(page, fetch) if fetch.found else ""
     if waiting.pause is not None:
         why = _describe_pause(waiting.pause, is_operator=user is not None and user.operator)
-        return Bar(State.PAUSED, _("Checks are paused."), joined(why, so_far), needs_care=True)
+        return FreshnessBar(
+            BarState.PAUSED, _("Checks are paused."), join_details(why, so_far), needs_care=True
+        )
     has_other_cause = waiting.workers == 0 or waiting.reason in _LOCAL_WAIT_REASONS
     if waiting.pace.continues_at or (waiting.pace.outage and not has_other_cause):
-        detail = joined(waiting.pace.sentence, _("You may close this page."), so_far)
-        return Bar(State.RESTING, _("Waiting for the archive."), detail, needs_care=True)
+        detail = join_details(waiting.pace.sentence, _("You may close this page."), so_far)
+        return FreshnessBar(
+            BarState.RESTING, _("Waiting for the archive."), detail, needs_care=True
+        )
     if waiting.resumes_at is not None and waiting.resumes_at > page.now:
         return _postponed_bar(waiting, waiting.resumes_at - page.now, so_far)
     # If only the rate limit delays the check, its forecast is more useful than a queue position.
@@ -58,11 +69,13 @@ def _waiting_bar(page: DomainPage, fetch: Fetch, user: User | None) -> Bar | Non
     if waiting.ahead is not None and not awaits_rate_limit:
         position = _("Number {} in the queue.").format(number(waiting.ahead + 1))
         headline = position if waiting.ahead else _("Next in the queue.")
-        return Bar(State.QUEUED, headline, joined(wait_of(waiting, page.now), so_far))
+        return FreshnessBar(
+            BarState.QUEUED, headline, join_details(describe_queue_wait(waiting, page.now), so_far)
+        )
     return None
 
 
-def _postponed_bar(waiting: Waiting, delay: timedelta, so_far: str) -> Bar:
+def _postponed_bar(waiting: WaitStatus, delay: timedelta, so_far: str) -> FreshnessBar:
     """Return the bar of a check that will be retried after `delay`."""
     retry = _("Trying again in {}.").format(duration(delay))
     match waiting.reason:
@@ -73,33 +86,37 @@ def _postponed_bar(waiting: Waiting, delay: timedelta, so_far: str) -> Bar:
         case WaitReason.DISK_FULL:
             headline, why = _("Our disk is full."), [retry]
         case WaitReason.RATE_LIMIT:
-            detail = joined(retry, waiting.pace.sentence, so_far)
-            return Bar(State.RESTING, _("Waiting for its turn at the archive."), detail)
+            detail = join_details(retry, waiting.pace.sentence, so_far)
+            return FreshnessBar(BarState.RESTING, _("Waiting for its turn at the archive."), detail)
         case _:
-            error = plain(public_error(waiting.error)).rstrip(".")
+            error = sanitise_text(public_error(waiting.error)).rstrip(".")
             headline = _("Waiting for the archive.")
             why = [retry, error and _("Reason: {}.").format(error)]
-    return Bar(State.RESTING, headline, joined(*why, so_far), needs_care=True)
+    return FreshnessBar(BarState.RESTING, headline, join_details(*why, so_far), needs_care=True)
 
 
 def _describe_pause(pause: Pause, *, is_operator: bool) -> str:
     """Explain why checks are paused. Only operators see who paused them."""
-    reason = plain(pause.reason).rstrip(".")
+    reason = sanitise_text(pause.reason).rstrip(".")
     parts = [_("Reason: {}.").format(reason)] if reason else []
     if is_operator:
-        parts.append(_("By {}, since {}.").format(plain(pause.by), moment(pause.since)))
+        parts.append(
+            _("By {}, since {}.").format(sanitise_text(pause.by), format_moment(pause.since))
+        )
     if pause.ends_at:
-        parts.append(_("The pause ends on {}.").format(moment(pause.ends_at)))
+        parts.append(_("The pause ends on {}.").format(format_moment(pause.ends_at)))
     return " ".join([*parts, _("This check continues afterwards.")])
 
 
-def _running_bar(page: DomainPage, fetch: Fetch, cost: Rest | None) -> Bar:
+def _running_bar(page: DomainPage, fetch: Fetch, cost: RemainingCost | None) -> FreshnessBar:
     """Return the progress bar, with the expected end or the limit that will stop the check."""
     if fetch.pages == 0:
         return _starting_bar(page)
-    min_pages, max_pages = pages_of(fetch)
+    min_pages, max_pages = expected_page_range(fetch)
     current_page, pace, forecast = fetch.pages + 1, page.waiting.pace, page.waiting.forecast
-    outlook = _describe_forecast(forecast) if forecast else left_of(fetch, page.now, pace)
+    outlook = (
+        _describe_forecast(forecast) if forecast else describe_time_left(fetch, page.now, pace)
+    )
     if cost:
         searches = min(cost.price.estimate, cost.searches_left)
         if searches < cost.price.estimate:
@@ -108,36 +125,38 @@ def _running_bar(page: DomainPage, fetch: Fetch, cost: Rest | None) -> Bar:
         needed = forecast.requests if forecast and forecast.knows_size else searches
         outlook = describe_shortfall(pace.quota, needed) or outlook
         outlook = f"{describe_hourly_limit(pace.quota)} {outlook}".strip() if forecast else outlook
-    return Bar(
-        state=State.RUNNING,
+    return FreshnessBar(
+        state=BarState.RUNNING,
         headline=_running_headline(page, fetch),
-        detail=joined(_describe_ads_so_far(page, fetch), outlook, pace.sentence),
+        detail=join_details(_describe_ads_so_far(page, fetch), outlook, pace.sentence),
         progress=(fetch.pages, max(min_pages, current_page)) if max_pages else None,
     )
 
 
-def _starting_bar(page: DomainPage) -> Bar:
+def _starting_bar(page: DomainPage) -> FreshnessBar:
     """Return the bar of a check that has not received its first page, so its size is unknown."""
     forecast = page.waiting.forecast
-    if forecast is None or forecast.next <= PROMPT:
+    if forecast is None or forecast.next <= PICKUP_TIME:
         detail = _("The first ads appear in a moment.")
         if page.ads:
             detail = _("Any new ads will be added to those below.")
-        return Bar(State.STARTING, _("Asking the archive."), joined(detail))
-    when = _("The check starts in about {}.").format(roughly(forecast.next))
+        return FreshnessBar(BarState.STARTING, _("Asking the archive."), join_details(detail))
+    when = _("The check starts in about {}.").format(rough_duration(forecast.next))
     headline = _("Waiting for its turn at the archive.")
     pace = page.waiting.pace
-    return Bar(
-        State.QUEUED, headline, joined(when, describe_hourly_limit(pace.quota), pace.sentence)
+    return FreshnessBar(
+        BarState.QUEUED,
+        headline,
+        join_details(when, describe_hourly_limit(pace.quota), pace.sentence),
     )
 
 
 def _describe_forecast(forecast: Forecast) -> str:
     """Say when the check will end or, failing that, when its next page is due."""
     if forecast.knows_size:
-        return _("Done in about {}.").format(roughly(forecast.end))
+        return _("Done in about {}.").format(rough_duration(forecast.end))
     if forecast.ahead:
-        return _("The next page comes in about {}.").format(roughly(forecast.next))
+        return _("The next page comes in about {}.").format(rough_duration(forecast.next))
     return ""
 
 

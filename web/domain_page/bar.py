@@ -13,10 +13,10 @@ from ppcfetch.archive.ad import TotalRange
 from ppcfetch.fetching.refresh.fetch import Fetch
 from ppcfetch.words import _, number
 
-NOTHING = Markup()
+EMPTY_HTML = Markup()
 
 
-class State(StrEnum):
+class BarState(StrEnum):
     """The situation that the bar describes. JavaScript and CSS depend on the values."""
 
     UNKNOWN = "unknown"
@@ -41,7 +41,7 @@ class State(StrEnum):
     NO_ADVERTISER = "no-advertiser"
 
 
-class Action(StrEnum):
+class BarAction(StrEnum):
     """What the bar's button does."""
 
     NOTHING = "nothing"
@@ -54,14 +54,14 @@ class Action(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Bar:
+class FreshnessBar:
     """The contents of the freshness bar."""
 
     state: str
-    """A value of `State`."""
+    """A value of `BarState`."""
     headline: str
-    detail: Markup = NOTHING
-    action: Action = Action.NOTHING
+    detail: Markup = EMPTY_HTML
+    action: BarAction = BarAction.NOTHING
     label: str = ""
     needs_care: bool = False
     """Whether the bar is styled as a warning."""
@@ -75,13 +75,19 @@ class Bar:
     max_searches: int | None = None
     """The maximum cost, in billed requests, that the user accepts by pressing the button."""
     also_ends: bool = False
-    """Whether to show a second button, for `Action.END`."""
+    """Whether to show a second button, for `BarAction.END`."""
 
     @property
     def has_main_button(self) -> bool:
         """Whether the bar's button is the primary button of the page."""
-        wants_check = {State.UNKNOWN, State.STALE, State.ASKING, State.FAILED, State.PARTIAL}
-        return self.action is not Action.NOTHING and self.state in wants_check
+        wants_check = {
+            BarState.UNKNOWN,
+            BarState.STALE,
+            BarState.ASKING,
+            BarState.FAILED,
+            BarState.PARTIAL,
+        }
+        return self.action is not BarAction.NOTHING and self.state in wants_check
 
     @property
     def spoken(self) -> str:
@@ -109,6 +115,6 @@ def link_tag(url: str, text: str) -> Markup:
     return Markup('<a href="{}">{}</a>').format(url, text)
 
 
-def joined(*parts: str | Markup) -> Markup:
+def join_details(*parts: str | Markup) -> Markup:
     """Join the non-empty sentences with spaces, escaping any that are plain text."""
     return Markup(" ").join(part for part in parts if part)

@@ -21,9 +21,9 @@ from ppcfetch.catalogue.views import DomainPage, DomainQuery
 from ppcfetch.days import archive_day
 from web.domain_page.wordings import Cards, Wordings
 
-MOST_ADS = 15_000
+MAX_CACHED_ADS = 15_000
 """The capacity of the page data cache, in ads. An ad takes about two kilobytes."""
-MOST_BYTES = 8 * 2**20
+MAX_CACHED_BYTES = 8 * 2**20
 """The capacity of the HTML cache."""
 _MAX_CHECKS = 2_000
 """The capacity of the cache of check results, counted in the checks that form their versions."""
@@ -72,12 +72,12 @@ class PageCache:
 
     def __init__(self, catalogue: Catalogue) -> None:
         self._catalogue = catalogue
-        self._pages = VersionedCache[DomainPage](MOST_ADS)
-        self.tables = VersionedCache[tuple[Wordings, Cards]](MOST_ADS // 2)
-        self.html = VersionedCache[bytes](MOST_BYTES)
-        self.charts = VersionedCache[str](MOST_BYTES // 4)
+        self._pages = VersionedCache[DomainPage](MAX_CACHED_ADS)
+        self.tables = VersionedCache[tuple[Wordings, Cards]](MAX_CACHED_ADS // 2)
+        self.html = VersionedCache[bytes](MAX_CACHED_BYTES)
+        self.charts = VersionedCache[str](MAX_CACHED_BYTES // 4)
         self.outcomes = VersionedCache[CheckOutcome](_MAX_CHECKS)
-        self.inbox_rows = VersionedCache[str](MOST_BYTES // 2)
+        self.inbox_rows = VersionedCache[str](MAX_CACHED_BYTES // 2)
 
     def page(self, query: DomainQuery, state: DomainPage | None = None) -> DomainPage:
         """Return the page data for a query. Pass the domain's `state` if it was just read.

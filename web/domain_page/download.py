@@ -7,7 +7,7 @@ from threading import BoundedSemaphore
 from flask import Response, request
 
 from ppcfetch.catalogue.cohort import Cohort
-from ppcfetch.catalogue.export import FileFormat, Selection
+from ppcfetch.catalogue.export import ExportSelection, FileFormat
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.partial import read_partly_read
 from ppcfetch.days import archive_today
@@ -36,7 +36,7 @@ def download_ads(domain: DomainName, file_format: FileFormat) -> Response:
     ad_query = list_query(query, None)
     if cohort := Cohort.parse(request.args):
         ad_query = cohort.narrow(ad_query)
-    selection = Selection(
+    selection = ExportSelection(
         domain=domain,
         advertiser_id=query.advertiser_id,
         format=query.format,

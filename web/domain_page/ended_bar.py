@@ -13,8 +13,8 @@ from markupsafe import Markup, escape
 from ppcfetch.accounts.users import User
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.catalogue.words import (
-    POLITICAL,
-    SHRUNK,
+    MISSING_ADS_NOTE,
+    POLITICAL_NOTE,
     count_ads,
     count_pages,
     describe_loss,
@@ -22,23 +22,25 @@ from ppcfetch.catalogue.words import (
     public_error,
 )
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
-from ppcfetch.fetching.refresh.postgres.agreement import Rest
+from ppcfetch.fetching.refresh.postgres.agreement import RemainingCost
 from ppcfetch.tracking.shares.cost import describe_rest_price
-from ppcfetch.words import _, ago, moment, number
-from web.domain_page.bar import NOTHING, Bar, State, describe_total, joined
-from web.domain_page.estimates import pages_of, round_up
+from ppcfetch.words import _, ago, format_moment, number
+from web.domain_page.bar import EMPTY_HTML, BarState, FreshnessBar, describe_total, join_details
+from web.domain_page.estimates import expected_page_range, format_rough_duration
 from web.rendering.costs import (
     describe_allowance,
-    describe_left,
+    describe_plan_balance,
 )
-from web.rendering.formatting import plain, time_tag
+from web.rendering.formatting import sanitise_text, time_tag
 
-NEARLY = 0.9
+COMPLETE_FRACTION = 0.9
 """The archive's total is rounded, so this fraction of its lower bound counts as complete."""
 JUST_NOW = timedelta(minutes=1)
 
 
-def asking_bar(page: DomainPage, fetch: Fetch, user: User | None, rest: Rest | None) -> Bar:
+def consent_bar(
+    page: DomainPage, fetch: Fetch, user: User | None, rest: RemainingCost | None
+) -> FreshnessBar:
     """Return the bar of a check that stopped at its spending limit, with the cost of finishing.
 
     `rest` is that cost in billed requests ("searches"). If requests are free, `rest` is None and
@@ -52,12 +54,14 @@ def asking_bar(page: DomainPage, fetch: Fetch, user: User | None, rest: Rest | N
     if rest:
         price, parts = rest.price, [when, describe_rest_price(fetch, rest.price)]
         if user:
-            parts.append(describe_left(page.waiting.pace.quota, price.estimate))
+            parts.append(describe_plan_balance(page.waiting.pace.quota, price.estimate))
             parts.append(describe_allowance(rest.allowance, price.estimate))
         if not fetch.found:
             headline = _("The check has used its searches without a result.")
-        return Bar(State.ASKING, headline, joined(*parts), max_searches=price.ceiling)
-    pages_left = max(1, pages_of(fetch)[0] - fetch.pages)
+        return FreshnessBar(
+            BarState.ASKING, headline, join_details(*parts), max_searches=price.ceiling
+        )
+    pages_left = max(1, expected_page_range(fetch)[0] - fetch.pages)
     detail = _("The rest takes about {}.").format(count_pages(pages_left))
     if fetch.pages and fetch.started_at and page.waiting.stored_at:
         seconds = (
@@ -65,14 +69,14 @@ def asking_bar(page: DomainPage, fetch: Fetch, user: User | None, rest: Rest | N
         )
         seconds = max(seconds, page.waiting.pace.time_for(pages_left).total_seconds())
         detail = _("The rest takes about {}, {} at the current rate.").format(
-            count_pages(pages_left), round_up(seconds)
+            count_pages(pages_left), format_rough_duration(seconds)
         )
-    return Bar(State.ASKING, headline, joined(when, detail))
+    return FreshnessBar(BarState.ASKING, headline, join_details(when, detail))
 
 
 def ended_bar(
-    page: DomainPage, latest: Fetch | None, window: timedelta, outcome: Markup = NOTHING
-) -> Bar:
+    page: DomainPage, latest: Fetch | None, window: timedelta, outcome: Markup = EMPTY_HTML
+) -> FreshnessBar:
     """Return a bar that says how fresh the data is, and whether the latest check went wrong.
 
     `window` is the age at which a check becomes stale. `outcome` is what the latest check found,
@@ -80,28 +84,32 @@ def ended_bar(
     """
     if latest is None and page.advertiser:
         offer = _("A check finds all its ads, wherever they lead.")
-        return Bar(State.UNKNOWN, _("This advertiser was never checked as a whole."), joined(offer))
+        return FreshnessBar(
+            BarState.UNKNOWN,
+            _("This advertiser was never checked as a whole."),
+            join_details(offer),
+        )
     if latest is None:
-        return Bar(State.UNKNOWN, _("Never checked."))
+        return FreshnessBar(BarState.UNKNOWN, _("Never checked."))
     if page.complete is None:
         return _incomplete_bar(page, latest)
     if latest.state is FetchState.DONE:
         return _checked_bar(page, page.complete, window, outcome)
     bar = _checked_bar(page, page.complete, window)
     result = outcome and escape(_("It had found {}.")).format(outcome)
-    failed_at = time_tag(latest.asked_at, moment(latest.asked_at))
+    failed_at = time_tag(latest.asked_at, format_moment(latest.asked_at))
     if latest.state is FetchState.CANCELLED:
         ending = Markup(_("The check of {} was stopped.")).format(failed_at)  # noqa: S704 - our catalogue
-        return replace(bar, state=State.STOPPED, detail=joined(bar.detail, ending, result))
+        return replace(bar, state=BarState.STOPPED, detail=join_details(bar.detail, ending, result))
     reference = _("Reference {}.").format(latest.id)
     ending = Markup(_("The check of {} ended early.")).format(failed_at)  # noqa: S704 - our catalogue
     if not latest.found:
         ending = Markup(_("The check of {} failed.")).format(failed_at)  # noqa: S704 - our catalogue
-    detail = joined(ending, result, reference, bar.detail)
+    detail = join_details(ending, result, reference, bar.detail)
     if latest.broke_off:
         caveat = _("Running ads are counted as of the last complete check.")
-        detail = joined(ending, result, _describe_break(latest), caveat)
-    return replace(bar, state=State.FAILED, detail=detail, needs_care=True)
+        detail = join_details(ending, result, _describe_break(latest), caveat)
+    return replace(bar, state=BarState.FAILED, detail=detail, needs_care=True)
 
 
 def _describe_break(check: Fetch) -> str:
@@ -110,7 +118,7 @@ def _describe_break(check: Fetch) -> str:
     return template.format(number(check.found), describe_total(check.total, check))
 
 
-def _incomplete_bar(page: DomainPage, latest: Fetch) -> Bar:
+def _incomplete_bar(page: DomainPage, latest: Fetch) -> FreshnessBar:
     """Return the bar of a domain whose checks have all failed or been stopped."""
     total = describe_total(page.total, latest)
     reference = _("Reference {}.").format(latest.id)
@@ -119,22 +127,26 @@ def _incomplete_bar(page: DomainPage, latest: Fetch) -> Bar:
         progress = of_total if page.total else _("{} were found").format(count_ads(page.ads))
         if latest.state is FetchState.CANCELLED:
             ending = _("Then the check was stopped. The most recently shown ads come first.")
-            return Bar(State.STOPPED, f"{progress}.", joined(ending), needs_care=True)
+            return FreshnessBar(
+                BarState.STOPPED, f"{progress}.", join_details(ending), needs_care=True
+            )
         ending = _("Then the check failed. The most recently shown ads come first.")
         ending = _describe_break(latest) if latest.broke_off else ending
-        return Bar(State.PARTIAL, f"{progress}.", joined(ending, reference), needs_care=True)
+        return FreshnessBar(
+            BarState.PARTIAL, f"{progress}.", join_details(ending, reference), needs_care=True
+        )
     if latest.state is FetchState.CANCELLED:
         detail = _("The check was stopped before anything was found.")
-        return Bar(State.STOPPED, _("Not checked yet."), joined(detail))
-    error = plain(public_error(latest.error)).rstrip(".")
+        return FreshnessBar(BarState.STOPPED, _("Not checked yet."), join_details(detail))
+    error = sanitise_text(public_error(latest.error)).rstrip(".")
     reason = _("Reason: {}.").format(error) if error else ""
     headline = _("The check failed.")
-    return Bar(State.FAILED, headline, joined(reason, reference), needs_care=True)
+    return FreshnessBar(BarState.FAILED, headline, join_details(reason, reference), needs_care=True)
 
 
 def _checked_bar(
-    page: DomainPage, complete: Fetch, max_age: timedelta, outcome: Markup = NOTHING
-) -> Bar:
+    page: DomainPage, complete: Fetch, max_age: timedelta, outcome: Markup = EMPTY_HTML
+) -> FreshnessBar:
     """Return a bar with the age of the last complete check, and any caveat about its result."""
     checked_at = page.freshness.checked_at or complete.asked_at
     age = _("just now") if page.now - checked_at < JUST_NOW else ago(checked_at, page.now)
@@ -147,30 +159,37 @@ def _checked_bar(
             " The public archive hides some ads, such as age-restricted ones."
         )
         if page.is_political:
-            return Bar(State.POLITICAL, POLITICAL, joined(headline))
+            return FreshnessBar(BarState.POLITICAL, POLITICAL_NOTE, join_details(headline))
         if page.domain.advertiser_id:
             no_ads = describe_no_ads(
                 is_unknown=page.is_unknown_advertiser, is_confirmed=page.is_confirmed_advertiser
             )
         if page.is_unknown_advertiser:
             hint = _("Compare it with the address of the advertiser’s page in the archive.")
-            return Bar(State.NO_ADVERTISER, no_ads, joined(headline, hint), needs_care=True)
-        return Bar(State.NONE, no_ads, joined(headline, disclaimer))
+            return FreshnessBar(
+                BarState.NO_ADVERTISER, no_ads, join_details(headline, hint), needs_care=True
+            )
+        return FreshnessBar(BarState.NONE, no_ads, join_details(headline, disclaimer))
     # Almost all known ads were missing (`shrunk`), or their removal is confirmed (`lost`).
     if complete.shrunk or complete.lost:
-        return Bar(State.SHRUNK, headline, joined(_describe_missing_ads(complete)), needs_care=True)
+        return FreshnessBar(
+            BarState.SHRUNK,
+            headline,
+            join_details(_describe_missing_ads(complete)),
+            needs_care=True,
+        )
     caveat = ""
     if complete.broke_off:
         consequence = _("It has stayed that short, so only those ads are counted.")
         caveat = f"{_describe_break(complete)} {consequence}"
-    elif page.total and page.ads < page.total.lower * NEARLY:
+    elif page.total and page.ads < page.total.lower * COMPLETE_FRACTION:
         template = _("Only {} stored; the archive lists {}.")
         caveat = template.format(count_ads(page.ads), describe_total(page.total, complete))
     if page.freshness.is_stale(page.now, max_age):
-        return Bar(State.STALE, headline, joined(caveat), needs_care=True)
+        return FreshnessBar(BarState.STALE, headline, join_details(caveat), needs_care=True)
     if outcome:
         headline = escape(_("Checked {}: {}.")).format(when, outcome)
-    return Bar(State.FRESH, headline, joined(caveat))
+    return FreshnessBar(BarState.FRESH, headline, join_details(caveat))
 
 
 def _describe_missing_ads(check: Fetch) -> str:
@@ -178,7 +197,7 @@ def _describe_missing_ads(check: Fetch) -> str:
     if check.lost:
         return describe_loss(check.lost)
     if not check.domain.advertiser_id:
-        return SHRUNK
+        return MISSING_ADS_NOTE
     return _(
         "Almost none of its known ads were returned: they were taken down, or the archive has"
         " a fault. We kept what we had. The next check reads everything again."

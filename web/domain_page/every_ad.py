@@ -11,24 +11,24 @@ from dataclasses import replace
 from flask import render_template, request, url_for
 
 from ppcfetch.archive.placements import PLATFORM_NAMES
-from ppcfetch.catalogue.backlog import describe
+from ppcfetch.catalogue.backlog import describe_ad_backlog
 from ppcfetch.catalogue.cohort import Cohort, count_cohort, count_resumed
 from ppcfetch.catalogue.figures import Bounds, Shown
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.running import read_as_of_for
-from ppcfetch.catalogue.titles import read_twins
+from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.catalogue.views import AdList, AdQuery, AdSort, DomainQuery
 from ppcfetch.catalogue.wordings import SameAds
-from ppcfetch.catalogue.words import FORMATS, count_ads
+from ppcfetch.catalogue.words import FORMAT_LABELS, count_ads
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.words import _
-from web.domain_page.facets import SHOWN, Option
-from web.domain_page.selection import one_of, period_and_platform, selection_from
+from web.domain_page.facets import SHOWN_LABELS, Option
+from web.domain_page.selection import parse_enum, period_and_platform, selection_from
 from web.domain_page.unread import reading_form
-from web.domain_page.watching import interval_of
+from web.domain_page.watching import page_poll_interval
 from web.http.visitor import services
-from web.rendering.formatting import plain
+from web.rendering.formatting import sanitise_text
 
 ADS_ON_PAGE = 24
 MAX_TOKEN_LENGTH = 200
@@ -38,11 +38,11 @@ SORTS = {AdSort.LAST_SHOWN: _("Last shown"), AdSort.FIRST_SHOWN: _("Newest")}
 def render(domain: DomainName) -> str:
     """Render one page of the list. Raises: InvalidFilter; other invalid arguments are ignored."""
     url_query = selection_from(domain, request.args, archive_today()).query
-    shown = one_of(Shown, request.args.get("shown")) or Shown.ALL
+    shown = parse_enum(Shown, request.args.get("shown")) or Shown.ALL
     domain_query = replace(url_query, shown=shown, country=None, place=None, on=None)
     after = _page_token("after")
     query = replace(
-        list_query(domain_query, one_of(AdSort, request.args.get("sort"))),
+        list_query(domain_query, parse_enum(AdSort, request.args.get("sort"))),
         after=after,
         before=None if after else _page_token("before"),
     )
@@ -65,13 +65,13 @@ def render(domain: DomainName) -> str:
     return render_template(
         "domain_page/every_ad.html",
         reading_form=form,
-        backlog=describe(state.backlog) if state.backlog else None,
+        backlog=describe_ad_backlog(state.backlog) if state.backlog else None,
         update=_list_url(url_args, after=query.after, before=query.before) if is_live else None,
-        every=interval_of(state, has_asked=form is not None),
+        every=page_poll_interval(state, has_asked=form is not None),
         is_update="HX-Request" in request.headers,
         domain=domain.name,
         is_advertiser=bool(domain.advertiser_id),
-        twins=read(read_twins, {stored.ad.advertiser_id for stored in ad_list.ads}),
+        twins=read(read_disambiguated_names, {stored.ad.advertiser_id for stored in ad_list.ads}),
         title=state.title,
         searched=domain.unicode,
         count=_("At least {}").format(count) if coverage.is_cut and not query.platform else count,
@@ -131,15 +131,15 @@ def _active_filters(
     if isinstance(shown, Cohort):
         yield str(shown), _list_url(url_args, started=None, ended=None)
     elif shown is not Shown.ALL:
-        yield SHOWN[shown], _list_url(url_args, shown=None)
+        yield SHOWN_LABELS[shown], _list_url(url_args, shown=None)
     if query.period:
         yield str(query.period), _list_url(url_args, **{"from": None, "to": None})
     if query.platform is not None:
         yield PLATFORM_NAMES[query.platform], _list_url(url_args, platform=None)
     if query.format is not None:
-        yield FORMATS[query.format], _list_url(url_args, format=None)
+        yield FORMAT_LABELS[query.format], _list_url(url_args, format=None)
     if query.advertiser_id is not None:
-        name = plain(ad_list.ads[0].ad.advertiser_name) if ad_list.ads else None
+        name = sanitise_text(ad_list.ads[0].ad.advertiser_name) if ad_list.ads else None
         yield name or query.advertiser_id, _list_url(url_args, advertiser=None)
 
 

@@ -16,17 +16,17 @@ from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.titles import id_first
 from ppcfetch.catalogue.views import DomainPage, Facet
-from ppcfetch.catalogue.words import FORMATS, count_active, describe_gaps
-from ppcfetch.days import LAG, archive_day
+from ppcfetch.catalogue.words import FORMAT_LABELS, count_active, describe_gaps
+from ppcfetch.days import ARCHIVE_LAG, archive_day
 from ppcfetch.words import _, day, number, plural
-from web.domain_page.figures import day_if_past, is_known
-from web.domain_page.selection import Selection
+from web.domain_page.figures import day_if_past, is_complete_since
+from web.domain_page.selection import PageSelection
 
-MOST = 10
+MAX_OPTIONS = 10
 """The default limit on the options listed for a facet."""
 _MAX_ADVERTISERS = 50
 _HOME_PAGE = _("Home page")
-SHOWN = {
+SHOWN_LABELS = {
     Shown.RUNNING: _("Running now"),
     Shown.ACTIVE: _("In the last 30 days"),
     Shown.NEW: _("New"),
@@ -50,7 +50,7 @@ class Option:
 
 
 @dataclass(frozen=True, slots=True)
-class Group:
+class FacetGroup:
     """A facet with its label and options."""
 
     name: str
@@ -62,8 +62,8 @@ class Group:
 
 
 def facets_of(
-    page: DomainPage, selection: Selection, *, can_look_up: bool = True
-) -> Sequence[Group]:
+    page: DomainPage, selection: PageSelection, *, can_look_up: bool = True
+) -> Sequence[FacetGroup]:
     """Return the main facets, and any other facet that offers a choice or is in use.
 
     Unless the visitor `can_look_up` platforms, only platforms with known ads are offered.
@@ -74,19 +74,21 @@ def facets_of(
         else advertiser.label
         for advertiser in page.payers
     }
-    period_labels = dict(SHOWN)
+    period_labels = dict(SHOWN_LABELS)
     if counted_on := _day_of_count(page):
         period_labels[Shown.RUNNING] = _("Running on {}").format(day(counted_on))
 
-    def group(name: str, facet: Facet, labels: Mapping[Any, str] | None, *, is_main: bool) -> Group:
+    def group(
+        name: str, facet: Facet, labels: Mapping[Any, str] | None, *, is_main: bool
+    ) -> FacetGroup:
         options = _options(page, selection, facet, labels)
         if facet is Facet.PLATFORM and not can_look_up:
             options = [option for option in options if option.count or option.is_on]
-        return Group(name, options, _coverage_note(page, facet), is_main, facet)
+        return FacetGroup(name, options, _coverage_note(page, facet), is_main, facet)
 
     groups = (
         group(_("Period"), Facet.SHOWN, period_labels, is_main=True),
-        group(_("Format"), Facet.FORMAT, FORMATS, is_main=True),
+        group(_("Format"), Facet.FORMAT, FORMAT_LABELS, is_main=True),
         group(_("Advertiser"), Facet.ADVERTISER, advertiser_names, is_main=True),
         group(_("Country"), Facet.COUNTRY, COUNTRY_NAMES, is_main=True),
         group(_("Platform"), Facet.PLATFORM, PLATFORM_NAMES, is_main=False),
@@ -102,12 +104,12 @@ def facets_of(
     ]
 
 
-def filters_of(groups: Sequence[Group]) -> Sequence[Option]:
+def filters_of(groups: Sequence[FacetGroup]) -> Sequence[Option]:
     """Return the selected options as removal links, skipping the first facet ("Period")."""
     return [option for group in groups[1:] for option in group.options if option.is_on]
 
 
-def period_filter(selection: Selection) -> Sequence[Option]:
+def period_filter(selection: PageSelection) -> Sequence[Option]:
     """Return a link that removes the date range, if one is selected."""
     period = selection.query.period
     return (
@@ -115,7 +117,7 @@ def period_filter(selection: Selection) -> Sequence[Option]:
     )
 
 
-def gaps_of(page: DomainPage, selection: Selection) -> Sequence[str]:
+def filter_caveats(page: DomainPage, selection: PageSelection) -> Sequence[str]:
     """Return a caveat for each active filter whose value is not known for all ads."""
     query, coverage = selection.query, page.choice.known
     platform = coverage.get(Facet.PLATFORM) if query.platform else None
@@ -124,12 +126,12 @@ def gaps_of(page: DomainPage, selection: Selection) -> Sequence[str]:
     return [*gaps, *map(describe_absence, page.choice.absences)]
 
 
-def has_unknown_placement(page: DomainPage, selection: Selection) -> bool:
+def has_unknown_placement(page: DomainPage, selection: PageSelection) -> bool:
     """Return whether a look-up could find more ads for the selected platform or country."""
-    return any(is_unknown(page, selection, facet) for facet in (Facet.PLATFORM, Facet.COUNTRY))
+    return any(needs_look_up(page, selection, facet) for facet in (Facet.PLATFORM, Facet.COUNTRY))
 
 
-def is_unknown(page: DomainPage, selection: Selection, facet: str) -> bool:
+def needs_look_up(page: DomainPage, selection: PageSelection, facet: str) -> bool:
     """Return whether the data for the selected placement is incomplete or outdated.
 
     `facet` is "platform" or "country".
@@ -139,7 +141,7 @@ def is_unknown(page: DomainPage, selection: Selection, facet: str) -> bool:
     return bool(placement and (_coverage_note(page, Facet(facet)) or placement in outdated))
 
 
-def heading_of(page: DomainPage, selection: Selection) -> str:
+def heading_of(page: DomainPage, selection: PageSelection) -> str:
     """Return the heading, such as "12 running ads" or "Germany, at some time: 5 of 12 ads"."""
     heading, placements = _format_count(page, selection), _placement_names(selection)
     for facet, name in placements.items():
@@ -147,7 +149,10 @@ def heading_of(page: DomainPage, selection: Selection) -> str:
         if total and not looked_up:
             return _("{}: not looked up yet").format(name)
         if total and len(placements) == 1 and not selection.query.place:
-            count, total_text = count_of(page, selection), _format_count(page, selection, total)
+            count, total_text = (
+                count_matching_ads(page, selection),
+                _format_count(page, selection, total),
+            )
             if count:
                 count_text = (
                     number(count) if looked_up == total else _("at least {}").format(number(count))
@@ -168,21 +173,21 @@ def _describe_as_of(page: DomainPage) -> str:
     return _("as of {}").format(day(archive_day(when))) if when else _("when last looked up")
 
 
-def count_of(page: DomainPage, selection: Selection) -> int:
+def count_matching_ads(page: DomainPage, selection: PageSelection) -> int:
     """Return how many stored ads match the filters."""
     count = page.choice.counts.get(Facet.SHOWN, {}).get(selection.query.shown)
     return sum(len(outline.ids) for outline in page.choice.outlines) if count is None else count
 
 
-def _placement_names(selection: Selection) -> Mapping[Facet, str]:
+def _placement_names(selection: PageSelection) -> Mapping[Facet, str]:
     """Return the display names of the selected country and platform."""
     query, names = selection.query, {**COUNTRY_NAMES, **PLATFORM_NAMES}
     codes = {Facet.COUNTRY: query.country, Facet.PLATFORM: query.platform}
     return {facet: names.get(code, code) for facet, code in codes.items() if code}
 
 
-def _format_count(page: DomainPage, selection: Selection, count: int | None = None) -> str:
-    count = count_of(page, selection) if count is None else count
+def _format_count(page: DomainPage, selection: PageSelection, count: int | None = None) -> str:
+    count = count_matching_ads(page, selection) if count is None else count
     match selection.query.shown:
         case Shown.RUNNING:
             ads, counted_on = plural(count, "{} running ad", "{} running ads"), _day_of_count(page)
@@ -213,12 +218,12 @@ def _is_complete(page: DomainPage, shown: Shown) -> bool:
     if as_of is None or page.complete is not None:
         return True
     cut_offs = {Shown.NEW: as_of.recent, Shown.ACTIVE: as_of.quiet, Shown.QUIET: as_of.quieter}
-    cut_offs[Shown.RUNNING] = as_of.day - LAG - timedelta(days=1)
-    return shown in cut_offs and is_known(page, cut_offs[shown])
+    cut_offs[Shown.RUNNING] = as_of.day - ARCHIVE_LAG - timedelta(days=1)
+    return shown in cut_offs and is_complete_since(page, cut_offs[shown])
 
 
 def _options(
-    page: DomainPage, selection: Selection, facet: Facet, names: Mapping[Any, str] | None = None
+    page: DomainPage, selection: PageSelection, facet: Facet, names: Mapping[Any, str] | None = None
 ) -> Sequence[Option]:
     """Return a facet's options: periods and platforms in fixed order, others by ad count."""
     selected = getattr(selection.query, facet.value)
@@ -233,12 +238,12 @@ def _options(
     elif facet is Facet.PLATFORM:
         values = list(PLATFORM_NAMES)
     elif counts is None:
-        values = [] if facet is Facet.COUNTRY else list(names or ())[:MOST]
+        values = [] if facet is Facet.COUNTRY else list(names or ())[:MAX_OPTIONS]
     else:
         offered = [value for value, count in counts.items() if count or value == selected]
         values = sorted(offered, key=lambda value: (-counts[value], value))
         if facet is not Facet.COUNTRY:
-            values = values[: _MAX_ADVERTISERS if facet is Facet.ADVERTISER else MOST]
+            values = values[: _MAX_ADVERTISERS if facet is Facet.ADVERTISER else MAX_OPTIONS]
     # For these facets, a value without a count is unknown rather than zero.
     default = None if facet in {Facet.SHOWN, Facet.PLATFORM, Facet.COUNTRY} else 0
     if selected and selected not in values:

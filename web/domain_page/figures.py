@@ -13,7 +13,7 @@ from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.days import archive_day
 from ppcfetch.words import _, day, number
-from web.domain_page.selection import Selection
+from web.domain_page.selection import PageSelection
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,7 +27,7 @@ class Figure:
     """The link's URL; None if there is nothing to list."""
 
 
-def figures_of(page: DomainPage, selection: Selection) -> tuple[Figure, ...]:
+def figures_of(page: DomainPage, selection: PageSelection) -> tuple[Figure, ...]:
     """Return the four figures, or none for a domain without ads."""
     as_of = page.as_of
     if as_of is None:
@@ -49,7 +49,7 @@ def figures_of(page: DomainPage, selection: Selection) -> tuple[Figure, ...]:
     def figure(name: str, shown: Shown, since: date) -> Figure:
         count = total.of(shown)
         url = selection.link(shown=shown, period=Period()) if count else None
-        if is_known(page, since):
+        if is_complete_since(page, since):
             return Figure(name, number(count), notes[shown], url)
         if shown is Shown.QUIET:
             return Figure(name, number(None), _("known once older ads are read"))
@@ -80,7 +80,7 @@ def _domains_figure(page: DomainPage) -> Figure:
     )
 
 
-def is_known(page: DomainPage, since: date) -> bool:
+def is_complete_since(page: DomainPage, since: date) -> bool:
     """Return whether all ads shown after `since` are stored.
 
     The most recently shown ads are downloaded first, so recent days are complete early on.

@@ -13,18 +13,18 @@ from datetime import timedelta
 from markupsafe import Markup
 
 from ppcfetch.accounts.users import User
-from ppcfetch.catalogue.backlog import Backlog, describe
+from ppcfetch.catalogue.backlog import Backlog, describe_ad_backlog
 from ppcfetch.catalogue.views import DomainPage, PreviewProgress
 from ppcfetch.catalogue.words import advise_on_check, describe_disorder
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
-from ppcfetch.fetching.refresh.postgres.agreement import Rest
+from ppcfetch.fetching.refresh.postgres.agreement import RemainingCost
 from ppcfetch.fetching.refresh.postgres.promotion import is_unbegun_background_work
 from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS
-from ppcfetch.fetching.refresh.price import Price, describe_price
+from ppcfetch.fetching.refresh.price import CheckCost, describe_price
 from ppcfetch.words import _, duration
 from web.domain_page.active_bar import active_bar
-from web.domain_page.bar import NOTHING, Action, Bar, joined
-from web.domain_page.ended_bar import asking_bar, ended_bar
+from web.domain_page.bar import EMPTY_HTML, BarAction, FreshnessBar, join_details
+from web.domain_page.ended_bar import consent_bar, ended_bar
 from web.rendering.costs import (
     describe_allowance,
 )
@@ -37,10 +37,10 @@ def bar_for(
     user: User | None = None,
     *,
     requested: bool = False,
-    rest: Rest | None = None,
+    rest: RemainingCost | None = None,
     refusal: str = "",
-    outcome: Markup = NOTHING,
-) -> Bar:
+    outcome: Markup = EMPTY_HTML,
+) -> FreshnessBar:
     """Return the bar as `user` sees it; None stands for an anonymous visitor.
 
     `window` is the age at which a domain becomes stale, and `requested` whether the user has
@@ -50,13 +50,15 @@ def bar_for(
     """
     latest = page.latest
     if latest and page.waiting.needs_consent(page.now):
-        bar = _with_read_all(_with_previews(asking_bar(page, latest, user, rest), page), user, rest)
+        bar = _with_read_all(
+            _with_previews(consent_bar(page, latest, user, rest), page), user, rest
+        )
     elif latest and latest.state is FetchState.ACTIVE:
         bar = replace(active_bar(page, latest, user, rest), is_live=True)
         if page.waiting.awaits_visit and page.freshness.is_stale(page.now, window):
             bar = _with_promotion(bar, page, window, user)
         elif requested and user:
-            bar = replace(bar, action=Action.STOP, label=_("Stop and keep results"))
+            bar = replace(bar, action=BarAction.STOP, label=_("Stop and keep results"))
         elif user:
             bar = _with_join_button(bar, page, latest, user=user, rest=rest)
         bar = with_refusal(bar, refusal)
@@ -64,13 +66,13 @@ def bar_for(
         bar = _with_previews(ended_bar(page, latest, window, outcome), page)
         bar = _with_check_button(bar, page, window, user)
     if user and (disorder := describe_disorder(page)):
-        bar = replace(bar, detail=joined(bar.detail, disorder))
+        bar = replace(bar, detail=join_details(bar.detail, disorder))
     if user and user.operator and (advice := advise_on_check(page)):
-        bar = replace(bar, detail=joined(bar.detail, advice))
+        bar = replace(bar, detail=join_details(bar.detail, advice))
     return replace(bar, fetch_id=latest.id if latest else None)
 
 
-def without_reading(page: DomainPage) -> DomainPage:
+def without_preview_progress(page: DomainPage) -> DomainPage:
     """Return a copy of the page whose bar will not mention pending previews.
 
     They do not matter to a visitor whose visible ads already have their texts and pictures.
@@ -78,7 +80,7 @@ def without_reading(page: DomainPage) -> DomainPage:
     return replace(page, backlog=Backlog(), previews=PreviewProgress())
 
 
-def with_price(bar: Bar, price: Price, allowance: int | None = None) -> Bar:
+def with_price(bar: FreshnessBar, price: CheckCost, allowance: int | None = None) -> FreshnessBar:
     """Add the cost of an expensive check to the bar, and require a click to start the check.
 
     `allowance` is how many billed requests the user has left; None means no limit.
@@ -86,61 +88,71 @@ def with_price(bar: Bar, price: Price, allowance: int | None = None) -> Bar:
     if not price.needs_agreement:
         return bar
     cost = _("“{}” costs {}.").format(bar.label, describe_price(price.estimate, price.ceiling))
-    detail = joined(bar.detail, cost, describe_allowance(allowance, price.estimate))
+    detail = join_details(bar.detail, cost, describe_allowance(allowance, price.estimate))
     return replace(bar, detail=detail, submits=False, max_searches=price.ceiling)
 
 
-def _with_read_all(bar: Bar, user: User | None, cost: Rest | None) -> Bar:
+def _with_read_all(
+    bar: FreshnessBar, user: User | None, cost: RemainingCost | None
+) -> FreshnessBar:
     """Add the button that continues a check which stopped at its spending limit."""
     if user is None:
-        return replace(bar, action=Action.SIGN_IN, label=_("Sign in to read all"))
-    action = Action.NOTHING if cost and cost.allowance == 0 else Action.CHECK
+        return replace(bar, action=BarAction.SIGN_IN, label=_("Sign in to read all"))
+    action = BarAction.NOTHING if cost and cost.allowance == 0 else BarAction.CHECK
     return replace(bar, action=action, label=_("Read all"))
 
 
-def _with_promotion(bar: Bar, page: DomainPage, max_age: timedelta, user: User | None) -> Bar:
+def _with_promotion(
+    bar: FreshnessBar, page: DomainPage, max_age: timedelta, user: User | None
+) -> FreshnessBar:
     """Add the button for a stale page whose check waits in the bulk pool."""
     if user is None:
-        return replace(bar, action=Action.SIGN_IN, label=_("Sign in to check"))
+        return replace(bar, action=BarAction.SIGN_IN, label=_("Sign in to check"))
     bar = replace(bar, also_ends=user.operator)
     submits = page.freshness.auto_refreshes(page.now, max_age)
-    return replace(bar, action=Action.CHECK, label=_("Check now"), submits=submits)
+    return replace(bar, action=BarAction.CHECK, label=_("Check now"), submits=submits)
 
 
-def with_refusal(bar: Bar, refusal: str) -> Bar:
+def with_refusal(bar: FreshnessBar, refusal: str) -> FreshnessBar:
     """Replace the check button with `refusal`, if there is a reason why it would be refused."""
-    if not refusal or bar.action is not Action.CHECK:
+    if not refusal or bar.action is not BarAction.CHECK:
         return bar
-    return replace(bar, action=Action.NOTHING, submits=False, detail=joined(bar.detail, refusal))
+    return replace(
+        bar, action=BarAction.NOTHING, submits=False, detail=join_details(bar.detail, refusal)
+    )
 
 
 def _with_join_button(
-    bar: Bar, page: DomainPage, fetch: Fetch, *, user: User, rest: Rest | None
-) -> Bar:
+    bar: FreshnessBar, page: DomainPage, fetch: Fetch, *, user: User, rest: RemainingCost | None
+) -> FreshnessBar:
     """Add the button to join, or as an operator to end, a check that others requested."""
     if user.operator and page.waiting.reason not in PAYER_LIMITS:
-        return replace(bar, action=Action.END, label=_("Stop for everyone"))
+        return replace(bar, action=BarAction.END, label=_("Stop for everyone"))
     label = _("Check now") if is_unbegun_background_work(fetch) else _("Keep it running")
-    bar = replace(bar, action=Action.CHECK, label=label)
+    bar = replace(bar, action=BarAction.CHECK, label=label)
     # Joining takes over the cost only if the check is automatic or its payer has hit a limit.
     if not (rest and rest.is_on_offer):
         return bar
     if rest.allowance is not None and rest.allowance < rest.price.estimate:
-        return replace(bar, action=Action.NOTHING)
+        return replace(bar, action=BarAction.NOTHING)
     return with_price(bar, rest.price)
 
 
-def _with_previews(bar: Bar, page: DomainPage) -> Bar:
+def _with_previews(bar: FreshnessBar, page: DomainPage) -> FreshnessBar:
     """Add a notice while the ads' texts and pictures are still being downloaded."""
     if page.backlog:
-        return replace(bar, detail=joined(bar.detail, describe(page.backlog)), is_live=True)
+        return replace(
+            bar, detail=join_details(bar.detail, describe_ad_backlog(page.backlog)), is_live=True
+        )
     if page.previews.pool is None:
         return bar
     notice = _("Texts and pictures of the newest ads are still being read.")
-    return replace(bar, detail=joined(bar.detail, notice), is_live=True)
+    return replace(bar, detail=join_details(bar.detail, notice), is_live=True)
 
 
-def _with_check_button(bar: Bar, page: DomainPage, max_age: timedelta, user: User | None) -> Bar:
+def _with_check_button(
+    bar: FreshnessBar, page: DomainPage, max_age: timedelta, user: User | None
+) -> FreshnessBar:
     """Add the check button, or say when it will be available. Operators always get it."""
     checked_at = page.freshness.checked_at
     is_operator = user is not None and user.operator
@@ -150,13 +162,13 @@ def _with_check_button(bar: Bar, page: DomainPage, max_age: timedelta, user: Use
         due = checked_at + max_age
         template = Markup(_("It can be checked again in {}."))  # noqa: S704 - our catalogue
         notice = template.format(time_tag(due, duration(due - page.now)))
-        return replace(bar, detail=joined(bar.detail, notice))
+        return replace(bar, detail=join_details(bar.detail, notice))
     if user is None:
-        return replace(bar, action=Action.SIGN_IN, label=_("Sign in to check"))
+        return replace(bar, action=BarAction.SIGN_IN, label=_("Sign in to check"))
     if page.advertiser and not page.known:  # no auto-submit: browsing must not spend the budget
-        return replace(bar, action=Action.CHECK, label=_("Check all its ads"))
+        return replace(bar, action=BarAction.CHECK, label=_("Check all its ads"))
     submits = page.freshness.auto_refreshes(page.now, max_age)
     latest = page.latest
     ended_midway = latest is not None and latest.state is not FetchState.DONE and latest.pages > 0
     label = _("Check again from the top") if ended_midway else _("Check now")
-    return replace(bar, action=Action.CHECK, label=label, submits=submits)
+    return replace(bar, action=BarAction.CHECK, label=label, submits=submits)

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.catalogue.words import STATES, count_ads
+from ppcfetch.catalogue.words import CHECK_STATE_LABELS, count_ads
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news import event
@@ -16,7 +16,7 @@ from ppcfetch.words import _, plural
 
 
 @dataclass(frozen=True, slots=True)
-class Event:
+class CheckEvent:
     """An event of a check. Only the retired `history_of` fills these in."""
 
     what: str
@@ -26,24 +26,24 @@ class Event:
 
 
 @dataclass(frozen=True, slots=True)
-class Check:
+class CheckRow:
     """A row of the table of checks."""
 
     fetch: Fetch
     summary: str
-    events: Sequence[Event] = ()
+    events: Sequence[CheckEvent] = ()
     is_own: bool = False
     """Whether the viewer requested the check."""
 
 
 def checks_of(
     page: DomainPage, user_id: int | None, events: Sequence[event.Event]
-) -> Sequence[Check]:
+) -> Sequence[CheckRow]:
     """Return a row for each finished check, newest first. The status bar shows an active check."""
     ended = [fetch for fetch in page.fetches if fetch.state is not FetchState.ACTIVE]
     oldest_id = min((fetch.id for fetch in ended if fetch.state is FetchState.DONE), default=None)
     return [
-        Check(
+        CheckRow(
             fetch,
             _summary(fetch, _found_by(fetch, events), is_oldest=fetch.id == oldest_id),
             is_own=fetch.is_requested_by(user_id),
@@ -60,7 +60,7 @@ def _summary(fetch: Fetch, events: Sequence[event.Event], *, is_oldest: bool) ->
     """Return how a check ended, and how much it found."""
     if fetch.state is not FetchState.DONE:
         progress = _("{} found before that").format(count_ads(fetch.found)) if fetch.found else ""
-        return ", ".join(filter(None, (STATES[fetch.state], progress)))
+        return ", ".join(filter(None, (CHECK_STATE_LABELS[fetch.state], progress)))
     if is_oldest and fetch.new == fetch.found:
         return _("First check: {}").format(count_ads(fetch.found))
     # In a takedown, almost all running ads leave Google's ad archive early.

@@ -15,11 +15,11 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.lists.roles import read_rivals
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.reading.history import first_day_of, first_of_month_to
+from ppcfetch.tracking.news.reading.history import first_day_of, start_of_30_days
 from ppcfetch.tracking.news.reading.timeline import read_latest
 from ppcfetch.tracking.news.rows.ranking import is_update
 from ppcfetch.tracking.news.words.descriptions import describe, still_shows
-from ppcfetch.tracking.news.words.line import Line
+from ppcfetch.tracking.news.words.line import EventText
 from ppcfetch.words import _, plural
 from web.http.visitor import services, site
 
@@ -28,7 +28,7 @@ _MAX_CARDS = 3
 
 @dataclass(frozen=True, slots=True)
 class _NewsCard:
-    line: Line
+    line: EventText
     label: str
     first_day: date
     last_day: date
@@ -48,7 +48,7 @@ def is_rival_of(viewer: int | None, domain: DomainName) -> bool:
     return viewer is not None and bool(services().catalogue.read(read_rivals, viewer, [domain]))
 
 
-def latest_of(
+def latest_news_cards(
     page: DomainPage, on: date | None, viewer: int | None, marks: Sequence[Event]
 ) -> tuple[Sequence[_NewsCard], int]:
     """Return the cards, and the number of events left out.
@@ -84,8 +84,8 @@ def _removal_card(page: DomainPage, on: date | None, marks: Sequence[Event]) -> 
         return None
     day = max(removals)
     ads = plural(removals[day], "{} running ad", "{} running ads")
-    line = Line("", ads, _(" left Google’s archive, which gives no reason"))
-    is_recent = day >= first_of_month_to(as_of_page(page, on).day)
+    line = EventText("", ads, _(" left Google’s archive, which gives no reason"))
+    is_recent = day >= start_of_30_days(as_of_page(page, on).day)
     return _NewsCard(line, _("Removal"), day, day, "", None, is_recent)
 
 

@@ -14,7 +14,7 @@ from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.fetching.refresh.postgres.budget import describe_next_check, limit_reached
 from ppcfetch.fetching.refresh.request import TooManyActive
 from ppcfetch.words import _
-from web.domain_page.bar import Action, Bar, State, joined, link_tag
+from web.domain_page.bar import BarAction, BarState, FreshnessBar, join_details, link_tag
 from web.domain_page.freshness import with_refusal
 from web.http.visitor import current_user, services, site
 
@@ -24,10 +24,10 @@ def describe_refusal(refusal: NotAllowedNow | None) -> str:
     if not isinstance(refusal, TooManyActive):
         return str(refusal or "")
     url = url_for("accounts.show", _anchor="checks")
-    return joined(str(refusal), link_tag(url, _("See them")))
+    return join_details(str(refusal), link_tag(url, _("See them")))
 
 
-def within_limits(bar: Bar, page: DomainPage) -> Bar:
+def within_limits(bar: FreshnessBar, page: DomainPage) -> FreshnessBar:
     """Replace a button that could not start a check with the reason why.
 
     If the bar already says that the allowance is used up, add when the next check is possible.
@@ -37,21 +37,21 @@ def within_limits(bar: Bar, page: DomainPage) -> Bar:
         return bar
     read, daily_pages = services().catalogue.read, site().pages_per_day
     is_active = page.latest is not None and page.latest.state is FetchState.ACTIVE
-    if bar.action is Action.CHECK and not is_active:
+    if bar.action is BarAction.CHECK and not is_active:
         # At a paid provider, "Read all" is limited by billed requests, which `bar_for` has tested.
-        is_billed_read_all = bar.state is State.ASKING and site().source.is_billed
+        is_billed_read_all = bar.state is BarState.ASKING and site().source.is_billed
         max_pages = None if is_billed_read_all else daily_pages
         refusal = read(limit_reached, user.id, site().fetches_at_once, max_pages)
         return with_refusal(bar, describe_refusal(refusal))
-    if bar.action is Action.CHECK and not site().source.is_billed:
+    if bar.action is BarAction.CHECK and not site().source.is_billed:
         # Joining would not keep the check running for a user who has no pages left.
         return with_refusal(bar, describe_refusal(read(limit_reached, user.id, None, daily_pages)))
-    cannot_read_all = bar.state is State.ASKING and bar.action is Action.NOTHING
+    cannot_read_all = bar.state is BarState.ASKING and bar.action is BarAction.NOTHING
     own_check_waits = (
-        bar.action is Action.STOP and page.waiting.reason is WaitReason.DAILY_ALLOWANCE
+        bar.action is BarAction.STOP and page.waiting.reason is WaitReason.DAILY_ALLOWANCE
     )
     if cannot_read_all or own_check_waits:
         return replace(
-            bar, detail=joined(bar.detail, read(describe_next_check, user.id, daily_pages))
+            bar, detail=join_details(bar.detail, read(describe_next_check, user.id, daily_pages))
         )
     return bar

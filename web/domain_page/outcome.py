@@ -11,9 +11,9 @@ from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.days import archive_day
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
 from ppcfetch.words import _, day_in_words, plural
-from web.domain_page.bar import NOTHING, link_tag
+from web.domain_page.bar import EMPTY_HTML, link_tag
 from web.domain_page.cache import page_cache
-from web.domain_page.ended_bar import NEARLY
+from web.domain_page.ended_bar import COMPLETE_FRACTION
 from web.http.visitor import services
 
 
@@ -38,14 +38,14 @@ def link_to_outcome(page: DomainPage) -> Markup:
     """Return the latest check's result as a link to its page; empty if there is nothing to say."""
     fetch = page.latest
     if fetch is None or fetch.state is FetchState.ACTIVE or len(page.fetches) == 1:
-        return NOTHING
+        return EMPTY_HTML
     outcome = _cached_outcome(page, fetch)
     if outcome.before is None:
-        return NOTHING
+        return EMPTY_HTML
     since = day_in_words(archive_day(outcome.before), archive_day(page.now))
     phrase = describe_new_ads(fetch, outcome, since)
     if not phrase:
-        return NOTHING
+        return EMPTY_HTML
     url = url_for("pages.fetch", domain=page.domain.name, fetch_id=fetch.id)
     return link_tag(url, phrase)
 
@@ -69,4 +69,4 @@ def _is_incomplete(fetch: Fetch) -> bool:
         return True
     if fetch.is_refresh or fetch.total is None:
         return False
-    return fetch.found < fetch.total.lower * NEARLY
+    return fetch.found < fetch.total.lower * COMPLETE_FRACTION

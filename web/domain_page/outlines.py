@@ -5,13 +5,13 @@ The page counts thousands of ads, so it starts from outlines: just enough to gro
 
 from collections.abc import Sequence
 
-from ppcfetch.catalogue.read_ads import read_whole, stand_in
+from ppcfetch.catalogue.read_ads import placeholder_ad, read_full_ads
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.catalogue.wordings import Alike, SameAds
+from ppcfetch.catalogue.wordings import OutlineGroup, SameAds
 from web.http.visitor import services
 
 
-def with_faces(page: DomainPage, groups: Sequence[Alike]) -> Sequence[SameAds]:
+def load_ad_groups(page: DomainPage, groups: Sequence[OutlineGroup]) -> Sequence[SameAds]:
     """Convert groups of outlines to groups of ads, fully loading one sample ad of each.
 
     The sample is the first ad with a picture, or else the first ad. Other ads that are not loaded
@@ -22,11 +22,11 @@ def with_faces(page: DomainPage, groups: Sequence[Alike]) -> Sequence[SameAds]:
     ]
     full_ads = [sample.stored for sample in samples if sample.stored]
     if len(full_ads) < len(samples):
-        full_ads = list(services().catalogue.read(read_whole, page.domain, samples))
+        full_ads = list(services().catalogue.read(read_full_ads, page.domain, samples))
     return [
         SameAds(
             tuple(
-                ad if outline is sample else outline.stored or stand_in(page.domain, outline)
+                ad if outline is sample else outline.stored or placeholder_ad(page.domain, outline)
                 for outline in group
             )
         )

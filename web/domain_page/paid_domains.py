@@ -13,13 +13,13 @@ from datetime import datetime
 
 from ppcfetch.catalogue.named_domains import NamedDomain
 from ppcfetch.catalogue.pages.advertiser import AdvertiserPage, PaidDomain
-from ppcfetch.catalogue.wordings import SameAds, fold_ads
+from ppcfetch.catalogue.wordings import SameAds, group_into_cards
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.text.folding import folded_words
-from ppcfetch.tracking.brands.cases import Standing, read_standings
+from ppcfetch.tracking.brands.cases import AdvertiserStatus, read_advertiser_statuses
 from ppcfetch.verdicts.accounts import read_accounts
-from ppcfetch.verdicts.rule import Account, Verdict
-from ppcfetch.verdicts.store import Key
+from ppcfetch.verdicts.rule import AdvertiserAccount, Verdict
+from ppcfetch.verdicts.store import AdvertiserKey
 from ppcfetch.words import _, number
 from web.http.visitor import current_user, services
 from web.rendering.formatting import ad_text
@@ -27,12 +27,12 @@ from web.rendering.formatting import ad_text
 CARDS = 8
 ANY_NUMBER = "…\N{WORD JOINER}"
 _NUMBER_PATTERN = re.compile(r"\d+(?:[.,]\d+)*")
-SHARED_WORDS = range(2, 9)
+NGRAM_LENGTHS = range(2, 9)
 """The lengths, in words, of the phrases that are compared between headlines."""
 
 
 @dataclass(frozen=True, slots=True)
-class DomainRow:
+class PaidDomainRow:
     """A domain in the advertiser's table."""
 
     domain: DomainName
@@ -71,10 +71,10 @@ class PaidDomains:
     looked_up: int
     """The number of domains on the whole site."""
     cards: Sequence[SameAds]
-    accounts: Mapping[Key, Account] = field(default_factory=dict)
+    accounts: Mapping[AdvertiserKey, AdvertiserAccount] = field(default_factory=dict)
     """The verdict and its basis, by (domain, advertiser ID)."""
-    rows: Sequence[DomainRow] = ()
-    brands: Sequence[Standing] = ()
+    rows: Sequence[PaidDomainRow] = ()
+    brands: Sequence[AdvertiserStatus] = ()
     """The advertiser's status in each of the viewer's alerts about misuse of a brand."""
 
     @property
@@ -98,25 +98,25 @@ def paid_domains(advertiser_id: str, named: Sequence[NamedDomain] = ()) -> PaidD
     accounts = read(read_accounts, list(keys.values()), user.id if user else None)
     return PaidDomains(
         page=page,
-        sentence=sentence_of(page),
+        sentence=describe_paid_domains(page),
         first=min(dated, key=lambda paid: str(paid.first_shown), default=None),
         looked_up=services().catalogue.counts().domains,
-        cards=fold_ads(page.newest)[:CARDS],
+        cards=group_into_cards(page.newest)[:CARDS],
         accounts=accounts,
         rows=[
             _build_row(confirmed.get(domain), named_in_ads.get(domain), accounts[key].verdict)
             for domain, key in keys.items()
         ],
-        brands=read(read_standings, user.id, advertiser_id) if user else (),
+        brands=read(read_advertiser_statuses, user.id, advertiser_id) if user else (),
     )
 
 
 def _build_row(
     paid: PaidDomain | None, named: NamedDomain | None, verdict: Verdict | None
-) -> DomainRow:
+) -> PaidDomainRow:
     """Build a row from the domain's check, or from the ads that name it if those are more."""
     if named and (paid is None or named.ads > paid.ads):
-        return DomainRow(
+        return PaidDomainRow(
             domain=named.domain,
             verdict=verdict,
             ads=named.ads,
@@ -129,7 +129,7 @@ def _build_row(
         )
     assert paid is not None  # noqa: S101 -- a row comes from one of the two
     words = paid.usual.content.words if paid.usual else None
-    return DomainRow(
+    return PaidDomainRow(
         domain=paid.domain,
         verdict=verdict,
         ads=paid.ads,
@@ -142,7 +142,7 @@ def _build_row(
     )
 
 
-def sentence_of(page: AdvertiserPage) -> str:
+def describe_paid_domains(page: AdvertiserPage) -> str:
     """Return the opening sentence: which of the checked domains the advertiser pays for now."""
     active = [paid for paid in page.domains if paid.figures.active]
     if not page.domains:
@@ -193,7 +193,7 @@ def shared_words(domains: Sequence[PaidDomain]) -> tuple[str, int]:
 def _ngrams(text: str) -> Iterator[tuple[tuple[str, ...], str]]:
     """Yield each sequence of 2 to 8 adjacent words, as (normalised words, original text)."""
     words = list(folded_words(text))
-    for length in SHARED_WORDS:
+    for length in NGRAM_LENGTHS:
         for first in range(len(words) - length + 1):
             ngram = words[first : first + length]
             normalised = tuple(_NUMBER_PATTERN.sub("0", word) for word, _begin, _end in ngram)

@@ -1,25 +1,30 @@
 """Build the table of advertisers ("payers") on a domain page, for `render`.
 
 Each row explains the advertiser's verdict: whether it is the domain's own account, a partner such
-as an agency, or a third party ("somebody else", `WARNS`). Third parties with active ads come first,
-as warnings. Users can override verdicts, so functions take the user's ID as `viewer`.
+as an agency, or a third party ("somebody else", `WARNING_VERDICT`). Third parties with active ads
+come first, as warnings. Users can override verdicts, so functions take the user's ID as `viewer`.
 """
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from ppcfetch.catalogue.domain_page import read_recent_payer_ids, read_unlisted_others
-from ppcfetch.catalogue.payers import ELSEWHERE, Evidence, Payer, read_payers
+from ppcfetch.catalogue.domain_page import read_extra_third_parties, read_recent_payer_ids
+from ppcfetch.catalogue.payers import (
+    MAX_OTHER_DOMAINS,
+    PayingAdvertiser,
+    VerdictBasis,
+    read_domain_advertisers,
+)
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.tracking.news.rows.ranking import WARNS
-from ppcfetch.verdicts.words import VERDICTS as VERDICTS  # noqa: PLC0414 - also imported from here
-from ppcfetch.verdicts.words import facts_of
+from ppcfetch.tracking.news.rows.ranking import WARNING_VERDICT
+from ppcfetch.verdicts.words import VERDICT_LABELS as VERDICT_LABELS  # noqa: PLC0414 - also imported from here
+from ppcfetch.verdicts.words import verdict_reasons
 from ppcfetch.words import _, day, number
 from web.domain_page.reading import as_visible
-from web.domain_page.selection import Section, Selection
+from web.domain_page.selection import PageSection, PageSelection
 from web.http.visitor import may_browse, services
 
-SHORT = 8
+COLLAPSED_ROWS = 8
 _PAGE_SIZE = 50
 
 
@@ -27,7 +32,7 @@ _PAGE_SIZE = 50
 class PayerRow:
     """The table row of one advertiser."""
 
-    payer: Payer
+    payer: PayingAdvertiser
     name: str
     verdict: str
     evidence: str
@@ -40,7 +45,7 @@ class PayerRow:
 class PayerPage:
     """One page of the table."""
 
-    payers: Sequence[Payer] = ()
+    payers: Sequence[PayingAdvertiser] = ()
     number: int = 1
     last: int = 1
     listed: int = 0
@@ -51,7 +56,7 @@ def with_every_warning(page: DomainPage, viewer: int | None) -> DomainPage:
     """Add the "somebody else" advertisers that `page.payers` omits for having too few ads."""
     if page.advertiser_count <= len(page.payers):
         return page
-    others = services().catalogue.read(read_unlisted_others, page, viewer)
+    others = services().catalogue.read(read_extra_third_parties, page, viewer)
     return replace(page, payers=(*page.payers, *as_visible(others)))
 
 
@@ -72,14 +77,18 @@ def page_of_payers(page: DomainPage, wanted: int, viewer: int | None) -> PayerPa
     page_ids = all_ids[(current - 1) * _PAGE_SIZE : current * _PAGE_SIZE]
     # `page.payers` is limited in size, so load the other advertisers of this table page.
     if page.as_of and (missing := [key for key in page_ids if key not in by_id]):
-        loaded = read(read_payers, page.domain, page.as_of, count=0, also=missing, viewer=viewer)
+        loaded = read(
+            read_domain_advertisers, page.domain, page.as_of, count=0, also=missing, viewer=viewer
+        )
         by_id |= {advertiser.advertiser_id: advertiser for advertiser in as_visible(loaded)}
     return PayerPage(
         tuple(by_id[key] for key in page_ids if key in by_id), current, last_page, len(all_ids)
     )
 
 
-def payer_rows(page: DomainPage, selection: Selection, user_id: int | None) -> Sequence[PayerRow]:
+def payer_rows(
+    page: DomainPage, selection: PageSelection, user_id: int | None
+) -> Sequence[PayerRow]:
     """Return the first few rows, or all of them if the table is expanded."""
     countries: dict[str, set[str]] = {advertiser.advertiser_id: set() for advertiser in page.payers}
     for stored in page.choice.at_other_times:
@@ -89,13 +98,13 @@ def payer_rows(page: DomainPage, selection: Selection, user_id: int | None) -> S
             countries[outline.advertiser_id].update(outline.countries)
     # Warnings come first, even before an owner with more ads.
     ranked = sorted(page.payers, key=_is_warning, reverse=True)
-    visible = ranked if selection.whole is Section.PAYERS else ranked[:SHORT]
+    visible = ranked if selection.whole is PageSection.PAYERS else ranked[:COLLAPSED_ROWS]
     return [
         PayerRow(
             payer=advertiser,
             name=advertiser.label,
-            verdict=VERDICTS[advertiser.verdict],
-            evidence=evidence_of(advertiser, user_id, with_others=may_browse()),
+            verdict=VERDICT_LABELS[advertiser.verdict],
+            evidence=explain_verdict(advertiser, user_id, with_others=may_browse()),
             is_warning=_is_warning(advertiser),
             countries=tuple(sorted(countries.get(advertiser.advertiser_id, ()))),
         )
@@ -103,11 +112,13 @@ def payer_rows(page: DomainPage, selection: Selection, user_id: int | None) -> S
     ]
 
 
-def _is_warning(advertiser: Payer) -> bool:
-    return advertiser.verdict is WARNS and advertiser.figures.active > 0
+def _is_warning(advertiser: PayingAdvertiser) -> bool:
+    return advertiser.verdict is WARNING_VERDICT and advertiser.figures.active > 0
 
 
-def evidence_of(payer: Payer, user_id: int | None, *, with_others: bool = True) -> str:
+def explain_verdict(
+    payer: PayingAdvertiser, user_id: int | None, *, with_others: bool = True
+) -> str:
     """Explain an advertiser's verdict. `with_others` adds which other domains it advertises."""
     parts = [
         *_verdict_reasons(payer, user_id),
@@ -117,9 +128,9 @@ def evidence_of(payer: Payer, user_id: int | None, *, with_others: bool = True) 
     return evidence[:1].upper() + evidence[1:]
 
 
-def _verdict_reasons(advertiser: Payer, user_id: int | None) -> Iterator[str]:
+def _verdict_reasons(advertiser: PayingAdvertiser, user_id: int | None) -> Iterator[str]:
     """Yield who set the verdict by hand, or else the facts that it was derived from."""
-    if advertiser.evidence is Evidence.PERSON:
+    if advertiser.evidence is VerdictBasis.PERSON:
         by_you = advertiser.set_by == user_id
         sentence = _("Set by you on {}") if by_you else _("Set by an operator on {}")
         if not by_you and advertiser.account.said and not advertiser.account.said.by_operator:
@@ -128,15 +139,15 @@ def _verdict_reasons(advertiser: Payer, user_id: int | None) -> Iterator[str]:
         return
     if advertiser.named:
         yield _("name matches {}").format(advertiser.named.unicode)
-    yield from facts_of(advertiser.account.record)
+    yield from verdict_reasons(advertiser.account.record)
 
 
-def _describe_other_domains(advertiser: Payer) -> str:
+def _describe_other_domains(advertiser: PayingAdvertiser) -> str:
     count = len(advertiser.elsewhere)
     if not count:
         return _("pays for no other domain here")
     if count == 1:
         return _("also pays for {}").format(advertiser.elsewhere[0].unicode)
-    if count == ELSEWHERE:
+    if count == MAX_OTHER_DOMAINS:
         return _("pays for {} or more other domains here").format(number(count))
     return _("pays for {} other domains here").format(number(count))

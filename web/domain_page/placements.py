@@ -10,21 +10,21 @@ from urllib.parse import parse_qsl
 
 from flask import g, request
 
-from ppcfetch.archive.only_country import why_no_look_up
+from ppcfetch.archive.only_country import placement_restriction
 from ppcfetch.archive.placements import COUNTRY_NAMES, PLATFORM_NAMES, parse_countries
 from ppcfetch.archive.sources.source import Source
 from ppcfetch.catalogue.figures import Figures, Shown
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.content.placements import MOST_ADS, most_pages
+from ppcfetch.content.placements import MAX_PLACEMENT_ADS, max_search_pages
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter, NotAllowedNow, NotFound
 from ppcfetch.words import _
-from web.domain_page.selection import Selection, selection_from
+from web.domain_page.selection import PageSelection, selection_from
 from web.http.visitor import require_user, services, site
 from web.rendering.formatting import options_of
 
-MOST_COUNTRIES = 5
+MAX_LOOK_UP_COUNTRIES = 5
 """The maximum number of countries in one request."""
 COUNTRY_OPTIONS = options_of(COUNTRY_NAMES)
 """The HTML options of a ``<select>``, rendered once because every domain page includes them."""
@@ -43,35 +43,37 @@ def _options_for(source: Source) -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class Offer:
+class PlacementEstimate:
     """How many ads a look-up would cover, and its maximum cost."""
 
     ads: int
     """The number of ads, taken from the most recently shown."""
     is_all: bool
     """Whether these are all of the domain's ads."""
-    most_countries: int = MOST_COUNTRIES
+    most_countries: int = MAX_LOOK_UP_COUNTRIES
     is_recent: bool = False
     """Whether these are exactly the ads of the last 30 days."""
 
     @property
     def per_country(self) -> int:
         """Searches for each country."""
-        return most_pages(self.ads)
+        return max_search_pages(self.ads)
 
     @property
     def for_platforms(self) -> int:
         """Searches for all platforms together."""
-        return most_pages(self.ads) * len(PLATFORM_NAMES)
+        return max_search_pages(self.ads) * len(PLATFORM_NAMES)
 
 
-def offer_of(page: DomainPage, selection: Selection) -> Offer:
+def estimate_look_up(page: DomainPage, selection: PageSelection) -> PlacementEstimate:
     """Estimate a look-up for the selected ads. Active ads are listed first, so they cost least."""
     query = selection.query
     only_active = query.shown in {Shown.RUNNING, Shown.ACTIVE, Shown.NEW} and query.on is None
     active = sum(page.figures.values(), Figures()).active
-    ads = min(active if only_active and active else page.ads, MOST_ADS)
-    return Offer(ads, is_all=ads == page.ads, is_recent=ads == active and query.on is None)
+    ads = min(active if only_active and active else page.ads, MAX_PLACEMENT_ADS)
+    return PlacementEstimate(
+        ads, is_all=ads == page.ads, is_recent=ads == active and query.on is None
+    )
 
 
 def request_placements(domain: DomainName) -> str:
@@ -92,7 +94,7 @@ def request_placements(domain: DomainName) -> str:
         else list(PLATFORM_NAMES)
     )
     # `count` is the number of ads for which the user was shown the cost.
-    ads = min(max(form.get("count", 1, type=int), 1), stored_ads, MOST_ADS)
+    ads = min(max(form.get("count", 1, type=int), 1), stored_ads, MAX_PLACEMENT_ADS)
     content, budget = services().content, site().pages_per_day
     if not content.request_placements(domain, placements, ads, user.id, pages_per_day=budget):
         raise NotAllowedNow(_("That was looked up already. Nothing was requested."))
@@ -101,12 +103,12 @@ def request_placements(domain: DomainName) -> str:
 
 def _parse_searchable_countries(text: str) -> list[str]:
     codes = parse_countries(text)
-    if not 0 < len(codes) <= MOST_COUNTRIES:
+    if not 0 < len(codes) <= MAX_LOOK_UP_COUNTRIES:
         raise InvalidFilter(
-            _("Enter 1 to {} countries, such as Germany, US.").format(MOST_COUNTRIES)
+            _("Enter 1 to {} countries, such as Germany, US.").format(MAX_LOOK_UP_COUNTRIES)
         )
     for code in codes:
-        if reason := why_no_look_up(site().only_country, code):
+        if reason := placement_restriction(site().only_country, code):
             raise InvalidFilter(reason)
     source = site().source
     if unlisted := [COUNTRY_NAMES[code] for code in codes if not source.can_search(code)]:

@@ -9,7 +9,7 @@ from typing import TypeVar
 T = TypeVar("T")
 
 
-def in_place(
+def keep_positions(
     ranked: Sequence[T], kept: Sequence[str], ids_of: Callable[[T], Iterable[str]]
 ) -> Sequence[T]:
     """Move each item with an ID in `kept` to that ID's index; the others fill the gaps by rank.

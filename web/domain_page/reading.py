@@ -7,7 +7,7 @@ may not browse the site must not learn which other domains were looked up here.
 from collections.abc import Iterable
 from dataclasses import replace
 
-from ppcfetch.catalogue.payers import Evidence, Payer, with_own_verdicts
+from ppcfetch.catalogue.payers import PayingAdvertiser, VerdictBasis, with_own_verdicts
 from ppcfetch.catalogue.views import DomainPage, DomainQuery
 from web.domain_page.cache import page_cache
 from web.http.visitor import current_user, may_browse, services
@@ -22,12 +22,12 @@ def read_domain(query: DomainQuery, state: DomainPage | None = None) -> DomainPa
     return page if may_browse() else replace(page, payers=as_visible(page.payers))
 
 
-def as_visible(payers: Iterable[Payer]) -> tuple[Payer, ...]:
+def as_visible(payers: Iterable[PayingAdvertiser]) -> tuple[PayingAdvertiser, ...]:
     """Return the advertisers, hiding their other domains unless the visitor may browse."""
     return tuple(payers if may_browse() else map(_hide_other_domains, payers))
 
 
-def _hide_other_domains(advertiser: Payer) -> Payer:
-    names_other_domain = advertiser.evidence is Evidence.OTHER_NAME
+def _hide_other_domains(advertiser: PayingAdvertiser) -> PayingAdvertiser:
+    names_other_domain = advertiser.evidence is VerdictBasis.OTHER_NAME
     evidence = None if names_other_domain else advertiser.evidence
     return replace(advertiser, elsewhere=(), named=None, evidence=evidence)

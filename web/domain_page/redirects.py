@@ -4,7 +4,7 @@ from werkzeug.wrappers import Response
 
 from ppcfetch.domains.domain_name import DomainName, subdomain_in
 from ppcfetch.words import _
-from web.http.notes import Note, leave_note
+from web.http.notes import FlashMessage, set_flash
 
 _SUBDOMAIN_NOTE = _(
     "The archive lists ads by whole domain, so this page covers all of {}, not only {}."
@@ -14,5 +14,5 @@ _SUBDOMAIN_NOTE = _(
 def with_subdomain_note(redirect: Response, typed: str, target: DomainName) -> Response:
     """Attach a flash message to the redirect if `typed` names a subdomain of `target`."""
     if not target.advertiser_id and (subdomain := subdomain_in(typed)):
-        leave_note(redirect, Note(_SUBDOMAIN_NOTE.format(target.unicode, subdomain)))
+        set_flash(redirect, FlashMessage(_SUBDOMAIN_NOTE.format(target.unicode, subdomain)))
     return redirect

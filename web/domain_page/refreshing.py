@@ -3,7 +3,7 @@
 from ppcfetch.accounts.users import User
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import Fetch
-from web.http.requests import requests
+from web.http.requests import check_service
 
 
 def request_check(
@@ -16,6 +16,6 @@ def request_check(
 
     Raises: AlreadyFresh, TooManyActive, BudgetUsed.
     """
-    return requests().check(
+    return check_service().check(
         domain, user.id, force=user.operator, gives_consent=gives_consent, is_visit=is_visit
     )

@@ -22,57 +22,57 @@ from flask import (
 from ppcfetch.archive.only_country import no_ads_note
 from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.catalogue.figures import Shown
-from ppcfetch.catalogue.payers import twins_among
+from ppcfetch.catalogue.payers import disambiguated_names
 from ppcfetch.catalogue.related_domains import read_related_domains
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchState
-from ppcfetch.fetching.refresh.postgres.agreement import read_rest
+from ppcfetch.fetching.refresh.postgres.agreement import read_remaining_cost
 from ppcfetch.fetching.refresh.postgres.promotion import promotion_refusal
 from ppcfetch.fetching.refresh.postgres.spending import read_price
-from ppcfetch.reporting.reports.facts import Facts, read_marks
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.facts import Facts, read_chart_events
+from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.history import describe_wording_limit
 from ppcfetch.words import _
-from web.domain_page.bar import NOTHING, Action, Bar, State
+from web.domain_page.bar import EMPTY_HTML, BarAction, BarState, FreshnessBar
 from web.domain_page.cache import data_version, page_cache
 from web.domain_page.facets import (
-    count_of,
+    count_matching_ads,
     facets_of,
+    filter_caveats,
     filters_of,
-    gaps_of,
     has_unknown_placement,
     heading_of,
-    is_unknown,
+    needs_look_up,
     period_filter,
 )
-from web.domain_page.freshness import bar_for, with_price, without_reading
-from web.domain_page.latest import latest_of
+from web.domain_page.freshness import bar_for, with_price, without_preview_progress
+from web.domain_page.latest import latest_news_cards
 from web.domain_page.limits import describe_refusal, within_limits
 from web.domain_page.outcome import link_to_outcome
 from web.domain_page.paid_domains import paid_domains
 from web.domain_page.payers import (
-    VERDICTS,
+    VERDICT_LABELS,
     PayerPage,
     page_of_payers,
     payer_rows,
     with_every_warning,
 )
-from web.domain_page.placements import country_options, offer_of
-from web.domain_page.places import in_place
+from web.domain_page.placements import country_options, estimate_look_up
+from web.domain_page.places import keep_positions
 from web.domain_page.reading import read_domain
-from web.domain_page.selection import ORDERS, Order, Section, Selection
+from web.domain_page.selection import ORDERS, Order, PageSection, PageSelection
 from web.domain_page.shares import shares_of
 from web.domain_page.summary import summarize
-from web.domain_page.unread import is_missing, reading_form
+from web.domain_page.unread import lacks_preview, reading_form
 from web.domain_page.watching import (
-    content_of,
-    interval_of,
-    version_of,
+    page_content_hash,
+    page_poll_interval,
+    progress_hash,
 )
-from web.domain_page.wordings import MOST, Cards, Wordings, cards_of, wordings_of
+from web.domain_page.wordings import MAX_TAB_ITEMS, Cards, Wordings, cards_of, wordings_of
 from web.http import notes
 from web.http.visitor import cookie, current_user, services, site
 from web.rendering.costs import allowance_left, cost_of_watch
@@ -90,7 +90,7 @@ _WITHDRAWN_AND_STOPPED = _(
 )
 
 
-def render_page(state: DomainPage, selection: Selection) -> bytes:
+def render_page(state: DomainPage, selection: PageSelection) -> bytes:
     """Render the whole page from a freshly read state. Anonymous visitors share cached HTML."""
     is_personal = current_user() or cookie(notes.COOKIE) or "HX-Request" in request.headers
     # An advertiser's page also changes with the checks of its domains.
@@ -107,12 +107,12 @@ def render_page(state: DomainPage, selection: Selection) -> bytes:
     return html
 
 
-def render_update(selection: Selection) -> str:
+def render_update(selection: PageSelection) -> str:
     """Render an update for an open page, keeping the rows on screen in their order."""
     return _render(read_domain(selection.query), selection, is_update=True)
 
 
-def render_bar(state: DomainPage, selection: Selection, *, has_asked: bool) -> str:
+def render_bar(state: DomainPage, selection: PageSelection, *, has_asked: bool) -> str:
     """Render only the status bar."""
     context = _polling_context(
         state, _build_bar(state, are_cards_filled=False), selection, has_asked=has_asked
@@ -125,13 +125,13 @@ def _html_version(page: DomainPage) -> object:
     return (
         data_version(page),
         _build_bar(page),
-        version_of(page),
-        interval_of(page),
+        progress_hash(page),
+        page_poll_interval(page),
         page.is_unlisted,
     )
 
 
-def _build_bar(page: DomainPage, *, are_cards_filled: bool = True) -> Bar:
+def _build_bar(page: DomainPage, *, are_cards_filled: bool = True) -> FreshnessBar:
     """Build the status bar with the current user's costs and limits.
 
     `are_cards_filled` means that no visible ad still lacks its text or picture.
@@ -152,7 +152,7 @@ def _build_bar(page: DomainPage, *, are_cards_filled: bool = True) -> Bar:
     is_unfinished = latest and (latest.state is FetchState.ACTIVE or latest.needs_consent)
     unfinished = latest if is_unfinished else None
     remaining_cost = (
-        read(read_rest, quota, unfinished, user_id=user_id, per_day=per_day)
+        read(read_remaining_cost, quota, unfinished, user_id=user_id, per_day=per_day)
         if quota and unfinished
         else None
     )
@@ -161,7 +161,7 @@ def _build_bar(page: DomainPage, *, are_cards_filled: bool = True) -> Bar:
         read(promotion_refusal, unfinished.id, user_id, **limits) if user and unfinished else None
     )
     bar = bar_for(
-        without_reading(page) if user is None and are_cards_filled else page,
+        without_preview_progress(page) if user is None and are_cards_filled else page,
         site().stale_window,
         user,
         requested=requested,
@@ -169,12 +169,12 @@ def _build_bar(page: DomainPage, *, are_cards_filled: bool = True) -> Bar:
         refusal=describe_refusal(refusal),
         outcome=link_to_outcome(page),
     )
-    if bar.state is State.NONE and site().only_country:
+    if bar.state is BarState.NONE and site().only_country:
         bar = replace(bar, headline=no_ads_note(site().only_country))
-    elif bar.state is State.NONE and _is_unknown_to_demo(page):
-        bar = replace(bar, headline=_("The demo has no ads for this domain."), detail=NOTHING)
+    elif bar.state is BarState.NONE and _is_unknown_to_demo(page):
+        bar = replace(bar, headline=_("The demo has no ads for this domain."), detail=EMPTY_HTML)
     bar = within_limits(bar, page)
-    if unfinished or bar.action is not Action.CHECK or not site().source.is_billed:
+    if unfinished or bar.action is not BarAction.CHECK or not site().source.is_billed:
         return bar
     price = read(read_price, page.domain.name, site().reach)
     return with_price(bar, price, allowance_left(price.ordinary))
@@ -192,10 +192,10 @@ def _is_unknown_to_demo(page: DomainPage) -> bool:
 
 
 def _polling_context(
-    page: DomainPage, bar: Bar, selection: Selection, *, has_asked: bool
+    page: DomainPage, bar: FreshnessBar, selection: PageSelection, *, has_asked: bool
 ) -> dict[str, object]:
     """Return the template variables for the bar and for polling (URL and interval)."""
-    interval = interval_of(page, has_asked=has_asked)
+    interval = page_poll_interval(page, has_asked=has_asked)
     poll_url = url_for(
         "domains.progress",
         domain=page.domain.name,
@@ -203,8 +203,8 @@ def _polling_context(
         withdrawn=request.args.get("withdrawn", type=int),
         asked=1 if has_asked else None,
         every=interval,
-        content=content_of(page),
-        version=version_of(page),
+        content=page_content_hash(page),
+        version=progress_hash(page),
     )
     return {
         "bar": bar,
@@ -214,9 +214,9 @@ def _polling_context(
     }
 
 
-def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) -> str:
+def _render(page: DomainPage, selection: PageSelection, *, is_update: bool = False) -> str:
     def ids_on_screen(name: str) -> Sequence[str]:
-        return request.args.get(f"keep_{name}", "").split(" ")[:MOST] if is_update else ()
+        return request.args.get(f"keep_{name}", "").split(" ")[:MAX_TAB_ITEMS] if is_update else ()
 
     # The default view shows running ads. If there are none, show all ads, last shown first.
     if selection.is_bare and page.as_of and page.as_of.running and not page.as_of.running.total:
@@ -226,10 +226,10 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
     user = current_user()
     user_id = user.id if user else None
     page = with_every_warning(page, user_id)
-    has_table = selection.whole is Section.PAYERS
+    has_table = selection.whole is PageSection.PAYERS
     table_page = page_of_payers(page, selection.payer_page, user_id) if has_table else PayerPage()
     payers = tuple(
-        in_place(
+        keep_positions(
             table_page.payers,
             ids_on_screen("payers"),
             lambda advertiser: [advertiser.advertiser_id],
@@ -238,7 +238,7 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
     # An advertiser's page also lists the domains that it advertises.
     paid = page.advertiser and paid_domains(page.advertiser.advertiser_id, page.named.rows)
     by_size = tuple(paid.rows if paid else ())
-    domains = tuple(in_place(by_size, ids_on_screen("named"), lambda row: [row.domain.name]))
+    domains = tuple(keep_positions(by_size, ids_on_screen("named"), lambda row: [row.domain.name]))
     if is_update:
         wordings, cards = _build_tabs(
             page, selection, ids_on_screen("wordings"), ids_on_screen("ads")
@@ -246,10 +246,12 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
     else:
         wordings, cards = _cached_tabs(page, selection)
     marks = _chart_events(page, user_id)
-    latest, more_news = latest_of(page, selection.query.on, user_id, marks)
+    latest, more_news = latest_news_cards(page, selection.query.on, user_id, marks)
     card_ads = [group.face for group in cards.cards]
     form = reading_form(page, card_ads, page.choice.ads)
-    bar = _build_bar(page, are_cards_filled=bool(card_ads) and not any(map(is_missing, card_ads)))
+    bar = _build_bar(
+        page, are_cards_filled=bool(card_ads) and not any(map(lacks_preview, card_ads))
+    )
     watched = user is not None and services().watches.has(user.id, page.domain)
     watched_list = user and services().watches.list_of(user.id, page.domain)
     facets = facets_of(page, selection, can_look_up=user is not None)
@@ -271,8 +273,8 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
         shares=shares_of(page, is_signed_in=user is not None),
         payers=has_table and payer_rows(replace(page, payers=payers), selection, user_id),
         listed=table_page,
-        verdicts=VERDICTS,
-        twins=twins_among(page.payers),
+        verdicts=VERDICT_LABELS,
+        twins=disambiguated_names(page.payers),
         wordings=wordings,
         cards=cards,
         is_sorted=wordings.is_sorted
@@ -280,13 +282,13 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
         and (payers, domains) == (table_page.payers, by_size),
         reading_form=form,
         heading=heading_of(page, selection),
-        chosen=count_of(page, selection),
+        chosen=count_matching_ads(page, selection),
         facets=facets,
         filters=[*period_filter(selection), *filters_of(facets)],
-        gaps=gaps_of(page, selection),
+        gaps=filter_caveats(page, selection),
         has_unknown=has_unknown_placement(page, selection),
-        offer=offer_of(page, selection),
-        is_unknown=partial(is_unknown, page, selection),
+        offer=estimate_look_up(page, selection),
+        is_unknown=partial(needs_look_up, page, selection),
         country_options=country_options() if user else "",
         warnings=[card for card in latest if card.line.is_warning],
         latest=[card for card in latest if not card.line.is_warning],
@@ -301,7 +303,7 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
     )
 
 
-def _summary(page: DomainPage, selection: Selection) -> str:
+def _summary(page: DomainPage, selection: PageSelection) -> str:
     if _is_unknown_to_demo(page):
         return _("This demo cannot tell who runs Google ads to {}.").format(page.title)
     return summarize(
@@ -330,14 +332,14 @@ def _chart_events(page: DomainPage, viewer: int | None) -> Sequence[Event]:
     """Return the events to mark on the chart, which depend on the viewer's advertiser verdicts."""
     if not (page.activity and page.as_of):
         return ()
-    return services().catalogue.read(read_marks, [page.domain], page.as_of.day, viewer)
+    return services().catalogue.read(read_chart_events, [page.domain], page.as_of.day, viewer)
 
 
 def _render_chart(page: DomainPage, past_day: date | None, marks: Sequence[Event]) -> str:
     """Return the cached HTML of the running-ad count and the chart of its year."""
     today, facts = archive_day(page.now), None
     if page.activity and page.as_of:
-        period = Period.until(past_day or today)
+        period = ReportPeriod.until(past_day or today)
         facts = Facts(page.activity, period, marks, bool(page.as_of.taken_down_on))
     cache, key = page_cache().charts, (request.script_root, page.domain)
     version = data_version(page), page.title, past_day, marks
@@ -361,19 +363,19 @@ def _awaits_count(page: DomainPage) -> bool:
 
 def _build_tabs(
     page: DomainPage,
-    selection: Selection,
+    selection: PageSelection,
     kept_wordings: Sequence[str] = (),
     kept_ads: Sequence[str] = (),
 ) -> tuple[Wordings, Cards]:
     """Return the contents of the two tabs (ad texts, ad cards). The closed tab is left empty."""
-    if selection.whole is Section.WORDINGS:
+    if selection.whole is PageSection.WORDINGS:
         return wordings_of(page, selection, kept_wordings), Cards((), 0)
     return Wordings((), 0), cards_of(page, selection, kept_ads)
 
 
-def _cached_tabs(page: DomainPage, selection: Selection) -> tuple[Wordings, Cards]:
+def _cached_tabs(page: DomainPage, selection: PageSelection) -> tuple[Wordings, Cards]:
     """Return the tabs from the cache, as they are the same for everybody."""
-    cache, version = page_cache().tables, (data_version(page), version_of(page))
+    cache, version = page_cache().tables, (data_version(page), progress_hash(page))
     tabs = cache.get(selection, version)
     if tabs is None:
         tabs = wordings, cards = _build_tabs(page, selection)
@@ -382,10 +384,10 @@ def _cached_tabs(page: DomainPage, selection: Selection) -> tuple[Wordings, Card
     return tabs
 
 
-def _withdrawal_notice(bar: Bar) -> str | None:
+def _withdrawal_notice(bar: FreshnessBar) -> str | None:
     """Explain why the check has not ended, if the user has just withdrawn their request."""
     if bar.fetch_id is None or request.args.get("withdrawn", type=int) != bar.fetch_id:
         return None
-    if bar.state == State.ASKING:
+    if bar.state == BarState.ASKING:
         return _WITHDRAWN_AND_STOPPED
-    return WITHDRAWN if bar.is_live and bar.action is not Action.STOP else None
+    return WITHDRAWN if bar.is_live and bar.action is not BarAction.STOP else None

@@ -42,7 +42,7 @@ class Order(StrEnum):
     LAST = "last"
 
 
-class Section(StrEnum):
+class PageSection(StrEnum):
     """Sections that are shortened or hidden until expanded: advertisers, ad texts, ad cards."""
 
     PAYERS = "payers"
@@ -58,12 +58,12 @@ ORDERS = {
 
 
 @dataclass(frozen=True, slots=True)
-class Selection:
+class PageSelection:
     """The filters, sort order and expanded section of a domain page."""
 
     query: DomainQuery
     order: Order = Order.LONGEST
-    whole: Section | None = None
+    whole: PageSection | None = None
     """The expanded section, if any."""
     problem: str = ""
     """The error message if the URL's date range, platform or country was invalid and ignored."""
@@ -75,7 +75,7 @@ class Selection:
     @property
     def is_plain(self) -> bool:
         """Whether this is the canonical, unfiltered page that search engines should index."""
-        return self.is_bare or self == Selection(DomainQuery(self.query.domain))
+        return self.is_bare or self == PageSelection(DomainQuery(self.query.domain))
 
     @property
     def can_list(self) -> bool:
@@ -124,7 +124,7 @@ class Selection:
         """
         query_changes = {name: value for name, value in changes.items() if name in _QUERY_FIELDS}
         query = replace(self.query, **query_changes)  # type: ignore[arg-type]  # names of fields
-        tab = self.whole if self.whole is Section.WORDINGS else None
+        tab = self.whole if self.whole is PageSection.WORDINGS else None
         order, page = changes.get("order", self.order), changes.get("payer_page", 1)
         arguments = {
             "format": query.format,
@@ -157,7 +157,7 @@ _STRICT_FILTERS = (("from", "to"), ("platform",), ("country",))
 _ARGUMENTS = {"shown", "format", "advertiser", "place", "on", "sort", "all"}.union(*_STRICT_FILTERS)
 
 
-def selection_from(domain: DomainName, arguments: Mapping[str, str], today: date) -> Selection:
+def selection_from(domain: DomainName, arguments: Mapping[str, str], today: date) -> PageSelection:
     """Parse URL arguments, ignoring most invalid values.
 
     Raises: InvalidFilter for a bad date range, platform or country, because unfiltered ads would be
@@ -167,8 +167,8 @@ def selection_from(domain: DomainName, arguments: Mapping[str, str], today: date
     platform, country = arguments.get("platform"), arguments.get("country", "").strip()
     query = DomainQuery(
         domain=domain,
-        shown=one_of(Shown, arguments.get("shown")) or _default_shown(period),
-        format=one_of(AdFormat, arguments.get("format")),
+        shown=parse_enum(Shown, arguments.get("shown")) or _default_shown(period),
+        format=parse_enum(AdFormat, arguments.get("format")),
         advertiser_id=arguments.get("advertiser", "")[:MAX_ID_LENGTH] or None,
         country=parse_country(country) if country else None,
         place=arguments.get("place", "")[:MAX_PLACE_LENGTH] or None,
@@ -178,25 +178,27 @@ def selection_from(domain: DomainName, arguments: Mapping[str, str], today: date
     )
     if query.on and query.shown is Shown.RUNNING:  # Only the latest running ads can be listed.
         query = replace(query, shown=Shown.ACTIVE)
-    order = one_of(Order, arguments.get("sort")) or _default_order(query.shown)
+    order = parse_enum(Order, arguments.get("sort")) or _default_order(query.shown)
     page = arguments.get("page", "")[:_MAX_PAGE_DIGITS]
-    expanded = one_of(Section, arguments.get("all"))
-    return Selection(query, order, expanded, payer_page=int(page) if page.isdecimal() else 1)
+    expanded = parse_enum(PageSection, arguments.get("all"))
+    return PageSelection(query, order, expanded, payer_page=int(page) if page.isdecimal() else 1)
 
 
-def selection_of_page(domain: DomainName, arguments: Mapping[str, str], today: date) -> Selection:
+def selection_of_page(
+    domain: DomainName, arguments: Mapping[str, str], today: date
+) -> PageSelection:
     """Parse URL arguments like `selection_from`, but default to running ads for a bare URL.
 
     Raises: InvalidFilter.
     """
     if any(name in arguments for name in _ARGUMENTS):
         return selection_from(domain, arguments, today)
-    return Selection(DomainQuery(domain, Shown.RUNNING), Order.NEWEST, is_bare=True)
+    return PageSelection(DomainQuery(domain, Shown.RUNNING), Order.NEWEST, is_bare=True)
 
 
 def selection_or_problem(
     domain: DomainName, arguments: Mapping[str, str], today: date
-) -> Selection:
+) -> PageSelection:
     """Parse URL arguments, dropping invalid filters and reporting them in `problem`."""
     try:
         return selection_of_page(domain, arguments, today)
@@ -227,7 +229,7 @@ def _default_order(shown: Shown) -> Order:
     return Order.NEWEST if shown is Shown.RUNNING else Order.LONGEST
 
 
-def one_of(kinds: type[_Kind], text: str | None) -> _Kind | None:
+def parse_enum(kinds: type[_Kind], text: str | None) -> _Kind | None:
     """Return the enum member whose value is `text`, or None."""
     return next((member for member in kinds if member == text), None)
 

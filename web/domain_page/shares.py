@@ -1,15 +1,16 @@
 """Build the "Who pays" box of a domain page: how the running ads divide among advertisers.
 
-Each advertiser (`Payer`) may have a verdict: the domain's owner, a partner, or a third party
-(`WARNS`). Third parties are shown as warnings. Active ads are those shown in the last 30 days.
+Each advertiser (`PayingAdvertiser`) may have a verdict: the domain's owner, a partner, or a third
+party (`WARNING_VERDICT`). Third parties are shown as warnings. Active ads are those shown in the
+last 30 days.
 """
 
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from ppcfetch.catalogue.payers import Payer
+from ppcfetch.catalogue.payers import PayingAdvertiser
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.tracking.news.rows.ranking import WARNS
+from ppcfetch.tracking.news.rows.ranking import WARNING_VERDICT
 
 _MAX_ROWS = 8
 """The maximum number of advertisers with running ads that the box names."""
@@ -24,12 +25,12 @@ class _Shares:
     """The box's contents. The ad counts in `rows`, plus `other_ads`, add up to `total`."""
 
     total: int
-    rows: Sequence[tuple[Payer, int]]
+    rows: Sequence[tuple[PayingAdvertiser, int]]
     other_payers: int
     other_ads: int
     other_warnings: int
     """How many of the `other_payers`, the advertisers without a row, are warnings."""
-    idle: Sequence[Payer]
+    idle: Sequence[PayingAdvertiser]
     """Active advertisers without running ads: warnings, unclassified or due for review.
 
     If no ads run at all, the most recent other advertiser is added."""
@@ -50,7 +51,7 @@ def shares_of(page: DomainPage, *, is_signed_in: bool) -> _Shares:
         (payer for payer in page.payers if ads.get(payer.advertiser_id)),
         key=lambda payer: (-ads[payer.advertiser_id], payer.advertiser_id),
     )
-    warnings = [payer for payer in paying if payer.verdict is WARNS]
+    warnings = [payer for payer in paying if payer.verdict is WARNING_VERDICT]
     reserved = warnings[:_MAX_WARNING_ROWS]
     selected = [*reserved, *(payer for payer in paying if payer not in reserved)][:_MAX_ROWS]
     rows = [(payer, ads[payer.advertiser_id]) for payer in paying if payer in selected]
@@ -61,12 +62,13 @@ def shares_of(page: DomainPage, *, is_signed_in: bool) -> _Shares:
     idle = [
         payer
         for payer in stopped
-        if payer.verdict in {WARNS, None} or (is_signed_in and payer.account.is_for_review)
+        if payer.verdict in {WARNING_VERDICT, None}
+        or (is_signed_in and payer.account.is_for_review)
     ]
     if not total:  # Nothing is running, so name the most recent advertiser.
         dated = [payer for payer in page.payers if payer.last_shown and payer not in idle]
         idle += sorted(dated, key=lambda payer: str(payer.last_shown))[-1:]
-    idle.sort(key=lambda payer: payer.verdict is not WARNS)
+    idle.sort(key=lambda payer: payer.verdict is not WARNING_VERDICT)
     return _Shares(
         total=total,
         rows=rows,
@@ -75,5 +77,5 @@ def shares_of(page: DomainPage, *, is_signed_in: bool) -> _Shares:
         other_warnings=sum(payer not in selected for payer in warnings),
         idle=idle[:_MAX_IDLE],
         more_idle=len(idle[_MAX_IDLE:]) + unlisted,
-        warnings=sum(payer.verdict is WARNS for payer in (*paying, *stopped)),
+        warnings=sum(payer.verdict is WARNING_VERDICT for payer in (*paying, *stopped)),
     )

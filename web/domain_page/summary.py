@@ -11,7 +11,7 @@ from ppcfetch.activity.comparison import compare
 from ppcfetch.archive.only_country import country_phrase
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.days import archive_day
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.words import _, day, plural
 
 
@@ -69,7 +69,7 @@ def _describe_running(page: DomainPage, past_day: date | None, *, is_stale: bool
 def _latest_count(page: DomainPage) -> _RunningCount | None:
     """Return the number of running ads that the page shows above its chart, if there is one."""
     if activity := page.activity:
-        period = Period.until(archive_day(page.now))
+        period = ReportPeriod.until(archive_day(page.now))
         is_lower_bound = compare(activity, period.first, period.last).is_lower_bound
         return _RunningCount(activity.running_ads, activity.checked_on, is_lower_bound)
     if early := page.early_count:

@@ -6,11 +6,11 @@ from http import HTTPStatus
 from flask import Response, make_response, render_template, request, url_for
 
 from ppcfetch.catalogue.domain_page import as_of_page
-from ppcfetch.catalogue.figures import ACTIVE
+from ppcfetch.catalogue.figures import ACTIVE_PERIOD
 from ppcfetch.catalogue.period import Period
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter, NotFound
-from ppcfetch.tracking.news.reading.history import describe_wording_limit, first_of_month_to
+from ppcfetch.tracking.news.reading.history import describe_wording_limit, start_of_30_days
 from ppcfetch.tracking.news.reading.timeline import read_check_events, read_timeline
 from web.domain_page.history import checks_of
 from web.domain_page.latest import is_rival_of
@@ -26,7 +26,7 @@ def render_history(domain: DomainName) -> Response:
         requested, problem = Period.parse(request.args.get("from"), request.args.get("to")), None
     except InvalidFilter as error:
         requested, problem = Period(), str(error)
-    first = requested.first or first_of_month_to(requested.last or as_of_page(state).day)
+    first = requested.first or start_of_30_days(requested.last or as_of_page(state).day)
     period, user = Period(first, requested.last), current_user()
     viewer = user.id if user else None
     page = request.args.get("page", 1, type=int)
@@ -50,7 +50,7 @@ def render_history(domain: DomainName) -> Response:
         page_link=lambda page: history_url(period.first, period.last, page),
         earlier=timeline.earlier and history_url(None, timeline.earlier),
         later=timeline.later
-        and history_url(timeline.later, timeline.later + ACTIVE - timedelta(days=1)),
+        and history_url(timeline.later, timeline.later + ACTIVE_PERIOD - timedelta(days=1)),
         checks=checks_of(state, viewer, read(read_check_events, state)),
     )
     return make_response(html, HTTPStatus.BAD_REQUEST if problem else HTTPStatus.OK)

@@ -18,7 +18,7 @@ from ppcfetch.pool import Pool
 from web.domain_page.watching import digest
 from web.http.visitor import current_user, require_user, services
 
-AT_ONCE = 48
+MAX_ADS_PER_FORM = 48
 """The maximum number of ads per request. More requests follow while the page stays open."""
 
 
@@ -35,7 +35,7 @@ class ReadingForm:
         return f"read-{digest(self.ads)}"
 
 
-def is_missing(stored: StoredAd) -> bool:
+def lacks_preview(stored: StoredAd) -> bool:
     """Return whether an ad's card lacks a text or picture that a download would supply."""
     content = stored.content
     # `look`, the picture's perceptual hash, remains after the picture is deleted.
@@ -53,7 +53,7 @@ def reading_form(
     is_requested = "HX-Request" in request.headers and page.previews.pool is Pool.INTERACTIVE
     if current_user() is None or is_requested:
         return None
-    wanted = [stored for stored in shown if is_missing(stored)]
+    wanted = [stored for stored in shown if lacks_preview(stored)]
     if page.backlog.words and page.backlog.is_transcribing:
         # Include text ads whose screenshot still awaits OCR.
         text_ads = (stored for stored in shown if stored.ad.format is AdFormat.TEXT)
@@ -64,10 +64,10 @@ def reading_form(
     if not (wanted or page.backlog.previews or page.previews.pool is Pool.BULK):
         return None
     keys = dict.fromkeys(f"{stored.ad.advertiser_id} {stored.ad.creative_id}" for stored in wanted)
-    return ReadingForm(" ".join(list(keys)[:AT_ONCE]))
+    return ReadingForm(" ".join(list(keys)[:MAX_ADS_PER_FORM]))
 
 
-def request_reading(domain: DomainName) -> None:
+def queue_form_previews(domain: DomainName) -> None:
     """Queue the previews of the submitted ads or, if none is needed, of the domain's other ads."""
     ids, user = request.form.get("ads", "").split(), require_user()
     ads = list(zip(ids[::2], ids[1::2], strict=False))

@@ -19,11 +19,11 @@ from flask import (
     request,
     url_for,
 )
-from werkzeug.wrappers import Response as Answer
+from werkzeug.wrappers import Response
 
 from ppcfetch.catalogue.export import FileFormat
 from ppcfetch.catalogue.figures import AsOf
-from ppcfetch.catalogue.payers import read_payers
+from ppcfetch.catalogue.payers import read_domain_advertisers
 from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.domains.targets import parse_target
@@ -32,35 +32,35 @@ from ppcfetch.fetching.refresh.request import AlreadyFresh
 from ppcfetch.verdicts import Verdict
 from web.domain_page import every_ad, render, timeline
 from web.domain_page.download import download_ads
-from web.domain_page.payers import VERDICTS, evidence_of
+from web.domain_page.payers import VERDICT_LABELS, explain_verdict
 from web.domain_page.placements import request_placements
 from web.domain_page.redirects import with_subdomain_note
 from web.domain_page.refreshing import request_check
 from web.domain_page.selection import MAX_ID_LENGTH, selection_of_page, selection_or_problem
-from web.domain_page.unread import is_missing, request_reading
+from web.domain_page.unread import lacks_preview, queue_form_previews
 from web.domain_page.watching import (
     SharedProgress,
-    content_of,
-    interval_of,
-    version_of,
+    page_content_hash,
+    page_poll_interval,
+    progress_hash,
 )
-from web.http.notes import repeat_note
+from web.http.notes import repeat_flash
 from web.http.return_path import with_query
-from web.http.targets import sent_role, target_of
+from web.http.targets import submitted_role, target_of
 from web.http.visitor import require_user, services
-from web.rendering.agreements import agree_as_sent
+from web.rendering.agreements import record_form_consent
 from web.rendering.formatting import safe_path
 
-FILLS = {"HX-Retarget": "#main", "HX-Reselect": "#main", "HX-Reswap": "outerMorph"}
+FULL_UPDATE_HEADERS = {"HX-Retarget": "#main", "HX-Reselect": "#main", "HX-Reswap": "outerMorph"}
 """These headers make htmx merge the response into the whole page, not only the status bar."""
 
 blueprint = Blueprint("domains", __name__)
-blueprint.add_app_template_test(is_missing, "unread")
+blueprint.add_app_template_test(lacks_preview, "unread")
 
 
 @blueprint.get("/domains/<domain>")
 @blueprint.get("/advertisers/<advertiser:domain>", build_only=True)  # `pages.advertiser` serves it
-def show(domain: str) -> Answer:
+def show(domain: str) -> Response:
     """Show a domain's page, with status 404 if the domain was never checked."""
     target = parse_target(domain)
     if target.name != domain or target.advertiser_id:
@@ -77,7 +77,7 @@ def show(domain: str) -> Answer:
 
 @blueprint.get("/domains/<domain>/progress")
 @blueprint.get("/advertisers/<advertiser:domain>/progress")
-def progress(domain: str) -> Answer:
+def progress(domain: str) -> Response:
     """Respond to a poll with whatever has changed: the whole page, the status bar, or nothing.
 
     The arguments `content` and `version` are hashes of what the browser currently shows.
@@ -90,43 +90,43 @@ def progress(domain: str) -> Answer:
     page_args = dict(parse_qsl(args.get("view", "")))
     selection = selection_of_page(target, page_args, archive_day(page.now))
     if "content" in args:
-        is_outdated = args["content"] != content_of(page)
+        is_outdated = args["content"] != page_content_hash(page)
     else:
         # Without a hash, update a page that shows no ads although some are stored.
         is_outdated = args.get("shown", 0, type=int) == 0 < page.ads
     if is_outdated:
-        return make_response(render.render_update(selection), HTTPStatus.OK, FILLS)
+        return make_response(render.render_update(selection), HTTPStatus.OK, FULL_UPDATE_HEADERS)
     has_asked = "asked" in args
-    interval = interval_of(page, has_asked=has_asked)
-    if args.get("version") == version_of(page) and args.get("every") == str(interval):
+    interval = page_poll_interval(page, has_asked=has_asked)
+    if args.get("version") == progress_hash(page) and args.get("every") == str(interval):
         return make_response("", HTTPStatus.NO_CONTENT)
     return make_response(render.render_bar(page, selection, has_asked=has_asked))
 
 
 @blueprint.get("/domains/<domain>/history")
 @blueprint.get("/advertisers/<advertiser:domain>/history")
-def show_history(domain: str) -> Answer:
+def show_history(domain: str) -> Response:
     """List every event of a period, and the latest checks."""
     return timeline.render_history(target_of(domain))
 
 
 @blueprint.get("/domains/<domain>/ads")
 @blueprint.get("/advertisers/<advertiser:domain>/ads")
-def list_ads(domain: str) -> Answer:
+def list_ads(domain: str) -> Response:
     """List every single ad of a domain, however many there are."""
     return make_response(every_ad.render(target_of(domain)))
 
 
 @blueprint.get("/domains/<domain>/ads.<any(csv, jsonl):file_format>")
 @blueprint.get("/advertisers/<advertiser:domain>/ads.<any(csv, jsonl):file_format>")
-def download(domain: str, file_format: str) -> Answer:
+def download(domain: str, file_format: str) -> Response:
     """Return the domain's ads that match the URL's filters as a file."""
     return download_ads(target_of(domain), FileFormat(file_format))
 
 
 @blueprint.post("/domains/<domain>/refresh")
 @blueprint.post("/advertisers/<advertiser:domain>/refresh")
-def refresh(domain: str) -> Answer:
+def refresh(domain: str) -> Response:
     """Start a check, or add the user to the requesters of the active check."""
     name = target_of(domain)
     g.back = url_for("domains.show", domain=name.name)
@@ -136,20 +136,20 @@ def refresh(domain: str) -> Answer:
         request_check(name, require_user(), gives_consent=consent, is_visit="visit" in request.form)
     response = redirect(g.back, HTTPStatus.SEE_OTHER)
     if "visit" in request.form:
-        repeat_note(response)
+        repeat_flash(response)
     return response
 
 
 @blueprint.post("/domains/<domain>/previews")
 @blueprint.post("/advertisers/<advertiser:domain>/previews")
-def read_previews(domain: str) -> Answer:
+def read_previews(domain: str) -> Response:
     """Prioritise the download of ad texts and pictures for a user who has the page open."""
-    request_reading(target_of(domain))
+    queue_form_previews(target_of(domain))
     return make_response("")
 
 
 @blueprint.post("/domains/<domain>/placements")
-def look_up_placements(domain: str) -> Answer:
+def look_up_placements(domain: str) -> Response:
     """Queue a look-up of the platforms or countries in which the newest ads were shown."""
     return redirect(request_placements(target_of(domain)), HTTPStatus.SEE_OTHER)
 
@@ -157,7 +157,7 @@ def look_up_placements(domain: str) -> Answer:
 @blueprint.post("/domains/<domain>/cancel")  # the URL in version 0.1
 @blueprint.post("/domains/<domain>/stop")
 @blueprint.post("/advertisers/<advertiser:domain>/stop")
-def stop(domain: str) -> Answer:
+def stop(domain: str) -> Response:
     """Withdraw the user's request for a check, which ends if nobody else has requested it.
 
     Operators can also end a check for everyone. Their form carries the check's ID, so that a second
@@ -177,12 +177,12 @@ def stop(domain: str) -> Answer:
 
 
 @blueprint.get("/domains/<domain>/verdicts/<advertiser_id>")
-def ask_verdict(domain: str, advertiser_id: str) -> Answer:
+def ask_verdict(domain: str, advertiser_id: str) -> Response:
     """Show the verdict form for one advertiser. Notifications link to this page."""
     target, today = target_of(domain), AsOf(archive_today())
     ids = [advertiser_id[:MAX_ID_LENGTH].replace("\0", "")]
     user, read = require_user(), services().catalogue.read
-    advertisers = read(read_payers, target, today, count=0, also=ids, viewer=user.id)
+    advertisers = read(read_domain_advertisers, target, today, count=0, also=ids, viewer=user.id)
     if not advertisers:
         raise NotFound(f"{advertiser_id} does not advertise {target}")
     html = render_template(
@@ -192,14 +192,14 @@ def ask_verdict(domain: str, advertiser_id: str) -> Answer:
         payer=advertisers[0],
         profile=read(read_profiles, ids).get(advertiser_id),
         name=advertisers[0].label,
-        evidence=evidence_of(advertisers[0], user.id),
-        verdicts=VERDICTS,
+        evidence=explain_verdict(advertisers[0], user.id),
+        verdicts=VERDICT_LABELS,
     )
     return make_response(html)
 
 
 @blueprint.post("/domains/<domain>/verdicts")
-def judge(domain: str) -> Answer:
+def judge(domain: str) -> Response:
     """Save the user's verdict on an advertiser, or delete it if the form has no valid verdict."""
     target, user = target_of(domain), require_user()
     g.back = url_for("domains.show", domain=target.name, _anchor="payers")
@@ -217,18 +217,20 @@ def judge(domain: str) -> Answer:
 
 @blueprint.post("/domains/<domain>/watch")
 @blueprint.post("/advertisers/<advertiser:domain>/watch")
-def watch(domain: str) -> Answer:
+def watch(domain: str) -> Response:
     """Start watching the domain, as the user's client unless the form says that it is a rival."""
     name = target_of(domain)
     g.back = url_for("domains.show", domain=name.name)
-    services().watches.add(require_user().id, name, sent_role() if "role" in request.form else None)
-    agree_as_sent()
+    services().watches.add(
+        require_user().id, name, submitted_role() if "role" in request.form else None
+    )
+    record_form_consent()
     return redirect(g.back, HTTPStatus.SEE_OTHER)
 
 
 @blueprint.post("/domains/<domain>/unwatch")
 @blueprint.post("/advertisers/<advertiser:domain>/unwatch")
-def unwatch(domain: str) -> Answer:
+def unwatch(domain: str) -> Response:
     """Stop watching the domain, and return to the page that had the button."""
     target = target_of(domain)
     services().watches.remove(require_user().id, target)

@@ -10,41 +10,43 @@ from collections.abc import Callable
 from datetime import timedelta
 from hashlib import blake2s
 
-from ppcfetch.catalogue.backlog import describe
+from ppcfetch.catalogue.backlog import describe_ad_backlog
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.pool import Pool
 from web.domain_page.cache import data_version
 
-MOMENT = 0.1
+PROGRESS_TTL_SECONDS = 0.1
 """How many seconds a database read is reused for."""
-MOST_DOMAINS = 1_000
+MAX_CACHED_DOMAINS = 1_000
 LOCKS = 64
 """Domains are hashed onto this many locks, so that they rarely wait for each other."""
 
-FIRST_ADS = ((3, 0.15), (10, 0.5), (60, 1), (600, 2))
+POLLS_WITHOUT_ADS = ((3, 0.15), (10, 0.5), (60, 1), (600, 2))
 """Pairs of (maximum age of the check, poll interval) in seconds, for a page without ads yet."""
-MORE_ADS = ((10, 1), (60, 2), (600, 5))
-"""The same pairs for a page that has ads. Beyond the last age, the interval is `SELDOM`."""
-SELDOM = 15
-READING = 2
+POLLS_WITH_ADS = ((10, 1), (60, 2), (600, 5))
+"""The same pairs for a page with ads. Beyond the last age, the interval is `MAX_POLL_SECONDS`."""
+MAX_POLL_SECONDS = 15
+PREVIEW_POLL_SECONDS = 2
 """The longest poll interval, in seconds, while a user waits for ad texts and pictures."""
 
 
 def update_interval(age: timedelta, *, has_ads: bool) -> float:
     """Return the poll interval in seconds, which grows with the check's `age`."""
-    steps = MORE_ADS if has_ads else FIRST_ADS
-    return next((interval for max_age, interval in steps if age.total_seconds() < max_age), SELDOM)
+    steps = POLLS_WITH_ADS if has_ads else POLLS_WITHOUT_ADS
+    return next(
+        (interval for max_age, interval in steps if age.total_seconds() < max_age), MAX_POLL_SECONDS
+    )
 
 
-def version_of(page: DomainPage) -> str:
+def progress_hash(page: DomainPage) -> str:
     """Return a hash of the progress that the page's status bar shows."""
     latest, waiting = page.latest, page.waiting
     facts = (
         page.ads,
         page.previews.pool,
         page.previews.is_looking_up,
-        describe(page.backlog),
+        describe_ad_backlog(page.backlog),
         waiting.pace.sentence,
         latest and (latest.id, latest.state, latest.pages, latest.found, latest.started_at),
         (waiting.ahead, waiting.workers, waiting.is_blocked, waiting.resumes_at, waiting.pause),
@@ -52,18 +54,20 @@ def version_of(page: DomainPage) -> str:
     return digest(facts)
 
 
-def content_of(page: DomainPage) -> str:
+def page_content_hash(page: DomainPage) -> str:
     """Return a hash that changes when more than the status bar needs updating."""
     preview_state = page.previews.pool, page.previews.is_looking_up
     return digest((data_version(page), *preview_state, bool(page.backlog)))
 
 
-def interval_of(page: DomainPage, *, has_asked: bool = False) -> float:
+def page_poll_interval(page: DomainPage, *, has_asked: bool = False) -> float:
     """Return the seconds until the next poll. `has_asked`: the page has requested ad content."""
     started_at = page.promoted_at or (page.latest.asked_at if page.latest else page.now)
     interval = update_interval(page.now - started_at, has_ads=page.ads > 0)
     return (
-        min(interval, READING) if has_asked or page.previews.pool is Pool.INTERACTIVE else interval
+        min(interval, PREVIEW_POLL_SECONDS)
+        if has_asked or page.previews.pool is Pool.INTERACTIVE
+        else interval
     )
 
 
@@ -91,7 +95,7 @@ class SharedProgress:
             expires_at, page = self._pages.get(domain, (0.0, None))
             if page is None or self._now() >= expires_at:
                 page = self._read(domain)
-                if len(self._pages) >= MOST_DOMAINS:
+                if len(self._pages) >= MAX_CACHED_DOMAINS:
                     self._pages.clear()
-                self._pages[domain] = (self._now() + MOMENT, page)
+                self._pages[domain] = (self._now() + PROGRESS_TTL_SECONDS, page)
         return page

@@ -9,41 +9,43 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime
 
-from ppcfetch.archive.content import Source
+from ppcfetch.archive.content import WordsOrigin
 from ppcfetch.catalogue.figures import AsOf, Shown
 from ppcfetch.catalogue.views import ContentState, DomainPage
 from ppcfetch.catalogue.wordings import (
-    Alike,
-    Change,
+    DiffSegment,
+    OutlineGroup,
     SameAds,
     by_card,
     by_wording,
-    changes,
-    earliest,
+    diff_words,
+    earliest_shown,
     landing_page,
-    latest,
-    longest,
+    latest_shown,
+    max_days_shown,
 )
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import archive_day
 from ppcfetch.tracking.phrases.postgres.earlier_headlines import read_earlier_headlines
 from ppcfetch.words import _, number, plural
-from web.domain_page.facets import count_of
-from web.domain_page.outlines import with_faces
-from web.domain_page.places import in_place
-from web.domain_page.selection import Order, Section, Selection
+from web.domain_page.facets import count_matching_ads
+from web.domain_page.outlines import load_ad_groups
+from web.domain_page.places import keep_positions
+from web.domain_page.selection import Order, PageSection, PageSelection
 from web.http.visitor import services
 from web.rendering.formatting import ad_text
 
-SHORT = 5
-SHORT_CARDS = 9
-MOST = 60
+COLLAPSED_WORDINGS = 5
+COLLAPSED_CARDS = 9
+MAX_TAB_ITEMS = 60
 """The maximum number of rows or cards, even in an expanded section."""
 LONG_AGO = datetime(1970, 1, 1, tzinfo=UTC)
-_SortKey = Callable[[Alike], tuple[bool, bool, int | datetime]]
-_MEASURES: Mapping[Order, tuple[Callable[[Alike], int | datetime | None], int | datetime]] = {
-    Order.LONGEST: (longest, 0),
-    Order.NEWEST: (earliest, LONG_AGO),
+_SortKey = Callable[[OutlineGroup], tuple[bool, bool, int | datetime]]
+_MEASURES: Mapping[
+    Order, tuple[Callable[[OutlineGroup], int | datetime | None], int | datetime]
+] = {
+    Order.LONGEST: (max_days_shown, 0),
+    Order.NEWEST: (earliest_shown, LONG_AGO),
 }
 """For each sort order: the function that gives a group's value, and the default if it has none."""
 
@@ -53,7 +55,7 @@ class WordingRow:
     """A table row: ads with one wording, and their headline as a diff against its predecessor."""
 
     same: SameAds
-    words: Sequence[Change]
+    words: Sequence[DiffSegment]
     place: str | None = None
     """The landing page."""
     key: str = ""
@@ -68,7 +70,7 @@ class Wordings:
     basis: str = ""
     """A note such as "Words known for 20 of 50 ads"."""
     is_sorted: bool = True
-    most: int = MOST
+    most: int = MAX_TAB_ITEMS
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +79,7 @@ class Cards:
 
     cards: Sequence[SameAds]
     count: int
-    most: int = MOST
+    most: int = MAX_TAB_ITEMS
     """The maximum number of cards in the expanded gallery."""
     keys: Sequence[str] = ()
     """The ID that keeps each card in position; empty for a card without text or picture."""
@@ -88,15 +90,15 @@ class Cards:
     @property
     def are_read(self) -> bool:
         """Whether the text of any card was read from a picture by OCR."""
-        return any(same.content.source is Source.PICTURE for same in self.cards)
+        return any(same.content.source is WordsOrigin.PICTURE for same in self.cards)
 
 
-def wordings_of(page: DomainPage, selection: Selection, kept: Sequence[str] = ()) -> Wordings:
+def wordings_of(page: DomainPage, selection: PageSelection, kept: Sequence[str] = ()) -> Wordings:
     """Return the table of wordings for the ads that match the filters."""
     groups = by_wording(page.choice.outlines)
-    limit = MOST if selection.whole is Section.WORDINGS else SHORT
+    limit = MAX_TAB_ITEMS if selection.whole is PageSection.WORDINGS else COLLAPSED_WORDINGS
     visible, is_sorted = _top_groups(groups, _page_ranking(page, selection), limit, kept)
-    loaded, day = with_faces(page, visible), selection.query.on or date.max
+    loaded, day = load_ad_groups(page, visible), selection.query.on or date.max
     earlier_headlines: Mapping[int, str] = {}
     # Only changed amounts are shown as a diff, so skip the query if no headline has a digit.
     if any(char.isdigit() for group in loaded for char in _headline(group)):
@@ -110,43 +112,45 @@ def wordings_of(page: DomainPage, selection: Selection, kept: Sequence[str] = ()
     return Wordings(rows, len(groups), _coverage_note(page, selection), is_sorted)
 
 
-def cards_of(page: DomainPage, selection: Selection, kept: Sequence[str] = ()) -> Cards:
+def cards_of(page: DomainPage, selection: PageSelection, kept: Sequence[str] = ()) -> Cards:
     """Return the gallery of cards for the ads that match the filters."""
     groups = by_card(page.choice.outlines)
-    limit = MOST if selection.whole is Section.ADS else SHORT_CARDS
+    limit = MAX_TAB_ITEMS if selection.whole is PageSection.ADS else COLLAPSED_CARDS
     is_newest_first = selection.order is Order.NEWEST
     sort_key = _by_newest_copy if is_newest_first else _page_ranking(page, selection)
     visible, is_sorted = _top_groups(groups, sort_key, limit, kept)
-    cards = with_faces(page, visible)
+    cards = load_ad_groups(page, visible)
     keys = [_stable_id(card, kept) for card in cards]
     newest = list(map(_later_start, visible)) if is_newest_first else ()
     return Cards(cards, len(groups), keys=keys, is_sorted=is_sorted, newest=newest)
 
 
-def _newest_start(ads: Alike) -> datetime | None:
+def _newest_start(ads: OutlineGroup) -> datetime | None:
     return max(filter(None, (ad.newest_start or ad.first_shown for ad in ads)), default=None)
 
 
-def _later_start(ads: Alike) -> datetime | None:
+def _later_start(ads: OutlineGroup) -> datetime | None:
     """Return when a group's newest ad began, or None if all its ads began on the same day."""
-    first, newest = earliest(ads), _newest_start(ads)
+    first, newest = earliest_shown(ads), _newest_start(ads)
     return None if first and newest and archive_day(first) == archive_day(newest) else newest
 
 
-def _by_newest_copy(ads: Alike) -> tuple[bool, bool, datetime]:
+def _by_newest_copy(ads: OutlineGroup) -> tuple[bool, bool, datetime]:
     return _has_content(ads), True, _newest_start(ads) or LONG_AGO
 
 
-def _has_content(ads: Alike) -> bool:
+def _has_content(ads: OutlineGroup) -> bool:
     return ads[0].wording is not None or any(ad.has_picture for ad in ads)
 
 
 def _top_groups(
-    groups: Sequence[Alike], sort_key: _SortKey, count: int, kept: Sequence[str]
-) -> tuple[Sequence[Alike], bool]:
+    groups: Sequence[OutlineGroup], sort_key: _SortKey, count: int, kept: Sequence[str]
+) -> tuple[Sequence[OutlineGroup], bool]:
     """Return the top `count` groups, and whether they are still sorted despite `kept`."""
     ranked = sorted(groups, key=sort_key, reverse=True)
-    visible = in_place(ranked, kept, lambda ads: (key for ad in ads for key in ad.ids))[:count]
+    visible = keep_positions(ranked, kept, lambda ads: (key for ad in ads for key in ad.ids))[
+        :count
+    ]
     return visible, visible == ranked[:count]
 
 
@@ -158,9 +162,9 @@ def _stable_id(group: SameAds, kept: Sequence[str]) -> str:
     return next((ad_id for ad_id in kept if ad_id in ids), group.face.ad.creative_id)
 
 
-def _coverage_note(page: DomainPage, selection: Selection) -> str:
+def _coverage_note(page: DomainPage, selection: PageSelection) -> str:
     """Say for how many of the matching ads the text is known."""
-    matches, ads = page.choice, count_of(page, selection)
+    matches, ads = page.choice, count_matching_ads(page, selection)
     if matches.is_cut:
         template = _("Counted over the {} most recently shown with known words, of {}.")
         return template.format(number(matches.with_words), count_ads(ads))
@@ -174,7 +178,7 @@ def _coverage_note(page: DomainPage, selection: Selection) -> str:
     return f"{note} " + plural(unread, "{} has no preview yet.", "{} have no preview yet.")
 
 
-def _page_ranking(page: DomainPage, selection: Selection) -> _SortKey:
+def _page_ranking(page: DomainPage, selection: PageSelection) -> _SortKey:
     """Return the page's sort key. Among active ads, "longest running" ranks ended ads lower."""
     wants_running = selection.order is Order.LONGEST and selection.query.shown is Shown.ACTIVE
     return _ranking(selection.order, page.as_of if wants_running else None)
@@ -182,10 +186,10 @@ def _page_ranking(page: DomainPage, selection: Selection) -> _SortKey:
 
 def _ranking(order: Order, running_on: AsOf | None = None) -> _SortKey:
     """Return a key for a descending sort: has content, has not ended, value for `order`."""
-    measure, default = _MEASURES.get(order, (latest, LONG_AGO))
+    measure, default = _MEASURES.get(order, (latest_shown, LONG_AGO))
 
-    def rank(ads: Alike) -> tuple[bool, bool, int | datetime]:
-        has_ended = running_on and running_on.has_ended(latest(ads))
+    def rank(ads: OutlineGroup) -> tuple[bool, bool, int | datetime]:
+        has_ended = running_on and running_on.has_ended(latest_shown(ads))
         return _has_content(ads), not has_ended, measure(ads) or default
 
     return rank
@@ -195,8 +199,8 @@ def _build_row(group: SameAds, earlier_headline: str | None) -> WordingRow:
     headline = _headline(group)
     landing = next(filter(None, map(landing_page, group.ads)), None)
     if earlier_headline is None:
-        return WordingRow(group, [Change(headline, was=True, now=True)], landing)
-    return WordingRow(group, tuple(changes(ad_text(earlier_headline), headline)), landing)
+        return WordingRow(group, [DiffSegment(headline, was=True, now=True)], landing)
+    return WordingRow(group, tuple(diff_words(ad_text(earlier_headline), headline)), landing)
 
 
 def _headline(group: SameAds) -> str:

@@ -19,15 +19,15 @@ from werkzeug.wrappers import Request, Response
 from web.http.responses import YEAR_SECONDS, static_headers
 
 FOLDER = Path(__file__).parents[1] / "static"
-PLAIN_NAMES = frozenset({"htmx.LICENSE.txt"})
+UNHASHED_FILES = frozenset({"htmx.LICENSE.txt"})
 TYPES = {
     ".css": "text/css",
     ".js": "text/javascript",
     ".svg": "image/svg+xml",
     ".txt": "text/plain",
 }
-FOREVER = f"public, max-age={YEAR_SECONDS}, immutable"
-CHECKED = "public, max-age=0, must-revalidate"
+CACHE_FOREVER = f"public, max-age={YEAR_SECONDS}, immutable"
+CACHE_REVALIDATE = "public, max-age=0, must-revalidate"
 _HASH_PATTERN = re.compile(r"\.[0-9a-f]{12}\.")
 
 
@@ -72,14 +72,14 @@ class StaticFiles:
         return response.make_conditional(request)(environ, start_response)
 
 
-def hashed_addresses() -> Mapping[str, str]:
+def hashed_static_urls() -> Mapping[str, str]:
     """Return the URL path of each static file, by file name."""
     return {file.name: _static_url(file) for file in sorted(FOLDER.iterdir()) if file.is_file()}
 
 
 def _load_file(file: Path) -> StaticFile:
     body = file.read_bytes()
-    caching = CHECKED if file.name in PLAIN_NAMES else FOREVER
+    caching = CACHE_REVALIDATE if file.name in UNHASHED_FILES else CACHE_FOREVER
     return StaticFile(TYPES[file.suffix], caching, body, _compressed(body))
 
 
@@ -89,7 +89,7 @@ def _compressed(body: bytes) -> bytes:
 
 
 def _static_url(file: Path) -> str:
-    if file.name in PLAIN_NAMES:
+    if file.name in UNHASHED_FILES:
         return f"/static/{file.name}"
     digest = hashlib.sha256(file.read_bytes()).hexdigest()[:12]
     return f"/static/{file.stem}.{digest}{file.suffix}"

@@ -24,14 +24,14 @@ from web.http.forms import LARGE_FORMS
 from web.http.request_buffer import RequestBuffer, RequestRefused
 
 SECONDS_TO_SEND = 15
-"""The time allowed for sending a request. It restarts after every `DRAIN_BYTES` received."""
+"""The time allowed for sending a request. It restarts after every `RECV_BYTES` received."""
 MAX_BUFFERED_BYTES = max(LARGE_FORMS.values())
 MAX_WAITING_BYTES = 64 * 2**20
 """The limit on all buffered requests in a process. Above it, only small ones are accepted."""
-DRAIN_BYTES = 65_536
-ANSWER_BYTES = 1_048_576
+RECV_BYTES = 65_536
+SEND_BUFFER_BYTES = 1_048_576
 """Responses up to this size fit in the kernel's buffer, so a slow reader blocks no thread."""
-STALLED = struct.pack("@ll", 10, 0)
+SOCKET_SEND_TIMEOUT = struct.pack("@ll", 10, 0)
 """A larger response is abandoned if the client reads nothing for this long (a C `timeval`)."""
 
 
@@ -46,15 +46,15 @@ class BufferingWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no ty
             self._bytes_in_threads += conn.request.received
             super().enqueue_req(conn)
             return
-        conn.sock.setsockopt(SOL_SOCKET, SO_SNDBUF, ANSWER_BYTES)
-        conn.sock.setsockopt(SOL_SOCKET, SO_SNDTIMEO, STALLED)
+        conn.sock.setsockopt(SOL_SOCKET, SO_SNDBUF, SEND_BUFFER_BYTES)
+        conn.sock.setsockopt(SOL_SOCKET, SO_SNDTIMEO, SOCKET_SEND_TIMEOUT)
         conn.request = RequestBuffer(MAX_BUFFERED_BYTES)
         self._watch(conn)
 
     def on_pending_socket_readable(self, conn: TConn, client: socket) -> None:
         """Read the available bytes, and close the connection on EOF or a socket error."""
         try:
-            data = client.recv(DRAIN_BYTES)
+            data = client.recv(RECV_BYTES)
             if data and conn.request is not None:
                 self._receive(conn, data)
         except BlockingIOError:
@@ -80,14 +80,14 @@ class BufferingWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no ty
     def _receive(self, conn: TConn, data: bytes) -> None:
         """Buffer `data`, and hand the request to gunicorn once it is ready."""
         request: RequestBuffer = conn.request
-        blocks_before = request.received // DRAIN_BYTES
+        blocks_before = request.received // RECV_BYTES
         if (raw := request.add(data)) is not None:
-            chunks = (raw[i : i + DRAIN_BYTES] for i in range(0, len(raw), DRAIN_BYTES))
+            chunks = (raw[i : i + RECV_BYTES] for i in range(0, len(raw), RECV_BYTES))
             conn.parser = RequestParser(self.cfg, chunks, conn.client)
             super().on_pending_socket_readable(conn, conn.sock)
         elif interim := request.interim_response():
             conn.sock.sendall(interim)
-        elif request.received // DRAIN_BYTES > blocks_before:
+        elif request.received // RECV_BYTES > blocks_before:
             # Another full block has arrived: enforce the memory limit, then restart the timeout.
             buffered = sum(other.request.received for other in self.pending_conns if other.request)
             if buffered + self._bytes_in_threads > MAX_WAITING_BYTES:
@@ -125,7 +125,7 @@ class BufferingWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no ty
         self.nr_conns -= 1
         with suppress(OSError):
             conn.sock.settimeout(0)
-            conn.sock.recv(DRAIN_BYTES)
+            conn.sock.recv(RECV_BYTES)
         conn.close()
 
     def _cap_keepalive(self, deadline: float) -> None:

@@ -18,10 +18,10 @@ from http import HTTPStatus
 from flask import Flask, Response, g, make_response, request
 
 from ppcfetch.errors import StreamUnavailable
-from web.http.forms import COOKIE, TOKEN_FIELD, is_foreign, limit_form_size
+from web.http.forms import CSRF_COOKIE, TOKEN_FIELD, is_cross_site, limit_form_size
 from web.http.visitor import cookie, keep_private, services, session_token, site
 
-ONE_TIME = frozenset(
+ONE_TIME_ENDPOINTS = frozenset(
     {
         "accounts.change_password",
         "accounts.send_register",
@@ -59,7 +59,7 @@ def install(app: Flask) -> None:
 
     @app.before_request
     def replay_duplicate() -> Response | None:
-        if request.endpoint not in ONE_TIME or is_foreign(request):
+        if request.endpoint not in ONE_TIME_ENDPOINTS or is_cross_site(request):
             return None
         limit_form_size()
         if request.form.get(TOKEN_FIELD) and (cache := services().form_answers):
@@ -79,9 +79,9 @@ def install(app: Flask) -> None:
                 cache.release(key)
 
 
-def keep_answers(app: Flask) -> None:
-    """Wrap the `ONE_TIME` views to cache their responses. They must be registered already."""
-    for endpoint in ONE_TIME:
+def cache_form_responses(app: Flask) -> None:
+    """Wrap the `ONE_TIME_ENDPOINTS` views to cache their responses. They must already exist."""
+    for endpoint in ONE_TIME_ENDPOINTS:
         app.view_functions[endpoint] = _with_caching(app.view_functions[endpoint])
 
 
@@ -112,7 +112,7 @@ def _replay_response(cached: bytes) -> Response | None:
 
 def _browser_token() -> str:
     """Return the browser's session token, even if only just issued, or else its CSRF cookie."""
-    return session_token() or cookie(COOKIE)
+    return session_token() or cookie(CSRF_COOKIE)
 
 
 def _submission_key() -> bytes:

@@ -18,7 +18,7 @@ from werkzeug.exceptions import (
     TooManyRequests,
     Unauthorized,
 )
-from werkzeug.wrappers import Response as Answer
+from werkzeug.wrappers import Response as BaseResponse
 
 from ppcfetch.errors import (
     InvalidAdvertiser,
@@ -33,11 +33,11 @@ from ppcfetch.fetching.refresh.request import TooManyActive
 from ppcfetch.reporting.reports.logos import LOGO_RULE
 from ppcfetch.words import _
 from web.http.forms import SAFE_METHODS, ForeignForm, FormExpired, NotOverHttps, OtherAccount
-from web.http.notes import Note, leave_note
+from web.http.notes import FlashMessage, set_flash
 from web.http.pasted_links import address_without_stray_ending
-from web.http.problems import InvalidQuestion, problem
+from web.http.problems import InvalidQuestion, problem_response
 from web.http.responses import request_id
-from web.http.return_path import here
+from web.http.return_path import return_url
 from web.http.unsent import is_long_form, show_unsent
 from web.http.visitor import current_user, is_api, keep_private
 
@@ -59,7 +59,7 @@ EXPLANATIONS = {
     ),
 }
 """The error page's default (title, text) for each HTTP status."""
-HEADERS = frozenset({"Allow", "Retry-After", "WWW-Authenticate"})
+ERROR_HEADERS = frozenset({"Allow", "Retry-After", "WWW-Authenticate"})
 """The headers that are copied from an HTTPException to the error response."""
 RETRY_SECONDS = 10
 WRONG_HOST = _("This site is not available under this name.") + "\n"
@@ -73,14 +73,14 @@ STATUSES = {
     Unavailable: 503,
 }
 
-Form = Callable[[int, str], Answer]
+FormRenderer = Callable[[int, str], BaseResponse]
 """A function that renders a form again, given the HTTP status and the error message."""
 
 
-def install(app: Flask, forms: Mapping[str, Form]) -> None:
+def install(app: Flask, forms: Mapping[str, FormRenderer]) -> None:
     """Register the error handler. `forms` maps endpoints to functions that redisplay their form."""
 
-    def handle_error(error: Exception) -> Answer:
+    def handle_error(error: Exception) -> BaseResponse:
         if isinstance(error, SecurityError):
             # Plain text, because a page's links cannot be built without a trusted host name.
             return Response(WRONG_HOST, HTTPStatus.BAD_REQUEST, mimetype="text/plain")
@@ -114,7 +114,7 @@ def _is_broken_link(status: int) -> bool:
     return is_bad_url and request.method in SAFE_METHODS
 
 
-def _api_error(status: int, error: Exception) -> Answer:
+def _api_error(status: int, error: Exception) -> BaseResponse:
     """Log the error and return it as RFC 9457 problem details."""
     _log(status, error)
     detail = (
@@ -124,7 +124,9 @@ def _api_error(status: int, error: Exception) -> Answer:
         detail = error.description
     errors = error.errors if isinstance(error, InvalidQuestion) else None
     reference = request_id() if status >= HTTPStatus.INTERNAL_SERVER_ERROR else None
-    response = problem(status, detail or _default_explanation(status)[1], errors, reference)
+    response = problem_response(
+        status, detail or _default_explanation(status)[1], errors, reference
+    )
     response.headers.extend(_headers_of(error))
     return response
 
@@ -171,7 +173,7 @@ def _headers_of(error: Exception) -> Mapping[str, str]:
     if isinstance(error, Unavailable):
         return {"Retry-After": str(RETRY_SECONDS)}
     headers = error.get_headers() if isinstance(error, HTTPException) else ()
-    return {name: value for name, value in headers if name in HEADERS}
+    return {name: value for name, value in headers if name in ERROR_HEADERS}
 
 
 def _log(status: int, error: Exception) -> None:
@@ -192,15 +194,15 @@ def _resolve_user(status: int) -> None:
         g.user = None
 
 
-def _redirect_back(status: int, text: str, error: Exception) -> Answer | None:
+def _redirect_back(status: int, text: str, error: Exception) -> BaseResponse | None:
     """Redirect to the form's page with `text` as a flash message; None if that is impossible."""
-    page_url = here()
+    page_url = return_url()
     if page_url is None or isinstance(error, NotOverHttps):  # a flash message needs a cookie
         return None
     response = redirect(page_url, HTTPStatus.SEE_OTHER)
     checks_url = url_for("accounts.show", _anchor="checks")
     details_url = checks_url if isinstance(error, TooManyActive) else None
-    leave_note(response, Note(_with_request_id(status, text), details_url, is_refusal=True))
+    set_flash(response, FlashMessage(_with_request_id(status, text), details_url, is_refusal=True))
     return response
 
 

@@ -27,7 +27,7 @@ from web.http.visitor import (
     site,
 )
 
-COOKIE = "form"
+CSRF_COOKIE = "form"
 TOKEN_FIELD = "csrf_token"  # noqa: S105 - the name of a field
 AUTHOR_FIELD = "author"
 """A hidden field in forms with much text: the ID of the user to whom the form was shown."""
@@ -45,7 +45,7 @@ LARGE_FORMS = {
 }
 """The maximum body size in bytes, for endpoints that accept more than the default."""
 SAFE_METHODS = frozenset({"GET", "HEAD", "OPTIONS"})
-BY_LINK = frozenset({"messages.stop"})
+CSRF_EXEMPT = frozenset({"messages.stop"})
 """Endpoints authorised by a secret in the URL. Mail clients post to them without a token."""
 
 
@@ -90,7 +90,7 @@ def form_token() -> str:
     return token
 
 
-def is_foreign(sent: Request) -> bool:
+def is_cross_site(sent: Request) -> bool:
     """Return whether the request `sent` came from a page of another site.
 
     Current browsers send Sec-Fetch-Site over https; without it, the host in Origin must be ours. A
@@ -128,9 +128,9 @@ def install(app: Flask) -> None:
             return
         keep_private()
         limit_form_size()
-        if request.endpoint in BY_LINK:
+        if request.endpoint in CSRF_EXEMPT:
             return
-        if is_foreign(request):
+        if is_cross_site(request):
             _log_foreign()
             raise ForeignForm
         if is_of_another_account():
@@ -144,7 +144,7 @@ def install(app: Flask) -> None:
     @app.after_request
     def set_csrf_cookie(response: Response) -> Response:
         if "form_cookie" in g:
-            set_cookie(response, COOKIE, g.form_cookie)
+            set_cookie(response, CSRF_COOKIE, g.form_cookie)
         return response
 
 
@@ -154,7 +154,7 @@ def _is_plain_http(submission: Request) -> bool:
     The browser's headers take precedence: behind an unconfigured proxy, https looks like http.
     """
     page_url = submission.origin or submission.referrer or submission.url
-    return page_url.startswith("http:") and not (session_token() or cookie(COOKIE))
+    return page_url.startswith("http:") and not (session_token() or cookie(CSRF_COOKIE))
 
 
 def _is_valid_token(token: str) -> bool:
@@ -171,7 +171,7 @@ def _is_valid_token(token: str) -> bool:
 
 def _unmasked_token(key: str) -> bytes:
     """Return the HMAC of the browser's cookie, generating a CSRF cookie if it has none."""
-    browser_token = session_token() or cookie(COOKIE)
+    browser_token = session_token() or cookie(CSRF_COOKIE)
     if not browser_token:
         if "form_cookie" not in g:
             g.form_cookie = secrets.token_urlsafe(MASK_BYTES)

@@ -7,7 +7,7 @@ reported as "stream", because its streams deliver jobs to the workers.
 import time
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
-from concurrent.futures import TimeoutError as TookTooLong
+from concurrent.futures import TimeoutError as FutureTimeoutError
 from dataclasses import dataclass
 from datetime import timedelta
 from hmac import compare_digest
@@ -25,15 +25,15 @@ from ppcfetch.operations.servers import DatabaseFacts
 from ppcfetch.wiring.site import Services
 from web.http.visitor import services, site
 
-PATIENCE = timedelta(seconds=2)
+HEALTH_TIMEOUT = timedelta(seconds=2)
 """With a shorter timeout, a working site on a busy machine would be reported as unavailable."""
 
-REUSED_FOR = timedelta(seconds=3)
+PROBE_RESULT_TTL = timedelta(seconds=3)
 """How long a successful probe's result is reused."""
 
-BETWEEN_WARNINGS = timedelta(seconds=30)
+HEALTH_LOG_INTERVAL = timedelta(seconds=30)
 
-HOW_TO_ASK = "Send the header: Authorization: Bearer <PPCFETCH_METRICS_TOKEN>\n"
+METRICS_AUTH_HINT = "Send the header: Authorization: Bearer <PPCFETCH_METRICS_TOKEN>\n"
 
 blueprint = Blueprint("health", __name__)
 
@@ -70,7 +70,7 @@ class Health:
         return "" if self.stream else "Redis is unavailable or refuses writes"
 
 
-class Checks:
+class HealthChecker:
     """A callable that returns the site's `Health`, waiting at most `patience` for the servers.
 
     Each server has at most one probe in progress, in a separate thread. So probes of a hung server
@@ -82,7 +82,7 @@ class Checks:
         database_facts: Callable[[], DatabaseFacts],
         probe_stream: Callable[[], object],
         *,
-        patience: timedelta = PATIENCE,
+        patience: timedelta = HEALTH_TIMEOUT,
         now: Callable[[], float] = time.monotonic,
     ) -> None:
         self._probes = {"database": database_facts, "stream": probe_stream}
@@ -116,7 +116,7 @@ class Checks:
         """Return the future of a running or recently successful probe, or start a new probe."""
         with self._lock:
             future, started_at = self._latest_probes.get(name, (None, 0.0))
-            is_recent = self._now() - started_at < REUSED_FOR.total_seconds()
+            is_recent = self._now() - started_at < PROBE_RESULT_TTL.total_seconds()
             if future is None or (future.done() and (future.exception() or not is_recent)):
                 future = self._executor.submit(self._probes[name])
                 self._latest_probes[name] = future, self._now()
@@ -126,7 +126,7 @@ class Checks:
         """Wait for a probe, and return its error message, or "" if it succeeded."""
         try:
             future.result(timeout=max(0.0, deadline - time.monotonic()))
-        except TookTooLong:
+        except FutureTimeoutError:
             return f"no answer within {self._timeout:g} s"
         except Unavailable as error:
             return str(error) or type(error).__name__
@@ -134,14 +134,14 @@ class Checks:
 
     def _warn_throttled(self, errors: dict[str, str]) -> None:
         now = self._now()
-        if self._warned_at is None or now - self._warned_at >= BETWEEN_WARNINGS.total_seconds():
+        if self._warned_at is None or now - self._warned_at >= HEALTH_LOG_INTERVAL.total_seconds():
             self._warned_at = now
             structlog.get_logger().warning("site.not_ready", **errors)
 
 
 def install(app: Flask, services: Services) -> None:
     """Attach the health checker to the app. Nothing is probed until `/readyz` is requested."""
-    checker = Checks(services.database_facts, services.probe_stream)
+    checker = HealthChecker(services.database_facts, services.probe_stream)
     app.extensions["ppcfetch.health"] = checker
 
 
@@ -175,7 +175,9 @@ def metrics() -> Response:
         raise NotFound
     authorization = request.headers.get("Authorization", "")
     if not compare_digest(authorization.encode(), f"Bearer {token}".encode()):
-        response = _uncached(Response(HOW_TO_ASK, mimetype="text/plain"), HTTPStatus.UNAUTHORIZED)
+        response = _uncached(
+            Response(METRICS_AUTH_HINT, mimetype="text/plain"), HTTPStatus.UNAUTHORIZED
+        )
         response.headers["WWW-Authenticate"] = "Bearer"
         return response
     return _uncached(Response(services().read_metrics(), content_type=CONTENT_TYPE), HTTPStatus.OK)

@@ -9,17 +9,17 @@ from datetime import timedelta
 
 from flask import Flask, Response, g, request
 from itsdangerous import BadSignature, URLSafeSerializer
-from werkzeug.wrappers import Response as Answer
+from werkzeug.wrappers import Response as BaseResponse
 
 from web.http.visitor import cookie, set_cookie, site
 
 COOKIE = "note"
-LIFE = timedelta(minutes=1)
+FLASH_TTL = timedelta(minutes=1)
 """An undisplayed message expires after this time."""
 
 
 @dataclass(frozen=True, slots=True)
-class Note:
+class FlashMessage:
     """A flash message. `more` is a URL with details; `is_refusal` marks an error message."""
 
     text: str
@@ -27,30 +27,30 @@ class Note:
     is_refusal: bool = False
 
 
-def leave_note(response: Answer, note: Note) -> None:
+def set_flash(response: BaseResponse, note: FlashMessage) -> None:
     """Attach a flash message to `response`, for the next page to show."""
-    set_cookie(response, COOKIE, _signer().dumps(astuple(note)), LIFE)
+    set_cookie(response, COOKIE, _signer().dumps(astuple(note)), FLASH_TTL)
 
 
-def take_note() -> Note | None:
+def pop_flash() -> FlashMessage | None:
     """Return the pending flash message, if any, and mark its cookie for deletion."""
     signed_note = cookie(COOKIE)
     if not signed_note:
         return None
     g.note_taken = signed_note
     try:
-        return Note(*_signer().loads(signed_note))
+        return FlashMessage(*_signer().loads(signed_note))
     except BadSignature:
         return None
 
 
-def repeat_note(response: Answer) -> None:
+def repeat_flash(response: BaseResponse) -> None:
     """Flash a message again, because its page auto-submitted a form before it could be read.
 
     Such a form sends the signed message, `g.note_taken`, in its `note` field.
     """
     with suppress(BadSignature):
-        leave_note(response, Note(*_signer().loads(request.form.get("note", ""))))
+        set_flash(response, FlashMessage(*_signer().loads(request.form.get("note", ""))))
 
 
 def install(app: Flask) -> None:

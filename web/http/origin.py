@@ -12,7 +12,7 @@ from time import monotonic
 
 from flask import Flask, request
 
-from ppcfetch.archive.postgres.origin import AdKind, Origin, read_origin
+from ppcfetch.archive.postgres.origin import AdKind, DataOrigin, read_origin
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.infrastructure.database.releases import why_outdated
@@ -51,7 +51,7 @@ def install(app: Flask, catalogue: Catalogue) -> None:
             lock.release()
 
 
-def _apply_origin(initial: SiteConfig, origin: Origin) -> SiteConfig:
+def _apply_origin(initial: SiteConfig, origin: DataOrigin) -> SiteConfig:
     config = replace(
         initial,
         source_problem=origin.problem,

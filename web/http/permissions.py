@@ -14,7 +14,7 @@ from flask import Flask, redirect, request, url_for
 from werkzeug.exceptions import Forbidden, SecurityError
 from werkzeug.wrappers import Response
 
-from web.http.return_path import here
+from web.http.return_path import return_url
 from web.http.targets import is_about_advertiser
 from web.http.unsent import is_long_form
 from web.http.visitor import current_session, current_user, is_api, keep_private, site, unauthorized
@@ -209,10 +209,10 @@ SIGNED_IN = frozenset(
 """Endpoints that require a signed-in user or, in the API, a key."""
 _SECOND_FACTOR_SETUP = frozenset({"second_factor.show", "second_factor.turn_on"})
 """The only protected endpoints available to a user who must still set up a second factor."""
-FOR_OPERATORS = "ops"
+OPERATOR_BLUEPRINT = "ops"
 """The blueprint of the operators' console, which is closed to everybody else."""
 
-ANY_NAME = frozenset({"health.livez", "health.metrics", "health.readyz"})
+ANY_HOST_ENDPOINTS = frozenset({"health.livez", "health.metrics", "health.readyz"})
 """Endpoints that accept any Host header, because monitoring systems connect by IP address."""
 
 
@@ -221,7 +221,9 @@ def install(app: Flask) -> None:
 
     @app.before_request
     def validate_host() -> None:
-        if request.endpoint not in ANY_NAME and not is_trusted(request.host, site().trusted_hosts):
+        if request.endpoint not in ANY_HOST_ENDPOINTS and not is_trusted(
+            request.host, site().trusted_hosts
+        ):
             raise SecurityError("unknown host name")
 
     app.before_request(_authorise_request)
@@ -248,12 +250,12 @@ def _authorise_request() -> Response | None:
     if endpoint is None or _allows_anonymous(endpoint):
         return None
     keep_private()
-    if request.blueprint == FOR_OPERATORS and (user := current_user()) and user.operator:
+    if request.blueprint == OPERATOR_BLUEPRINT and (user := current_user()) and user.operator:
         return None
     is_listed = endpoint in PUBLIC | SIGNED_IN
     if is_listed and current_user():
         return None
-    next_url = here()
+    next_url = return_url()
     if (is_listed or _is_anonymous_console_visit()) and next_url and not is_long_form():
         return redirect(url_for("accounts.show_sign_in", next=next_url), HTTPStatus.SEE_OTHER)
     raise Forbidden("sign in first")
@@ -262,7 +264,7 @@ def _authorise_request() -> Response | None:
 def _is_anonymous_console_visit() -> bool:
     """Return whether a signed-out visitor opens the console. Its htmx updates do not count."""
     is_update = "HX-Request" in request.headers
-    return request.blueprint == FOR_OPERATORS and not is_update and not current_user()
+    return request.blueprint == OPERATOR_BLUEPRINT and not is_update and not current_user()
 
 
 def _needs_second_factor_setup(endpoint: str | None) -> bool:

@@ -10,7 +10,7 @@ from typing import Any
 import structlog
 from werkzeug.routing import Map
 
-from ppcfetch.infrastructure.counts import OTHER_PREFIX, count
+from ppcfetch.infrastructure.counts import UNKNOWN_PREFIX_METRIC, count_metric
 
 
 class UnderPrefix:
@@ -47,7 +47,7 @@ class UnderPrefix:
     def _report_mismatch(self, forwarded: str | None) -> None:
         if not forwarded or forwarded.rstrip("/") == self._prefix:
             return
-        count(OTHER_PREFIX)
+        count_metric(UNKNOWN_PREFIX_METRIC)
         if not self._has_warned:
             self._has_warned = True
             structlog.get_logger().warning(

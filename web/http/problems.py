@@ -7,7 +7,7 @@ from pydantic import BaseModel, Field, ValidationError
 
 from ppcfetch.errors import PpcFetchError
 
-TYPE = "application/problem+json"
+PROBLEM_MIME_TYPE = "application/problem+json"
 
 
 class WrongValue(BaseModel):
@@ -46,7 +46,7 @@ class InvalidQuestion(PpcFetchError):
         )
 
 
-def problem(
+def problem_response(
     status: int, detail: str, errors: list[WrongValue] | None = None, reference: str | None = None
 ) -> Response:
     """Return a JSON error response. `reference` is the request ID, for finding it in the log."""
@@ -54,4 +54,4 @@ def problem(
     body = Problem(
         title=title, status=status, detail=detail, errors=errors or [], reference=reference
     )
-    return Response(body.model_dump_json(exclude_defaults=True), status, mimetype=TYPE)
+    return Response(body.model_dump_json(exclude_defaults=True), status, mimetype=PROBLEM_MIME_TYPE)

@@ -1,7 +1,8 @@
 """Rate limits for expensive or sensitive endpoints, enforced with Flask-Limiter.
 
-`ROUTES` gives each limit a key function, which decides whose requests are counted together: those
-of one user, API key or network. The counters are in Redis, shared by all site processes.
+`ENDPOINT_LIMITS` gives each limit a key function, which decides whose requests are counted
+together: those of one user, API key or network. The counters are in Redis, shared by all site
+processes.
 """
 
 import hmac
@@ -42,7 +43,7 @@ API_READS = (
 )
 
 SITE_NETWORK_BITS = 64
-KEYS = "{ppcfetch}:limit"
+LIMITER_KEY_PREFIX = "{ppcfetch}:limit"
 """The key prefix of the counters. Our Redis users cannot access keys outside `{ppcfetch}:`."""
 
 
@@ -93,7 +94,7 @@ def key_or_network() -> str:
     return f"key {owner.key_id}" if owner else visitor_network()
 
 
-ROUTES = (
+ENDPOINT_LIMITS = (
     *((f"api.{name}", "300 per minute", key_or_network) for name in API_READS),
     ("api.look_up", "30 per minute", key_or_network),
     ("api.list_offers", "30 per minute", user_or_network),
@@ -214,7 +215,7 @@ so that an attacker on another network cannot lock the account's owner out."""
 def install(app: Flask, storage: str) -> None:
     """Wrap the registered views in their limits. `storage` is the URL of the counters' store."""
     limiter = _build_limiter(app, storage)
-    for endpoint, limit, key_func in ROUTES:
+    for endpoint, limit, key_func in ENDPOINT_LIMITS:
         view: View = app.view_functions[endpoint]
         limited_view: View = limiter.limit(limit, key_func=key_func)(view)
         app.view_functions[endpoint] = _with_retry_message(limited_view, limiter)
@@ -229,7 +230,7 @@ def _build_limiter(app: Flask, storage: str) -> Limiter:
         pool = make_pool(
             storage.replace("redis+unix:", "unix:"), answer=timeout, connecting=timeout
         )
-        storage, options = "redis://", {"connection_pool": pool, "key_prefix": KEYS}
+        storage, options = "redis://", {"connection_pool": pool, "key_prefix": LIMITER_KEY_PREFIX}
     return Limiter(
         visitor_network,
         app=app,

@@ -7,15 +7,15 @@ from flask import request
 
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.errors import ConfigurationError, NotAllowedNow
-from ppcfetch.tracking.watches.requests import Requests
+from ppcfetch.tracking.watches.requests import CheckRequests
 from web.http.visitor import services, site
 
 
-def requests() -> Requests:
+def check_service() -> CheckRequests:
     """Return the service that starts checks, configured for the current form or API request."""
     site_services, config = services(), site()
     is_api = request.blueprint == "api"
-    return Requests(
+    return CheckRequests(
         catalogue=site_services.catalogue,
         lists=site_services.lists,
         watches=site_services.watches,
@@ -37,7 +37,7 @@ def require_feature(feature: Feature) -> None:
         raise NotAllowedNow(reason)
 
 
-def ask_by_name(text: str, user_id: int) -> None:
+def queue_name_search(text: str, user_id: int) -> None:
     """Request the archive's suggestions for a name. Raises: InvalidName, NotAllowedNow."""
     require_feature(Feature.NAME_SEARCH)
     suggestions = services().suggestions

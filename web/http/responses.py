@@ -12,17 +12,20 @@ from collections.abc import Mapping
 import structlog
 from flask import Flask, Response, g, request
 
-from ppcfetch.infrastructure.counts import count, observe
+from ppcfetch.infrastructure.counts import count_metric, observe
 
-POLICY = (
+CONTENT_SECURITY_POLICY = (
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
     "form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 )
 YEAR_SECONDS = 365 * 24 * 60 * 60
-GIVEN_ID = re.compile(r"[0-9A-Za-z-]{8,64}")
+REQUEST_ID_PATTERN = re.compile(r"[0-9A-Za-z-]{8,64}")
 QUIET_PATHS = frozenset({"/livez", "/metrics", "/readyz"})
 SECRET_PATH = "/reports/"  # noqa: S105 - a shared report's secret token follows this prefix
-UNLISTED = {"Referrer-Policy": "no-referrer", "X-Robots-Tag": "noindex, nofollow, noarchive"}
+SECRET_PAGE_HEADERS = {
+    "Referrer-Policy": "no-referrer",
+    "X-Robots-Tag": "noindex, nofollow, noarchive",
+}
 COMPRESSED_TYPES = frozenset(
     {
         "application/atom+xml",
@@ -40,7 +43,7 @@ MIN_COMPRESSED_BYTES = 860
 def static_headers(*, https: bool) -> Mapping[str, str]:
     """Return the security headers for all responses, including static files and errors."""
     headers = {
-        "Content-Security-Policy": POLICY,
+        "Content-Security-Policy": CONTENT_SECURITY_POLICY,
         "X-Content-Type-Options": "nosniff",
         "Referrer-Policy": "same-origin",
         "Permissions-Policy": "camera=(), geolocation=(), microphone=(), payment=(), usb=()",
@@ -58,7 +61,7 @@ def request_id() -> str:
     identifier = g.get("request_id")
     if not isinstance(identifier, str):
         header = request.headers.get("X-Request-ID", "")
-        identifier = header if GIVEN_ID.fullmatch(header) else secrets.token_hex(8)
+        identifier = header if REQUEST_ID_PATTERN.fullmatch(header) else secrets.token_hex(8)
         g.request_id = identifier
     return identifier
 
@@ -78,7 +81,7 @@ def install(app: Flask, *, https: bool) -> None:
         _compress(response)
         response.headers.update(headers)
         if request.path.startswith(SECRET_PATH):
-            response.headers.update(UNLISTED)
+            response.headers.update(SECRET_PAGE_HEADERS)
         response.headers["X-Request-ID"] = request_id()
         _log(response)
         return response
@@ -105,7 +108,7 @@ def _log(response: Response) -> None:
     if request.path in QUIET_PATHS and response.status_code == 200:  # noqa: PLR2004 - HTTP's own number
         return
     seconds = time.monotonic() - g.get("started", time.monotonic())
-    count("http_requests", f"{response.status_code // 100}xx")
+    count_metric("http_requests", f"{response.status_code // 100}xx")
     observe("http_request_seconds", seconds)
     structlog.get_logger().info(
         "http.request",

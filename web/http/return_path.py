@@ -31,7 +31,7 @@ PATH_SAFE = "/:@!$&'()*+,;=~"
 QUERY_SAFE = PATH_SAFE + "%?[]"
 
 
-def here() -> str | None:
+def return_url() -> str | None:
     """Return the path and query string of the page to return to, or None if unknown or secret.
 
     This is normally the requested URL. It is `next` during sign-in, and the referrer for a form

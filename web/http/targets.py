@@ -13,7 +13,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_advertiser
 from ppcfetch.tracking.lists.roles import Role
 from ppcfetch.words import _
-from web.http.visitor import API
+from web.http.visitor import API_PREFIX
 
 ADVERTISERS = "/advertisers/"
 
@@ -34,7 +34,7 @@ def install(app: Flask) -> None:
 
 def is_about_advertiser() -> bool:
     """Return whether the request's path is under `/advertisers/`, on the site or in the API."""
-    return request.path.removeprefix(API.rstrip("/")).startswith(ADVERTISERS)
+    return request.path.removeprefix(API_PREFIX.rstrip("/")).startswith(ADVERTISERS)
 
 
 def target_of(name: str) -> DomainName:
@@ -42,7 +42,7 @@ def target_of(name: str) -> DomainName:
     return parse_advertiser(name) if is_about_advertiser() else DomainName.parse(name)
 
 
-def sent_role() -> Role:
+def submitted_role() -> Role:
     """Return the role, client or rival, that the form gives its domains. Raises: BadRequest."""
     if request.form.get("role") not in list(Role):
         raise BadRequest(_("A domain is either a client or a rival."))

@@ -14,7 +14,7 @@ from web.http.forms import (
     AUTHOR_FIELD,
     SAFE_METHODS,
     TOKEN_FIELD,
-    is_foreign,
+    is_cross_site,
     is_of_another_account,
     limit_form_size,
 )
@@ -48,7 +48,7 @@ def label_of(field: str) -> str | None:
 
 def is_long_form() -> bool:
     """Return whether the request is a form of this site whose text must not be lost."""
-    if request.method in SAFE_METHODS or is_api() or is_foreign(request):
+    if request.method in SAFE_METHODS or is_api() or is_cross_site(request):
         return False
     limit_form_size()
     try:

@@ -15,17 +15,17 @@ import structlog
 from flask import Flask, Response, current_app, g, request
 from werkzeug.datastructures import WWWAuthenticate
 from werkzeug.exceptions import Forbidden, Unauthorized
-from werkzeug.wrappers import Response as Answer
+from werkzeug.wrappers import Response as BaseResponse
 
 from ppcfetch.accounts.keys import KeyOwner
 from ppcfetch.accounts.sessions import Session
 from ppcfetch.accounts.users import User
-from ppcfetch.infrastructure.counts import FORWARDED, count
+from ppcfetch.infrastructure.counts import UNKNOWN_PROXY_METRIC, count_metric
 from ppcfetch.wiring.site import Services
 from web.config import SiteConfig
 
-SESSION = "session"
-API = "/api/v1/"
+SESSION_COOKIE = "session"
+API_PREFIX = "/api/v1/"
 """Under this path, only API keys authenticate, and errors are returned as JSON."""
 _CODE_ENTRY_TIMEOUT = timedelta(minutes=10)
 _USUAL_PORTS = {"", "80", "443", "8000"}
@@ -43,7 +43,7 @@ def site() -> SiteConfig:
     return config
 
 
-def cookie_name(name: str = SESSION, *, https: bool, under_prefix: bool = False) -> str:
+def cookie_name(name: str = SESSION_COOKIE, *, https: bool, under_prefix: bool = False) -> str:
     """Prefix a cookie's name on an https site, so that browsers reject an injected cookie.
 
     The stricter `__Host-` requires the cookie path `/`, so a site that is served under a path
@@ -59,7 +59,9 @@ def cookie(name: str) -> str:
     return request.cookies.get(_full_cookie_name(name), "")
 
 
-def set_cookie(response: Answer, name: str, value: str, length: timedelta | None = None) -> None:
+def set_cookie(
+    response: BaseResponse, name: str, value: str, length: timedelta | None = None
+) -> None:
     """Set an HttpOnly cookie that lasts for `length`, or by default until the browser is closed."""
     response.set_cookie(
         _full_cookie_name(name),
@@ -78,12 +80,12 @@ def session_token() -> str:
         return str(g.new_token)
     # Earlier releases put no port in the cookie's name. If the fallback picks up the token of
     # another site on this host, it simply matches no session.
-    return cookie(SESSION) or request.cookies.get(_prefixed_cookie_name(SESSION), "")
+    return cookie(SESSION_COOKIE) or request.cookies.get(_prefixed_cookie_name(SESSION_COOKIE), "")
 
 
 def is_api() -> bool:
     """Return whether the request is for the API."""
-    return request.path.startswith(API)
+    return request.path.startswith(API_PREFIX)
 
 
 def key_owner() -> KeyOwner | None:
@@ -107,7 +109,7 @@ def unauthorized(why: str) -> Unauthorized:
     return Unauthorized(why, www_authenticate=WWWAuthenticate("bearer"))
 
 
-def require_requests() -> User:
+def require_write_key() -> User:
     """Return the API key's user. Raises: Unauthorized without a key, Forbidden if read-only."""
     owner = key_owner()
     if owner is None:
@@ -165,7 +167,7 @@ def keep_private() -> None:
 
 
 def sign_in(
-    response: Answer, user: User, *, with_code: bool = False, method: str | None = None
+    response: BaseResponse, user: User, *, with_code: bool = False, method: str | None = None
 ) -> None:
     """Replace the browser's session with a new one for `user`.
 
@@ -174,23 +176,23 @@ def sign_in(
     _end_session()
     length = site().session_length
     token = services().sessions.begin(user.id, length, with_code=with_code, method=method)
-    set_cookie(response, SESSION, token, length)
+    set_cookie(response, SESSION_COOKIE, token, length)
     g.new_token, g.user = token, user  # for a page that is rendered after this
 
 
-def await_code(response: Answer, user: User) -> None:
+def await_code(response: BaseResponse, user: User) -> None:
     """Begin a short session that only allows submitting the second-factor code."""
     _end_session()
     token = services().sessions.begin(user.id, _CODE_ENTRY_TIMEOUT)
-    set_cookie(response, SESSION, token, _CODE_ENTRY_TIMEOUT)
+    set_cookie(response, SESSION_COOKIE, token, _CODE_ENTRY_TIMEOUT)
     g.new_token = token
 
 
-def sign_out(response: Answer) -> None:
+def sign_out(response: BaseResponse) -> None:
     """End the session, and delete the browser's cookie."""
     _end_session()
     g.new_token, g.user = "", None
-    set_cookie(response, SESSION, "", timedelta(0))
+    set_cookie(response, SESSION_COOKIE, "", timedelta(0))
 
 
 def install(app: Flask) -> None:
@@ -200,10 +202,10 @@ def install(app: Flask) -> None:
     @app.before_request
     def warn_of_unknown_proxy() -> None:
         if "X-Forwarded-For" in request.headers and not site().proxy_hops:
-            if not app.extensions.get(FORWARDED):
+            if not app.extensions.get(UNKNOWN_PROXY_METRIC):
                 structlog.get_logger().warning("proxy.unknown", set="PPCFETCH_PROXY_HOPS=1")
-            app.extensions[FORWARDED] = True
-            count(FORWARDED)
+            app.extensions[UNKNOWN_PROXY_METRIC] = True
+            count_metric(UNKNOWN_PROXY_METRIC)
 
     @app.after_request
     def set_cache_headers(response: Response) -> Response:

@@ -15,14 +15,14 @@ from xml.etree import ElementTree as ET
 
 from flask import Response, render_template, request, url_for
 
-from ppcfetch.catalogue.wordings import fold_ads
+from ppcfetch.catalogue.wordings import group_into_cards
 from ppcfetch.errors import NotFound
 from ppcfetch.reporting.inbox.watched import read_feed_events
 from ppcfetch.tracking.brands.news import BrandNews
-from ppcfetch.tracking.events.kinds import SHOWN, Kind
+from ppcfetch.tracking.events.kinds import MAX_AD_IDS, Kind
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.reading.feed import FeedEntry, read_addresses_until, read_feed_page
-from ppcfetch.tracking.news.reading.selection import Span, read_events
+from ppcfetch.tracking.news.reading.feed import FeedEntry, read_feed_page, read_url_id_cutoff
+from ppcfetch.tracking.news.reading.selection import EventFilter, read_events
 from ppcfetch.tracking.news.words.descriptions import describe
 from ppcfetch.tracking.watches.news import read_now
 from ppcfetch.words import _
@@ -32,15 +32,15 @@ from web.inbox.selection import whole_number
 from web.inbox.summary import count_more, count_warnings, history_address
 from web.pages import blueprint
 
-DOMAIN_DAYS, LIST_DAYS = timedelta(days=30), timedelta(days=7)
+DOMAIN_FEED_AGE, USER_FEED_AGE = timedelta(days=30), timedelta(days=7)
 """How far back a domain's feed and a user's feed look."""
-ADS = 12
+MAX_ENTRY_ADS = 12
 """The maximum number of distinct ads shown in an entry."""
 ATOM = "http://www.w3.org/2005/Atom"
 JSON_FEED = "https://jsonfeed.org/version/1.1"
-BEGINNING = datetime(2026, 1, 1, tzinfo=UTC)
+EMPTY_FEED_TIME = datetime(2026, 1, 1, tzinfo=UTC)
 """The fixed `updated` time of a feed without entries."""
-IDS = "http://ppcfetch.invalid"
+ENTRY_ID_PREFIX = "http://ppcfetch.invalid"
 """The prefix of entry IDs. It is a dummy URL, because the site's real URL may change."""
 _INVALID_XML_PATTERN = re.compile("[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 
@@ -54,13 +54,13 @@ class Feed:
     title: str
     page: str
     """The URL of the equivalent HTML page."""
-    items: Sequence["Item"]
+    items: Sequence["FeedItem"]
     next: str | None = None
     """The URL of the feed's next page."""
 
 
 @dataclass(frozen=True, slots=True)
-class Item:
+class FeedItem:
     """One entry of a feed."""
 
     address: str
@@ -79,7 +79,7 @@ def domain_feed(domain: str, kind: str) -> Response:
     name = target_of(domain)
     progress = services().catalogue.progress(name)  # raises if nobody has looked it up
     read = services().catalogue.read
-    events = read(read_events, [name], Span(known_after=read(read_now) - DOMAIN_DAYS))
+    events = read(read_events, [name], EventFilter(known_after=read(read_now) - DOMAIN_FEED_AGE))
     page = url_for("domains.show", domain=name.name, _external=True)
     heading = _("New ads by {}") if name.advertiser_id else _("New ads for {}")
     response = FORMATS[kind](
@@ -97,7 +97,7 @@ def watch_feed(feed: UUID, kind: str) -> Response:
     owner = services().visits.owner_of(feed)
     if owner is None:
         raise NotFound("there is no such feed")
-    events = services().catalogue.read(read_feed_events, owner, LIST_DAYS)
+    events = services().catalogue.read(read_feed_events, owner, USER_FEED_AGE)
     page = url_for("pages.home", _external=True)
     return FORMATS[kind](
         _build_feed(_("What is new on your domains"), page, events, with_domain=True)
@@ -107,7 +107,7 @@ def watch_feed(feed: UUID, kind: str) -> Response:
 def _build_feed(title: str, page_url: str, events: Sequence[Event], *, with_domain: bool) -> Feed:
     """Build the requested feed page. If more pages follow, a last entry counts their events."""
     page_number = whole_number(request.args.get("page")) or 1
-    feed_page = services().catalogue.read(read_feed_page, events, page_number, ads=SHOWN)
+    feed_page = services().catalogue.read(read_feed_page, events, page_number, ads=MAX_AD_IDS)
     items = [
         _brand_item(entry)
         if entry.events[0].kind is Kind.BRAND
@@ -122,7 +122,7 @@ def _build_feed(title: str, page_url: str, events: Sequence[Event], *, with_doma
     )
 
 
-def _check_item(entry: FeedEntry, *, with_domain: bool) -> Item:
+def _check_item(entry: FeedEntry, *, with_domain: bool) -> FeedItem:
     first = entry.events[0]
     lines = [describe(event, first.known_at) for event in entry.events]
     ads = {ad.ids: (ad, event) for event in entry.events for ad in event.shown}.values()
@@ -131,10 +131,10 @@ def _check_item(entry: FeedEntry, *, with_domain: bool) -> Item:
         lines=lines,
         more=count_more(entry.more) if entry.more else "",
         more_address=history_address(first.domain),
-        ads=fold_ads(ad for ad, _event in ads)[:ADS],
+        ads=group_into_cards(ad for ad, _event in ads)[:MAX_ENTRY_ADS],
         names={event.advertiser_id: event.advertiser for _ad, event in ads},
     )
-    return Item(
+    return FeedItem(
         address=url_for(
             "pages.fetch", domain=first.domain.name, fetch_id=first.fetch_id, _external=True
         ),
@@ -146,7 +146,7 @@ def _check_item(entry: FeedEntry, *, with_domain: bool) -> Item:
     )
 
 
-def _brand_item(entry: FeedEntry) -> Item:
+def _brand_item(entry: FeedEntry) -> FeedItem:
     findings = [event.finding for event in entry.events if isinstance(event.finding, BrandNews)]
     first, count = findings[0], len(findings) + entry.more
     summary = f"{first.label} {first.claim}" if count == 1 else _("{} findings").format(count)
@@ -156,7 +156,7 @@ def _brand_item(entry: FeedEntry) -> Item:
     if first.rival and first.quote:
         endpoint, title = "pages.ad", _("A rival names {}: {}")
         view_args = {"advertiser_id": first.target.name, "creative_id": first.quote.creative_id}
-    return Item(
+    return FeedItem(
         address=url_for(endpoint, **view_args, found=timestamp, _external=True),
         title=title.format(first.domain.unicode, summary),
         updated=first.found_at,
@@ -164,7 +164,7 @@ def _brand_item(entry: FeedEntry) -> Item:
     )
 
 
-def _overflow_item(events: Sequence[Event], *, with_domain: bool) -> Item:
+def _overflow_item(events: Sequence[Event], *, with_domain: bool) -> FeedItem:
     """Return the "N more events" entry. Its ID is per day, so feed readers show it once a day."""
     latest = max(event.known_at for event in events).astimezone(UTC)
     url = history_address(events[0].domain)
@@ -174,15 +174,17 @@ def _overflow_item(events: Sequence[Event], *, with_domain: bool) -> Item:
     title = ", ".join(filter(None, (count_more(len(events)), count_warnings(events))))
     html = render_template("inbox/feed_entry.html", lines=(), more=title, more_address=url, ads=())
     day = latest.replace(hour=0, minute=0, second=0, microsecond=0)
-    return Item(url, title, day, html, name=f"{IDS}{request.path}#more-{day:%Y%m%d}")
+    return FeedItem(
+        url, title, day, html, name=f"{ENTRY_ID_PREFIX}{request.path}#more-{day:%Y%m%d}"
+    )
 
 
-def _with_ids(feed: Feed) -> Iterator[tuple[str, Item]]:
+def _with_ids(feed: Feed) -> Iterator[tuple[str, FeedItem]]:
     """Yield (ID, entry) pairs. IDs are stable, so that feed readers show each entry only once.
 
     The timestamp distinguishes checks with the same number on two sites, or after a restore.
     """
-    legacy_until = services().catalogue.read(read_addresses_until)
+    legacy_until = services().catalogue.read(read_url_id_cutoff)
     for item in feed.items:
         if item.name:
             yield item.name, item
@@ -191,7 +193,7 @@ def _with_ids(feed: Feed) -> Iterator[tuple[str, Item]]:
             yield item.address, item
         else:
             path = item.address.removeprefix(request.root_url)
-            yield f"{IDS}/{path}#{_id_timestamp(item.updated)}", item
+            yield f"{ENTRY_ID_PREFIX}/{path}#{_id_timestamp(item.updated)}", item
 
 
 def _render_atom(feed: Feed) -> Response:
@@ -199,7 +201,9 @@ def _render_atom(feed: Feed) -> Response:
     _add_child(root, "id", request.base_url)
     _add_child(root, "title", feed.title)
     _add_child(
-        root, "updated", _rfc3339(max((item.updated for item in feed.items), default=BEGINNING))
+        root,
+        "updated",
+        _rfc3339(max((item.updated for item in feed.items), default=EMPTY_FEED_TIME)),
     )
     _add_child(_add_child(root, "author"), "name", "ppcfetch")
     _add_child(root, "link", rel="self", href=request.base_url, type="application/atom+xml")

@@ -10,33 +10,33 @@ from datetime import timedelta
 from flask import Flask, Response, g, request
 
 from ppcfetch.errors import Unavailable
-from ppcfetch.reporting.inbox.waiting import Waiting, read_waiting
+from ppcfetch.reporting.inbox.waiting import PendingDecisions, read_pending_decisions
 from web.http.forms import SAFE_METHODS
 from web.http.visitor import cookie, require_user, services, set_cookie
 
 COOKIE = "waiting"
-LIFE = timedelta(minutes=1)
+MENU_COOKIE_TTL = timedelta(minutes=1)
 _COOKIE_PATTERN = re.compile(r"([0-9]{1,9})\.([0-9]{1,9})")
 
 
-def count_waiting(rows: int = 0) -> Waiting:
+def count_waiting(rows: int = 0) -> PendingDecisions:
     """Query the pending reviews, with up to `rows` rows, and cache the counts for the menu."""
-    pending = services().catalogue.read(read_waiting, require_user().id, rows)
+    pending = services().catalogue.read(read_pending_decisions, require_user().id, rows)
     g.waiting = pending
     return pending
 
 
-def menu_counts() -> Waiting:
+def menu_counts() -> PendingDecisions:
     """Return the counts, from the cache if possible; zeros if the database is unavailable."""
     if "waiting" in g:
-        pending: Waiting = g.waiting
+        pending: PendingDecisions = g.waiting
         return pending
     if request.method in SAFE_METHODS and (match := _COOKIE_PATTERN.fullmatch(cookie(COOKIE))):
-        return Waiting(int(match[1]), int(match[2]))
+        return PendingDecisions(int(match[1]), int(match[2]))
     try:
         return count_waiting()
     except Unavailable:
-        return Waiting(0, 0)
+        return PendingDecisions(0, 0)
 
 
 def install(app: Flask) -> None:
@@ -46,7 +46,7 @@ def install(app: Flask) -> None:
     @app.after_request
     def update_cookie(response: Response) -> Response:
         if "waiting" in g:
-            set_cookie(response, COOKIE, f"{g.waiting.count}.{g.waiting.suspects}", LIFE)
+            set_cookie(response, COOKIE, f"{g.waiting.count}.{g.waiting.suspects}", MENU_COOKIE_TTL)
         elif request.method not in SAFE_METHODS and cookie(COOKIE):
             set_cookie(response, COOKIE, "", timedelta(0))
         return response

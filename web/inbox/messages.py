@@ -12,32 +12,32 @@ from zoneinfo import ZoneInfo
 
 from babel.dates import format_datetime
 from flask import Blueprint, make_response, redirect, render_template, request, url_for
-from werkzeug.wrappers import Response as Answer
+from werkzeug.wrappers import Response
 
 from ppcfetch.catalogue.words import public_error
 from ppcfetch.errors import UNEXPECTED, NotAllowedNow
 from ppcfetch.reporting.messages.chat import Service, service_of
 from ppcfetch.reporting.messages.rhythm import Rhythm, is_time_zone, time_zones
 from ppcfetch.reporting.messages.subscriptions import (
-    DAYS,
-    Choice,
+    WEEKDAY_NAMES,
     Subscription,
+    SubscriptionOptions,
     Subscriptions,
     describe_rhythm,
 )
-from ppcfetch.reporting.messages.webhook import masked
+from ppcfetch.reporting.messages.webhook import mask_webhook_url
 from ppcfetch.words import LOCALE, _
-from web.http.notes import Note, leave_note
+from web.http.notes import FlashMessage, set_flash
 from web.http.visitor import require_user, services, site
 from web.rendering.formatting import safe_path
 
-TIMES = {
+SCHEDULE_LABELS = {
     Rhythm.AT_ONCE.value: _("Soon after a check has found something"),
     Rhythm.DAILY.value: _("Every day"),
-    **{str(number): _("Every {}").format(day) for number, day in enumerate(DAYS, start=1)},
+    **{str(number): _("Every {}").format(day) for number, day in enumerate(WEEKDAY_NAMES, start=1)},
 }
 """The labels of the form's `time` field, by value: "at once", "daily" or a weekday's number."""
-AREAS = (
+TIME_ZONE_AREAS = (
     "Africa",
     "America",
     "Antarctica",
@@ -63,13 +63,13 @@ blueprint = Blueprint("messages", __name__, url_prefix="/messages")
 
 
 @blueprint.get("")
-def show() -> Answer:
+def show() -> Response:
     """List the user's subscriptions, with forms to change them and to add one."""
     return _settings_page()
 
 
 @blueprint.post("")
-def add() -> Answer:
+def add() -> Response:
     """Add a subscription. The secret of a webhook is shown only in this response.
 
     A weekly e-mail has a table of running ads, so by default it is sent even without news.
@@ -91,35 +91,35 @@ def add() -> Answer:
 
 
 @blueprint.post("/<int:number>/change")
-def change(number: int) -> Answer:
+def change(number: int) -> Response:
     """Change a subscription's domain list and schedule."""
     _subscriptions().change(require_user().id, number, _parse_options())
     return _redirect_with(_("Saved."))
 
 
 @blueprint.post("/<int:number>/pause")
-def pause(number: int) -> Answer:
+def pause(number: int) -> Response:
     """Stop a subscription until it is resumed."""
     _subscriptions().pause(require_user().id, number)
     return _redirect_with(_("Paused. What is new in the meantime is sent when you resume."))
 
 
 @blueprint.post("/<int:number>/resume")
-def resume(number: int) -> Answer:
+def resume(number: int) -> Response:
     """Resume a paused subscription."""
     _subscriptions().resume(require_user().id, number)
     return _redirect_with(_("Resumed."))
 
 
 @blueprint.post("/<int:number>/delete")
-def delete(number: int) -> Answer:
+def delete(number: int) -> Response:
     """Delete a subscription."""
     _subscriptions().delete(require_user().id, number)
     return _redirect_with(_("Deleted."))
 
 
 @blueprint.post("/<int:number>/test")
-def test(number: int) -> Answer:
+def test(number: int) -> Response:
     """Queue a test notification."""
     _subscriptions().test(require_user().id, number)
     return _redirect_with(
@@ -128,20 +128,20 @@ def test(number: int) -> Answer:
 
 
 @blueprint.post("/time-zone")
-def set_time_zone() -> Answer:
+def set_time_zone() -> Response:
     """Save the user's time zone."""
     _subscriptions().set_time_zone(require_user().id, request.form.get("zone", ""))
     return _redirect_with(_("Saved."))
 
 
 @blueprint.get("/stop/<token>")
-def ask_stop(token: str) -> Answer:
+def ask_stop(token: str) -> Response:
     """Ask for confirmation before unsubscribing, because mail clients may prefetch links."""
     return _stop_page(token)
 
 
 @blueprint.post("/stop/<token>")
-def stop(token: str) -> Answer:
+def stop(token: str) -> Response:
     """Unsubscribe, from the confirmation page or by a mail client's one-click POST (RFC 8058)."""
     _subscriptions().stop(token)
     return _stop_page(token)
@@ -153,12 +153,12 @@ def problem_of(subscription: Subscription) -> str:
     return public_error(problem) if _INTERNAL_ERROR_PATTERN.match(problem) else problem
 
 
-def _stop_page(token: str) -> Answer:
+def _stop_page(token: str) -> Response:
     stopped = _subscriptions().is_stopped(token)
     return make_response(render_template("inbox/stop_messages.html", token=token, stopped=stopped))
 
 
-def _settings_page(problem: str | None = None, secret: str | None = None) -> Answer:
+def _settings_page(problem: str | None = None, secret: str | None = None) -> Response:
     """Render the settings page. With a `problem`, refill the form and respond with status 422."""
     user, store = require_user().id, _subscriptions()
     zone = store.time_zone_of(user)
@@ -169,10 +169,10 @@ def _settings_page(problem: str | None = None, secret: str | None = None) -> Ans
         lists=store.lists_of(user),
         describe_rhythm=describe_rhythm,
         chosen_time=_time_field_value,
-        masked=masked,
+        masked=mask_webhook_url,
         service=lambda address: SERVICES.get(service_of(address)),
         problem_of=problem_of,
-        times=TIMES,
+        times=SCHEDULE_LABELS,
         hours=range(HOURS),
         zone=zone,
         zones=_zone_choices(zone),
@@ -185,26 +185,26 @@ def _settings_page(problem: str | None = None, secret: str | None = None) -> Ans
     return make_response(page, HTTPStatus.UNPROCESSABLE_ENTITY if problem else HTTPStatus.OK)
 
 
-def _parse_options() -> Choice:
+def _parse_options() -> SubscriptionOptions:
     """Parse the subscription form. Invalid values fall back to the defaults."""
-    time, defaults = request.form.get("time", ""), Choice()
+    time, defaults = request.form.get("time", ""), SubscriptionOptions()
     rhythm = next((option for option in Rhythm if option == time), Rhythm.WEEKLY)
     hour = request.form.get("hour", defaults.hour, type=int)
-    return Choice(
+    return SubscriptionOptions(
         list_id=request.form.get("list", type=int),
         rhythm=rhythm,
-        weekday=int(time) if time in TIMES and time.isdecimal() else defaults.weekday,
+        weekday=int(time) if time in SCHEDULE_LABELS and time.isdecimal() else defaults.weekday,
         hour=hour if hour in range(HOURS) else defaults.hour,
         even_if_nothing="even_if_nothing" in request.form,
     )
 
 
-def _time_field_value(choice: Choice) -> str:
+def _time_field_value(choice: SubscriptionOptions) -> str:
     return str(choice.weekday) if choice.rhythm is Rhythm.WEEKLY else choice.rhythm
 
 
 def _zone_choices(current: str) -> Sequence[str]:
-    zones = ["UTC", *(name for name in time_zones() if name.startswith(AREAS))]
+    zones = ["UTC", *(name for name in time_zones() if name.startswith(TIME_ZONE_AREAS))]
     return zones if current in zones else [current, *zones]
 
 
@@ -213,12 +213,12 @@ def _format_local_time(moment: datetime, zone: str) -> str:
     return format_datetime(moment, "EEE d MMM, HH:mm", tzinfo=tzinfo, locale=LOCALE)
 
 
-def _redirect_with(confirmation: str) -> Answer:
+def _redirect_with(confirmation: str) -> Response:
     """Redirect to the form's `next` page or the settings page, with a flash message."""
     response = redirect(
         safe_path(request.form.get("next"), url_for("messages.show")), HTTPStatus.SEE_OTHER
     )
-    leave_note(response, Note(confirmation))
+    set_flash(response, FlashMessage(confirmation))
     return response
 
 

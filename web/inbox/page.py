@@ -11,16 +11,16 @@ from functools import cache, partial
 from babel.dates import format_date
 from flask import render_template, request, url_for
 
-from ppcfetch.activity.acts import FALLS
+from ppcfetch.activity.acts import FALL_KINDS
 from ppcfetch.catalogue.titles import read_titles
-from ppcfetch.catalogue.wordings import changes
+from ppcfetch.catalogue.wordings import diff_words
 from ppcfetch.catalogue.words import count_targets
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.postgres.budget import pages_read
 from ppcfetch.reporting.inbox import decisions
-from ppcfetch.reporting.inbox.followed import Scope, read_domains, read_scope
-from ppcfetch.reporting.inbox.news import InboxNews, Selection, bound_unread, read_inbox_news
+from ppcfetch.reporting.inbox.followed import FollowedDomains, read_domains, read_followed_domains
+from ppcfetch.reporting.inbox.news import InboxNews, NewsSelection, bound_unread, read_inbox_news
 from ppcfetch.reporting.messages.subscriptions import describe_rhythm
 from ppcfetch.tracking.brands.alerts import read_full_alerts
 from ppcfetch.tracking.lateness.late_reasons import explain_late
@@ -29,15 +29,15 @@ from ppcfetch.tracking.lateness.stoppages import read_stoppages
 from ppcfetch.tracking.lists.grouping import read_checked_lists
 from ppcfetch.tracking.lists.roles import read_rivals
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.rows.ranking import group, is_routine, is_update, set_aside
+from ppcfetch.tracking.news.rows.ranking import group_events, is_routine, is_update, split_minor
 from ppcfetch.tracking.news.words.descriptions import name_day, since_tracking_began
-from ppcfetch.tracking.news.words.move_words import tell_opening
+from ppcfetch.tracking.news.words.move_words import opening_sentence
 from ppcfetch.tracking.news.words.sentences import count_rows, describe_row
 from ppcfetch.tracking.shares.share import DAY
 from ppcfetch.tracking.shares.watch_cost import read_growth
 from ppcfetch.tracking.watches.news import read_now
 from ppcfetch.tracking.watches.visits import Visit
-from ppcfetch.tracking.watches.watch_list import read_look_ups, read_since
+from ppcfetch.tracking.watches.watch_list import read_look_ups, read_news_start
 from ppcfetch.tracking.watches.watches import MAX_WATCHES
 from ppcfetch.words import LOCALE, _
 from web.deciding import rows
@@ -46,14 +46,14 @@ from web.inbox.menu import count_waiting
 from web.inbox.messages import problem_of
 from web.inbox.rivals import read_busiest_rows
 from web.inbox.selection import chosen_day, selection_of
-from web.inbox.summary import choices, count_new_ads, count_warnings, title_of
-from web.rendering.agreements import open_questions
+from web.inbox.summary import count_new_ads, count_warnings, start_day_choices, title_of
+from web.rendering.agreements import checks_awaiting_consent
 
-DECISIONS = 2
+INBOX_REVIEW_ROWS = 2
 """The number of companies to review that are shown beside the news."""
-WATCHED, MORE_WATCHED = 10, 500
+WATCH_ROWS, EXPANDED_WATCH_ROWS = 10, 500
 """How many watched domains are listed, normally and in the expanded section."""
-AT_ONCE = 20
+MAX_FORM_DOMAINS = 20
 """The maximum number of domains in one form submission."""
 _MAX_NEWLY_TRACKED = 5
 """How many domains are listed with the day on which their tracking began."""
@@ -62,21 +62,23 @@ _MAX_NEWLY_TRACKED = 5
 def show() -> str:
     """Render the inbox. Viewing it does not mark anything as read."""
     expanded = request.args.get("all")
-    waiting = count_waiting(decisions.PAGE if expanded == "decisions" else DECISIONS)
+    waiting = count_waiting(
+        decisions.REVIEW_PAGE_SIZE if expanded == "decisions" else INBOX_REVIEW_ROWS
+    )
     # The page's script is reloading only the review rows.
-    if rows.is_in_place():
+    if rows.is_htmx_request():
         return render_template("inbox/update.html", waiting=waiting, whole=expanded, is_update=True)
     user, read = require_user().id, services().catalogue.read
     visit = _record_visit(user)
-    selection, since, now = selection_of(visit), since_of(visit), read(read_now)
+    selection, since, now = selection_of(visit), news_start_time(visit), read(read_now)
     chosen_list = services().lists.get(selection.list_id, user) if selection.list_id else None
-    followed = read(read_scope, user, since, now - site().stale_window)
+    followed = read(read_followed_domains, user, since, now - site().stale_window)
     if _selects_unread(selection) and "count" not in request.args:
         selection = read(bound_unread, user, followed.domains, selection, since=since)
     news = read(read_inbox_news, user, followed.domains, selection)
     table_domains = read(read_domains, user, chosen_list.id) if chosen_list else followed.domains
     shows_table = selection.page == 1 and expanded != "decisions"
-    watch_limit = MORE_WATCHED if expanded == "watched" else WATCHED
+    watch_limit = EXPANDED_WATCH_ROWS if expanded == "watched" else WATCH_ROWS
     watched = services().watches.of(user, watch_limit + 1)
     watched_lists = read(read_checked_lists, user, watch_limit + 1)
     look_ups = read(read_look_ups, user)
@@ -91,7 +93,7 @@ def show() -> str:
         for item in items
     ]
     # Large domains whose first check waits for the user to agree to its cost.
-    questions = open_questions()
+    questions = checks_awaiting_consent()
     need_consent = [check.domain for check in questions.checks] if questions else []
     explanations = read(explain_late, user, late_watches) if late_watches else ()
     late_notes = [note for note in explanations if not note.interval]
@@ -135,28 +137,28 @@ def show() -> str:
         schedule=interval,
         examples=[DomainName(example) for example in site().examples],
         title=_title(selection, since, now),
-        choices=choices(since, visit.before, now),
+        choices=start_day_choices(since, visit.before, now),
         **_news_context(news, followed, selection, now),
     )
 
 
-def since_of(visit: Visit) -> datetime:
+def news_start_time(visit: Visit) -> datetime:
     """Return when the news starts: at `?since=`, else when last marked as read, else a week ago."""
-    return services().catalogue.read(read_since, chosen_day(), visit.before)
+    return services().catalogue.read(read_news_start, chosen_day(), visit.before)
 
 
-def _title(selection: Selection, since: datetime, now: datetime) -> str:
+def _title(selection: NewsSelection, since: datetime, now: datetime) -> str:
     if selection.span.first_day:
         return _("New since {}").format(name_day(selection.span.first_day, archive_day(now)))
     return _("What was new") if "after" in request.args else title_of(since, now)
 
 
-def _selects_unread(selection: Selection) -> bool:
+def _selects_unread(selection: NewsSelection) -> bool:
     return not selection.span.first_day and "after" not in request.args
 
 
 def _news_context(
-    news: InboxNews, followed: Scope, selection: Selection, now: datetime
+    news: InboxNews, followed: FollowedDomains, selection: NewsSelection, now: datetime
 ) -> dict[str, object]:
     """Return the template variables of the news section."""
     unchecked, is_all_lists = followed.unchecked_names, selection.list_id is None
@@ -171,7 +173,7 @@ def _news_context(
         "list": selection.list_id,
         "count": "all" if "count" in request.args else None,
     }
-    began = group(news.began[:_MAX_NEWLY_TRACKED], lambda event: event.day)
+    began = group_events(news.began[:_MAX_NEWLY_TRACKED], lambda event: event.day)
     return {
         "here_with": lambda **overrides: url_for("pages.home", **url_args | overrides),
         "file": url_for("watch_list.download", since=first_day),
@@ -183,9 +185,9 @@ def _news_context(
             since_tracking_began(day, archive_day(now)): events for day, events in began.items()
         },
         "more_began": len(news.began[_MAX_NEWLY_TRACKED:]),
-        "outdated": [domain for domain in unchecked if domain not in requested][:AT_ONCE],
-        "opening": tell_opening(news.opening, news.events),
-        "set_aside": set_aside,
+        "outdated": [domain for domain in unchecked if domain not in requested][:MAX_FORM_DOMAINS],
+        "opening": opening_sentence(news.opening, news.events),
+        "set_aside": split_minor,
         "describe": describe_row,
         "count_rows": count_rows,
         "updates": sum(map(is_update, news.events)),
@@ -193,17 +195,17 @@ def _news_context(
         "noticed_on": partial(_noticed_on, selection),
         "routine_of": lambda events: list(filter(is_routine, events)),
         "count_warnings": count_warnings,
-        "changes": changes,
+        "changes": diff_words,
         "count_targets": count_targets,
     }
 
 
-def _noticed_on(selection: Selection, event: Event) -> date | None:
+def _noticed_on(selection: NewsSelection, event: Event) -> date | None:
     """Return the day on which a stop or cutback was detected, often weeks after it happened.
 
     Return None for other events, and if the user has selected news by date.
     """
-    is_late = event.kind in FALLS and not selection.span.first_day
+    is_late = event.kind in FALL_KINDS and not selection.span.first_day
     return archive_day(event.known_at) if is_late else None
 
 

@@ -14,7 +14,7 @@ from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.inbox.busiest import read_busiest_with_version
 from ppcfetch.reporting.reports.facts import read_facts_of_busiest
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.tracking.lateness.lateness import read_slowed_intervals
 from ppcfetch.words import _, duration
 from web.domain_page.cache import page_cache
@@ -80,7 +80,7 @@ def _render(
     today: date,
 ) -> str:
     read = services().catalogue.read
-    facts = read(read_facts_of_busiest, busiest, Period.until(today), viewer, most=_MAX_ROWS)
+    facts = read(read_facts_of_busiest, busiest, ReportPeriod.until(today), viewer, most=_MAX_ROWS)
     side_by_side = get_template_attribute("parts/rivals.html", "side_by_side")
     shown = {**show_side_by_side(facts, today, today), **dict.fromkeys(uncharted)}
     names = read(read_brand_names, [*shown])

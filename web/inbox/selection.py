@@ -6,9 +6,9 @@ from datetime import date
 
 from flask import request
 
-from ppcfetch.catalogue.figures import RECENT
-from ppcfetch.reporting.inbox.news import Selection
-from ppcfetch.tracking.news.reading.selection import Span
+from ppcfetch.catalogue.figures import RECENT_PERIOD
+from ppcfetch.reporting.inbox.news import NewsSelection
+from ppcfetch.tracking.news.reading.selection import EventFilter
 from ppcfetch.tracking.watches.news import read_now
 from ppcfetch.tracking.watches.visits import Visit
 from web.http.visitor import services
@@ -16,19 +16,19 @@ from web.http.visitor import services
 _MAX_DIGITS = 18
 
 
-def selection_of(visit: Visit) -> Selection:
+def selection_of(visit: Visit) -> NewsSelection:
     """Return the news that the URL selects, by default the unread news. Ignore invalid values.
 
     `since` is a date. It overrides `after` and `until`, which are events' serial numbers.
     """
     if day := chosen_day():
-        span = Span(first_day=day)
+        span = EventFilter(first_day=day)
     else:
         after = whole_number(request.args.get("after"))
-        span = _unread_span(visit) if after is None else Span(after=after)
+        span = _unread_span(visit) if after is None else EventFilter(after=after)
         span = replace(span, until=whole_number(request.args.get("until")))
     page = whole_number(request.args.get("page")) or 1
-    return Selection(span, whole_number(request.args.get("list")), page)
+    return NewsSelection(span, whole_number(request.args.get("list")), page)
 
 
 def chosen_day() -> date | None:
@@ -44,7 +44,9 @@ def whole_number(text: str | None) -> int | None:
     return int(text) if text and is_number else None
 
 
-def _unread_span(visit: Visit) -> Span:
+def _unread_span(visit: Visit) -> EventFilter:
     if visit.seen_position is not None:
-        return Span(after=visit.seen_position)
-    return Span(known_after=visit.before or services().catalogue.read(read_now) - RECENT)
+        return EventFilter(after=visit.seen_position)
+    return EventFilter(
+        known_after=visit.before or services().catalogue.read(read_now) - RECENT_PERIOD
+    )

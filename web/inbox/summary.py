@@ -8,12 +8,11 @@ from flask import url_for
 from ppcfetch.catalogue.words import count_targets
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.inbox.watched import Watched
+from ppcfetch.reporting.inbox.watched import WatchedDomainNews
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.rows.ranking import is_warning
 from ppcfetch.tracking.news.words.descriptions import describe, name_day
-from ppcfetch.tracking.watches.news import failing
-from ppcfetch.tracking.watches.news import since as since_day
+from ppcfetch.tracking.watches.news import describe_failing, format_past_day
 from ppcfetch.words import _, number, plural
 
 DAY = timedelta(days=1)
@@ -23,10 +22,12 @@ def title_of(since: datetime, now: datetime) -> str:
     """Return the heading "New since ...", with a day, or with a time if `since` is today."""
     if since.date() == now.date() and since != _midnight(now.date()):
         return _("New since {} UTC").format(f"{since:%H:%M}")
-    return _("New since {}").format(since_day(since, now))
+    return _("New since {}").format(format_past_day(since, now))
 
 
-def choices(since: datetime, before: datetime | None, now: datetime) -> Mapping[str, date | None]:
+def start_day_choices(
+    since: datetime, before: datetime | None, now: datetime
+) -> Mapping[str, date | None]:
     """Return alternative start days for the news by label: Monday, the 1st, and 30 days ago.
 
     `before` is when the user last read the news. That option has the value None.
@@ -63,14 +64,14 @@ def count_new_ads(events: Sequence[Event], followed: int | None) -> str:
     return _("{} on {} of your {} domains").format(ads, number(len(targets)), number(followed))
 
 
-def sentences_of(watched: Watched, now: datetime) -> Sequence[str]:
+def sentences_of(watched: WatchedDomainNews, now: datetime) -> Sequence[str]:
     """Return a sentence per event of a domain, then a link to omitted events and any failure."""
     status = watched.status
     sentences = [str(describe(event, now)) for event in watched.events]
     if watched.more:
         sentences.append(f"{count_more(watched.more)}: {history_address(status.domain)}")
     if status.failing_since:
-        sentences.append(failing(status.failing_since, now))
+        sentences.append(describe_failing(status.failing_since, now))
     return sentences
 
 

@@ -12,24 +12,24 @@ from http import HTTPStatus
 from io import StringIO
 
 from flask import Blueprint, Response, abort, redirect, request, url_for
-from werkzeug.wrappers import Response as Answer
+from werkzeug.wrappers import Response as BaseResponse
 
-from ppcfetch.catalogue.export import harmless
+from ppcfetch.catalogue.export import escape_csv_cell
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import InvalidDomain, NotAllowedNow
-from ppcfetch.reporting.inbox.watched import Watched, read_news_page
+from ppcfetch.reporting.inbox.watched import WatchedDomainNews, read_news_page
 from ppcfetch.words import _, number
 from web.domain_page.download import BYTE_ORDER_MARK
-from web.http.notes import Note, leave_note
-from web.http.requests import requests
-from web.http.targets import sent_role
+from web.http.notes import FlashMessage, set_flash
+from web.http.requests import check_service
+from web.http.targets import submitted_role
 from web.http.visitor import require_user, services
 from web.inbox import page as inbox
 from web.inbox.selection import selection_of, whole_number
 from web.inbox.summary import sentences_of
-from web.rendering.agreements import agree_as_sent
+from web.rendering.agreements import record_form_consent
 from web.rendering.costs import cost_of_watch
 
 COLUMNS = (
@@ -53,12 +53,12 @@ def download() -> Response:
     """Return a CSV file with the news and ad counts of each followed domain."""
     user = require_user()
     visit = services().visits.read(user.id)
-    since = inbox.since_of(visit)
+    since = inbox.news_start_time(visit)
     news = services().catalogue.read(read_news_page, user.id, selection_of(visit), since)
     file = StringIO()
     writer = csv.writer(file, lineterminator="\n")
     writer.writerow(COLUMNS)
-    writer.writerows(map(harmless, _csv_row(watched, news.now)) for watched in news.domains)
+    writer.writerows(map(escape_csv_cell, _csv_row(watched, news.now)) for watched in news.domains)
     response = Response(BYTE_ORDER_MARK + file.getvalue().encode(), mimetype="text/csv")
     filename = f"watchlist-since-{since:%Y-%m-%d}.csv"
     response.headers["Content-Disposition"] = f"attachment; filename={filename}"
@@ -66,28 +66,30 @@ def download() -> Response:
 
 
 @blueprint.post("/watch")
-def add() -> Answer:
+def add() -> BaseResponse:
     """Watch the submitted domains and check the outdated ones. An invalid domain rejects all."""
     response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
-    domains, role = _domains_in_form(), sent_role() if "role" in request.form else None
+    domains, role = _domains_in_form(), submitted_role() if "role" in request.form else None
     cost = cost_of_watch(domains)
-    refusal = requests().watch(domains, require_user().id, role)
+    refusal = check_service().watch(domains, require_user().id, role)
     outcome = refusal or _("Added. Outdated ones are being checked in the background.")
-    leave_note(response, Note(f"{outcome} {cost}".strip()))
+    set_flash(response, FlashMessage(f"{outcome} {cost}".strip()))
     return response
 
 
 @blueprint.post("/watch/agree")
-def agree() -> Answer:
+def agree() -> BaseResponse:
     """Record the user's consent to the cost of the first checks, as shown in the inbox."""
-    agree_as_sent()
+    record_form_consent()
     response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
-    leave_note(response, Note(_("Agreed. What fits your share is read now, the cheapest first.")))
+    set_flash(
+        response, FlashMessage(_("Agreed. What fits your share is read now, the cheapest first."))
+    )
     return response
 
 
 @blueprint.post("/watch/read")
-def mark_read() -> Answer:
+def mark_read() -> BaseResponse:
     """Mark news as read up to `position`, the newest event when the inbox was rendered."""
     user_id, position = require_user().id, whole_number(request.form.get("position"))
     if position is None:
@@ -95,30 +97,30 @@ def mark_read() -> Answer:
     visit = services().visits.read(user_id)
     services().visits.mark_read(user_id, position)
     response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
-    reread_url = url_for("pages.home", since=archive_day(inbox.since_of(visit)))
+    reread_url = url_for("pages.home", since=archive_day(inbox.news_start_time(visit)))
     if visit.seen_position is not None:
         reread_url = url_for("pages.home", after=visit.seen_position, until=position)
-    leave_note(response, Note(_("Marked as read."), reread_url))
+    set_flash(response, FlashMessage(_("Marked as read."), reread_url))
     return response
 
 
 @blueprint.post("/watch/checks")
-def check() -> Answer:
+def check() -> BaseResponse:
     """Request checks of the submitted domains that are outdated."""
-    requests().check_outdated(_domains_in_form(), require_user().id)
+    check_service().check_outdated(_domains_in_form(), require_user().id)
     response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
-    leave_note(response, Note(_("They are being checked, ahead of background work.")))
+    set_flash(response, FlashMessage(_("They are being checked, ahead of background work.")))
     return response
 
 
 @blueprint.post("/watch/feed")
-def renew_feed() -> Answer:
+def renew_feed() -> BaseResponse:
     """Replace the secret URL of the user's feed, in case it has leaked."""
     services().visits.renew_feed(require_user().id)
     return redirect(url_for("pages.home", _anchor="feed"), HTTPStatus.SEE_OTHER)
 
 
-def _csv_row(watched: Watched, now: datetime) -> Sequence[object]:
+def _csv_row(watched: WatchedDomainNews, now: datetime) -> Sequence[object]:
     status = watched.status
     first, *others = sentences_of(watched, now) or [""]
     # Leave counts blank where a zero could just mean that checks are missing or failing.
@@ -143,8 +145,8 @@ def _domains_in_form() -> Sequence[DomainName]:
     domains = list(dict.fromkeys(map(parse_target, entries)))
     if not domains:
         raise InvalidDomain(_("Type a domain, such as example.com."))
-    if len(domains) > inbox.AT_ONCE:
+    if len(domains) > inbox.MAX_FORM_DOMAINS:
         raise NotAllowedNow(
-            _("Please enter at most {} domains at once.").format(number(inbox.AT_ONCE))
+            _("Please enter at most {} domains at once.").format(number(inbox.MAX_FORM_DOMAINS))
         )
     return domains

@@ -10,19 +10,19 @@ from math import ceil
 from zlib import crc32
 
 from ppcfetch.archive.pace import Pace
-from ppcfetch.catalogue.backlog import Backlog, describe
+from ppcfetch.catalogue.backlog import Backlog, describe_ad_backlog
 from ppcfetch.tracking.lists.choice import Tab
 from ppcfetch.tracking.lists.rows import ListRows
 from ppcfetch.tracking.lists.table import Totals, totals_of
-from ppcfetch.words import _, ago, number, plural, roughly
+from ppcfetch.words import _, ago, number, plural, rough_duration
 from web.rendering.costs import describe_hourly_limit, describe_shortfall
 
 MIN_ENDED = 5
 """The time left is estimated only once this many checks have ended recently."""
 FASTER, SLOWER = 0.8, 1.4
 """These factors turn the estimated time left into a range."""
-HOUR = 60
-STEP = 5
+MINUTES_PER_HOUR = 60
+ROUNDING_MINUTES = 5
 """Longer estimates are rounded to a multiple of this many minutes."""
 _EMPTY_BACKLOG = Backlog()
 
@@ -54,7 +54,7 @@ class ListBar:
         return f"{self.total}.{self.done}.{self.read}.{self.failed}.{crc32(self.detail.encode())}"
 
 
-def bar_of(
+def build_list_bar(
     found: ListRows | Totals,
     window: timedelta,
     backlog: Backlog = _EMPTY_BACKLOG,
@@ -89,7 +89,7 @@ def bar_of(
         template = _("Done in about {}.")
         if unchecked:  # The size of an unchecked domain is unknown.
             template = _("Done in about {}, or later if the remaining domains are large.")
-        eta = template.format(roughly(forecast)) if forecast else left_of(totals)
+        eta = template.format(rough_duration(forecast)) if forecast else describe_list_eta(totals)
         # Drop or replace the estimate if checks wait, the quota is short, or requests halt.
         eta = eta if forecast or not waiting else ""
         eta = describe_shortfall(pace.quota if pace else None, max(requests, running)) or eta
@@ -99,7 +99,7 @@ def bar_of(
     elif totals.oldest and totals.now and not unchecked:
         details = [_("The oldest check ended {}.").format(ago(totals.oldest, totals.now))]
     if not running and (backlog or backlog.words):  # Show only one estimate at a time.
-        details.append(describe(backlog))
+        details.append(describe_ad_backlog(backlog))
     return ListBar(
         headline,
         " ".join(filter(None, [waiting, *details])),
@@ -112,7 +112,7 @@ def bar_of(
     )
 
 
-def left_of(found: ListRows | Totals) -> str:
+def describe_list_eta(found: ListRows | Totals) -> str:
     """Describe the time left at the recent rate, as in "About 5–15 min left."; "" if unknown."""
     totals = totals_of(found) if isinstance(found, ListRows) else found
     if totals.ended < MIN_ENDED or not (totals.now and totals.ended_since):
@@ -122,10 +122,15 @@ def left_of(found: ListRows | Totals) -> str:
     low, high = minutes * FASTER, minutes * SLOWER
     if high <= 2:  # noqa: PLR2004 - a sentence, not a rule
         return _("Less than 2 min left.")
-    if low >= 2 * HOUR:
-        return _("About {}–{} h left.").format(int(low / HOUR), ceil(high / HOUR))
-    if high > 2 * STEP:
-        low, high = low // STEP * STEP, ceil(high / STEP) * STEP
+    if low >= 2 * MINUTES_PER_HOUR:
+        return _("About {}–{} h left.").format(
+            int(low / MINUTES_PER_HOUR), ceil(high / MINUTES_PER_HOUR)
+        )
+    if high > 2 * ROUNDING_MINUTES:
+        low, high = (
+            low // ROUNDING_MINUTES * ROUNDING_MINUTES,
+            ceil(high / ROUNDING_MINUTES) * ROUNDING_MINUTES,
+        )
     return _("About {}–{} min left.").format(max(1, int(low)), ceil(high))
 
 

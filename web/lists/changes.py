@@ -7,16 +7,16 @@ from datetime import timedelta
 from http import HTTPStatus
 
 from flask import redirect, request, url_for
-from werkzeug.wrappers import Response as Answer
+from werkzeug.wrappers import Response
 
 from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest
 from ppcfetch.words import _, plural
-from web.http.notes import Note, leave_note
-from web.http.requests import requests
+from web.http.notes import FlashMessage, set_flash
+from web.http.requests import check_service
 from web.http.visitor import require_user, services
 from web.lists import blueprint
-from web.lists.draft import sent_domains
-from web.rendering.agreements import agree_as_sent
+from web.lists.draft import submitted_draft
+from web.rendering.agreements import record_form_consent
 
 REFRESHES = {"": None, "daily": timedelta(days=1), "weekly": timedelta(days=7)}
 """Maps the form's `refresh` value to the interval between a list's automatic checks."""
@@ -24,23 +24,25 @@ REFRESHES = {"": None, "daily": timedelta(days=1), "weekly": timedelta(days=7)}
 SHARED = _("Everybody who signs in here can see this list now, but cannot change it.")
 
 
-def wish(user_id: int, window: timedelta | None = None) -> BulkRequest:
+def list_check_options(user_id: int, window: timedelta | None = None) -> BulkRequest:
     """Return the options for checking a user's lists.
 
     `window` overrides the age at which a domain's last check counts as outdated.
     """
-    return requests().wish(user_id, window)
+    return check_service().wish(user_id, window)
 
 
 @blueprint.post("/lists/<int:list_id>/check")
-def check(list_id: int) -> Answer:
+def check(list_id: int) -> Response:
     """Request checks of a list's outdated domains, or with `what=failed` retry the failed ones."""
-    requests().check_list(list_id, require_user().id, failed=request.form.get("what") == "failed")
+    check_service().check_list(
+        list_id, require_user().id, failed=request.form.get("what") == "failed"
+    )
     return _redirect_to_list(list_id)
 
 
 @blueprint.post("/lists/<int:list_id>/cancel")
-def cancel(list_id: int) -> Answer:
+def cancel(list_id: int) -> Response:
     """Cancel the checks that were requested for a list."""
     cancelled = services().lists.cancel(list_id, require_user().id)
     note = plural(cancelled, "{} check was cancelled.", "{} checks were cancelled.")
@@ -48,19 +50,19 @@ def cancel(list_id: int) -> Answer:
 
 
 @blueprint.post("/lists/<int:list_id>/watch")
-def watch(list_id: int) -> Answer:
+def watch(list_id: int) -> Response:
     """Start or stop watching a list."""
     user = require_user()
     if request.form.get("watch") == "no":
         services().lists.unwatch(list_id, user.id)
     else:
         services().lists.watch(list_id, user.id)
-        agree_as_sent()  # Records the user's consent to the cost that the form showed.
+        record_form_consent()  # Records the user's consent to the cost that the form showed.
     return _redirect_to_list(list_id)
 
 
 @blueprint.post("/lists/<int:list_id>/change")
-def change(list_id: int) -> Answer:
+def change(list_id: int) -> Response:
     """Update a list's name, sharing or check interval. Fields missing from the form stay."""
     user, form = require_user(), request.form
     current = services().lists.get(list_id, user.id)
@@ -78,9 +80,9 @@ def change(list_id: int) -> Answer:
 
 
 @blueprint.post("/lists/<int:list_id>/remove")
-def remove(list_id: int) -> Answer:
+def remove(list_id: int) -> Response:
     """Remove the submitted domains from a list."""
-    removed = services().lists.remove(list_id, require_user().id, sent_domains().domains)
+    removed = services().lists.remove(list_id, require_user().id, submitted_draft().domains)
     note = plural(removed, "{} domain was removed.", "{} domains were removed.")
     return _redirect_to_list(
         list_id, note, "lists.edit" if "edit" in request.form else "lists.show"
@@ -88,7 +90,7 @@ def remove(list_id: int) -> Answer:
 
 
 @blueprint.post("/lists/<int:list_id>/delete")
-def delete(list_id: int) -> Answer:
+def delete(list_id: int) -> Response:
     """Delete a list."""
     services().lists.delete(list_id, require_user().id)
     return redirect(url_for("lists.index"), HTTPStatus.SEE_OTHER)
@@ -96,8 +98,8 @@ def delete(list_id: int) -> Answer:
 
 def _redirect_to_list(
     list_id: int, note: str | None = None, endpoint: str = "lists.show"
-) -> Answer:
+) -> Response:
     response = redirect(url_for(endpoint, list_id=list_id), HTTPStatus.SEE_OTHER)
     if note:
-        leave_note(response, Note(note))
+        set_flash(response, FlashMessage(note))
     return response

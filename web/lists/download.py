@@ -8,10 +8,10 @@ from io import StringIO
 
 from flask import Response
 
-from ppcfetch.catalogue.export import FileFormat, harmless
+from ppcfetch.catalogue.export import FileFormat, escape_csv_cell
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.reporting.reports.facts import read_averages
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.tracking.lists.rows import ListedDomain, with_countries, with_takedowns
 from web.domain_page.download import BYTE_ORDER_MARK, TYPES
 from web.http.visitor import services
@@ -27,11 +27,11 @@ COLUMNS = (
 )
 
 
-def file_of(
+def export_list_rows(
     rows: Sequence[ListedDomain],
     name: str,
     file_format: FileFormat,
-    period: Period | None = None,
+    period: ReportPeriod | None = None,
     *,
     is_over: bool = False,
 ) -> Response:
@@ -40,7 +40,7 @@ def file_of(
     The average numbers of running ads cover `period` (by default the last 30 days) and the period
     before it. `is_over` says whether the period has ended in the user's time zone.
     """
-    period, domains = period or Period.until(archive_today()), [row.domain for row in rows]
+    period, domains = period or ReportPeriod.until(archive_today()), [row.domain for row in rows]
     averages = services().catalogue.read(read_averages, domains, period, is_over=is_over)
     rows = services().catalogue.read(with_takedowns, rows)
     records = [
@@ -61,7 +61,7 @@ def csv_file(
     buffer = StringIO()
     writer = csv.writer(buffer, lineterminator="\n")
     writer.writerow(columns)
-    writer.writerows(map(harmless, row) for row in rows)
+    writer.writerows(map(escape_csv_cell, row) for row in rows)
     return _attachment(BYTE_ORDER_MARK + buffer.getvalue().encode(), name, FileFormat.CSV)
 
 

@@ -14,7 +14,7 @@ from itertools import islice
 
 from flask import has_app_context, request
 
-from ppcfetch.domains.domain_list import Column, DomainList, Entry, UnknownColumn
+from ppcfetch.domains.domain_list import DomainColumn, DomainList, ListEntry, UnknownColumn
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.list_text import NotText
 from ppcfetch.errors import NotAllowedNow
@@ -36,12 +36,12 @@ MAX_CARRIED = MAX_BYTES - 64 * 1024
 
 
 @dataclass(frozen=True, slots=True)
-class Draft:
+class ListDraft:
     """The distinct domains parsed from an input, with the details that the preview page shows."""
 
     domains: Sequence[DomainName]
     repeated: int = 0
-    refused: Sequence[Entry] = ()
+    refused: Sequence[ListEntry] = ()
     """The entries that are not valid domains."""
     description: str = ""
     """The format that the input was read as."""
@@ -49,7 +49,7 @@ class Draft:
     """The start of the input, for error messages."""
     problem: str | None = None
     """An error message, if the draft cannot become a list."""
-    columns: Sequence[Column] = ()
+    columns: Sequence[DomainColumn] = ()
     notes: Sequence[str] = ()
     rivals: Sequence[DomainName] = ()
     """The domains that were given as rivals, and not also as clients."""
@@ -57,14 +57,14 @@ class Draft:
     """The domains that the input explicitly labels as clients."""
 
 
-def read_draft(content: bytes, columns: Sequence[str] = ()) -> Draft:
+def read_draft(content: bytes, columns: Sequence[str] = ()) -> ListDraft:
     """Parse one input into a draft. For a table, `columns` selects the columns with domains."""
     if max(content.count(b"\n"), content.count(b"\r")) > MAX_LINES:
         message = _("A list can have at most {} lines. Please split it.")
-        return Draft((), problem=message.format(number(MAX_LINES)))
+        return ListDraft((), problem=message.format(number(MAX_LINES)))
     # Each domain's `is_rival` values: True for a rival, False for a client, None for no label.
     roles: dict[DomainName, set[bool | None]] = {}
-    refused: list[Entry] = []
+    refused: list[ListEntry] = []
     entries, count = (
         DomainList(BytesIO(content), columns, most=MAX_CELLS, stored=_stored_domains),
         0,
@@ -77,12 +77,12 @@ def read_draft(content: bytes, columns: Sequence[str] = ()) -> Draft:
             else:
                 roles.setdefault(entry.domain, set()).add(entry.is_rival)
     except (NotText, UnknownColumn) as error:
-        return Draft((), problem=str(error))
+        return ListDraft((), problem=str(error))
     problem = _size_problem(len(roles))
     if not problem and count > MAX_ENTRIES:
         message = _("At most {} entries are read, with repeated ones. Please split the list.")
-        return Draft((), problem=message.format(number(MAX_ENTRIES)))
-    return Draft(
+        return ListDraft((), problem=message.format(number(MAX_ENTRIES)))
+    return ListDraft(
         tuple(roles),
         repeated=count - len(refused) - len(roles),
         refused=refused,
@@ -96,17 +96,17 @@ def read_draft(content: bytes, columns: Sequence[str] = ()) -> Draft:
     )
 
 
-def joined(parts: Sequence[Draft]) -> Draft:
+def merge_drafts(parts: Sequence[ListDraft]) -> ListDraft:
     """Merge the drafts of several inputs, ignoring their roles."""
     if not parts:
-        return Draft((), problem=_("Paste domains or choose a file."))
+        return ListDraft((), problem=_("Paste domains or choose a file."))
     domains = tuple(dict.fromkeys(domain for part in parts for domain in part.domains))
     has_domains = bool(domains) or any(column.domains for part in parts for column in part.columns)
     # A readable input without domains is no error if another input or column has some.
     problems = (
         part.problem for part in parts if part.domains or not (has_domains and part.description)
     )
-    return Draft(
+    return ListDraft(
         domains,
         repeated=sum(part.repeated + len(part.domains) for part in parts) - len(domains),
         refused=[entry for part in parts for entry in part.refused],
@@ -114,7 +114,7 @@ def joined(parts: Sequence[Draft]) -> Draft:
     )
 
 
-def with_rivals(parts: Mapping[str, Draft]) -> Draft:
+def merge_with_roles(parts: Mapping[str, ListDraft]) -> ListDraft:
     """Merge drafts, keyed by form field, and determine which domains are rivals.
 
     A role stated in the input overrides that of its field. A domain given in both roles is a
@@ -123,11 +123,11 @@ def with_rivals(parts: Mapping[str, Draft]) -> Draft:
     clients: set[DomainName] = set()
     for field, part in parts.items():
         clients.update(part.clients if field == "rivals" else {*part.domains} - {*part.rivals})
-    draft = joined([*parts.values()])
+    draft = merge_drafts([*parts.values()])
     return replace(draft, rivals=[domain for domain in draft.domains if domain not in clients])
 
 
-def sent_contents() -> Mapping[str, bytes]:
+def submitted_inputs() -> Mapping[str, bytes]:
     """Return the request's non-empty inputs by field, falling back on their hidden copies."""
     file = request.files.get("file")
     contents = {
@@ -138,7 +138,7 @@ def sent_contents() -> Mapping[str, bytes]:
     return {field: content for field, content in contents.items() if content.strip()}
 
 
-def carried(contents: Mapping[str, bytes]) -> Mapping[str, str]:
+def pack_hidden_fields(contents: Mapping[str, bytes]) -> Mapping[str, str]:
     """Compress inputs for hidden fields, so that choosing other columns needs no second upload.
 
     An input that would make the form too large is omitted.
@@ -152,10 +152,12 @@ def carried(contents: Mapping[str, bytes]) -> Mapping[str, str]:
     return hidden_fields
 
 
-def sent_domains() -> Draft:
+def submitted_draft() -> ListDraft:
     """Parse the request's two text fields. Raises: NotAllowedNow if the draft has a problem."""
     texts = {field: request.form.get(field, "").encode() for field in ("domains", "rivals")}
-    draft = with_rivals({field: read_draft(text) for field, text in texts.items() if text.strip()})
+    draft = merge_with_roles(
+        {field: read_draft(text) for field, text in texts.items() if text.strip()}
+    )
     if draft.problem:
         raise NotAllowedNow(draft.problem)
     return draft
@@ -178,7 +180,7 @@ def _size_problem(domain_count: int) -> str | None:
     return message.format(number(MAX_DOMAINS)) if domain_count > MAX_DOMAINS else None
 
 
-def _explain_no_domains(entries: DomainList, refused: Sequence[Entry]) -> str:
+def _explain_no_domains(entries: DomainList, refused: Sequence[ListEntry]) -> str:
     if not entries.beginning:
         return _("Paste domains or choose a file.")
     message = _("No domain was found. This was read as {} and begins with {}.")

@@ -19,13 +19,13 @@ from ppcfetch.tracking.lists.attached_alerts import read_list_alerts
 from ppcfetch.tracking.lists.rivalries import MAX_SOUGHT_CLIENTS, read_shows_mentions
 from ppcfetch.tracking.lists.roles import Role, read_rivals, read_roles
 from ppcfetch.words import _, plural
-from web.deciding.rows import asked_page
-from web.domain_page.selection import one_of
-from web.http.notes import Note, leave_note
-from web.http.targets import sent_role
+from web.deciding.rows import requested_page_number
+from web.domain_page.selection import parse_enum
+from web.http.notes import FlashMessage, set_flash
+from web.http.targets import submitted_role
 from web.http.visitor import require_user, services
 from web.lists import blueprint
-from web.lists.draft import sent_domains
+from web.lists.draft import submitted_draft
 from web.rendering.formatting import safe_path
 
 _MAX_ROWS_PER_ROLE = 30
@@ -46,14 +46,14 @@ def edit(list_id: int) -> str:
         alerts=read(read_list_alerts, list_id, user.id),
         shows_mentions=read(read_shows_mentions, list_id),
         most_sought=MAX_SOUGHT_CLIENTS,
-        addresses=_secret_urls().page(list_id, user.id, asked_page()),
+        addresses=_secret_urls().page(list_id, user.id, requested_page_number()),
     )
 
 
 @blueprint.post("/lists/<int:list_id>/roles")
 def set_role(list_id: int) -> Response:
     """Give the submitted domains the submitted role in a list."""
-    role, domains = sent_role(), sent_domains().domains
+    role, domains = submitted_role(), submitted_draft().domains
     updated = services().lists.set_role(list_id, require_user().id, domains, role)
     note = plural(updated, "{} domain is a client now.", "{} domains are clients now.")
     if role is Role.RIVAL:
@@ -66,7 +66,7 @@ def set_role(list_id: int) -> Response:
 @blueprint.post("/roles")
 def set_role_everywhere() -> Response:
     """Set a domain's role in the user's own watch. Despite the name, no list is changed."""
-    user, role = require_user(), sent_role()
+    user, role = require_user(), submitted_role()
     domain = parse_target(request.form.get("domain", ""))
     services().lists.set_role_everywhere(user.id, domain, role)
     if role is Role.CLIENT:
@@ -110,7 +110,7 @@ def show_mentions(list_id: int) -> Response:
 @blueprint.post("/lists/<int:list_id>/addresses/revoke")
 def revoke_address(list_id: int) -> Response:
     """Let a list's owner revoke one of its secret URLs, whoever created it."""
-    kind, key = one_of(AddressKind, request.form.get("kind")), request.form.get("key", type=int)
+    kind, key = parse_enum(AddressKind, request.form.get("kind")), request.form.get("key", type=int)
     if kind is None or key is None:
         raise BadRequest(_("The form does not name a secret address."))
     note = _("There is no such address. It may have been revoked already.")
@@ -128,5 +128,5 @@ def _secret_urls() -> ListAddresses:
 
 def _redirect_with_note(url: str, note: str) -> Response:
     response = redirect(url, HTTPStatus.SEE_OTHER)
-    leave_note(response, Note(note))
+    set_flash(response, FlashMessage(note))
     return response

@@ -10,27 +10,27 @@ from http import HTTPStatus
 from pathlib import PurePath
 
 from flask import make_response, redirect, render_template, request, url_for
-from werkzeug.wrappers import Response as Answer
+from werkzeug.wrappers import Response
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.tracking.lists.lists import MAX_DOMAINS, MAX_NAME_LENGTH, KeptList
+from ppcfetch.tracking.lists.lists import MAX_DOMAINS, MAX_NAME_LENGTH, UserDomainList
 from ppcfetch.tracking.lists.roles import read_roles
 from ppcfetch.words import plural
-from web.http.notes import Note, leave_note
-from web.http.requests import requests
+from web.http.notes import FlashMessage, set_flash
+from web.http.requests import check_service
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint
-from web.lists.changes import wish
+from web.lists.changes import list_check_options
 from web.lists.draft import (
     MAX_BYTES,
     MAX_REFUSED,
-    Draft,
-    carried,
+    ListDraft,
+    merge_with_roles,
+    pack_hidden_fields,
     read_draft,
-    sent_contents,
-    sent_domains,
-    with_rivals,
+    submitted_draft,
+    submitted_inputs,
 )
 
 
@@ -41,15 +41,15 @@ def new() -> str:
 
 
 @blueprint.post("/lists/preview")
-def preview() -> Answer:
+def preview() -> Response:
     """Show the domains parsed from the submitted text and file, without storing anything."""
     domain_list = _target_list()
-    contents, file = sent_contents(), request.files.get("file")
+    contents, file = submitted_inputs(), request.files.get("file")
     parts = {
         field: read_draft(content, request.form.getlist(f"columns-{field}"))
         for field, content in contents.items()
     }
-    draft = with_rivals(parts)
+    draft = merge_with_roles(parts)
     if draft.problem:
         return make_response(
             _render_form(domain_list, draft.problem), HTTPStatus.UNPROCESSABLE_ENTITY
@@ -61,11 +61,11 @@ def preview() -> Answer:
 
 
 @blueprint.post("/lists")
-def create() -> Answer:
+def create() -> Response:
     """Create a list, and request checks of its outdated domains."""
-    user, draft = require_user(), sent_domains()
+    user, draft = require_user(), submitted_draft()
     try:
-        list_id, refusal = requests().create_list(
+        list_id, refusal = check_service().create_list(
             request.form.get("name", ""), draft.domains, user.id, draft.rivals
         )
     except NotAllowedNow as error:
@@ -76,22 +76,22 @@ def create() -> Answer:
         services().lists.set_for_team(list_id, user.id, for_team=True)
     response = redirect(url_for("lists.show", list_id=list_id), HTTPStatus.SEE_OTHER)
     if message := f"{_describe_invalid(draft)}{refusal}".strip():
-        leave_note(response, Note(message))
+        set_flash(response, FlashMessage(message))
     return response
 
 
 @blueprint.post("/lists/<int:list_id>/add")
-def add(list_id: int) -> Answer:
+def add(list_id: int) -> Response:
     """Add domains to a list, and request checks of those that are outdated."""
-    user, draft = require_user(), sent_domains()
-    added, refusal = requests().add_to_list(list_id, draft.domains, user.id, draft.rivals)
+    user, draft = require_user(), submitted_draft()
+    added, refusal = check_service().add_to_list(list_id, draft.domains, user.id, draft.rivals)
     response = redirect(url_for("lists.show", list_id=list_id), HTTPStatus.SEE_OTHER)
     message = plural(added, "{} domain was added.", "{} domains were added.")
-    leave_note(response, Note(f"{message} {_describe_invalid(draft)}{refusal}".strip()))
+    set_flash(response, FlashMessage(f"{message} {_describe_invalid(draft)}{refusal}".strip()))
     return response
 
 
-def _describe_invalid(draft: Draft) -> str:
+def _describe_invalid(draft: ListDraft) -> str:
     """Describe the invalid entries that the user typed on the preview page, if any."""
     if not draft.refused:
         return ""
@@ -99,7 +99,7 @@ def _describe_invalid(draft: Draft) -> str:
     return f"{count} {draft.refused[0].reason} "
 
 
-def _role_conflicts(domain_list: KeptList, draft: Draft) -> Sequence[DomainName]:
+def _role_conflicts(domain_list: UserDomainList, draft: ListDraft) -> Sequence[DomainName]:
     """Return the domains that a list already has, in another role than the draft gives them."""
     roles, rivals = services().catalogue.read(read_roles, domain_list.id), set(draft.rivals)
     clients = set(draft.domains) - rivals
@@ -108,13 +108,13 @@ def _role_conflicts(domain_list: KeptList, draft: Draft) -> Sequence[DomainName]
     ]
 
 
-def _target_list() -> KeptList | None:
+def _target_list() -> UserDomainList | None:
     """Return the list that domains are added to, None for a new one."""
     list_id = request.values.get("list", 0, type=int)
     return services().lists.get(list_id, require_user().id) if list_id else None
 
 
-def _render_form(domain_list: KeptList | None, problem: str | None = None) -> str:
+def _render_form(domain_list: UserDomainList | None, problem: str | None = None) -> str:
     return render_template(
         "lists/new.html",
         kept=domain_list,
@@ -129,19 +129,19 @@ def _render_form(domain_list: KeptList | None, problem: str | None = None) -> st
 
 
 def _render_preview(
-    draft: Draft,
-    domain_list: KeptList | None,
+    draft: ListDraft,
+    domain_list: UserDomainList | None,
     name: str,
     problem: str | None = None,
     *,
-    parts: Mapping[str, Draft] | None = None,
+    parts: Mapping[str, ListDraft] | None = None,
     contents: Mapping[str, bytes] | None = None,
-) -> Answer:
+) -> Response:
     """Render the preview. `parts` and `contents` are each form field's draft and raw input."""
     rivals = set(draft.rivals)
     parts = parts or {"domains": draft}
     offers_columns = bool(contents) and any(len(part.columns) > 1 for part in parts.values())
-    check_counts = services().imports.look(draft.domains, wish(require_user().id))
+    check_counts = services().imports.look(draft.domains, list_check_options(require_user().id))
     page = render_template(
         "lists/preview.html",
         kept=domain_list,
@@ -150,7 +150,7 @@ def _render_preview(
         other_role=_role_conflicts(domain_list, draft) if domain_list else (),
         parts=parts,
         has_choice=offers_columns,
-        carried=carried(contents) if contents and offers_columns else {},
+        carried=pack_hidden_fields(contents) if contents and offers_columns else {},
         name=name[:MAX_NAME_LENGTH],
         fresh=check_counts.fresh,
         active=check_counts.active - check_counts.asking,

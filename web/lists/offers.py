@@ -1,7 +1,7 @@
 """Export the offers of a domain list as CSV, also at a secret URL that a spreadsheet can load.
 
 An offer is a phrase in an ad that promises the buyer something, such as "20% off". The query
-parameters `from` and `to` select the period. The API builds its rows with `rows_of` too.
+parameters `from` and `to` select the period. The API builds its rows with `offer_export_rows` too.
 """
 
 from collections.abc import Mapping, Sequence
@@ -10,7 +10,7 @@ from decimal import Decimal
 from http import HTTPStatus
 
 from flask import Response, redirect, request, url_for
-from werkzeug.wrappers import Response as Answer
+from werkzeug.wrappers import Response as BaseResponse
 
 from ppcfetch.errors import NotFound
 from ppcfetch.reporting.reports.current_offers import CurrentOffer
@@ -21,7 +21,7 @@ from ppcfetch.words import _, plural
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint
 from web.lists.download import csv_file
-from web.lists.periods import period_of
+from web.lists.periods import parse_list_period
 
 _COLUMNS = (
     *("domain", "role", "state", "headline", "value", "unit", "old_headline", "old_value"),
@@ -51,7 +51,7 @@ def load_offers(secret: str) -> Response:
 
 
 @blueprint.post("/lists/<int:list_id>/offers/address")
-def replace_address(list_id: int) -> Answer:
+def replace_address(list_id: int) -> BaseResponse:
     """Replace the user's secret URL for a list's offers, or with `revoke` only delete it."""
     offer_links().replace(list_id, require_user().id, is_wanted="revoke" not in request.form)
     list_url = url_for("lists.show", list_id=list_id, address="open", _anchor="address")
@@ -66,7 +66,7 @@ def offer_links() -> OfferLinks:
     return links
 
 
-def rows_of(listed: ListOffers) -> Sequence[Mapping[str, _Cell]]:
+def offer_export_rows(listed: ListOffers) -> Sequence[Mapping[str, _Cell]]:
     """Return one row per offer, as a mapping from column name to value."""
     rivals, rows = set(listed.roles.rivals), []
     # The offers that each domain makes now. A topic identifies an offer across its wordings.
@@ -102,9 +102,9 @@ def describe_left_out(listed: ListOffers) -> str:
 
 
 def _offers_csv(list_id: int, user_id: int, name: str) -> Response:
-    period = period_of(request.args.get("from"), request.args.get("to"))
+    period = parse_list_period(request.args.get("from"), request.args.get("to"))
     offers = services().catalogue.read(read_list_offers, list_id, period, user_id)
-    rows = [list(map(_format_cell, row.values())) for row in rows_of(offers)]
+    rows = [list(map(_format_cell, row.values())) for row in offer_export_rows(offers)]
     if note := describe_left_out(offers):
         rows.append([note if column == "headline" else None for column in _COLUMNS])
     return csv_file(_COLUMNS, rows, name)

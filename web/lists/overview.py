@@ -12,24 +12,30 @@ from babel.dates import format_date, format_interval
 from flask import request, url_for
 
 from ppcfetch.catalogue.titles import read_brand_names
-from ppcfetch.catalogue.wordings import changes
+from ppcfetch.catalogue.wordings import diff_words
 from ppcfetch.days import archive_today
 from ppcfetch.errors import InvalidFilter
 from ppcfetch.reporting.reports.facts import read_facts_page
 from ppcfetch.reporting.reports.offers import Offer, OfferState
-from ppcfetch.reporting.reports.overview import Overview, read_overview
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.overview import ListOverview, read_overview
+from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.tracking.events.kinds import Kind
-from ppcfetch.tracking.lists.lists import KeptList
+from ppcfetch.tracking.lists.lists import UserDomainList
 from ppcfetch.tracking.news.reading.history import describe_wording_limit
-from ppcfetch.tracking.news.words.move_words import tell_move
+from ppcfetch.tracking.news.words.move_words import move_sentence
 from ppcfetch.tracking.news.words.sentences import describe_row
 from ppcfetch.words import LOCALE, _, with_one_full_stop
 from web.http.visitor import require_user, services, site
 from web.lists.offers import describe_left_out, offer_links
-from web.lists.periods import describe_early_end, is_over, named_periods, period_of, readers_date
+from web.lists.periods import (
+    describe_early_end,
+    is_over,
+    named_periods,
+    parse_list_period,
+    user_local_date,
+)
 from web.rendering.charts import offer_bars
-from web.rendering.facts import show_side_by_side, tell_standout
+from web.rendering.facts import describe_top_rival, show_side_by_side
 from web.rendering.uncharted import read_uncharted
 
 STATES = {
@@ -42,16 +48,16 @@ _INITIAL_OFFERS, _MAX_OFFERS = 10, 200
 """How many offers the page shows at first, and when expanded. The CSV download has them all."""
 
 
-def overview_of(kept: KeptList) -> Mapping[str, object]:
+def overview_context(kept: UserDomainList) -> Mapping[str, object]:
     """Return the template context of `lists/overview.html` for the domain list `kept`.
 
     An invalid period in the URL falls back to the default period, with an error message.
     """
     user, args, problem = require_user(), request.args, None
     try:
-        period = period_of(args.get("from"), args.get("to"))
+        period = parse_list_period(args.get("from"), args.get("to"))
     except InvalidFilter as error:
-        period, problem = period_of(None, None), str(error)
+        period, problem = parse_list_period(None, None), str(error)
     page = args.get("changes", 1, type=int)
     limit = _MAX_OFFERS if args.get("offers") == "all" else _INITIAL_OFFERS
     overview = services().catalogue.read(
@@ -61,7 +67,7 @@ def overview_of(kept: KeptList) -> Mapping[str, object]:
     max_active_ads = max((trend.active for trend in overview.trends.values() if trend), default=0)
     return {
         "overview": overview,
-        "periods": named_periods(readers_date()),
+        "periods": named_periods(user_local_date()),
         "period_problem": problem,
         "early_end": "" if problem else describe_early_end(args.get("to"), period),
         "period_name": name_period(period),
@@ -78,19 +84,19 @@ def overview_of(kept: KeptList) -> Mapping[str, object]:
         **_facts_context(overview),
         "offer_bars": partial(offer_bars, period=period),
         "describe": describe_row,
-        "changes": changes,
+        "changes": diff_words,
         "short_day": partial(format_date, format="d MMM", locale=LOCALE),
     }
 
 
-def name_period(period: Period) -> str:
+def name_period(period: ReportPeriod) -> str:
     """Format a period as "December 2026" if it is a whole month, or else as "3 – 17 Dec 2026"."""
-    if period == Period.month_before(period.after):
+    if period == ReportPeriod.month_before(period.after):
         return str(format_date(period.first, "MMMM y", locale=LOCALE))
     return str(format_interval(period.first, period.last, "yMMMd", locale=LOCALE))
 
 
-def _facts_context(overview: Overview) -> Mapping[str, object]:
+def _facts_context(overview: ListOverview) -> Mapping[str, object]:
     """Return the template context of `lists/facts.html`, and the page's opening sentences."""
     roles, period, page = (
         overview.listed.roles,
@@ -115,7 +121,7 @@ def _facts_context(overview: Overview) -> Mapping[str, object]:
         {domain: rivals[domain] for domain in changed if domain in rivals} or changed or rivals
     )
     needs_standout = not overview.opening and (paged.page == 1 or changed)
-    standout = tell_standout(candidates, names) if needs_standout else None
+    standout = describe_top_rival(candidates, names) if needs_standout else None
     return {
         "opening": _opening_sentence(overview),
         "in_figures": standout[1] if standout else "",
@@ -129,7 +135,7 @@ def _facts_context(overview: Overview) -> Mapping[str, object]:
 
 
 def _period_url(
-    list_id: int, period: Period, endpoint: str = "lists.show", **more: str | int
+    list_id: int, period: ReportPeriod, endpoint: str = "lists.show", **more: str | int
 ) -> str:
     query = {"list_id": list_id, "from": period.first, "to": period.last, **more}
     return url_for(endpoint, **query)  # type: ignore[arg-type]
@@ -139,8 +145,8 @@ def _group_by_state(offers: Sequence[Offer]) -> Mapping[OfferState, Sequence[Off
     return {state: [offer for offer in offers if offer.state is state] for state in OfferState}
 
 
-def _opening_sentence(overview: Overview) -> str:
+def _opening_sentence(overview: ListOverview) -> str:
     """Describe the period's most important change, or return "" if there is none."""
     if row := overview.opening:
-        return tell_move(row) or with_one_full_stop(f"{describe_row(row)}.")
+        return move_sentence(row) or with_one_full_stop(f"{describe_row(row)}.")
     return ""

@@ -10,50 +10,54 @@ from zoneinfo import ZoneInfo
 from ppcfetch.days import archive_today, today_in
 from ppcfetch.errors import InvalidFilter, NotAllowedNow
 from ppcfetch.reporting.messages.rhythm import is_time_zone
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.words import _, day
 from web.http.visitor import require_user
 
 
-def named_periods(reader_today: date | None = None) -> Mapping[str, Period]:
+def named_periods(reader_today: date | None = None) -> Mapping[str, ReportPeriod]:
     """Return the preset periods by link text, the default first.
 
     Months are relative to `reader_today`, the user's local date, or else to the archive's date.
     """
     today = archive_today()
     local_today = reader_today or today
-    periods = {_("Last 30 days"): Period.until(today)}
+    periods = {_("Last 30 days"): ReportPeriod.until(today)}
     if local_today.replace(day=1) <= today:
         is_same_month = local_today.month == today.month
-        periods[_("This month")] = Period.month_until(today if is_same_month else local_today)
-    return {**periods, _("Last month"): Period.month_before(local_today)}
+        periods[_("This month")] = ReportPeriod.month_until(today if is_same_month else local_today)
+    return {**periods, _("Last month"): ReportPeriod.month_before(local_today)}
 
 
-def readers_date() -> date:
+def user_local_date() -> date:
     """Return today's date in the signed-in user's time zone."""
     zone = require_user().time_zone
     return today_in(ZoneInfo(zone if is_time_zone(zone) else "UTC"))
 
 
-def is_over(period: Period) -> bool:
+def is_over(period: ReportPeriod) -> bool:
     """Return whether a period has ended in the signed-in user's time zone."""
-    return period.is_over(readers_date(), archive_today())
+    return period.is_over(user_local_date(), archive_today())
 
 
-def period_of(first: object, last: object) -> Period:
+def parse_list_period(first: object, last: object) -> ReportPeriod:
     """Parse a period's first and last day. `last` defaults to today, and the length to 30 days.
 
     Raises: InvalidFilter.
     """
     today = archive_today()
     try:
-        end = Period.parse(str(last or today), str(last or today), today).last
-        return Period.parse(str(first), str(last or end), today) if first else Period.until(end)
+        end = ReportPeriod.parse(str(last or today), str(last or today), today).last
+        return (
+            ReportPeriod.parse(str(first), str(last or end), today)
+            if first
+            else ReportPeriod.until(end)
+        )
     except NotAllowedNow as error:
         raise InvalidFilter(str(error)) from None
 
 
-def describe_early_end(asked: str | None, period: Period) -> str:
+def describe_early_end(asked: str | None, period: ReportPeriod) -> str:
     """Explain why a period ends one day before the requested date `asked`; otherwise return ""."""
     sentence = _("The period ends on {}, which is still today in the archive’s Pacific time.")
     return sentence.format(day(period.last)) if asked == str(period.after) else ""

@@ -7,25 +7,25 @@ from http import HTTPStatus
 
 from flask import redirect, render_template, request, url_for
 from werkzeug.exceptions import BadRequest
-from werkzeug.wrappers import Response as Answer
+from werkzeug.wrappers import Response
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.inbox.reviews import read_list_review
-from ppcfetch.tracking.lists.table import PAGE
+from ppcfetch.tracking.lists.table import LIST_PAGE_SIZE
 from ppcfetch.verdicts import Verdict
 from ppcfetch.words import _, plural
-from web.domain_page.selection import one_of
-from web.http.notes import Note, leave_note
+from web.domain_page.selection import parse_enum
+from web.http.notes import FlashMessage, set_flash
 from web.http.visitor import require_user, services
 from web.inbox.menu import count_waiting
 from web.lists import blueprint
-from web.lists.table import choice_from
+from web.lists.table import parse_row_choice
 
 
 @blueprint.get("/lists/<int:list_id>/review")
 def review(list_id: int) -> str:
     """Show the list's unreviewed and disputed advertisers, the most suspicious first."""
-    user, choice = require_user(), choice_from(list_id, request.args)
+    user, choice = require_user(), parse_row_choice(list_id, request.args)
     domain_list = services().lists.get(list_id, user.id)
     rows = services().catalogue.read(
         read_list_review, user.id, list_id, choice.text, page=choice.page
@@ -35,7 +35,7 @@ def review(list_id: int) -> str:
 
 
 @blueprint.post("/lists/<int:list_id>/verdicts")
-def judge(list_id: int) -> Answer:
+def judge(list_id: int) -> Response:
     """Store one verdict for all selected advertisers, each submitted as `domain/ID`.
 
     The button of a single row instead submits `verdict/domain/ID` in the field `only`.
@@ -50,15 +50,17 @@ def judge(list_id: int) -> Answer:
         raw_keys = [only]
     services().lists.get(list_id, user.id)
     verdict, selected = (
-        one_of(Verdict, raw_verdict),
+        parse_enum(Verdict, raw_verdict),
         {key.replace("\0", "").partition("/") for key in raw_keys},
     )
-    if verdict is None or len(selected) > PAGE:
-        raise BadRequest(_("Choose a verdict for at most {} advertisers.").format(PAGE))
+    if verdict is None or len(selected) > LIST_PAGE_SIZE:
+        raise BadRequest(_("Choose a verdict for at most {} advertisers.").format(LIST_PAGE_SIZE))
     keys = [(DomainName.parse(domain), advertiser) for domain, _slash, advertiser in selected]
     services().verdicts.set_all(keys, verdict, user.id)
-    url = url_for("lists.review", list_id=list_id, **choice_from(list_id, request.args).query)
+    url = url_for("lists.review", list_id=list_id, **parse_row_choice(list_id, request.args).query)
     response = redirect(url, HTTPStatus.SEE_OTHER)
     message = plural(len(keys), "{} verdict was saved.", "{} verdicts were saved.")
-    leave_note(response, Note(message if keys else _("Select at least one advertiser first.")))
+    set_flash(
+        response, FlashMessage(message if keys else _("Select at least one advertiser first."))
+    )
     return response

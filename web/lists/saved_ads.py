@@ -4,16 +4,16 @@ from collections.abc import Mapping
 from http import HTTPStatus
 
 from flask import redirect, render_template, request, url_for
-from werkzeug.wrappers import Response as Answer
+from werkzeug.wrappers import Response
 
 from ppcfetch.catalogue.pages.ad import AdPage
 from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.reporting.evidence.kept import MAX_KEPT, is_over_limit
+from ppcfetch.reporting.evidence.kept import MAX_KEPT_PICTURES, is_over_limit
 from ppcfetch.reporting.reports.saved_ads import MAX_NOTE, SavedAds
-from ppcfetch.tracking.lists.lists import KeptList
+from ppcfetch.tracking.lists.lists import UserDomainList
 from ppcfetch.tracking.news.reading.selection import read_ads_by_key
 from ppcfetch.words import _, number
-from web.http.notes import Note, leave_note
+from web.http.notes import FlashMessage, set_flash
 from web.http.visitor import require_user, services
 from web.lists import blueprint
 
@@ -28,7 +28,7 @@ def offer_saving(advertiser_id: str, creative_id: str) -> str:
 
 
 @blueprint.post("/ads/<advertiser_id>/<creative_id>/save")
-def save_ad(advertiser_id: str, creative_id: str) -> Answer | tuple[str, int]:
+def save_ad(advertiser_id: str, creative_id: str) -> Response | tuple[str, int]:
     """Save an ad to a list, change its note, or remove it. On error, show the filled form again."""
     user, ad = require_user(), services().catalogue.ad(advertiser_id, creative_id)
     list_id = services().lists.get(request.form.get("list", 0, type=int), user.id).id
@@ -48,11 +48,11 @@ def save_ad(advertiser_id: str, creative_id: str) -> Answer | tuple[str, int]:
         return _render_form(ad, str(error)), HTTPStatus.BAD_REQUEST
     if services().catalogue.read(is_over_limit, advertiser_id, creative_id, user.id):
         warning = _("Its picture may be deleted, since your account already keeps {} pictures.")
-        message += " " + warning.format(number(MAX_KEPT))
+        message += " " + warning.format(number(MAX_KEPT_PICTURES))
     response = redirect(
         url_for("lists.show", list_id=list_id, _anchor="saved"), HTTPStatus.SEE_OTHER
     )
-    leave_note(response, Note(message))
+    set_flash(response, FlashMessage(message))
     return response
 
 
@@ -64,7 +64,7 @@ def saved_ads() -> SavedAds:
     return store
 
 
-def saved_ads_of(kept: KeptList) -> Mapping[str, object]:
+def saved_ads_context(kept: UserDomainList) -> Mapping[str, object]:
     """Return the template context of `lists/saved_ads.html`. Only editors see saved ads."""
     saved = saved_ads().of_list(kept.id, require_user().id) if kept.can_edit else ()
     entries = saved if request.args.get("saved") == "all" else saved[:_INITIAL_ADS]

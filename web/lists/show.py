@@ -7,40 +7,40 @@ polls `progress` to update its progress bar. Templates know the list as `kept`.
 from http import HTTPStatus
 
 from flask import make_response, render_template, request, url_for
-from werkzeug.wrappers import Response as Answer
+from werkzeug.wrappers import Response
 
 from ppcfetch.archive.pace import read_pace
 from ppcfetch.catalogue.export import FileFormat
 from ppcfetch.reporting.reports.overview import is_list_unfinished
 from ppcfetch.tracking.lists.choice import RowChoice, Tab
 from ppcfetch.tracking.lists.headlines import read_headlines, read_taken_down
-from ppcfetch.tracking.lists.lists import KeptList
+from ppcfetch.tracking.lists.lists import UserDomainList
 from ppcfetch.tracking.lists.rows import backlog_of_list, read_list_rows
-from ppcfetch.tracking.lists.strangers import has_flagged
-from ppcfetch.tracking.lists.table import PAGE, Table, Totals, read_table
-from ppcfetch.tracking.watches.finishing import read_last_forecast, read_waiting
+from ppcfetch.tracking.lists.strangers import has_disputed_account
+from ppcfetch.tracking.lists.table import LIST_PAGE_SIZE, ListTable, Totals, read_table
+from ppcfetch.tracking.watches.finishing import describe_waiting_checks, read_last_forecast
 from ppcfetch.words import _
-from web.domain_page.payers import VERDICTS
-from web.domain_page.views import FILLS
+from web.domain_page.payers import VERDICT_LABELS
+from web.domain_page.views import FULL_UPDATE_HEADERS
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint
-from web.lists.bar import ListBar, bar_of
-from web.lists.download import file_of
-from web.lists.overview import overview_of
-from web.lists.periods import is_over, period_of
-from web.lists.saved_ads import saved_ads_of
+from web.lists.bar import ListBar, build_list_bar
+from web.lists.download import export_list_rows
+from web.lists.overview import overview_context
+from web.lists.periods import is_over, parse_list_period
+from web.lists.saved_ads import saved_ads_context
 from web.lists.table import (
     COLUMNS,
     TABS,
-    choice_from,
-    chosen,
-    sentence_of,
+    describe_list_totals,
+    parse_row_choice,
+    select_list_rows,
 )
 from web.rendering.costs import cost_of_watching_list
 from web.rendering.uncharted import read_uncharted
 
-EVERY_SECONDS = 4
-SLOW_FROM = 1_000
+LIST_POLL_SECONDS = 4
+SLOW_POLL_DOMAINS = 1_000
 """The page of a list with at least this many domains polls less often."""
 
 
@@ -64,12 +64,12 @@ def show(list_id: int) -> str:
 
 
 @blueprint.get("/lists/<int:list_id>/progress")
-def progress(list_id: int) -> Answer:
+def progress(list_id: int) -> Response:
     """Answer a poll with the new progress bar, or with 204 if it has not changed.
 
     When the first domain has been checked, the whole page is replaced (by the htmx headers
-    `FILLS`), since it has no results yet that could shift unexpectedly. An unfinished overview
-    section polls with `part=overview`, and gets a notice once its data is complete.
+    `FULL_UPDATE_HEADERS`), since it has no results yet that could shift unexpectedly. An unfinished
+    overview section polls with `part=overview`, and gets a notice once its data is complete.
     """
     domain_list = services().lists.get(list_id, require_user().id)
     if request.args.get("part") == "overview":
@@ -79,7 +79,7 @@ def progress(list_id: int) -> Answer:
     bar = _progress_bar(domain_list, _read_table_page(RowChoice(list_id), count=0).totals)
     shown_count = request.args.get("shown", 0, type=int)
     if not shown_count and bar.read:
-        return make_response(_render_list(domain_list), HTTPStatus.OK, FILLS)
+        return make_response(_render_list(domain_list), HTTPStatus.OK, FULL_UPDATE_HEADERS)
     if request.args.get("version") == bar.version:
         return make_response("", HTTPStatus.NO_CONTENT)
     return make_response(
@@ -88,21 +88,23 @@ def progress(list_id: int) -> Answer:
 
 
 @blueprint.get("/lists/<int:list_id>/domains.<any(csv, jsonl):file_format>")
-def download(list_id: int, file_format: str) -> Answer:
+def download(list_id: int, file_format: str) -> Response:
     """Send a list's rows as a file, filtered and sorted like the table."""
     domain_list = services().lists.get(list_id, require_user().id)
     full_list = services().catalogue.read(read_list_rows, list_id, require_user().id)
-    rows = chosen(full_list.rows, choice_from(list_id, request.args))
-    period = period_of(request.args.get("from"), request.args.get("to"))
-    return file_of(rows, domain_list.name, FileFormat(file_format), period, is_over=is_over(period))
+    rows = select_list_rows(full_list.rows, parse_row_choice(list_id, request.args))
+    period = parse_list_period(request.args.get("from"), request.args.get("to"))
+    return export_list_rows(
+        rows, domain_list.name, FileFormat(file_format), period, is_over=is_over(period)
+    )
 
 
-def _read_table_page(choice: RowChoice, count: int = PAGE) -> Table:
+def _read_table_page(choice: RowChoice, count: int = LIST_PAGE_SIZE) -> ListTable:
     viewer, max_age = require_user().id, site().stale_window
     return services().catalogue.read(read_table, choice, viewer, max_age, count=count)
 
 
-def _progress_bar(domain_list: KeptList, totals: Totals) -> ListBar:
+def _progress_bar(domain_list: UserDomainList, totals: Totals) -> ListBar:
     list_id, waiting = domain_list.id, ""
     backlog = services().catalogue.read(backlog_of_list, list_id)
     pace = services().catalogue.read(read_pace) if totals.running else None
@@ -112,15 +114,17 @@ def _progress_bar(domain_list: KeptList, totals: Totals) -> ListBar:
     if site().source.is_billed:
         # A scheduled list already mentions stopped checks in the sentence about its next check.
         is_scheduled = domain_list.watched or domain_list.refresh_every
-        waiting = services().catalogue.read(read_waiting, list_id, with_stopped=not is_scheduled)
+        waiting = services().catalogue.read(
+            describe_waiting_checks, list_id, with_stopped=not is_scheduled
+        )
     max_age = site().stale_window
-    return bar_of(
+    return build_list_bar(
         totals, max_age, backlog, pace, forecast=forecast, requests=requests, waiting=waiting
     )
 
 
-def _render_list(domain_list: KeptList) -> str:
-    choice = choice_from(domain_list.id, request.args)
+def _render_list(domain_list: UserDomainList) -> str:
+    choice = parse_row_choice(domain_list.id, request.args)
     table, read = _read_table_page(choice), services().catalogue.read
     counts, bar = table.totals.tabs, _progress_bar(domain_list, table.totals)
     tabs = {**TABS, Tab.UNREAD: _("No complete check")} if table.totals.partly_read else TABS
@@ -134,22 +138,26 @@ def _render_list(domain_list: KeptList) -> str:
         unread_rows=read_uncharted([row.domain for row in table.rows if row.is_partly_read]),
         count=table.count,
         totals=table.totals,
-        pages=-(-table.count // PAGE),
+        pages=-(-table.count // LIST_PAGE_SIZE),
         tabs=[(tab, label, counts[tab]) for tab, label in tabs.items()],
         columns=COLUMNS,
-        verdicts=VERDICTS,
+        verdicts=VERDICT_LABELS,
         has_flagged=not table.totals.unreviewed
-        and read(has_flagged, domain_list.id, require_user().id),
+        and read(has_disputed_account, domain_list.id, require_user().id),
         headlines=read(read_headlines, table.rows, require_user().id),
         taken_down=read(read_taken_down, domain_list.id),
-        sentence=sentence_of(table.totals, counts),
+        sentence=describe_list_totals(table.totals, counts),
         **_bar_context(domain_list, bar, shown_count=bar.read),
-        **saved_ads_of(domain_list),
-        **(overview_of(domain_list) if domain_list.rivals and bar.read else {"overview": None}),
+        **saved_ads_context(domain_list),
+        **(
+            overview_context(domain_list) if domain_list.rivals and bar.read else {"overview": None}
+        ),
     )
 
 
-def _bar_context(domain_list: KeptList, bar: ListBar, *, shown_count: int) -> dict[str, object]:
+def _bar_context(
+    domain_list: UserDomainList, bar: ListBar, *, shown_count: int
+) -> dict[str, object]:
     """Return the bar's template context. The page has numbers for `shown_count` domains so far."""
     poll_url = url_for(
         "lists.progress", list_id=domain_list.id, shown=shown_count, version=bar.version
@@ -158,6 +166,7 @@ def _bar_context(domain_list: KeptList, bar: ListBar, *, shown_count: int) -> di
         "kept": domain_list,
         "bar": bar,
         "update": poll_url if bar.is_live or bar.unread_ads else None,
-        "every": EVERY_SECONDS * (1 if bar.is_live and bar.total < SLOW_FROM else SLOW_FROM // 200),
+        "every": LIST_POLL_SECONDS
+        * (1 if bar.is_live and bar.total < SLOW_POLL_DOMAINS else SLOW_POLL_DOMAINS // 200),
         "more": max(0, bar.read - shown_count),
     }

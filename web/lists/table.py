@@ -9,16 +9,16 @@ from typing import Any
 
 from flask import url_for
 
-from ppcfetch.catalogue.figures import RECENT
-from ppcfetch.reporting.reports.period import Period
-from ppcfetch.tracking.lists.choice import RowChoice, Sort, Tab, choose
+from ppcfetch.catalogue.figures import RECENT_PERIOD
+from ppcfetch.reporting.reports.period import ReportPeriod
+from ppcfetch.tracking.lists.choice import RowChoice, Sort, Tab, filter_and_sort
 from ppcfetch.tracking.lists.rows import (
     ListedDomain,
     ListRows,
 )
 from ppcfetch.tracking.lists.table import Totals, totals_of
 from ppcfetch.words import _, plural
-from web.domain_page.selection import one_of
+from web.domain_page.selection import parse_enum
 from web.http.visitor import services
 
 MAX_FILTER_LENGTH = 100
@@ -51,7 +51,7 @@ COLUMNS = {
 
 
 @dataclass(frozen=True, slots=True)
-class Choice(RowChoice):
+class LinkedRowChoice(RowChoice):
     """The table's selected filter, order and page, with methods that build URLs for templates."""
 
     def link(self, **changes: Any) -> str:
@@ -59,7 +59,7 @@ class Choice(RowChoice):
         changed = replace(self, **{"page": 1, **changes})
         return url_for("lists.show", list_id=self.list_id, **changed.query)
 
-    def file(self, file_format: str, period: Period | None = None) -> str:
+    def file(self, file_format: str, period: ReportPeriod | None = None) -> str:
         """Return the download URL for the selected rows, with ad counts averaged over `period`."""
         query = {**self.query, **({"from": period.first, "to": period.last} if period else {})}
         return url_for("lists.download", list_id=self.list_id, file_format=file_format, **query)
@@ -80,25 +80,27 @@ class Choice(RowChoice):
         return self.link(sort=sort, reverse=sort is self.sort and not self.reverse)
 
 
-def choice_from(list_id: int, arguments: Mapping[str, str]) -> Choice:
+def parse_row_choice(list_id: int, arguments: Mapping[str, str]) -> LinkedRowChoice:
     """Parse the table's query parameters, using defaults in place of invalid values."""
     page = arguments.get("page", "")[:MAX_PAGE_DIGITS]
-    return Choice(
+    return LinkedRowChoice(
         list_id,
-        tab=one_of(Tab, arguments.get("show")) or Tab.ALL,
-        sort=one_of(Sort, arguments.get("sort")) or Sort.UNREVIEWED,
+        tab=parse_enum(Tab, arguments.get("show")) or Tab.ALL,
+        sort=parse_enum(Sort, arguments.get("sort")) or Sort.UNREVIEWED,
         reverse=arguments.get("reverse") == "1",
         text=arguments.get("q", "").strip()[:MAX_FILTER_LENGTH],
         page=max(1, int(page)) if page.isascii() and page.isdigit() else 1,
     )
 
 
-def chosen(rows: Sequence[ListedDomain], choice: Choice) -> Sequence[ListedDomain]:
+def select_list_rows(
+    rows: Sequence[ListedDomain], choice: LinkedRowChoice
+) -> Sequence[ListedDomain]:
     """Filter and sort rows as the user selected, without paginating."""
-    return services().catalogue.read(choose, rows, choice)
+    return services().catalogue.read(filter_and_sort, rows, choice)
 
 
-def sentence_of(found: ListRows | Totals, counts: Mapping[Tab, int]) -> str:
+def describe_list_totals(found: ListRows | Totals, counts: Mapping[Tab, int]) -> str:
     """Summarise a list, as in "3 of 5 domains have running ads."; "" if none is checked yet.
 
     `found` is the list's totals or all its rows, and `counts` is the number of rows in each tab.
@@ -109,7 +111,7 @@ def sentence_of(found: ListRows | Totals, counts: Mapping[Tab, int]) -> str:
     totals = totals_of(found) if isinstance(found, ListRows) else found
     oldest, running = totals.oldest, totals.tabs[Tab.RUNNING]
     # `plural` fills in `{}`, and leaves `{{}}` for the number of domains at the end.
-    if found.now - (oldest or found.now) <= RECENT:
+    if found.now - (oldest or found.now) <= RECENT_PERIOD:
         text = plural(running, "{} of {{}} has running ads.", "{} of {{}} have running ads.")
     else:
         text = plural(

@@ -2,10 +2,10 @@
 
 from werkzeug.wrappers import Response
 
-from ppcfetch.infrastructure.audit import Action
+from ppcfetch.infrastructure.audit import AuditAction
 from ppcfetch.operations.console.audit_log import read_audit_log
 from web.ops import blueprint
-from web.ops.requests import after_id, commands, field
+from web.ops.requests import after_id, field, ops_services
 from web.ops.responses import PAGE_SIZE, page
 
 
@@ -13,7 +13,7 @@ from web.ops.responses import PAGE_SIZE, page
 def show_audit() -> Response:
     """Show who did what, newest first."""
     action = field("action")
-    entries = commands().catalogue.read(
+    entries = ops_services().catalogue.read(
         read_audit_log, PAGE_SIZE + 1, action=action, after=after_id()
     )
     return page(
@@ -21,5 +21,5 @@ def show_audit() -> Response:
         entries=entries[:PAGE_SIZE],
         after=entries[PAGE_SIZE - 1].id if len(entries) > PAGE_SIZE else None,
         action=action,
-        actions=sorted(set(Action) - {Action.OTHER}),
+        actions=sorted(set(AuditAction) - {AuditAction.OTHER}),
     )

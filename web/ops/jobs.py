@@ -6,7 +6,7 @@ from werkzeug.wrappers import Response
 
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import InvalidDomain, NotAllowedNow
-from ppcfetch.infrastructure.audit import Action, job_target
+from ppcfetch.infrastructure.audit import AuditAction, job_target
 from ppcfetch.operations.cancelling import cancel_job
 from ppcfetch.operations.jobs import JobFilter
 from ppcfetch.pool import Pool
@@ -14,8 +14,8 @@ from ppcfetch.queue.job import JobState
 from ppcfetch.wiring.kinds import KINDS
 from ppcfetch.words import _
 from web.ops import blueprint
-from web.ops.requests import after_id, by_this_operator, commands, console, field, parse_id
-from web.ops.responses import PAGE_SIZE, done, page
+from web.ops.requests import after_id, by_this_operator, console, field, ops_services, parse_id
+from web.ops.responses import PAGE_SIZE, page, redirect_with_flash
 
 CHOICES = {"state": list(map(str, JobState)), "pool": list(map(str, Pool))}
 
@@ -25,7 +25,7 @@ def list_jobs() -> Response:
     """Show the newest jobs that the filters select."""
     filters = {name: field(name) for name in (*CHOICES, "domain", "error") if field(name)}
     try:
-        jobs, problem = commands().jobs.newest(_parse_filter(filters), PAGE_SIZE + 1), None
+        jobs, problem = ops_services().jobs.newest(_parse_filter(filters), PAGE_SIZE + 1), None
     except (InvalidDomain, NotAllowedNow) as refusal:
         jobs, problem = [], str(refusal)
     job_ids = [job.id for job in jobs[:PAGE_SIZE]]
@@ -44,18 +44,20 @@ def show_job(job: str) -> Response:
     """Show where a job is, why, and what operators have done to it."""
     job_id = parse_id(job)
     explanation = console().explain_job(job_id)
-    return page("job", found=explanation, entries=commands().audit.about(job_target(job_id)))
+    return page("job", found=explanation, entries=ops_services().audit.about(job_target(job_id)))
 
 
 @blueprint.post("/jobs/<job>/cancel")
 def cancel(job: str) -> Response:
     """Stop a job for everybody, and keep what it has saved."""
-    job_id = commands().jobs.get(parse_id(job)).id
-    refused = cancel_job(commands().writing, KINDS, job_id, by_this_operator(Action.CANCEL)).refused
+    job_id = ops_services().jobs.get(parse_id(job)).id
+    refused = cancel_job(
+        ops_services().writing, KINDS, job_id, by_this_operator(AuditAction.CANCEL)
+    ).refused
     message = _("You stopped this job. What it has saved is kept.")
     if refused:
         message = _("This job was not changed: {}.").format(refused)
-    return done("ops.show_job", message, job=job_id)
+    return redirect_with_flash("ops.show_job", message, job=job_id)
 
 
 def _parse_filter(filters: Mapping[str, str]) -> JobFilter:

@@ -6,12 +6,12 @@ from flask import request
 from werkzeug.wrappers import Response
 
 from ppcfetch.errors import NotFound
-from ppcfetch.infrastructure.audit import Action
+from ppcfetch.infrastructure.audit import AuditAction
 from ppcfetch.operations.hidden_names import hidden_advertisers, hide_name
 from ppcfetch.words import _
 from web.ops import blueprint
-from web.ops.requests import by_this_operator, commands, field
-from web.ops.responses import PAGE_SIZE, done, page, sentence
+from web.ops.requests import by_this_operator, field, ops_services
+from web.ops.responses import PAGE_SIZE, page, redirect_with_flash, sentence
 
 _ADVERTISER_ID_PATTERN = re.compile(r"\bAR[0-9]+\b")
 
@@ -19,7 +19,7 @@ _ADVERTISER_ID_PATTERN = re.compile(r"\bAR[0-9]+\b")
 @blueprint.get("/names")
 def list_names(problem: str | None = None) -> Response:
     """Show the advertisers whose names are hidden, and the form that hides another."""
-    hidden = commands().catalogue.read(hidden_advertisers, PAGE_SIZE + 1, after=field("after"))
+    hidden = ops_services().catalogue.read(hidden_advertisers, PAGE_SIZE + 1, after=field("after"))
     return page(
         "names",
         problem,
@@ -39,11 +39,11 @@ def change_name() -> Response:
             _("Enter an advertiser’s ID, which begins with AR, or a link to its page.")
         )
     hidden = "undo" not in request.form
-    action = by_this_operator(Action.HIDE_NAME if hidden else Action.SHOW_NAME)
+    action = by_this_operator(AuditAction.HIDE_NAME if hidden else AuditAction.SHOW_NAME)
     try:
-        hide_name(commands().writing, match[0], action, hidden=hidden)
+        hide_name(ops_services().writing, match[0], action, hidden=hidden)
     except NotFound as refusal:
         return list_names(sentence(refusal))
     undo_message = _("The name of {} will be shown after the next check of its ads.")
     message = _("The name of {} is hidden.") if hidden else undo_message
-    return done("ops.list_names", message.format(match[0]))
+    return redirect_with_flash("ops.list_names", message.format(match[0]))

@@ -13,23 +13,23 @@ from werkzeug.wrappers import Response
 
 from ppcfetch.accounts.undelivered import read_undelivered
 from ppcfetch.archive.pace import Pace
-from ppcfetch.catalogue.backlog import describe
-from ppcfetch.infrastructure.audit import SIGN_INS, Action
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.catalogue.backlog import describe_ad_backlog
+from ppcfetch.infrastructure.audit import SIGN_INS, AuditAction
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.restored import dismiss_restore_notice
 from ppcfetch.operations.alarms import Alarm
 from ppcfetch.operations.console.audit_log import read_audit_log
-from ppcfetch.operations.console.overview import MAX_READ, Overview, PoolOverview
-from ppcfetch.operations.doctor import Condition
-from ppcfetch.operations.plan import finding_of_plan
-from ppcfetch.operations.status import MAX_COUNTED
+from ppcfetch.operations.console.overview import MAX_JOB_ROWS, ConsoleOverview, PoolOverview
+from ppcfetch.operations.doctor import PoolCondition
+from ppcfetch.operations.plan import diagnose_plan
+from ppcfetch.operations.status import MAX_COUNTED_JOBS
 from ppcfetch.pool import Pool
 from ppcfetch.tracking.watches.spending import read_spending
-from ppcfetch.words import _, moment, plural
+from ppcfetch.words import _, format_moment, plural
 from web.http.visitor import site
 from web.ops import blueprint
-from web.ops.requests import by_this_operator, commands, console
-from web.ops.responses import done, page, sentence
+from web.ops.requests import by_this_operator, console, ops_services
+from web.ops.responses import page, redirect_with_flash, sentence
 
 RECENT_ACTIONS = 5
 PAGES_OF_ALARMS = {
@@ -44,7 +44,7 @@ _DELAY_ALARMS = frozenset({"archive_away", "plan_low", "provider_refuses"})
 
 
 @dataclass(frozen=True, slots=True)
-class Concern:
+class OperatorConcern:
     """Something that is wrong, and what to do about it."""
 
     text: str
@@ -65,10 +65,10 @@ def show_overview() -> Response:
         "overview",
         overview=overview,
         concerns=list(_collect_concerns(overview)),
-        backlog=describe(overview.backlog),
-        entries=commands().catalogue.read(read_audit_log, RECENT_ACTIONS, without=SIGN_INS),
-        spending=commands().catalogue.read(read_spending) if site().source.is_billed else None,
-        most=MAX_COUNTED,
+        backlog=describe_ad_backlog(overview.backlog),
+        entries=ops_services().catalogue.read(read_audit_log, RECENT_ACTIONS, without=SIGN_INS),
+        spending=ops_services().catalogue.read(read_spending) if site().source.is_billed else None,
+        most=MAX_COUNTED_JOBS,
         switched_off=list(_disabled_features()),
     )
 
@@ -76,9 +76,9 @@ def show_overview() -> Response:
 @blueprint.post("/restore/dismiss")
 def _dismiss_restore() -> Response:
     """Dismiss the checklist that is shown after a backup has been restored."""
-    with translated(), commands().writing.begin() as connection:
-        dismiss_restore_notice(connection, by_this_operator(Action.DISMISS_RESTORE).record)
-    return done("ops.show_overview", _("The notice is dismissed."))
+    with translate_db_errors(), ops_services().writing.begin() as connection:
+        dismiss_restore_notice(connection, by_this_operator(AuditAction.DISMISS_RESTORE).record)
+    return redirect_with_flash("ops.show_overview", _("The notice is dismissed."))
 
 
 def _disabled_features() -> Iterator[tuple[str, str]]:
@@ -89,12 +89,12 @@ def _disabled_features() -> Iterator[tuple[str, str]]:
         yield _("Watched domains are not checked automatically."), "PPCFETCH_SCHEDULE_HOURS"
 
 
-def _collect_concerns(overview: Overview) -> Iterator[Concern]:
+def _collect_concerns(overview: ConsoleOverview) -> Iterator[OperatorConcern]:
     """Yield outages before mere delays, omitting alarms that would repeat another concern."""
     alarms = {alarm.name: alarm for alarm in overview.alarms}
     if not overview.has_redis:
         alarms.pop("redis_away", None)
-        yield Concern(
+        yield OperatorConcern(
             _("Redis does not answer, so no job can start."),
             _("Start it, or correct PPCFETCH_REDIS_URL. Jobs wait safely in the database."),
         )
@@ -108,47 +108,49 @@ def _collect_concerns(overview: Overview) -> Iterator[Concern]:
     yield from dict.fromkeys(
         _delay_concern(pace) for pace in paces if pace.continues_at or pace.outage
     )
-    if unsent := read_undelivered(commands().writing):
+    if unsent := read_undelivered(ops_services().writing):
         text = plural(len(unsent), "{} invitation has failed.", "{} invitations have failed.")
         link = _("See the people"), url_for("ops.list_accounts")
-        yield Concern(text, sentence(unsent[0].error), link=link)
+        yield OperatorConcern(text, sentence(unsent[0].error), link=link)
     dead = sum(pool.state.dead for pool in overview.pools)
     if dead and "jobs_die" not in alarms:
         text = plural(dead, "{} dead job needs a decision.", "{} dead jobs need a decision.")
-        headline = _("At least {}").format(text) if dead >= MAX_READ else text
-        yield Concern(headline, link=_alarm_link("jobs_die"))
+        headline = _("At least {}").format(text) if dead >= MAX_JOB_ROWS else text
+        yield OperatorConcern(headline, link=_alarm_link("jobs_die"))
 
 
-def _delay_concern(pace: Pace) -> Concern:
+def _delay_concern(pace: Pace) -> OperatorConcern:
     """Explain why requests to the ad archive are delayed, before that becomes an alarm.
 
     For a provider's search quota, the advice is the same as in `ppcfetch doctor`.
     """
     if pace.quota and pace.hold:
-        advice = finding_of_plan(pace.quota).advice
-        return Concern(pace.sentence, _("What to do: {}.").format(advice))
+        advice = diagnose_plan(pace.quota).advice
+        return OperatorConcern(pace.sentence, _("What to do: {}.").format(advice))
     if pace.advice:
-        return Concern(pace.sentence, pace.advice.sentence)
+        return OperatorConcern(pace.sentence, pace.advice.sentence)
     if not pace.continues_at:
-        return Concern(pace.outage, _("To see why:"), command="ppcfetch status --egresses")
-    return Concern(pace.sentence, _("There is nothing to do: work continues by itself."))
+        return OperatorConcern(pace.outage, _("To see why:"), command="ppcfetch status --egresses")
+    return OperatorConcern(pace.sentence, _("There is nothing to do: work continues by itself."))
 
 
-def _pool_concern(pool: PoolOverview) -> Concern | None:
+def _pool_concern(pool: PoolOverview) -> OperatorConcern | None:
     """Return a concern if the pool is paused, or has no worker outside a restore rehearsal."""
     name, pause = pool.state.pool, pool.state.pause
     if pause:
         headline = _("The {} pool is paused.").format(name)
         if pause.ends_at:
-            headline = _("The {} pool is paused until {}.").format(name, moment(pause.ends_at))
-        return Concern(
+            headline = _("The {} pool is paused until {}.").format(
+                name, format_moment(pause.ends_at)
+            )
+        return OperatorConcern(
             headline,
             sentence(_("Paused by {}: {}").format(pause.by, pause.reason or _("no reason given"))),
             since=pause.since,
             resume=name,
         )
-    if pool.condition is Condition.STOPPED and not site().is_drill:
-        return Concern(
+    if pool.condition is PoolCondition.STOPPED and not site().is_drill:
+        return OperatorConcern(
             _("The {} pool has stopped: no worker is running.").format(name),
             _("Nothing is lost, and its jobs start as soon as a worker does. Start one with"),
             command=f"ppcfetch worker --pool {name}",
@@ -156,11 +158,11 @@ def _pool_concern(pool: PoolOverview) -> Concern | None:
     return None
 
 
-def _alarm_concern(alarm: Alarm) -> Concern:
+def _alarm_concern(alarm: Alarm) -> OperatorConcern:
     """Build a concern from an alarm, whose message has the form "cause; advice"."""
     cause, *last_clause = alarm.message.rsplit("; ", 1)
     advice = "".join(last_clause)
-    return Concern(
+    return OperatorConcern(
         sentence(cause),
         f"{advice}." if advice.startswith("ppcfetch ") else sentence(advice),
         since=alarm.since,

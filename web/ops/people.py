@@ -19,30 +19,35 @@ from ppcfetch.accounts.administration import (
     reset_second_factor,
     user_target,
 )
-from ppcfetch.accounts.links import invitation_life
-from ppcfetch.accounts.undelivered import note_invitation, read_undelivered
-from ppcfetch.accounts.users import Account, EmailAddress
+from ppcfetch.accounts.links import invitation_ttl
+from ppcfetch.accounts.undelivered import read_undelivered, set_invitation_error
+from ppcfetch.accounts.users import EmailAddress, UserAccount
 from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.infrastructure.audit import Action
+from ppcfetch.infrastructure.audit import AuditAction
 from ppcfetch.words import _
-from web.accounts.own_password import INCORRECT, knows_password, second_factors
+from web.accounts.own_password import INCORRECT_PASSWORD, knows_password, second_factors
 from web.accounts.password_links import queue_link
 from web.http.visitor import require_user, services, site
 from web.ops import blueprint
-from web.ops.requests import by_this_operator, commands, field, parse_id
-from web.ops.responses import PAGE_SIZE, done, page
+from web.ops.requests import by_this_operator, field, ops_services, parse_id
+from web.ops.responses import PAGE_SIZE, page, redirect_with_flash
 
 CHANGES = {
-    Action.MAKE_OPERATOR: _("{} is now an operator."),
-    Action.REMOVE_OPERATOR: _("{} is no longer an operator."),
-    Action.MAKE_COLLEAGUE: _("{} is now a colleague."),
-    Action.REMOVE_COLLEAGUE: _("{} is no longer a colleague."),
-    Action.DISABLE_USER: _("{} is disabled and was signed out."),
-    Action.ENABLE_USER: _("{} can sign in again."),
+    AuditAction.MAKE_OPERATOR: _("{} is now an operator."),
+    AuditAction.REMOVE_OPERATOR: _("{} is no longer an operator."),
+    AuditAction.MAKE_COLLEAGUE: _("{} is now a colleague."),
+    AuditAction.REMOVE_COLLEAGUE: _("{} is no longer a colleague."),
+    AuditAction.DISABLE_USER: _("{} is disabled and was signed out."),
+    AuditAction.ENABLE_USER: _("{} can sign in again."),
 }
 """The confirmation message for each change to a user's role or status."""
 NEED_PASSWORD = frozenset(
-    {Action.MAKE_OPERATOR, Action.MAKE_COLLEAGUE, Action.SET_PASSWORD, Action.RESET_SECOND_FACTOR}
+    {
+        AuditAction.MAKE_OPERATOR,
+        AuditAction.MAKE_COLLEAGUE,
+        AuditAction.SET_PASSWORD,
+        AuditAction.RESET_SECOND_FACTOR,
+    }
 )
 """Actions that require the operator's password, since they could turn a stolen session into
 permanent access."""
@@ -52,14 +57,14 @@ permanent access."""
 def list_accounts(problem: str | None = None) -> Response:
     """Show the user accounts, sorted by e-mail address, and the invitation form."""
     query = field("q")
-    people = commands().catalogue.read(
+    people = ops_services().catalogue.read(
         list_people, containing=query, after=field("after"), count=PAGE_SIZE + 1
     )
     return page(
         "people",
         problem,
         people=people[:PAGE_SIZE],
-        undelivered=read_undelivered(commands().writing),
+        undelivered=read_undelivered(ops_services().writing),
         query=query,
         after=people[PAGE_SIZE - 1].email if len(people) > PAGE_SIZE else None,
         email=field("email"),
@@ -76,12 +81,12 @@ def invite() -> Response:
 
     Somebody who has not accepted an earlier invitation gets a new link.
     """
-    action, colleague = by_this_operator(Action.ADD_USER), "colleague" in request.form
+    action, colleague = by_this_operator(AuditAction.ADD_USER), "colleague" in request.form
     try:
         existing = services().users.by_email(EmailAddress.parse(field("email")))
         _require_invitable(existing, as_colleague=colleague)
         user = create_account(
-            commands().writing,
+            ops_services().writing,
             field("email"),
             None,
             action,
@@ -96,8 +101,8 @@ def invite() -> Response:
 @blueprint.get("/people/<person>")
 def show_account(person: str, problem: str | None = None) -> Response:
     """Show an account and what can be done with it."""
-    user = commands().catalogue.read(read_person, parse_id(person))
-    entries = commands().audit.about(user_target(user.id))
+    user = ops_services().catalogue.read(read_person, parse_id(person))
+    entries = ops_services().audit.about(user_target(user.id))
     return page(
         "person",
         problem,
@@ -105,7 +110,7 @@ def show_account(person: str, problem: str | None = None) -> Response:
         is_unused=_require_account(user.email).is_unused,
         is_undelivered=_has_failed_invitation(user.id),
         entries=entries,
-        sign_ins=commands().audit.about(user_target(user.id), count=10, sign_ins=True),
+        sign_ins=ops_services().audit.about(user_target(user.id), count=10, sign_ins=True),
         sends_mail=services().send_mail is not None,
     )
 
@@ -113,36 +118,36 @@ def show_account(person: str, problem: str | None = None) -> Response:
 @blueprint.post("/people/<person>")
 def change_account(person: str) -> Response:
     """Change the role or state of an account, or let its owner set a new password."""
-    user = commands().catalogue.read(read_person, parse_id(person))
-    action = by_this_operator(Action(field("change")))
+    user = ops_services().catalogue.read(read_person, parse_id(person))
+    action = by_this_operator(AuditAction(field("change")))
     if action.action in NEED_PASSWORD and not knows_password(require_user()):
-        return show_account(person, INCORRECT)
-    if action.action is Action.SET_PASSWORD:
-        commands().audit.note(action, user_target(user.id))
+        return show_account(person, INCORRECT_PASSWORD)
+    if action.action is AuditAction.SET_PASSWORD:
+        ops_services().audit.note(action, user_target(user.id))
         return _send_or_show_link(user.email)
-    if action.action is Action.RESET_SECOND_FACTOR:
-        reset_second_factor(commands().writing, EmailAddress(user.email), action)
+    if action.action is AuditAction.RESET_SECOND_FACTOR:
+        reset_second_factor(ops_services().writing, EmailAddress(user.email), action)
         message = _("{} has no second factor now, and was signed out.")
-        return done("ops.list_accounts", message.format(user.email))
+        return redirect_with_flash("ops.list_accounts", message.format(user.email))
     if action.action not in CHANGES:
         raise BadRequest
-    change_user(commands().writing, EmailAddress(user.email), action)
-    return done("ops.list_accounts", CHANGES[action.action].format(user.email))
+    change_user(ops_services().writing, EmailAddress(user.email), action)
+    return redirect_with_flash("ops.list_accounts", CHANGES[action.action].format(user.email))
 
 
 @blueprint.post("/second-factor")
 def require_second_factor() -> Response:
     """Require a second factor of everybody, or stop doing so."""
     if not knows_password(require_user()):
-        return list_accounts(INCORRECT)
+        return list_accounts(INCORRECT_PASSWORD)
     if "undo" in request.form:
-        second_factors().set_required(by_this_operator(Action.WAIVE_SECOND_FACTOR))
-        return done("ops.list_accounts", _("A second factor is now optional."))
-    second_factors().set_required(by_this_operator(Action.REQUIRE_SECOND_FACTOR))
-    return done("ops.list_accounts", _("Everybody now needs a second factor."))
+        second_factors().set_required(by_this_operator(AuditAction.WAIVE_SECOND_FACTOR))
+        return redirect_with_flash("ops.list_accounts", _("A second factor is now optional."))
+    second_factors().set_required(by_this_operator(AuditAction.REQUIRE_SECOND_FACTOR))
+    return redirect_with_flash("ops.list_accounts", _("Everybody now needs a second factor."))
 
 
-def _require_invitable(existing: Account | None, *, as_colleague: bool) -> None:
+def _require_invitable(existing: UserAccount | None, *, as_colleague: bool) -> None:
     """Raise NotAllowedNow if the account is disabled or in use, or a required password is wrong."""
     if existing and existing.is_disabled:
         message = _("{} already has an account, which is disabled. Find it below to enable it.")
@@ -155,7 +160,7 @@ def _require_invitable(existing: Account | None, *, as_colleague: bool) -> None:
         raise NotAllowedNow(_("To invite a colleague, enter your own password correctly."))
 
 
-def _require_account(email: str) -> Account:
+def _require_account(email: str) -> UserAccount:
     account = services().users.by_email(EmailAddress(email))
     if account is None:
         raise NotFound("the account was deleted")
@@ -163,7 +168,7 @@ def _require_account(email: str) -> Account:
 
 
 def _has_failed_invitation(user_id: int) -> bool:
-    return any(failure.user_id == user_id for failure in read_undelivered(commands().writing))
+    return any(failure.user_id == user_id for failure in read_undelivered(ops_services().writing))
 
 
 def _send_or_show_link(email: str) -> Response:
@@ -174,14 +179,14 @@ def _send_or_show_link(email: str) -> Response:
     with suppress(NotAllowedNow):
         if _has_failed_invitation(account.user.id):
             # Mail has already failed: clear the stored error, and show the link below.
-            note_invitation(commands().writing, account.user.id, None)
+            set_invitation_error(ops_services().writing, account.user.id, None)
         elif queue_link(EmailAddress(email), is_invitation=account.is_unused):
             message = _("A link is on its way to {}.").format(email)
             if account.is_unused:
                 message += " " + _(
                     "If the mail fails, this page lists the invitation as undelivered."
                 )
-            return done("ops.list_accounts", message)
-    lifetime = invitation_life(account)
+            return redirect_with_flash("ops.list_accounts", message)
+    lifetime = invitation_ttl(account)
     link = f"{site().address}/password/{services().links.create(account.user.id, life=lifetime)}"
     return page("link", email=email, link=link, life=lifetime)

@@ -3,28 +3,28 @@
 from werkzeug.wrappers import Response
 
 from ppcfetch.errors import NotAllowedNow, NotFound, StreamUnavailable
-from ppcfetch.infrastructure.audit import Action
+from ppcfetch.infrastructure.audit import AuditAction
 from ppcfetch.operations.console.workers import read_workers
 from ppcfetch.operations.consumers import remove_consumer
-from ppcfetch.operations.status import MAX_COUNTED, pool_states
+from ppcfetch.operations.status import MAX_COUNTED_JOBS, pool_states
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import parse_pause_length
 from ppcfetch.words import _
 from web.ops import blueprint
-from web.ops.requests import by_this_operator, commands, field
-from web.ops.responses import done, page, sentence
+from web.ops.requests import by_this_operator, field, ops_services
+from web.ops.responses import page, redirect_with_flash, sentence
 
 
 @blueprint.get("/pools/<pool>/pause")
 def confirm_pause(pool: str, problem: str | None = None) -> Response:
     """Ask for confirmation, showing how many jobs a pause would delay."""
-    selected, services = _parse_pool(pool), commands()
+    selected, services = _parse_pool(pool), ops_services()
     [state] = [
         status
         for status in pool_states(services.reading, services.inspector)
         if status.pool is selected
     ]
-    return page("pause", problem, state=state, most=MAX_COUNTED)
+    return page("pause", problem, state=state, most=MAX_COUNTED_JOBS)
 
 
 @blueprint.post("/pools/<pool>/pause")
@@ -34,34 +34,40 @@ def pause(pool: str) -> Response:
         length = parse_pause_length(text) if (text := field("length")) else None
     except NotAllowedNow as refusal:
         return confirm_pause(pool, str(refusal))
-    changed = commands().pauses.pause(_parse_pool(pool), by_this_operator(Action.PAUSE), length)
+    changed = ops_services().pauses.pause(
+        _parse_pool(pool), by_this_operator(AuditAction.PAUSE), length
+    )
     message = _("You paused the {} pool.") if changed else _("The {} pool was already paused.")
-    return done("ops.show_overview", message.format(pool))
+    return redirect_with_flash("ops.show_overview", message.format(pool))
 
 
 @blueprint.post("/pools/<pool>/resume")
 def resume(pool: str) -> Response:
     """Resume a pool."""
-    changed = commands().pauses.resume(_parse_pool(pool), by_this_operator(Action.RESUME))
+    changed = ops_services().pauses.resume(_parse_pool(pool), by_this_operator(AuditAction.RESUME))
     message = _("You resumed the {} pool.") if changed else _("The {} pool was not paused.")
-    return done("ops.show_overview", message.format(pool))
+    return redirect_with_flash("ops.show_overview", message.format(pool))
 
 
 @blueprint.get("/workers")
 def list_workers() -> Response:
     """Show each worker with its leases."""
-    return page("workers", found=read_workers(commands().reading, commands().inspector))
+    return page("workers", found=read_workers(ops_services().reading, ops_services().inspector))
 
 
 @blueprint.post("/workers/remove")
 def remove_worker() -> Response:
     """Remove the name of a worker that is gone."""
-    name, action = field("name"), by_this_operator(Action.REMOVE_CONSUMER)
+    name, action = field("name"), by_this_operator(AuditAction.REMOVE_CONSUMER)
     try:
-        remove_consumer(name, action, maintenance=commands().maintenance, audit=commands().audit)
+        remove_consumer(
+            name, action, maintenance=ops_services().maintenance, audit=ops_services().audit
+        )
     except (NotFound, NotAllowedNow, StreamUnavailable) as refusal:
-        return done("ops.list_workers", sentence(_("Nothing was removed: {}").format(refusal)))
-    return done("ops.list_workers", _("{} was removed.").format(name))
+        return redirect_with_flash(
+            "ops.list_workers", sentence(_("Nothing was removed: {}").format(refusal))
+        )
+    return redirect_with_flash("ops.list_workers", _("{} was removed.").format(name))
 
 
 def _parse_pool(name: str) -> Pool:

@@ -5,10 +5,10 @@ import re
 from flask import request
 
 from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.wiring.commands import CommandServices
 from ppcfetch.wiring.console import Console
-from ppcfetch.words import _, plain
+from ppcfetch.words import _, sanitise_text
 from web.http.visitor import require_user, services
 
 MAX_TEXT_LENGTH = 300
@@ -23,7 +23,7 @@ def console() -> Console:
     return console_services
 
 
-def commands() -> CommandServices:
+def ops_services() -> CommandServices:
     """Return the services that the console shares with the CLI."""
     return console().commands
 
@@ -34,7 +34,7 @@ def field(name: str) -> str:
     if len(value) > MAX_TEXT_LENGTH:
         message = _("“{}” may have at most {} characters.")
         raise NotAllowedNow(message.format(name, MAX_TEXT_LENGTH))
-    return plain(" ".join(value.split()), MAX_TEXT_LENGTH)
+    return sanitise_text(" ".join(value.split()), MAX_TEXT_LENGTH)
 
 
 def parse_id(text: str) -> int:
@@ -49,6 +49,6 @@ def after_id() -> int | None:
     return parse_id(text) if (text := field("after")) else None
 
 
-def by_this_operator(action: Action) -> OperatorAction:
+def by_this_operator(action: AuditAction) -> OperatorAction:
     """Build the audit record of an action by the signed-in operator, with the form's reason."""
     return OperatorAction(require_user().email, action, field("reason") or None)

@@ -7,8 +7,8 @@ from flask import make_response, redirect, render_template, request, url_for
 from werkzeug.wrappers import Response
 
 from ppcfetch.infrastructure.logs import without_passwords
-from ppcfetch.words import plain
-from web.http.notes import Note, leave_note
+from ppcfetch.words import sanitise_text
+from web.http.notes import FlashMessage, set_flash
 
 PAGE_SIZE = 50
 MAX_DIAGNOSTIC_LENGTH = 1000
@@ -21,16 +21,16 @@ def page(name: str, problem: str | None = None, **values: object) -> Response:
     return make_response(body, HTTPStatus.UNPROCESSABLE_ENTITY if problem else HTTPStatus.OK)
 
 
-def done(endpoint: str, result: str, **values: Any) -> Response:
+def redirect_with_flash(endpoint: str, result: str, **values: Any) -> Response:
     """Redirect to `endpoint` after a form submission, with `result` as a flash message."""
     response = redirect(url_for(endpoint, **values), HTTPStatus.SEE_OTHER)
-    leave_note(response, Note(result))
+    set_flash(response, FlashMessage(result))
     return response
 
 
 def diagnostic(text: str | None) -> str:
     """Return an error or explanation on one line, with passwords removed from any URLs."""
-    return plain(without_passwords(" ".join((text or "").split())), MAX_DIAGNOSTIC_LENGTH)
+    return sanitise_text(without_passwords(" ".join((text or "").split())), MAX_DIAGNOSTIC_LENGTH)
 
 
 def sentence(clause: object) -> str:

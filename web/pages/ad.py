@@ -10,10 +10,10 @@ from dataclasses import dataclass, replace
 from http import HTTPStatus
 
 from flask import abort, g, make_response, redirect, render_template, request, url_for
-from werkzeug.wrappers import Response as Answer
+from werkzeug.wrappers import Response
 
 from ppcfetch.archive.ad import Ad
-from ppcfetch.archive.content import Source
+from ppcfetch.archive.content import WordsOrigin
 from ppcfetch.archive.details import AdDetails, Exposure, Impressions, Platform, Targeting
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.catalogue.backlog import Backlog, read_backlog
@@ -21,20 +21,29 @@ from ppcfetch.catalogue.domain_index import is_any_unlisted
 from ppcfetch.catalogue.pages.ad import AdPage
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import SameAds
-from ppcfetch.catalogue.words import KINDS, describe_first_day
+from ppcfetch.catalogue.words import AD_KIND_LABELS, describe_first_day
 from ppcfetch.content.store import MAX_EARLIER
 from ppcfetch.content.window import unread_among
-from ppcfetch.days import ACTIVE, archive_day, archive_today
+from ppcfetch.days import ACTIVE_PERIOD, archive_day, archive_today
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.reporting.reports.offer_steps import Steps, read_steps_of_ad
-from ppcfetch.reporting.reports.period import Period
-from ppcfetch.reporting.reports.report import ARCHIVED
+from ppcfetch.reporting.reports.offer_steps import OfferSteps, read_steps_of_ad
+from ppcfetch.reporting.reports.period import ReportPeriod
+from ppcfetch.reporting.reports.report import ARCHIVE_RETENTION
 from ppcfetch.tracking.news.reading.selection import read_ads_by_key
-from ppcfetch.words import UNKNOWN, _, country, day, moment, number, shown_day, with_one_full_stop
+from ppcfetch.words import (
+    UNKNOWN,
+    _,
+    country,
+    day,
+    format_moment,
+    number,
+    shown_day,
+    with_one_full_stop,
+)
 from web.http.requests import require_feature
 from web.http.visitor import may_browse, require_user, services
 from web.pages import blueprint
-from web.rendering.formatting import ad_text, archive_ad, plain
+from web.rendering.formatting import ad_text, archive_ad, sanitise_text
 from web.rendering.template_globals import archive_name
 
 PLATFORMS: Mapping[Platform, str] = {
@@ -56,7 +65,7 @@ CARDS = 4
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class CountryRow:
     """A country in which an ad was shown."""
 
     name: str
@@ -98,7 +107,7 @@ def ad(advertiser_id: str, creative_id: str) -> str:
         unfolded=MAX_EARLIER,
         title=title_of(stored),
         offer_steps=_price_histories(stored),
-        kind=KINDS[stored.ad.format],
+        kind=AD_KIND_LABELS[stored.ad.format],
         citation=citation_of(page),
         outside=archive_ad(advertiser_id, creative_id),
         places=_country_rows(page.details),
@@ -115,7 +124,7 @@ def ad(advertiser_id: str, creative_id: str) -> str:
 
 
 @blueprint.post("/ads/<advertiser_id>/<creative_id>/preview")
-def request_preview(advertiser_id: str, creative_id: str) -> Answer:
+def request_preview(advertiser_id: str, creative_id: str) -> Response:
     """Queue the download of the ad's text and picture ahead of other ads."""
     g.back = url_for("pages.ad", advertiser_id=advertiser_id, creative_id=creative_id)
     domain = services().catalogue.ad(advertiser_id, creative_id).newest.domain
@@ -129,7 +138,7 @@ def request_preview(advertiser_id: str, creative_id: str) -> Answer:
 
 
 @blueprint.post("/ads/<advertiser_id>/<creative_id>/details")
-def request_details(advertiser_id: str, creative_id: str) -> Answer:
+def request_details(advertiser_id: str, creative_id: str) -> Response:
     """Queue the download of the ad's details."""
     g.back = url_for(
         "pages.ad", advertiser_id=advertiser_id, creative_id=creative_id, _anchor="details"
@@ -155,9 +164,9 @@ def _compared_ad(page: AdPage, creative_id: str) -> SameAds | None:
 def title_of(stored: StoredAd) -> str:
     """Return the ad's headline or description, or else a title like "Text ad by Oak Ltd"."""
     words, creative = stored.content.words, stored.ad
-    name = plain(creative.advertiser_name) or creative.advertiser_id
+    name = sanitise_text(creative.advertiser_name) or creative.advertiser_id
     excerpt = ad_text(words.headline or words.description, 100)
-    return excerpt or _("{} by {}").format(KINDS[creative.format], name)
+    return excerpt or _("{} by {}").format(AD_KIND_LABELS[creative.format], name)
 
 
 def citation_of(page: AdPage) -> str:
@@ -166,16 +175,18 @@ def citation_of(page: AdPage) -> str:
     creative, checked_at = stored.ad, page.checks.get(stored.last_fetch_id)
     excerpt = ad_text(stored.content.words.headline or stored.content.words.description, 200)
     attribution = (_("{} by {}.") if stored.domain.advertiser_id else _("{} by {} for {}.")).format(
-        KINDS[creative.format],
-        plain(creative.advertiser_name) or creative.advertiser_id,
+        AD_KIND_LABELS[creative.format],
+        sanitise_text(creative.advertiser_name) or creative.advertiser_id,
         stored.domain,
     )
     parts = [
         f"“{excerpt}”." if excerpt else "",
         with_one_full_stop(attribution),
         _describe_dates(creative),
-        _("Words read from its picture.") if stored.content.source is Source.PICTURE else "",
-        _("Read from {} on {}.").format(archive_name(), moment(checked_at)) if checked_at else "",
+        _("Words read from its picture.") if stored.content.source is WordsOrigin.PICTURE else "",
+        _("Read from {} on {}.").format(archive_name(), format_moment(checked_at))
+        if checked_at
+        else "",
         url_for(
             "pages.ad",
             advertiser_id=creative.advertiser_id,
@@ -186,17 +197,17 @@ def citation_of(page: AdPage) -> str:
     return " ".join(filter(None, parts))
 
 
-def _price_histories(stored: StoredAd) -> Sequence[tuple[Steps, Period]]:
+def _price_histories(stored: StoredAd) -> Sequence[tuple[OfferSteps, ReportPeriod]]:
     """Return the history of each price or discount in the ad, with the date range to chart.
 
     Only changes within a year of the ad's last day are included.
     """
     creative = stored.ad
     last_day = archive_day(creative.last_shown) if creative.last_shown else archive_today()
-    period = Period(last_day - ARCHIVED, last_day + ARCHIVED)
+    period = ReportPeriod(last_day - ARCHIVE_RETENTION, last_day + ARCHIVE_RETENTION)
     histories = services().catalogue.read(read_steps_of_ad, stored, period)
     return [
-        (steps, Period(steps.shown[1].first_day - ACTIVE, steps.shown[-1].last_day))
+        (steps, ReportPeriod(steps.shown[1].first_day - ACTIVE_PERIOD, steps.shown[-1].last_day))
         for steps in histories
     ]
 
@@ -222,10 +233,12 @@ def describe_impressions(shown: Impressions | None) -> str:
     return UNKNOWN
 
 
-def _country_rows(details: AdDetails | None) -> Sequence[Place]:
+def _country_rows(details: AdDetails | None) -> Sequence[CountryRow]:
     countries = (details and details.countries) or {}
     rows = (
-        Place(country(code), exposure, _describe_exposure(exposure), describe_first_day(exposure))
+        CountryRow(
+            country(code), exposure, _describe_exposure(exposure), describe_first_day(exposure)
+        )
         for code, exposure in countries.items()
     )
     return sorted(rows, key=lambda row: row.name)

@@ -11,8 +11,8 @@ from ppcfetch.domains.targets import parse_advertiser
 from ppcfetch.verdicts import Verdict
 from ppcfetch.words import _
 from web.domain_page.render import render_page
-from web.domain_page.selection import one_of, selection_or_problem
-from web.http.notes import Note, leave_note
+from web.domain_page.selection import parse_enum, selection_or_problem
+from web.http.notes import FlashMessage, set_flash
 from web.http.return_path import with_query
 from web.http.visitor import require_user, services
 from web.pages import blueprint
@@ -44,8 +44,8 @@ def mark_advertiser(advertiser_id: str) -> Response:
     known_id = services().catalogue.advertiser(parse_advertiser(advertiser_id).name).advertiser_id
     g.back = url_for("pages.advertiser", advertiser_id=known_id, all="payers", _anchor="domains")
     domain = DomainName.parse(request.form.get("domain", ""))
-    verdict = one_of(Verdict, request.form.get("verdict"))
+    verdict = parse_enum(Verdict, request.form.get("verdict"))
     services().verdicts.change(domain, known_id, verdict, require_user().id)
     response = redirect(g.back, HTTPStatus.SEE_OTHER)
-    leave_note(response, Note(_("Saved.")))
+    set_flash(response, FlashMessage(_("Saved.")))
     return response

@@ -9,14 +9,14 @@ from dataclasses import dataclass
 
 from flask import render_template
 
-from ppcfetch.catalogue.pages.check import CheckOutcome, Found, read_check, read_outcome
+from ppcfetch.catalogue.pages.check import CheckAds, CheckOutcome, read_check, read_outcome
 from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.titles import read_titles
-from ppcfetch.catalogue.wordings import SameAds, fold_ads
+from ppcfetch.catalogue.wordings import SameAds, group_into_cards
 from ppcfetch.catalogue.words import (
-    MALFORMED,
-    POLITICAL,
-    SHRUNK,
+    MALFORMED_NOTE,
+    MISSING_ADS_NOTE,
+    POLITICAL_NOTE,
     count_ads,
     count_pages,
     describe_loss,
@@ -47,17 +47,17 @@ REASONS = {
 
 
 @dataclass(frozen=True, slots=True)
-class Group:
+class AdSection:
     """A section of the page: the new ads or the changed ads."""
 
     name: str
     heading: str
-    found: Found
+    found: CheckAds
 
     @property
     def cards(self) -> Sequence[SameAds]:
         """The largest groups of equal ads."""
-        cards = fold_ads(self.found.ads)
+        cards = group_into_cards(self.found.ads)
         return sorted(cards, key=lambda card: len(card.ads), reverse=True)[:CARDS]
 
 
@@ -78,14 +78,14 @@ def fetch(domain: str, fetch_id: int) -> str:
         title=services().catalogue.read(read_titles, [target])[target],
         searched=target.unicode,
         outcome=_describe_outcome(check, services().catalogue.read(read_outcome, check)),
-        not_covered=POLITICAL if profile and profile.is_political else None,
+        not_covered=POLITICAL_NOTE if profile and profile.is_political else None,
         reason=_("Requested by you") if is_requester else REASONS[check.reason],
         read=_describe_download(check),
-        malformed=MALFORMED,
+        malformed=MALFORMED_NOTE,
         total=describe_total(check.total, check),
         groups=[
-            Group("new", _("New ads"), page.new),
-            Group("changed", _("Changed ads"), page.changed),
+            AdSection("new", _("New ads"), page.new),
+            AdSection("changed", _("Changed ads"), page.changed),
         ],
     )
 
@@ -95,7 +95,7 @@ def _describe_outcome(fetch: Fetch, outcome: CheckOutcome) -> str:
     if fetch.state is not FetchState.DONE:
         return OUTCOMES[fetch.state]
     if fetch.shrunk:  # almost all known ads were missing
-        return SHRUNK
+        return MISSING_ADS_NOTE
     if fetch.lost:
         return describe_loss(fetch.lost)
     if outcome.before is None:

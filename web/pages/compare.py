@@ -12,21 +12,21 @@ from flask import render_template, request, url_for
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.figures import Figures
-from ppcfetch.catalogue.payers import Payer, twins_among
+from ppcfetch.catalogue.payers import PayingAdvertiser, disambiguated_names
 from ppcfetch.catalogue.related_domains import rank_other_domains
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.catalogue.wordings import SameAds, fold_ads
-from ppcfetch.catalogue.words import FORMATS
+from ppcfetch.catalogue.wordings import SameAds, group_into_cards
+from ppcfetch.catalogue.words import FORMAT_LABELS
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain
 from ppcfetch.words import _, number
 from web.domain_page.figures import Figure, figures_of
 from web.domain_page.reading import read_domain
-from web.domain_page.selection import Selection, selection_from
+from web.domain_page.selection import PageSelection, selection_from
 from web.pages import blueprint
 
-MOST = 4
+MAX_COMPARED_DOMAINS = 4
 """The maximum number of domains that fit side by side."""
 MAX_TYPED = 1_000
 RELATED = 8
@@ -37,11 +37,11 @@ _SEPARATOR_PATTERN = re.compile(r"[\s,;]+")
 
 
 @dataclass(frozen=True, slots=True)
-class Column:
+class ComparisonColumn:
     """A domain in a comparison."""
 
     page: DomainPage
-    selection: Selection
+    selection: PageSelection
     figures: Sequence[Figure]
     """One figure per row of the table; empty if the domain has no ads."""
     formats: str
@@ -56,7 +56,7 @@ class SharedPayer:
 
     advertiser_id: str
     name: str
-    payers: Sequence[Payer | None]
+    payers: Sequence[PayingAdvertiser | None]
     """The advertiser's record for each column; None for a domain that does not list it."""
 
 
@@ -73,9 +73,13 @@ def compare() -> str:
         typed=", ".join(domain.unicode for domain in domains),
         problems=problems,
         shared=_shared_advertisers(pages),
-        twins=twins_among([payer for page in pages for payer in page.payers]),
+        twins=disambiguated_names([payer for page in pages for payer in page.payers]),
         related=[
-            (domain, count, _compare_url([*domains, domain]) if len(domains) < MOST else None)
+            (
+                domain,
+                count,
+                _compare_url([*domains, domain]) if len(domains) < MAX_COMPARED_DOMAINS else None,
+            )
             for domain, count in _related_domains(pages)
         ],
     )
@@ -91,25 +95,25 @@ def _parse_domains(text: str) -> tuple[Sequence[DomainName], Sequence[str]]:
         except InvalidDomain as error:
             problems.append(str(error))
     distinct = list(dict.fromkeys(domains))
-    if len(distinct) > MOST:
-        problems.append(_("You can compare at most {} domains.").format(MOST))
-    return distinct[:MOST], problems[:MOST]
+    if len(distinct) > MAX_COMPARED_DOMAINS:
+        problems.append(_("You can compare at most {} domains.").format(MAX_COMPARED_DOMAINS))
+    return distinct[:MAX_COMPARED_DOMAINS], problems[:MAX_COMPARED_DOMAINS]
 
 
 def _compare_url(domains: Sequence[DomainName]) -> str:
     return url_for("pages.compare", domains=" ".join(domain.name for domain in domains))
 
 
-def _build_column(domain: DomainName, domains: Sequence[DomainName]) -> Column:
+def _build_column(domain: DomainName, domains: Sequence[DomainName]) -> ComparisonColumn:
     selection = selection_from(domain, {}, archive_today())
     page = read_domain(selection.query)
     ads_with_content = [ad for ad in page.newest if ad.content.picture or ad.content.wording]
-    return Column(
+    return ComparisonColumn(
         page=page,
         selection=selection,
         figures=figures_of(page, selection),
         formats=_describe_formats(page),
-        cards=fold_ads(ads_with_content)[:CARDS],
+        cards=group_into_cards(ads_with_content)[:CARDS],
         without=_compare_url([other for other in domains if other != domain]),
     )
 
@@ -117,12 +121,12 @@ def _build_column(domain: DomainName, domains: Sequence[DomainName]) -> Column:
 def _describe_formats(page: DomainPage) -> str:
     """Describe the active ads by format, such as "12 text, 3 video"."""
     counts = [(page.figures.get(kind, Figures()).active, kind) for kind in AdFormat]
-    return ", ".join(f"{number(count)} {FORMATS[kind]}" for count, kind in counts if count)
+    return ", ".join(f"{number(count)} {FORMAT_LABELS[kind]}" for count, kind in counts if count)
 
 
 def _shared_advertisers(pages: Sequence[DomainPage]) -> Sequence[SharedPayer]:
     """Return the advertisers of at least two of the domains, those with most active ads first."""
-    by_advertiser: dict[str, dict[DomainName, Payer]] = {}
+    by_advertiser: dict[str, dict[DomainName, PayingAdvertiser]] = {}
     for page in pages:
         for advertiser in page.payers:
             by_advertiser.setdefault(advertiser.advertiser_id, {})[page.domain] = advertiser

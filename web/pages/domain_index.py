@@ -13,7 +13,7 @@ from ppcfetch.catalogue.domain_index import (
     read_index_rows,
 )
 from ppcfetch.tracking.watches.news import read_now
-from web.http.return_path import here
+from web.http.return_path import return_url
 from web.http.visitor import may_browse, services
 from web.pages import blueprint
 
@@ -28,7 +28,7 @@ def _show() -> Response:
     if "q" in request.args:
         return make_response(current_app.view_functions["pages.search"]())  # within its rate limit
     if not may_browse():
-        return redirect(url_for("accounts.show_sign_in", next=here()), HTTPStatus.SEE_OTHER)
+        return redirect(url_for("accounts.show_sign_in", next=return_url()), HTTPStatus.SEE_OTHER)
     read, order = services().catalogue.read, "name" if request.args.get("by") == "name" else None
     cursor = _CURSOR_PATTERN.fullmatch(request.args.get("after", ""))
     # In the default order, by running ads, a cursor must include the count.

@@ -2,8 +2,8 @@
 
 from flask import render_template
 
-from ppcfetch.catalogue.backlog import describe, read_backlog
-from ppcfetch.operations.public_status import MOST, PublicStatus, read_status
+from ppcfetch.catalogue.backlog import describe_ad_backlog, read_backlog
+from ppcfetch.operations.public_status import MAX_COUNTED_CHECKS, PublicStatus, read_status
 from ppcfetch.words import _
 from web.http.visitor import services, site
 from web.pages import blueprint
@@ -13,13 +13,13 @@ from web.pages import blueprint
 def status() -> str:
     """Say whether domains are being checked as usual."""
     site_status = services().catalogue.read(read_status)
-    backlog = describe(services().catalogue.read(read_backlog))
+    backlog = describe_ad_backlog(services().catalogue.read(read_backlog))
     return render_template(
         "pages/status.html",
         status=site_status,
         backlog=backlog,
         sentence=sentence_of(site_status),
-        most=MOST,
+        most=MAX_COUNTED_CHECKS,
     )
 
 

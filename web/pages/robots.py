@@ -4,7 +4,7 @@ from http import HTTPStatus
 
 from flask import Response, redirect, url_for
 from markupsafe import escape
-from werkzeug.wrappers import Response as Answer
+from werkzeug.wrappers import Response as BaseResponse
 
 from ppcfetch.catalogue.domain_index import read_by_name, read_page_breaks
 from web.http.visitor import services, site
@@ -25,7 +25,7 @@ Disallow: /*/*/ads.csv
 Disallow: /*/*/ads.jsonl
 Disallow: /*?
 """
-CLOSED = """\
+PRIVATE_ROBOTS = """\
 User-agent: *
 Disallow: /
 """
@@ -36,7 +36,7 @@ SITEMAP = """\
 {}</urlset>
 """
 _SITEMAP_INDEX = SITEMAP.replace("urlset", "sitemapindex")
-DOMAINS = 50_000
+MAX_SITEMAP_DOMAINS = 50_000
 """The maximum number of domains per sitemap file, which is the protocol's limit.
 
 A file is named after the domain that precedes it, so new domains rename all files but the first.
@@ -46,7 +46,9 @@ The earlier names keep working."""
 @blueprint.get("/robots.txt")
 def robots() -> Response:
     """Ask crawlers to skip pages that are useless to them. Nothing relies on their obeying."""
-    text = (CLOSED if site().signed_in_only else ROBOTS).replace(": /", f": {site().prefix}/")
+    text = (PRIVATE_ROBOTS if site().signed_in_only else ROBOTS).replace(
+        ": /", f": {site().prefix}/"
+    )
     if site().public and not site().signed_in_only:
         text += f"Sitemap: {url_for('pages.sitemap', _external=True)}\n"
     return Response(text, mimetype="text/plain")
@@ -55,7 +57,7 @@ def robots() -> Response:
 @blueprint.get("/sitemap.xml")
 def sitemap() -> Response:
     """Return the sitemap of all domains with ads, or an index if it needs several files."""
-    breaks = services().catalogue.read(read_page_breaks, DOMAINS)
+    breaks = services().catalogue.read(read_page_breaks, MAX_SITEMAP_DOMAINS)
     if not breaks:
         return _sitemap_file()
     files = (url_for("pages.sitemap_file", after=key, _external=True) for key in (None, *breaks))
@@ -68,7 +70,7 @@ def sitemap() -> Response:
 @blueprint.get("/sitemap-after-<after>.xml", endpoint="sitemap_file")
 def _sitemap_file(after: str = "") -> Response:
     """List the domains whose names sort after `after`, with the date of each one's last update."""
-    domains = services().catalogue.read(read_by_name, DOMAINS, after.replace("\0", ""))
+    domains = services().catalogue.read(read_by_name, MAX_SITEMAP_DOMAINS, after.replace("\0", ""))
     index = url_for("pages.domain_index", _external=True)
     lines = []
     for domain, checked_at in domains.items():
@@ -78,6 +80,6 @@ def _sitemap_file(after: str = "") -> Response:
 
 
 @blueprint.get("/favicon.ico")
-def favicon() -> Answer:
+def favicon() -> BaseResponse:
     """Redirect browsers that guess the icon's URL."""
     return redirect(static("favicon.svg"), HTTPStatus.FOUND)

@@ -11,17 +11,17 @@ from dataclasses import dataclass
 
 from flask import request
 
-from ppcfetch.archive.pace import read_ordinary_searches
+from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.tracking.lists.roles import read_roles
 from ppcfetch.tracking.shares.consent import (
-    MAX_QUOTED,
+    MAX_CONSENT_DOMAINS,
     FirstCheck,
     describe_searches,
+    read_awaiting_consent,
     read_first_checks,
-    read_questions,
 )
 from ppcfetch.tracking.shares.outlook import Outlook, read_outlook
 from ppcfetch.tracking.shares.watch_cost import describe_share
@@ -76,12 +76,12 @@ def first_checks_of(
     return _build_form(read(read_first_checks, [*rivals, *clients]), rivals, clients)
 
 
-def open_questions() -> FirstChecks | None:
+def checks_awaiting_consent() -> FirstChecks | None:
     """Return the first checks that are waiting for the signed-in user's consent, if any."""
     if not site().source.is_billed:
         return None
     read = services().catalogue.read
-    return _build_form(read(read_questions, require_user().id, site().schedule_every))
+    return _build_form(read(read_awaiting_consent, require_user().id, site().schedule_every))
 
 
 def watch_limit() -> str:
@@ -92,15 +92,15 @@ def watch_limit() -> str:
         "Automatic checks cost one search for every 100 ads, up to your share of the plan. A first"
         " check uses at most {} until you agree to its price."
     )
-    return template.format(number(services().catalogue.read(read_ordinary_searches)))
+    return template.format(number(services().catalogue.read(read_default_ceiling)))
 
 
-def agree_as_sent() -> None:
+def record_form_consent() -> None:
     """Record the consent in the submitted form, if any. Raises: InvalidDomain, NotAllowedNow."""
     estimates: dict[DomainName, int | None] = {}
     maximums: dict[DomainName, int] = {}
     for entry in request.form.get("agreed", "").split():
-        if not (match := _ENTRY_PATTERN.fullmatch(entry)) or len(estimates) >= MAX_QUOTED:
+        if not (match := _ENTRY_PATTERN.fullmatch(entry)) or len(estimates) >= MAX_CONSENT_DOMAINS:
             raise NotAllowedNow(_("That is not the price that was shown. Please reload the page."))
         domain = parse_target(match["name"])
         estimates[domain] = int(match["searches"])
@@ -124,4 +124,6 @@ def _build_form(
     read, user_id, interval = services().catalogue.read, require_user().id, site().schedule_every
     outlook = read(read_outlook, user_id, interval, rivals, clients=clients)
     limit = read(describe_share, user_id, interval)
-    return FirstChecks(checks[:MAX_QUOTED], limit, len(checks[MAX_QUOTED:]), outlook)
+    return FirstChecks(
+        checks[:MAX_CONSENT_DOMAINS], limit, len(checks[MAX_CONSENT_DOMAINS:]), outlook
+    )

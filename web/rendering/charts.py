@@ -1,16 +1,16 @@
 """Compute the geometry of the small offer charts, which templates draw as SVG.
 
 An offer is a promise in an ad, such as "20% off". Its steps are its successive amounts, such as
-$80, $60, $80. The x axis runs from 0 to 100 over the days of `Period.charted`.
+$80, $60, $80. The x axis runs from 0 to 100 over the days of `ReportPeriod.charted`.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date
 
-from ppcfetch.reporting.reports.offer_steps import Steps
+from ppcfetch.reporting.reports.offer_steps import OfferSteps
 from ppcfetch.reporting.reports.offers import Offer, OfferState
-from ppcfetch.reporting.reports.period import DAY, Period
+from ppcfetch.reporting.reports.period import DAY, ReportPeriod
 
 _WIDTH, _HEIGHT = 100, 40
 _MIN_BAR_WIDTH = 4
@@ -19,7 +19,7 @@ _CHAR_WIDTH = 2.8
 
 
 @dataclass(frozen=True, slots=True)
-class Bar:
+class ChartBar:
     """A horizontal bar across the days on which an offer ran."""
 
     x: float
@@ -38,20 +38,20 @@ class _Label:
     """Whether the label goes under its step, because a brief price cut leaves no space above."""
 
 
-def offer_bars(offer: Offer, period: Period) -> Iterator[Bar]:
+def offer_bars(offer: Offer, period: ReportPeriod) -> Iterator[ChartBar]:
     """Yield up to three bars: the offer's previous value, its current value, and an end marker."""
     start, end = _x(offer.first_day or date.min, period), _x(offer.last_day, period)
     if offer.was_since:
         old_start = _x(offer.was_since, period)
-        yield Bar(old_start, round(max(0, start - old_start - 1), 1))
+        yield ChartBar(old_start, round(max(0, start - old_start - 1), 1))
     is_fresh = offer.state in {OfferState.NEW, OfferState.CHANGED}
     width = round(max(_MIN_BAR_WIDTH, end - start), 1)
-    yield Bar(min(start, _WIDTH - width), width, "fresh" if is_fresh else "")
+    yield ChartBar(min(start, _WIDTH - width), width, "fresh" if is_fresh else "")
     if offer.has_ended:
-        yield Bar(min(end, _WIDTH - 1), 1, "stop")
+        yield ChartBar(min(end, _WIDTH - 1), 1, "stop")
 
 
-def staircase(steps: Steps, period: Period) -> Mapping[str, str]:
+def staircase(steps: OfferSteps, period: ReportPeriod) -> Mapping[str, str]:
     """Return the SVG paths of a step chart of an offer's amounts, with the y axis from zero.
 
     The line is "inferred" before the domain was tracked and "seen" afterwards. "area" fills it, and
@@ -76,7 +76,7 @@ def staircase(steps: Steps, period: Period) -> Mapping[str, str]:
     return paths
 
 
-def step_labels(steps: Steps, period: Period) -> Sequence[_Label]:
+def step_labels(steps: OfferSteps, period: ReportPeriod) -> Sequence[_Label]:
     """Return the amount labels for a `staircase`. If two would overlap, keep the later one."""
     peak = float(max(step.amount.value for step in steps.shown)) or 1
     labels: list[_Label] = []
@@ -90,7 +90,7 @@ def step_labels(steps: Steps, period: Period) -> Sequence[_Label]:
     return labels[::-1]
 
 
-def _x(day: date, period: Period) -> float:
+def _x(day: date, period: ReportPeriod) -> float:
     charted = period.charted
     share = (day - charted.first).days / max(1, charted.days - 1)
     return round(_WIDTH * min(1, max(0, share)), 1)

@@ -9,13 +9,13 @@ from collections.abc import Collection
 from dataclasses import dataclass
 from datetime import timedelta
 
-from ppcfetch.archive.pace import read_ordinary_searches
+from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.archive.postgres.quota import Quota, read_quota
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.postgres.budget import describe_next_check, describe_used_allowance
 from ppcfetch.fetching.refresh.postgres.spending import read_allowance
-from ppcfetch.tracking.brands.suspects import MAX_CHECKED
+from ppcfetch.tracking.brands.suspects import MAX_CHECKED_SUSPECTS
 from ppcfetch.tracking.lists.rows import Standing, domains_of_list, read_list_rows
 from ppcfetch.tracking.shares.cost import read_cost
 from ppcfetch.tracking.shares.watch_cost import describe_watch_cost
@@ -29,7 +29,7 @@ def count_searches(count: int) -> str:
     return plural(count, "{} search", "{} searches")
 
 
-def describe_left(quota: Quota | None, needed: int = 0) -> str:
+def describe_plan_balance(quota: Quota | None, needed: int = 0) -> str:
     """Say how many searches the plan has left, with a warning if more are `needed`."""
     if quota is None or quota.ends_at is None:
         return ""
@@ -101,7 +101,7 @@ def describe_allowance(left: int | None, needed: int) -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class Quote:
+class CostEstimate:
     """The estimated cost of checking domains, for the form that starts the checks."""
 
     sentence: str
@@ -110,9 +110,9 @@ class Quote:
     needs_agreement: bool
 
 
-def quote_for(
+def estimate_check_cost(
     domains: Collection[DomainName | str], window: timedelta | None = None
-) -> Quote | None:
+) -> CostEstimate | None:
     """Estimate the cost of checking the outdated `domains`; None if that is free.
 
     `window` overrides the age at which a domain counts as outdated.
@@ -126,25 +126,27 @@ def quote_for(
     cost = read(read_cost, names, site().stale_window if window is None else window, site().reach)
     if not cost.searches:
         return None
-    consent_threshold = read(read_ordinary_searches)
+    consent_threshold = read(read_default_ceiling)
     parts = [_("This costs {}.").format(cost.describe())]
     if cost.unknown:
         caveat = _(
             "A new domain counts as one. It takes one for every 100 ads, and stops at {} to ask."
         )
         parts.append(caveat.format(number(consent_threshold)))
-    parts.append(describe_left(read(read_quota), cost.searches))
+    parts.append(describe_plan_balance(read(read_quota), cost.searches))
     parts.append(describe_allowance(allowance_left(cost.ordinary), cost.searches))
-    return Quote(" ".join(filter(None, parts)), cost.ceiling, cost.searches > consent_threshold)
+    return CostEstimate(
+        " ".join(filter(None, parts)), cost.ceiling, cost.searches > consent_threshold
+    )
 
 
-def quote_for_list(list_id: int, *, failed: bool = False) -> Quote | None:
+def estimate_list_cost(list_id: int, *, failed: bool = False) -> CostEstimate | None:
     """Estimate the cost of checking a list's outdated domains, or of retrying the `failed`."""
     if not site().source.is_billed:
         return None
     rows = services().catalogue.read(read_list_rows, list_id).rows
     domains = [row.domain for row in rows if (row.standing is Standing.FAILED) is failed]
-    return quote_for(domains, timedelta(0) if failed else None)
+    return estimate_check_cost(domains, timedelta(0) if failed else None)
 
 
 def cost_of_watch(domains: Collection[DomainName]) -> str:
@@ -176,7 +178,7 @@ def cost_of_alert(domain: DomainName) -> str:
     searches = count_searches(cost.searches)
     if cost.unknown:
         searches = _("at least {}").format(searches)
-    parts = [daily_cost.format(searches, number(MAX_CHECKED))]
+    parts = [daily_cost.format(searches, number(MAX_CHECKED_SUSPECTS))]
     if source.offers(Feature.NAME_SEARCH):
         parts.append(_("Searching for look-alikes takes one to four more for each word."))
     if (quota := read(read_quota)) and quota.ends_at:

@@ -13,26 +13,26 @@ from statistics import median_low
 
 from babel.lists import format_list
 
-from ppcfetch.activity.acts import FALLS
+from ppcfetch.activity.acts import FALL_KINDS
 from ppcfetch.activity.change_words import (
-    date_count,
+    count_date_suffix,
     describe_before,
     describe_count,
     describe_formats,
+    format_ad_count,
     remark_on,
-    write_ads,
 )
 from ppcfetch.activity.comparison import Comparison, measure_difference, rounded
 from ppcfetch.activity.levels import Activity, is_big_difference
-from ppcfetch.activity.thresholds import HORIZON, SETTLED
-from ppcfetch.catalogue.words import FORMATS, count_ads
+from ppcfetch.activity.thresholds import CONFIRM_DAYS, HORIZON
+from ppcfetch.catalogue.words import FORMAT_LABELS, count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.facts import Facts
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.words.descriptions import describe
-from ppcfetch.words import LOCALE, _, day_in_words, isolate, number, plural
+from ppcfetch.words import LOCALE, _, day_in_words, isolate_bidi, number, plural
 from ppcfetch.words import day as format_day
 from web.rendering.activity_chart import ActivityChart, AverageLine, ChartMark, TimeAxis
 
@@ -122,7 +122,7 @@ def show_facts(
     if comparison.ads is None:
         reason = _("Its ads were removed from the archive, and no check saw until when they ran.")
         return ShownFacts(facts, _("No count"), qualifier, reason, chart, dated=qualifier)
-    figure, count = write_ads(comparison.ads), describe_count(comparison)
+    figure, count = format_ad_count(comparison.ads), describe_count(comparison)
     if comparison.is_outdated:
         return ShownFacts(facts, count, qualifier, "", chart, dated=qualifier, figure=figure)
     baseline, remark = describe_before(comparison), remark_on(activity, comparison, today)
@@ -161,12 +161,12 @@ def _count_suffix(facts: Facts, today: date) -> str:
     """Return the main number's suffix: " on average", or the day of an older count."""
     period = facts.period
     if not facts.numbers.is_average:
-        return date_count(facts.activity, period.first, period.last, today)
+        return count_date_suffix(facts.activity, period.first, period.last, today)
     is_full = facts.day >= period.last - _DAY
     return _(" on average") if is_full else _(" on average until {}").format(format_day(facts.day))
 
 
-def axis_of_report(period: Period, today: date) -> TimeAxis:
+def axis_of_report(period: ReportPeriod, today: date) -> TimeAxis:
     """Return the axis of a report's charts: its period and the two or three months before."""
     last = min(period.last, today)
     first = max((period.first - _REPORT_LEAD_IN).replace(day=1), _year_axis(last).first)
@@ -190,7 +190,7 @@ def show_side_by_side(
     }
 
 
-def tell_standout(
+def describe_top_rival(
     rivals: Mapping[DomainName, ShownFacts], names: Mapping[str, str]
 ) -> tuple[DomainName, str] | None:
     """Return the most notable rival and a sentence about it, to open a page without lead news.
@@ -207,7 +207,7 @@ def tell_standout(
     domain = max(up_to_date, key=prominence, default=None)
     if domain is None or not (any(prominence(domain)) or rivals[domain].difference):
         return None
-    summary, name = rivals[domain], isolate(names.get(domain.name) or domain.unicode)
+    summary, name = rivals[domain], isolate_bidi(names.get(domain.name) or domain.unicode)
     template = _("{} had {}.") if summary.dated else _("{} has {}.")
     return domain, f"{template.format(name, summary.phrase)} {summary.formats}".strip()
 
@@ -223,8 +223,8 @@ def _describe_started(facts: Facts, mentioned: int) -> str:
     when = _("in the whole period") if mentioned else _("in the period")
     if len(started) == 1:
         template = plural(total, "{} {{}} ad began {{}}.", "{} {{}} ads began {{}}.")
-        return template.format(FORMATS[next(iter(started))], when)
-    parts = [f"{number(ads)} {FORMATS[ad_format]}" for ad_format, ads in started.items()]
+        return template.format(FORMAT_LABELS[next(iter(started))], when)
+    parts = [f"{number(ads)} {FORMAT_LABELS[ad_format]}" for ad_format, ads in started.items()]
     return _("{} began {}: {}.").format(count_ads(total), when, format_list(parts, locale=LOCALE))
 
 
@@ -284,12 +284,12 @@ def _provisional_from(activity: Activity) -> date | None:
 
     The archive reports some ads late, so a drop in the last few days may still be undone.
     """
-    recent_counts = activity.regular[-SETTLED:]
+    recent_counts = activity.regular[-CONFIRM_DAYS:]
     before = max(recent_counts[0], median_low(recent_counts))
-    removed = activity.removals(activity.checked_on - SETTLED * _DAY, activity.checked_on)
+    removed = activity.removals(activity.checked_on - CONFIRM_DAYS * _DAY, activity.checked_on)
     after = recent_counts[-1] + sum(removed.values())
     has_fallen = after < before and is_big_difference(before, after)
-    return activity.checked_on - SETTLED * _DAY if has_fallen else None
+    return activity.checked_on - CONFIRM_DAYS * _DAY if has_fallen else None
 
 
 def _removal_markers(activity: Activity, axis: TimeAxis, today: date) -> Iterator[ChartMark]:
@@ -302,7 +302,7 @@ def _removal_markers(activity: Activity, axis: TimeAxis, today: date) -> Iterato
 def _event_marker(event: Event) -> ChartMark:
     line = describe(event)
     # A cutback or stop is dated to the ads' last day, so the chart drops one day later.
-    edge = event.day + _DAY if event.kind in FALLS else event.day
+    edge = event.day + _DAY if event.kind in FALL_KINDS else event.day
     level = max(event.act.before, event.act.after) if event.act else 0
     ads = abs(event.act.after - event.act.before) if event.act else 0
     label = _MARKER_LABELS[event.kind]

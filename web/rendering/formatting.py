@@ -15,8 +15,8 @@ from flask import has_app_context
 from markupsafe import Markup, escape
 
 from ppcfetch.days import RECORDS_BEGIN
-from ppcfetch.words import LOCALE, _, day, moment, shown_day
-from ppcfetch.words import plain as plain  # noqa: PLC0414 - pages import it from here
+from ppcfetch.words import LOCALE, _, day, format_moment, shown_day
+from ppcfetch.words import sanitise_text as sanitise_text  # noqa: PLC0414 - pages import it from here
 from web.http.visitor import site
 
 MAX_TEXT_LENGTH = 300
@@ -39,15 +39,15 @@ def _cached_gettext(sentence: str) -> Markup:
 
 def ad_text(text: str | None, longest: int = MAX_TEXT_LENGTH) -> str:
     """Return ad text on one line, without invisible characters, truncated to `longest`."""
-    return plain(" ".join((text or "").split()), longest)
+    return sanitise_text(" ".join((text or "").split()), longest)
 
 
 def name_or(text: str | None, otherwise: str) -> Markup:
     """Return a name, or `otherwise`, in `<bdi>` so that right-to-left text cannot leak out."""
-    return Markup(f"<bdi>{escape(plain(text) or otherwise)}</bdi>")  # noqa: S704 - escaped
+    return Markup(f"<bdi>{escape(sanitise_text(text) or otherwise)}</bdi>")  # noqa: S704 - escaped
 
 
-def marked(parts: Iterable[tuple[str, bool]]) -> Markup:
+def highlight_matches(parts: Iterable[tuple[str, bool]]) -> Markup:
     """Join (text, is_match) pairs into HTML, highlighting the search matches."""
     return Markup().join(
         Markup("<mark>{}</mark>").format(part) if is_match else part for part, is_match in parts
@@ -117,7 +117,7 @@ def start_tag(ads: Started) -> Markup:
 
 def exact_time_tag(when: datetime | None) -> Markup:
     """Return a ``<time>`` element that shows date and time."""
-    return time_tag(when, moment(when) if when else None)
+    return time_tag(when, format_moment(when) if when else None)
 
 
 def safe_path(text: str | None, otherwise: str) -> str:

@@ -6,7 +6,7 @@ from dataclasses import replace
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.postgres.budget import describe_used_allowance
-from ppcfetch.tracking.lists.lists import KeptList
+from ppcfetch.tracking.lists.lists import UserDomainList
 from ppcfetch.tracking.lists.rows import domains_of_list
 from ppcfetch.tracking.shares.outlook import read_waiting_reasons
 from ppcfetch.tracking.watches.due import read_next_check
@@ -42,7 +42,7 @@ def next_check_of_page(page: DomainPage) -> str:
     return replace(upcoming, out_of_order=0).sentence if upcoming else NEVER
 
 
-def next_check_of_list(kept: KeptList) -> str:
+def next_check_of_list(kept: UserDomainList) -> str:
     """Describe a list's next check, by the faster of the user's and the owner's schedule."""
     user, read = current_user(), services().catalogue.read
     # Each schedule is (user ID, interval of watches). None leaves only the lists' own intervals.

@@ -9,25 +9,35 @@ from datetime import datetime
 from flask import Flask, current_app, request
 from jinja2 import StrictUndefined
 
-from ppcfetch.activity.change_words import LATE_ADS_NOTE, write_ads
-from ppcfetch.archive.only_country import country_note, country_phrase, no_ads_note, why_no_look_up
+from ppcfetch.activity.change_words import LATE_ADS_NOTE, format_ad_count
+from ppcfetch.archive.only_country import (
+    country_note,
+    country_phrase,
+    no_ads_note,
+    placement_restriction,
+)
 from ppcfetch.archive.pace import Lane, read_pace
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.catalogue.figures import AsOf
-from ppcfetch.catalogue.words import FORMATS, KINDS, count_ads, public_error
+from ppcfetch.catalogue.words import AD_KIND_LABELS, FORMAT_LABELS, count_ads, public_error
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.reporting.reports.typed import direction_of
 from ppcfetch.tracking.news.words.line import DOUBT_NOTE
 from ppcfetch.wiring.addresses import is_local_link
-from ppcfetch.words import CATALOGUED, _, ago, country, day, duration, number, plural
+from ppcfetch.words import TRANSLATIONS, _, ago, country, day, duration, number, plural
 from web.http.forms import form_token
-from web.http.notes import take_note
-from web.http.return_path import here
+from web.http.notes import pop_flash
+from web.http.return_path import return_url
 from web.http.visitor import may_browse, services, site
 from web.pages.pictures import picture_address
 from web.rendering.agreements import first_checks_of, watch_limit
 from web.rendering.charts import staircase, step_labels
-from web.rendering.costs import allowance_refusal, cost_of_alert, quote_for, quote_for_list
+from web.rendering.costs import (
+    allowance_refusal,
+    cost_of_alert,
+    estimate_check_cost,
+    estimate_list_cost,
+)
 from web.rendering.formatting import (
     ad_text,
     archive_ad,
@@ -37,7 +47,7 @@ from web.rendering.formatting import (
     gettext,
     language_tag,
     name_or,
-    plain,
+    sanitise_text,
     shown_tag,
     start_tag,
     time_tag,
@@ -55,7 +65,7 @@ def install(app: Flask) -> None:
     app.jinja_env.trim_blocks = True
     app.jinja_env.undefined = StrictUndefined
     app.jinja_env.add_extension("jinja2.ext.i18n")
-    app.jinja_env.install_gettext_translations(CATALOGUED, newstyle=True)  # type: ignore[attr-defined]  # added by the extension
+    app.jinja_env.install_gettext_translations(TRANSLATIONS, newstyle=True)  # type: ignore[attr-defined]  # added by the extension
     app.jinja_env.globals.update(_=gettext, gettext=gettext)
     app.jinja_env.filters["country"] = country
     app.jinja_env.globals.update(
@@ -74,16 +84,16 @@ def install(app: Flask) -> None:
         direction_of=direction_of,
         duration=duration,
         exact_time_tag=exact_time_tag,
-        formats=FORMATS,
+        formats=FORMAT_LABELS,
         is_local_link=is_local_link,
         is_quiet=is_quiet,
-        kinds=KINDS,
+        kinds=AD_KIND_LABELS,
         cost_of_alert=cost_of_alert,
         first_checks_of=first_checks_of,
         watch_limit=watch_limit,
         allowance_refusal=allowance_refusal,
-        quote_for=quote_for,
-        quote_for_list=quote_for_list,
+        quote_for=estimate_check_cost,
+        quote_for_list=estimate_list_cost,
         language_tag=language_tag,
         name_or=name_or,
         next_check=next_check,
@@ -92,10 +102,10 @@ def install(app: Flask) -> None:
         no_ads_label=_no_ads_label,
         no_ads_note=lambda: no_ads_note(site().only_country),
         number=number,
-        write_ads=write_ads,
+        write_ads=format_ad_count,
         outage=_describe_outage,
         picture_address=picture_address,
-        plain=plain,
+        plain=sanitise_text,
         plural=plural,
         public_error=public_error,
         shown_tag=shown_tag,
@@ -104,10 +114,10 @@ def install(app: Flask) -> None:
         step_labels=step_labels,
         start_tag=start_tag,
         static=static,
-        take_note=take_note,
+        take_note=pop_flash,
         time_tag=time_tag,
         video_address=video_address,
-        why_no_look_up=lambda code: why_no_look_up(site().only_country, code),
+        why_no_look_up=lambda code: placement_restriction(site().only_country, code),
     )
     app.context_processor(_request_context)
 
@@ -149,7 +159,7 @@ def _request_context() -> dict[str, object]:
     theme = request.cookies.get("theme")
     return {
         "theme": theme if theme in THEMES else None,
-        "here": here(),
+        "here": return_url(),
         "contact": site().contact,
         "invented": site().invented,
         "provider": site().source if site().source.is_billed else None,

@@ -9,14 +9,14 @@ from datetime import date
 
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.reports.changes import Change, ChangeKind, Changes
+from ppcfetch.reporting.reports.changes import ChangeKind, RivalChange, RivalChanges
 from ppcfetch.reporting.reports.competitor_report import CompetitorReport
 from ppcfetch.reporting.reports.mention_rows import is_mention
 
 
 @dataclass(frozen=True, slots=True)
 class _Row:
-    change: Change
+    change: RivalChange
     is_told: bool = True
     """Whether the row is in the report that the client sees."""
     has_fields: bool = False
@@ -29,7 +29,7 @@ class _Chapter:
     folded: Sequence[_Row]
     more: int
     """How many changes the report counts without showing them as main rows."""
-    further: Changes | None = None
+    further: RivalChanges | None = None
     """In the form: the rival's changes, if its collapsed rows have a common checkbox."""
     has_ads: bool = False
     is_told: bool = True
@@ -51,7 +51,7 @@ def chapters_of(
     ]
     chapters = {}
     for domain in dict.fromkeys((*with_news, *rivals, *included, *offered)):
-        chapter = _client_chapter(included.get(domain) or Changes(domain, (), {}, 0))
+        chapter = _client_chapter(included.get(domain) or RivalChanges(domain, (), {}, 0))
         if choices := offered.get(domain):
             has_further = choices.key_of_further not in report.left_out
             chapter = _form_chapter(chapter, choices, has_further=has_further)
@@ -61,14 +61,14 @@ def chapters_of(
     return chapters
 
 
-def _has_only_earlier_removal(changes: Changes, first: date) -> bool:
+def _has_only_earlier_removal(changes: RivalChanges, first: date) -> bool:
     """Return whether a rival's rows only repeat that its ads were removed before the period."""
     return not changes.more and all(
         row.kind is ChangeKind.TAKEDOWN and (row.day or first) < first for row in changes.listed
     )
 
 
-def _client_chapter(included: Changes) -> _Chapter:
+def _client_chapter(included: RivalChanges) -> _Chapter:
     """Return the client's view. A single extra row is listed: counting it would save no space."""
     listed, further = [*map(_Row, included.listed)], [*map(_Row, included.further)]
     if included.more == len(further) == 1:
@@ -76,7 +76,7 @@ def _client_chapter(included: Changes) -> _Chapter:
     return _Chapter(listed, further, included.more)
 
 
-def _form_chapter(included: _Chapter, offered: Changes, *, has_further: bool) -> _Chapter:
+def _form_chapter(included: _Chapter, offered: RivalChanges, *, has_further: bool) -> _Chapter:
     """Return the author's view of a chapter, in which unticked rows keep their positions."""
     included_keys = {row.change.key for row in (*included.listed, *included.folded)}
     is_short = has_further and offered.more == len(offered.further) <= 1

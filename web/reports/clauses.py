@@ -8,9 +8,9 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.reports.changes import Change
+from ppcfetch.reporting.reports.changes import RivalChange
 from ppcfetch.reporting.reports.grounds import grounds_of_row
-from ppcfetch.reporting.reports.repeats import says
+from ppcfetch.reporting.reports.repeats import contains_phrase
 from ppcfetch.tracking.news.words.clause import Clause
 from ppcfetch.tracking.news.words.line import DOUBT_MARK
 from web.rendering.facts import ShownFacts
@@ -19,34 +19,34 @@ _MAX_SUMMARY_LENGTH = 190
 """A summary sentence with more characters than this, about two lines, may be shortened."""
 
 
-def frame_of(domain: DomainName, row: Change) -> Clause:
+def row_clause(domain: DomainName, row: RivalChange) -> Clause:
     """Return an empty clause with the grounds on which the row as a whole depends."""
     if clause := row.line.clause:
         return Clause((), (domain.name, *clause.grounds), clause.is_shared)
     return Clause((), grounds_of_row(domain, row))
 
 
-def opening_grounds(domain: DomainName, row: Change) -> Sequence[str]:
+def opening_grounds(domain: DomainName, row: RivalChange) -> Sequence[str]:
     """Return the grounds of a row's opening claim, on which its date and details also depend."""
-    frame = frame_of(domain, row)
+    frame = row_clause(domain, row)
     return frame.grounds[:2] if frame.is_shared else frame.grounds
 
 
-def quoted_grounds(row: Change, words: str) -> Sequence[str]:
+def quoted_grounds(row: RivalChange, words: str) -> Sequence[str]:
     """Return the grounds of the row's phrases that occur in `words`."""
-    return [ground for ground, phrase in row.phrases.items() if says(words, phrase)]
+    return [ground for ground, phrase in row.phrases.items() if contains_phrase(words, phrase)]
 
 
-def counted_grounds(domain: DomainName, row: Change) -> Sequence[str]:
+def counted_grounds(domain: DomainName, row: RivalChange) -> Sequence[str]:
     """Return the grounds of events that a row only counts. They too may need a correction."""
-    clauses = (frame_of(domain, row), row.line.clause or Clause(), *row.line.folded_clauses)
+    clauses = (row_clause(domain, row), row.line.clause or Clause(), *row.line.folded_clauses)
     in_clauses = {ground for clause in clauses for ground in clause.all_grounds()}
     return [ground for ground in grounds_of_row(domain, row) if ground not in in_clauses]
 
 
-def tell_row(domain: DomainName, row: Change, own_words: str) -> Clause:
+def summary_clause(domain: DomainName, row: RivalChange, own_words: str) -> Clause:
     """Return a row's sentence for the report's summary, or the author's `own_words` if given."""
-    frame, line = frame_of(domain, row), row.line
+    frame, line = row_clause(domain, row), row.line
     if own_words:
         return Clause(
             (own_words,), [*opening_grounds(domain, row), *quoted_grounds(row, own_words)]
@@ -60,7 +60,7 @@ def tell_row(domain: DomainName, row: Change, own_words: str) -> Clause:
     return replace(frame, parts=(*parts, ".", DOUBT_MARK if line.is_doubted else ""))
 
 
-def tell_figures(sentence: str, shown: ShownFacts) -> Clause:
+def figures_clause(sentence: str, shown: ShownFacts) -> Clause:
     """Split a sentence about ad counts, so "down from" and "none since" can each be removed."""
     idle = shown.idle_ground.split()
     before, phrase, after = sentence.rpartition(shown.phrase)

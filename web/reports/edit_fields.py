@@ -6,8 +6,8 @@ from collections.abc import Collection, Mapping
 from werkzeug.datastructures import MultiDict
 
 from ppcfetch.reporting.reports.competitor_report import CompetitorReport
-from ppcfetch.reporting.reports.edits import Edits, domain_in
-from ppcfetch.reporting.reports.pins import PIN
+from ppcfetch.reporting.reports.edits import Edits, key_domain
+from ppcfetch.reporting.reports.pins import PIN_PATTERN
 
 ROW_KEY = re.compile(r"[\w.-]{1,253}/\w{1,30}", re.ASCII)
 """Matches the key of a report row, such as `oak.example/event12`."""
@@ -19,7 +19,7 @@ def edits_in(form: MultiDict[str, str]) -> Edits:
     lead = form.get("lead", "")
     return Edits(
         names=_prefixed_texts(form, "name:", _DOMAIN_PATTERN),
-        pins=frozenset(filter(PIN.fullmatch, form.getlist("pinned"))),
+        pins=frozenset(filter(PIN_PATTERN.fullmatch, form.getlist("pinned"))),
         lead=lead if ROW_KEY.fullmatch(lead) else "",
         wordings=_prefixed_texts(form, "words:", ROW_KEY),
     )
@@ -27,7 +27,7 @@ def edits_in(form: MultiDict[str, str]) -> Edits:
 
 def presets_in(form: MultiDict[str, str]) -> Edits:
     """Return the rivals' names and the pinned offers that the form was rendered with."""
-    pins = frozenset(filter(PIN.fullmatch, form.getlist("was_pinned")))
+    pins = frozenset(filter(PIN_PATTERN.fullmatch, form.getlist("was_pinned")))
     return Edits(_prefixed_texts(form, "was_name:", _DOMAIN_PATTERN), pins)
 
 
@@ -44,7 +44,7 @@ def unshown_fields(
     unshown = MultiDict(
         (f"words:{key}", words) for key, words in edits.wordings.items() if key not in reworded
     )
-    unshown.setlist("pinned", sorted(key for key in edits.pins if domain_in(key) not in names))
+    unshown.setlist("pinned", sorted(key for key in edits.pins if key_domain(key) not in names))
     shown_keys = {*boxes, *(row.key for row in rows)}
     unshown.setlist("confirmed", sorted({*form.getlist("confirmed")} - shown_keys))
     return unshown

@@ -22,9 +22,9 @@ from ppcfetch.reporting.reports.brand_use import BrandUse, read_brand_uses
 from ppcfetch.reporting.reports.choices import Choices, ReportChoices
 from ppcfetch.reporting.reports.edits import Edits, parse_edits, require_few_pins
 from ppcfetch.reporting.reports.mention_rows import read_mentions_of_client
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.reporting.reports.report import (
-    COMPARED,
+    MAX_COMPARED,
     Brief,
     parse_client_name,
     parse_comment,
@@ -59,7 +59,7 @@ class Box:
 
 
 @dataclass(frozen=True, slots=True)
-class Ticks:
+class CheckboxState:
     """The state of the form's checkboxes, and the brief that results from it."""
 
     brief: Brief
@@ -82,14 +82,14 @@ def report_choices() -> ReportChoices:
     return choices
 
 
-def fill_in(
+def prefill_form(
     list_id: int, roles: Roles, sent: MultiDict[str, str], *, is_posted: bool
 ) -> tuple[MultiDict[str, str], Collection[str]]:
     """Return the `sent` fields plus defaults, and the keys unticked earlier for the client.
 
     Fields missing from the URL come from the client's last report, or else from the domain list.
     """
-    user, default = require_user(), Period.until(archive_today())
+    user, default = require_user(), ReportPeriod.until(archive_today())
     earlier = _earlier_choices(list_id)
     clients = roles.clients or roles.rivals
     candidates = [*(entry.client for entry in earlier if entry.client in clients), *clients]
@@ -105,7 +105,7 @@ def fill_in(
         )
         form["sender"] = previous.sender if previous else report_choices().latest_sender(user.id)
         if "rival" not in sent and "rivals" not in sent:
-            rivals = previous.rivals if previous else roles.rivals[: COMPARED - 1]
+            rivals = previous.rivals if previous else roles.rivals[: MAX_COMPARED - 1]
             form.setlist("rival", [rival.name for rival in rivals])
     for name, values in sent.lists():
         form.setlist(name, values)
@@ -115,10 +115,10 @@ def fill_in(
     return form, previous.unticked if previous else ()
 
 
-def brief_of(list_id: int, form: MultiDict[str, str]) -> Brief:
+def parse_brief(list_id: int, form: MultiDict[str, str]) -> Brief:
     """Return a brief without saved ads and findings. Raises: InvalidDomain, NotAllowedNow."""
     client = DomainName.parse(form.get("client", ""))
-    period = Period.parse(form.get("from", ""), form.get("to", ""), archive_today())
+    period = ReportPeriod.parse(form.get("from", ""), form.get("to", ""), archive_today())
     return Brief(
         user_id=require_user().id,
         list_id=list_id,
@@ -138,9 +138,9 @@ def rivals_in(form: MultiDict[str, str]) -> Sequence[str]:
     return re.findall(r"[^\s,;]+", " ".join(form.getlist("rival") + form.getlist("rivals")))
 
 
-def read_ticks(
+def read_checkboxes(
     brief: Brief, form: MultiDict[str, str], unticked: Collection[str], *, suggests: bool
-) -> Ticks:
+) -> CheckboxState:
     """Combine the form's checkboxes with the keys `unticked` earlier. Raises: NotAllowedNow.
 
     `suggests` also ticks recently saved ads and confirmed findings, unless they were unticked.
@@ -189,7 +189,7 @@ def read_ticks(
             key for key, ad in saved.items() if _fits_period(ad, ads.get(ad.key), brief.period)
         }
         ticked |= (recent | preticked) - left_out
-    return Ticks(
+    return CheckboxState(
         brief=replace(
             brief,
             saved=[ad for key, ad in saved.items() if key in ticked],
@@ -262,7 +262,7 @@ def _finding_box(use: BrandUse, key: str, field: str, ticked: Collection[str]) -
     return Box(key, use.name, detail, use.target in ticked, field)
 
 
-def _fits_period(saved: SavedAd, stored: StoredAd | None, period: Period) -> bool:
+def _fits_period(saved: SavedAd, stored: StoredAd | None, period: ReportPeriod) -> bool:
     """Return whether an ad was saved since a period began, and had been shown by its end."""
     first = stored.ad.first_shown if stored else None
     return saved.saved_at >= period.start and (first is None or archive_day(first) <= period.last)

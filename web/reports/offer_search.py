@@ -8,7 +8,7 @@ from werkzeug.datastructures import MultiDict
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.competitor_report import CompetitorReport
 from ppcfetch.reporting.reports.current_offers import CurrentOffer, find_offers
-from ppcfetch.reporting.reports.edits import MAX_NAME, domain_in
+from ppcfetch.reporting.reports.edits import MAX_NAME, key_domain
 from ppcfetch.reporting.reports.pins import quote_pins
 from ppcfetch.reporting.reports.typed import parse_line
 from ppcfetch.words import _
@@ -38,6 +38,8 @@ def search_offers(
     domain = next((domain for domain in report.compared if domain.name == shop), None)
     matches, more = read(find_offers, report.brief, domain, words) if domain else ((), 0)
     shown_pins = {offer.pin for entry in report.shops for offer in entry.offers}
-    unused = sorted(key for key in pins if key not in shown_pins and domain_in(key) in report.names)
+    unused = sorted(
+        key for key in pins if key not in shown_pins and key_domain(key) in report.names
+    )
     quotes = read(quote_pins, unused) if unused else {}
     return _OfferSearch(domain, matches, more, {key: quotes.get(key, "") for key in unused})

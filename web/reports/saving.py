@@ -3,7 +3,7 @@
 Each saved field has a hidden `was_` copy with the value that it was rendered with: its baseline.
 Only differences from the baseline are saved, so a stale tab undoes nothing. Some fields apply to
 all of a client's reports; the others form the draft of one period, which the hidden field
-`draft_of` names. `views` passes in `Ticks`: the checkbox state and the report's parameters
+`draft_of` names. `views` passes in `CheckboxState`: the checkbox state and the report's parameters
 (`brief`).
 """
 
@@ -22,23 +22,23 @@ from ppcfetch.reporting.reports.drafts import (
     CLIENT_FIELDS,
     MAX_DRAFTS,
     SET_FIELDS,
-    Draft,
     Fields,
+    ReportDraft,
+    draft_to_evict,
     edit_fields,
-    first_to_go,
     is_preset,
     is_text,
-    joined,
+    join_keys,
     without_empty,
 )
-from ppcfetch.reporting.reports.links import Link
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.links import ReportLink
+from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.reporting.reports.saved_form import FormEdit, FormKey, SavedForm
 from ppcfetch.reporting.reports.typed import clean_line, clean_lines
 from web.http.unsent import label_of
 from web.http.visitor import require_user
 from web.reports.edit_fields import ROW_KEY, edits_in
-from web.reports.form import Ticks, report_choices, rivals_in
+from web.reports.form import CheckboxState, report_choices, rivals_in
 
 Form = MultiDict[str, str]
 """The fields of a submitted form, or of one that is being filled in."""
@@ -47,7 +47,7 @@ _WAS_PREFIX, _DRAFT_OF = "was_", "draft_of"
 _ONE_LINE_FIELDS = ("title", "sender", "client_name")
 
 
-def open_form(list_id: int, links: Sequence[Link], form: Form) -> SavedForm | None:
+def open_form(list_id: int, links: Sequence[ReportLink], form: Form) -> SavedForm | None:
     """Fill a new form with what is saved for its client and period, if those are valid.
 
     Values in the URL count as user input, and are saved with the next edit.
@@ -55,7 +55,7 @@ def open_form(list_id: int, links: Sequence[Link], form: Form) -> SavedForm | No
     form[_DRAFT_OF] = ""
     try:
         client = DomainName.parse(form["client"])
-        period = Period.parse(form["from"], form["to"], archive_today())
+        period = ReportPeriod.parse(form["from"], form["to"], archive_today())
     except (InvalidDomain, NotAllowedNow):
         _set_baseline(
             form,
@@ -79,10 +79,10 @@ def open_form(list_id: int, links: Sequence[Link], form: Form) -> SavedForm | No
 
 
 def save_changes(
-    ticks: Ticks,
+    ticks: CheckboxState,
     form: Form,
     unticked: Collection[str],
-    links: Sequence[Link],
+    links: Sequence[ReportLink],
     *,
     always: bool = False,
 ) -> None:
@@ -119,7 +119,7 @@ def save_changes(
         _copy_draft(key, form["copy_draft"])
 
 
-def save_ticks(ticks: Ticks, form: Form, unticked: Collection[str]) -> None:
+def save_ticks(ticks: CheckboxState, form: Form, unticked: Collection[str]) -> None:
     """Save only the checkboxes of a rejected form, since redisplaying it resets their baseline."""
     edit, brief = _changed_ticks(ticks, form, unticked), ticks.brief
     if not edit.is_empty:
@@ -132,13 +132,15 @@ def save_ticks(ticks: Ticks, form: Form, unticked: Collection[str]) -> None:
         report_choices().save_form(key, replace(edit, was=baseline, now=baseline))
 
 
-def read_saved_form(ticks: Ticks, links: Sequence[Link]) -> SavedForm:
+def read_saved_form(ticks: CheckboxState, links: Sequence[ReportLink]) -> SavedForm:
     """Return what is saved for the client and the period of a report."""
     brief = ticks.brief
     return report_choices().read_form(_form_key(brief.list_id, brief.client, brief.period, links))
 
 
-def catch_up(ticks: Ticks, form: Form, links: Sequence[Link]) -> tuple[SavedForm, bool]:
+def reload_form(
+    ticks: CheckboxState, form: Form, links: Sequence[ReportLink]
+) -> tuple[SavedForm, bool]:
     """Reload a just-saved form in place. Return the saved state, and whether the form changed.
 
     Another tab may have saved something, or the form may have switched to another period.
@@ -159,10 +161,10 @@ def leads_to_saved_form(sent: Form) -> bool:
     return _DRAFT_OF in sent and any(name in sent for name in ("period", "discard", "copy_draft"))
 
 
-def about_saving(form: Form, saved: SavedForm | None) -> Mapping[str, object]:
+def drafts_context(form: Form, saved: SavedForm | None) -> Mapping[str, object]:
     """Return the template context of `reports/drafts.html`."""
     period, drafts = _shown_period(form), saved.drafts if saved else ()
-    texts = _period_texts(Draft.of_fields(period, saved.fields)) if saved and period else {}
+    texts = _period_texts(ReportDraft.of_fields(period, saved.fields)) if saved and period else {}
     is_full = len(drafts) >= MAX_DRAFTS and all(entry.draft.period != period for entry in drafts)
     return {
         "as_shown": [
@@ -184,24 +186,28 @@ def about_saving(form: Form, saved: SavedForm | None) -> Mapping[str, object]:
             and entry.draft.period != period
         ],
         "has_draft": bool(texts),
-        "draft_to_go": first_to_go(drafts) if is_full else None,
+        "draft_to_go": draft_to_evict(drafts) if is_full else None,
         "max_drafts": MAX_DRAFTS,
     }
 
 
-def _form_key(list_id: int, client: DomainName, period: Period, links: Sequence[Link]) -> FormKey:
+def _form_key(
+    list_id: int, client: DomainName, period: ReportPeriod, links: Sequence[ReportLink]
+) -> FormKey:
     """Return the saved form's key, with the latest matching shared link as its fallback draft."""
     briefs = (link.brief for link in links)
     linked = next(
         (brief for brief in briefs if (brief.client, brief.period) == (client, period)), None
     )
-    return FormKey(require_user().id, list_id, client, period, Draft.of(linked) if linked else None)
+    return FormKey(
+        require_user().id, list_id, client, period, ReportDraft.of(linked) if linked else None
+    )
 
 
-def _shown_period(form: Form) -> Period | None:
+def _shown_period(form: Form) -> ReportPeriod | None:
     first, _slash, last = form.get(_DRAFT_OF, "").partition("/")
     try:
-        return Period.parse(first, last, archive_today())
+        return ReportPeriod.parse(first, last, archive_today())
     except NotAllowedNow:
         return None
 
@@ -210,7 +216,7 @@ def _outlasts_period(field: str) -> bool:
     return field in CLIENT_FIELDS or is_preset(field)
 
 
-def _period_texts(draft: Draft) -> Fields:
+def _period_texts(draft: ReportDraft) -> Fields:
     return {
         key: value
         for key, value in draft.fields.items()
@@ -232,8 +238,8 @@ def _parse_fields(full_form: Form, prefix: str = "") -> dict[str, str]:
     lines = edit_fields(edits_in(form)) | {field: form.get(field, "") for field in _ONE_LINE_FIELDS}
     return without_empty(
         {field: clean_line(value) for field, value in lines.items()}
-        | {"comment": clean_lines(form.get("comment", "")), "rival": joined(rivals)}
-        | {"confirmed": joined(filter(ROW_KEY.fullmatch, form.getlist("confirmed")))}
+        | {"comment": clean_lines(form.get("comment", "")), "rival": join_keys(rivals)}
+        | {"confirmed": join_keys(filter(ROW_KEY.fullmatch, form.getlist("confirmed")))}
     )
 
 
@@ -264,7 +270,7 @@ def _form_values(field: str, value: str) -> list[str]:
     return value.split() if field in SET_FIELDS else [value]
 
 
-def _changed_ticks(ticks: Ticks, form: Form, before: Collection[str]) -> FormEdit:
+def _changed_ticks(ticks: CheckboxState, form: Form, before: Collection[str]) -> FormEdit:
     """Return the checkbox changes. A box left ticked does not undo another tab's untick."""
     untick = set(ticks.unticked).difference(before)
     return FormEdit(

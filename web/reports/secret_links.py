@@ -22,14 +22,14 @@ from ppcfetch.reporting.reports.logos import Logos
 from ppcfetch.reporting.reports.report import Brief, read_report
 from ppcfetch.reporting.reports.stored_page import show_page, store_page
 from ppcfetch.tracking.news.reading.history import describe_wording_limit
-from ppcfetch.verdicts.words import VERDICTS
+from ppcfetch.verdicts.words import VERDICT_LABELS
 from ppcfetch.words import _, day_in_words
-from web.http.assets import FOLDER, FOREVER
+from web.http.assets import CACHE_FOREVER, FOLDER
 from web.http.visitor import keep_private, services, site
 from web.lists.periods import is_over
 from web.reports import blueprint
 from web.reports.seen import fingerprint, has_changed
-from web.reports.words import words_of
+from web.reports.words import content_context
 
 _LOGO_PLACEHOLDER = UUID(int=0)
 """Reserves the logo's position in a stored page. Each visit shows the author's current logo."""
@@ -43,7 +43,7 @@ def show_style(name: str) -> Response:
     css = report_links().find_style(bytes.fromhex(name)) if _HASH_PATTERN.fullmatch(name) else None
     if css is None:
         raise NotFound("there is no such stylesheet")
-    return Response(css, mimetype="text/css", headers={"Cache-Control": FOREVER})
+    return Response(css, mimetype="text/css", headers={"Cache-Control": CACHE_FOREVER})
 
 
 @blueprint.get("/reports/<path:secret>")
@@ -81,9 +81,9 @@ def _show_legacy_link(secret: str) -> tuple[str, int]:
     if brief is None:
         return render_template("reports/shared.html", report=None), HTTPStatus.NOT_FOUND
     if brief.with_changes:
-        context = values_of(read(read_competitor_report, brief))
+        context = report_context(read(read_competitor_report, brief))
     else:
-        context = {"report": read(read_report, brief), "verdicts": VERDICTS}
+        context = {"report": read(read_report, brief), "verdicts": VERDICT_LABELS}
     logo = report_logos().secret_of(brief.user_id)
     return render_template("reports/shared.html", logo=logo, **context), HTTPStatus.OK
 
@@ -96,7 +96,7 @@ def create_link(brief: Brief) -> None:
             _("The report has changed meanwhile. Read it, then create the link again.")
         )
     document = render_template(
-        "reports/shared.html", logo=_LOGO_PLACEHOLDER, is_drill=False, **values_of(report)
+        "reports/shared.html", logo=_LOGO_PLACEHOLDER, is_drill=False, **report_context(report)
     )
     domains = {domain.name for domain in (brief.client, *(brief.rivals or ()))}
     link_brief = replace(brief, edits=brief.edits.of_domains(domains))
@@ -111,7 +111,7 @@ def _read_styles(document: str) -> str:
     return "".join(file.read_text(encoding="utf-8") for file in files)
 
 
-def values_of(report: CompetitorReport, *, in_form: bool = False) -> dict[str, object]:
+def report_context(report: CompetitorReport, *, in_form: bool = False) -> dict[str, object]:
     """Return a report's template context, with hidden advertiser names redacted.
 
     `in_form` adds the author's editing controls.
@@ -125,7 +125,7 @@ def values_of(report: CompetitorReport, *, in_form: bool = False) -> dict[str, o
     }
     examples = [replace(example, note=notes[example.note]) for example in report.examples]
     report = replace(report, brief=brief, examples=examples)
-    context = words_of(report, in_form=in_form)
+    context = content_context(report, in_form=in_form)
     return {"report": report, "wording_limit": limit_note, "seen": seen, **context}
 
 

@@ -1,8 +1,9 @@
 """The views with which a user composes, previews and shares a report for a client.
 
 The report compares one domain of a list, the client, with its rivals. The author ticks what to
-include; `Ticks` holds that checkbox state and the resulting report parameters (`brief`). `form`
-parses the fields, `saving` keeps drafts, and `secret_links` stores and serves shared reports.
+include; `CheckboxState` holds that checkbox state and the resulting report parameters (`brief`).
+`form` parses the fields, `saving` keeps drafts, and `secret_links` stores and serves shared
+reports.
 """
 
 from collections.abc import Collection
@@ -13,7 +14,7 @@ from uuid import UUID
 
 from flask import Response, g, redirect, render_template, request, url_for
 from werkzeug.datastructures import MultiDict
-from werkzeug.wrappers import Response as Answer
+from werkzeug.wrappers import Response as BaseResponse
 
 from ppcfetch.days import archive_today
 from ppcfetch.errors import InvalidDomain, NotAllowedNow, NotFound
@@ -22,42 +23,42 @@ from ppcfetch.reporting.reports.edits import MAX_NAME, MAX_PINS, MAX_WORDING
 from ppcfetch.reporting.reports.logos import LOGO_RULE, MAX_LOGO_BYTES
 from ppcfetch.reporting.reports.period import DAY
 from ppcfetch.reporting.reports.report import (
-    COMPARED,
     MAX_COMMENT,
+    MAX_COMPARED,
     MAX_SENDER,
     MAX_TITLE,
 )
 from ppcfetch.tracking.lists.roles import read_roles
 from ppcfetch.words import _
-from web.http.notes import Note, leave_note
+from web.http.notes import FlashMessage, set_flash
 from web.http.visitor import keep_private, require_user, services
-from web.lists.periods import describe_early_end, is_over, named_periods, readers_date
+from web.lists.periods import describe_early_end, is_over, named_periods, user_local_date
 from web.reports import blueprint
 from web.reports.edit_fields import edits_in, unshown_fields
 from web.reports.form import (
-    Ticks,
-    brief_of,
-    fill_in,
-    read_ticks,
+    CheckboxState,
+    parse_brief,
+    prefill_form,
+    read_checkboxes,
     require_same_notes,
     rivals_in,
 )
 from web.reports.offer_search import parse_search, search_offers
 from web.reports.saving import (
-    about_saving,
-    catch_up,
+    drafts_context,
     leads_to_saved_form,
     open_form,
     read_saved_form,
+    reload_form,
     save_changes,
     save_ticks,
 )
 from web.reports.secret_links import (
     create_link,
     read_corrections,
+    report_context,
     report_links,
     report_logos,
-    values_of,
 )
 
 _SCOPE_FIELDS = {"client", "from", "to", "rival", "rivals", "ticked", "was_ticked", "confirmed"}
@@ -65,13 +66,13 @@ _SCOPE_FIELDS = {"client", "from", "to", "rival", "rivals", "ticked", "was_ticke
 
 
 @blueprint.get("/lists/<int:list_id>/report")
-def compose(list_id: int) -> Answer | tuple[str, int]:
+def compose(list_id: int) -> BaseResponse | tuple[str, int]:
     """Show the form with the last saved choices, a preview, and the user's shared links."""
     return _handle_form(list_id, request.args)
 
 
 @blueprint.post("/lists/<int:list_id>/report")
-def preview(list_id: int) -> Answer | tuple[str, int]:
+def preview(list_id: int) -> BaseResponse | tuple[str, int]:
     """Save and preview the form. This is a POST because its fields may not fit into a URL.
 
     With `print`, show the report alone, which is how a browser without scripts saves a PDF.
@@ -80,13 +81,13 @@ def preview(list_id: int) -> Answer | tuple[str, int]:
 
 
 @blueprint.post("/lists/<int:list_id>/report/links")
-def share(list_id: int) -> Answer | tuple[str, int]:
+def share(list_id: int) -> BaseResponse | tuple[str, int]:
     """Create a secret link with only the ticked content. On error, redisplay the user's input."""
     _require_list(list_id)
     roles = services().catalogue.read(read_roles, list_id)
-    form, unticked = fill_in(list_id, roles, request.form, is_posted=True)
+    form, unticked = prefill_form(list_id, roles, request.form, is_posted=True)
     try:
-        ticks = read_ticks(brief_of(list_id, request.form), form, unticked, suggests=False)
+        ticks = read_checkboxes(parse_brief(list_id, request.form), form, unticked, suggests=False)
         require_same_notes(ticks.brief, form)
         links = report_links().of_list(list_id, require_user().id)
         save_changes(ticks, form, unticked, links, always=True)
@@ -99,7 +100,7 @@ def share(list_id: int) -> Answer | tuple[str, int]:
 
 
 @blueprint.post("/lists/<int:list_id>/report/links/<int:link_id>/revoke")
-def revoke(list_id: int, link_id: int) -> Answer:
+def revoke(list_id: int, link_id: int) -> BaseResponse:
     """Permanently delete one of the user's links."""
     _require_list(list_id)
     if report_links().revoke(list_id, require_user().id, link_id):
@@ -108,7 +109,7 @@ def revoke(list_id: int, link_id: int) -> Answer:
 
 
 @blueprint.post("/lists/<int:list_id>/report/logo")
-def change_logo(list_id: int) -> Answer | tuple[str, int]:
+def change_logo(list_id: int) -> BaseResponse | tuple[str, int]:
     """Replace or remove the user's logo, and show the report again with all choices."""
     _require_list(list_id)
     user, file = require_user(), request.files.get("logo")
@@ -134,7 +135,7 @@ def show_logo(secret: UUID) -> Response:
 
 def _handle_form(
     list_id: int, submitted: MultiDict[str, str], problem: str | None = None
-) -> Answer | tuple[str, int]:
+) -> BaseResponse | tuple[str, int]:
     """Save the form if it was posted, and render it with its report and any error (`problem`)."""
     user, read = require_user(), services().catalogue.read
     domain_list = services().lists.get(list_id, user.id)
@@ -142,7 +143,7 @@ def _handle_form(
     is_posted = request.method == "POST"
     if request.endpoint == "reports.change_logo" and "client" not in submitted:
         is_posted = False  # A logo came without the form, which must not count as an empty one.
-    form, unticked = fill_in(list_id, roles, submitted, is_posted=is_posted)
+    form, unticked = prefill_form(list_id, roles, submitted, is_posted=is_posted)
     links = report_links().of_list(list_id, user.id)
     saved = None if is_posted else open_form(list_id, links, form)
     report, ticks, search_text, is_withheld = None, None, "", False
@@ -157,7 +158,7 @@ def _handle_form(
                     return _render_for_print(report, logo, _form_url(list_id, form))
                 if leads_to_saved_form(submitted):
                     return redirect(_form_url(list_id, form), HTTPStatus.SEE_OTHER)
-                saved, has_changed = catch_up(ticks, form, links)
+                saved, has_changed = reload_form(ticks, form, links)
                 unticked = saved.unticked
                 if has_changed:
                     ticks, report = _build_report(list_id, form, unticked)
@@ -182,7 +183,7 @@ def _handle_form(
             domain for domain in (*roles.rivals, *roles.clients) if domain.name != form["client"]
         ],
         rivals=rivals_in(form),
-        periods=named_periods(readers_date()),
+        periods=named_periods(user_local_date()),
         latest_day=archive_today() + DAY,
         early_end=describe_early_end(form["to"], report.brief.period) if report else "",
         typed=edits,
@@ -195,7 +196,7 @@ def _handle_form(
         links=links,
         corrections=read_corrections(list_id, user.id) if links else {},
         problem=problem,
-        most_choices=COMPARED - 1,
+        most_choices=MAX_COMPARED - 1,
         max_logo=MAX_LOGO_BYTES,
         max_name=MAX_NAME,
         max_pins=MAX_PINS,
@@ -203,17 +204,19 @@ def _handle_form(
         max_title=MAX_TITLE,
         max_sender=MAX_SENDER,
         max_comment=MAX_COMMENT,
-        **about_saving(form, saved),
-        **(values_of(report, in_form=True) if report else {"report": None}),
+        **drafts_context(form, saved),
+        **(report_context(report, in_form=True) if report else {"report": None}),
     )
     return page, HTTPStatus.BAD_REQUEST if problem else HTTPStatus.OK
 
 
 def _build_report(
     list_id: int, form: MultiDict[str, str], unticked: Collection[str]
-) -> tuple[Ticks, CompetitorReport]:
+) -> tuple[CheckboxState, CompetitorReport]:
     """Return a form's checkbox state and its report. Raises: InvalidDomain, NotAllowedNow."""
-    ticks = read_ticks(brief_of(list_id, form), form, unticked, suggests="print" not in form)
+    ticks = read_checkboxes(
+        parse_brief(list_id, form), form, unticked, suggests="print" not in form
+    )
     brief, read = ticks.brief, services().catalogue.read
     return ticks, read(read_competitor_report, brief, is_over=is_over(brief.period))
 
@@ -221,7 +224,9 @@ def _build_report(
 def _render_for_print(
     report: CompetitorReport, logo: UUID | None, back_url: str
 ) -> tuple[str, int]:
-    page = render_template("reports/shared.html", logo=logo, back=back_url, **values_of(report))
+    page = render_template(
+        "reports/shared.html", logo=logo, back=back_url, **report_context(report)
+    )
     return page, HTTPStatus.OK
 
 
@@ -237,7 +242,7 @@ def _require_list(list_id: int) -> None:
     g.back = url_for("reports.compose", list_id=list_id, links="open")
 
 
-def _redirect_back(note: str) -> Answer:
+def _redirect_back(note: str) -> BaseResponse:
     response = redirect(g.back, HTTPStatus.SEE_OTHER)
-    leave_note(response, Note(note))
+    set_flash(response, FlashMessage(note))
     return response

@@ -16,14 +16,14 @@ from babel.lists import format_list
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.catalogue.words import KINDS
-from ppcfetch.days import LAG, archive_day
+from ppcfetch.catalogue.words import AD_KIND_LABELS
+from ppcfetch.days import ARCHIVE_LAG, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import NEWS
 from ppcfetch.reporting.reports.brand_use import BrandUse
 from ppcfetch.reporting.reports.changes import (
-    Change,
     ChangeKind,
+    RivalChange,
     keys_of_offers,
     unconfirmed_keys,
 )
@@ -31,23 +31,23 @@ from ppcfetch.reporting.reports.competitor_report import CompetitorReport
 from ppcfetch.reporting.reports.grounds import FALL, IDLE
 from ppcfetch.reporting.reports.mention_rows import is_mention
 from ppcfetch.reporting.reports.offers import Offer
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.reporting.reports.unticked import key_of_ad
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.words.clause import Clause
-from ppcfetch.words import LOCALE, _, isolate, number, plain, plural
+from ppcfetch.words import LOCALE, _, isolate_bidi, number, plural, sanitise_text
 from ppcfetch.words import day as format_day
 from web.lists.overview import name_period
-from web.rendering.facts import ShownFacts, axis_of_report, show_facts, tell_standout
+from web.rendering.facts import ShownFacts, axis_of_report, describe_top_rival, show_facts
 from web.rendering.uncharted import Uncharted
 from web.reports.chapters import chapters_of
 from web.reports.clauses import (
     counted_grounds,
-    frame_of,
+    figures_clause,
     opening_grounds,
     quoted_grounds,
-    tell_figures,
-    tell_row,
+    row_clause,
+    summary_clause,
 )
 
 _MAX_QUOTE_LENGTH = 50
@@ -55,7 +55,7 @@ _MAX_SUMMARY_RIVALS = 3
 """The summary describes the biggest change of this many rivals."""
 
 
-def words_of(report: CompetitorReport, *, in_form: bool = False) -> Mapping[str, object]:
+def content_context(report: CompetitorReport, *, in_form: bool = False) -> Mapping[str, object]:
     """Return the context of `reports/competitors.html`. `in_form` adds the author's fields."""
     brief, period = report.brief, report.brief.period
     default_title = _("{} and its rivals on Google") if brief.rivals else _("Google ads to {}")
@@ -103,7 +103,7 @@ def words_of(report: CompetitorReport, *, in_form: bool = False) -> Mapping[str,
         "short_day": partial(_short_day, period),
         "around": _split_around,
         "in_a_row": partial(format_list, locale=LOCALE),
-        "frame_of": frame_of,
+        "frame_of": row_clause,
         "quoted_grounds": quoted_grounds,
         "counted_grounds": counted_grounds,
         "grounds_of_rows": _grounds_of_rows,
@@ -114,12 +114,12 @@ def words_of(report: CompetitorReport, *, in_form: bool = False) -> Mapping[str,
     }
 
 
-def _grounds_of_rows(domain: DomainName, rows: Iterable[Change]) -> str:
+def _grounds_of_rows(domain: DomainName, rows: Iterable[RivalChange]) -> str:
     grounds = (ground for row in rows for ground in opening_grounds(domain, row))
     return " ".join(dict.fromkeys((domain.name, *grounds)))
 
 
-def _grounds_of_example(domain: DomainName, row: Change, words: str) -> str:
+def _grounds_of_example(domain: DomainName, row: RivalChange, words: str) -> str:
     """Return the grounds of an ad or offer: the row's phrases in it, or else the opening claim.
 
     An offer's ending is not a ground, since withdrawing the ending leaves the example true.
@@ -145,7 +145,7 @@ def _grounds_of_ad(report: CompetitorReport, stored: StoredAd) -> str:
     """Return the grounds that an ad takes from the rows that it illustrates."""
     key = stored.domain.name, stored.ad.advertiser_id, stored.ad.creative_id
     rows = ((rival, row) for rival in report.changes for row in rival.listed if row.ad_key == key)
-    headline = plain(stored.content.words.headline)
+    headline = sanitise_text(stored.content.words.headline)
     return " ".join(_grounds_of_example(rival.domain, row, headline) for rival, row in rows)
 
 
@@ -193,7 +193,7 @@ def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
     return displays
 
 
-def _is_ending(row: Change) -> bool:
+def _is_ending(row: RivalChange) -> bool:
     return row.kind is ChangeKind.TAKEDOWN or row.label == NEWS[Kind.ADS_STOPPED].label
 
 
@@ -205,14 +205,14 @@ def _summary(
     rows = [(rival.domain, row) for rival in report.changes for row in rival.listed]
     rows.sort(key=lambda pair: (not edits.is_lead(pair[1]), pair[1].place))
     # Pick each rival's top change and, separately, its top mention of the client.
-    biggest: dict[tuple[DomainName, bool], Change] = {}
+    biggest: dict[tuple[DomainName, bool], RivalChange] = {}
     for domain, row in rows:
         is_removal = row.kind is ChangeKind.TAKEDOWN and (row.day or date.min) >= began
         if (row.sentence and not row.is_only_listed) or is_removal or edits.is_lead(row):
             biggest.setdefault((domain, is_mention(row)), row)
     rivals = list(dict.fromkeys(domain for domain, _is_mention in biggest))
     sentences = [
-        tell_row(domain, row, edits.wording_of(row))
+        summary_clause(domain, row, edits.wording_of(row))
         for (domain, _is_mention), row in biggest.items()
         if domain in rivals[:_MAX_SUMMARY_RIVALS]
     ]
@@ -258,9 +258,9 @@ def _summarise_figures(report: CompetitorReport, facts: Mapping[DomainName, Show
         if any(row.key in report.left_out for row in rival.listed)
     }
     rivals = {domain: shown for domain, shown in facts.items() if domain not in passed_over}
-    if report.brief.with_acts and (standout := tell_standout(rivals, report.names)):
+    if report.brief.with_acts and (standout := describe_top_rival(rivals, report.names)):
         domain, sentence = standout
-        clause = tell_figures(f"{sentence} {source}", facts[domain])
+        clause = figures_clause(f"{sentence} {source}", facts[domain])
         return replace(clause, grounds=[domain.name, *clause.grounds])
     if early := report.early_counts.get(client):
         ads = plural(early.ads, "{} running ad", "{} running ads")
@@ -271,7 +271,7 @@ def _summarise_figures(report: CompetitorReport, facts: Mapping[DomainName, Show
     if client_facts is None or not client_facts.figure:
         return Clause((_("There are no figures for your site in this period."),))
     sentence = _("Your site had {}.") if client_facts.dated else _("Your site has {}.")
-    return tell_figures(f"{sentence.format(client_facts.phrase)} {source}", client_facts)
+    return figures_clause(f"{sentence.format(client_facts.phrase)} {source}", client_facts)
 
 
 def _describe_rivals_without_rows(
@@ -282,7 +282,7 @@ def _describe_rivals_without_rows(
     changed = {rival.domain for rival in report.choices}
     sentences = {}
     for domain in facts.keys() - with_rows - {report.brief.client}:
-        shown, name = facts[domain], isolate(report.names[domain.name])
+        shown, name = facts[domain], isolate_bidi(report.names[domain.name])
         numbers = shown.facts.numbers
         if numbers.ads is None or numbers.is_outdated:
             words = _("We have no figures for {} in this period.").format(name)
@@ -294,7 +294,7 @@ def _describe_rivals_without_rows(
             words = _("{} advertised in this period.").format(name)
         else:
             words = _("We have no ads of {} to show.").format(name)
-        sentences[domain] = tell_figures(words, shown)
+        sentences[domain] = figures_clause(words, shown)
     return sentences
 
 
@@ -307,22 +307,24 @@ def _uncounted_names(report: CompetitorReport) -> Sequence[str]:
     return [*names, _("{} more").format(number(unnamed))] if unnamed else names
 
 
-def _caption(period: Period, stored: StoredAd, until: date) -> str:
+def _caption(period: ReportPeriod, stored: StoredAd, until: date) -> str:
     """Return an ad's days, after its format or the headline that its picture hides."""
     ad = stored.ad
     if ad.first_shown is None or ad.last_shown is None:
-        return KINDS[ad.format]
+        return AD_KIND_LABELS[ad.format]
     first, last = archive_day(ad.first_shown), archive_day(ad.last_shown)
     ended = _("{}, on {}") if first == last else _("{}, {} to {}")
-    template = _("{}, since {}") if last >= until - LAG else ended
-    headline = plain(stored.content.words.headline, _MAX_QUOTE_LENGTH)
+    template = _("{}, since {}") if last >= until - ARCHIVE_LAG else ended
+    headline = sanitise_text(stored.content.words.headline, _MAX_QUOTE_LENGTH)
     is_hidden = headline and stored.content.picture and ad.format is not AdFormat.TEXT
-    name = f"“{isolate(headline)}”" if is_hidden else KINDS[ad.format]
-    years = period if first.year == last.year else Period(first, last)  # Both days get a year.
+    name = f"“{isolate_bidi(headline)}”" if is_hidden else AD_KIND_LABELS[ad.format]
+    years = (
+        period if first.year == last.year else ReportPeriod(first, last)
+    )  # Both days get a year.
     return template.format(name, _short_day(period, first), _short_day(years, last))
 
 
-def _short_day(period: Period, day: date) -> str:
+def _short_day(period: ReportPeriod, day: date) -> str:
     pattern = "d MMM" if day.year == period.first.year == period.last.year else "d MMM yy"
     return str(format_date(day, pattern, locale=LOCALE))
 

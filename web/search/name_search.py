@@ -12,28 +12,28 @@ from zlib import crc32
 from flask import g, make_response, redirect, render_template, request, url_for
 from werkzeug.wrappers import Response
 
-from ppcfetch.archive.suggestions import LIMIT, SuggestedAdvertiser
+from ppcfetch.archive.suggestions import SUGGESTION_LIMIT, SuggestedAdvertiser
 from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.catalogue.titles import short_id
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.text.folding import fold
+from ppcfetch.text.folding import fold_text
 from ppcfetch.tracking.suggestions.answers import (
     InvalidName,
     NameSearch,
-    checked_text,
-    read_checked,
+    read_checked_ad_counts,
     read_search,
+    validate_search_text,
 )
 from ppcfetch.words import _, country, number
-from web.http.requests import ask_by_name
+from web.http.requests import queue_name_search
 from web.http.visitor import current_user, require_user, services, site
 from web.pages import blueprint
-from web.rendering.formatting import plain
+from web.rendering.formatting import sanitise_text
 
 
 @dataclass(frozen=True, slots=True)
-class Row:
+class SuggestionRow:
     """A suggested advertiser or domain."""
 
     target: str
@@ -46,13 +46,13 @@ class Row:
 
 
 @dataclass(frozen=True, slots=True)
-class Section:
+class NameSearchSection:
     """A name search and its suggestions, prepared for the template."""
 
     search: NameSearch
-    advertisers: tuple[Row, ...] = ()
-    domains: tuple[Row, ...] = ()
-    limit: int = LIMIT
+    advertisers: tuple[SuggestionRow, ...] = ()
+    domains: tuple[SuggestionRow, ...] = ()
+    limit: int = SUGGESTION_LIMIT
     """The maximum number of advertisers, and of domains, that a search can return."""
     in_sight: int = 15
     """How many rows of each list are visible before the user expands it."""
@@ -64,7 +64,7 @@ class Section:
         return str(crc32(f"{self.search.state} {self.search.reason} {row_count}".encode()))
 
 
-def section_for(words: SearchWords) -> Section | None:
+def name_search_section(words: SearchWords) -> NameSearchSection | None:
     """Return the section, or None for an anonymous visitor or a query that cannot be a name."""
     if current_user() is None or words.filters or words.excluded:
         return None
@@ -86,49 +86,52 @@ def name_search() -> str | Response:
 @blueprint.post("/search/archive")
 def request_name_search() -> Response:
     """Queue a name search, and redirect to the page that waits for its result."""
-    text = checked_text(request.form.get("q", ""))
+    text = validate_search_text(request.form.get("q", ""))
     g.back = url_for("pages.name_search", q=text)
-    ask_by_name(text, require_user().id)
+    queue_name_search(text, require_user().id)
     return redirect(g.back, HTTPStatus.SEE_OTHER)
 
 
-def _build_section(query: str) -> Section:
+def _build_section(query: str) -> NameSearchSection:
     """Load the search for `query`. Best matches come first, then advertisers with more ads."""
     read = services().catalogue.read
     search = read(read_search, query, require_user().id)
     if (result := search.answer) is None:
-        return Section(search)
+        return NameSearchSection(search)
     ids = [advertiser.advertiser_id for advertiser in result.advertisers]
-    ad_counts = read(read_checked, [*ids, *result.domains])
-    words = fold(search.text).split()
+    ad_counts = read(read_checked_ad_counts, [*ids, *result.domains])
+    words = fold_text(search.text).split()
     advertisers = sorted(
         result.advertisers, key=lambda hit: (_missing_words(words, hit.name), -(hit.ads_max or 0))
     )
     domains = sorted(
         result.domains, key=lambda name: _missing_words(words, DomainName(name).unicode)
     )
-    return Section(
+    return NameSearchSection(
         search,
         tuple(_advertiser_row(advertiser, ad_counts) for advertiser in advertisers),
-        tuple(Row(name, DomainName(name).unicode, "", ad_counts.get(name)) for name in domains),
+        tuple(
+            SuggestionRow(name, DomainName(name).unicode, "", ad_counts.get(name))
+            for name in domains
+        ),
         site().source.max_suggestions,
     )
 
 
 def _missing_words(words: Sequence[str], name: str | None) -> int:
     """Count the query words that do not occur in a suggested name."""
-    folded = fold(name or "")
+    folded = fold_text(name or "")
     return sum(word not in folded for word in words)
 
 
-def _advertiser_row(advertiser: SuggestedAdvertiser, ad_counts: Mapping[str, int]) -> Row:
+def _advertiser_row(advertiser: SuggestedAdvertiser, ad_counts: Mapping[str, int]) -> SuggestionRow:
     facts = [country(advertiser.country)] if advertiser.country else []
     if advertiser.ads_min is not None and advertiser.ads_max is not None:
         upper = count_ads(advertiser.ads_max)
         is_exact = advertiser.ads_min == advertiser.ads_max
         facts.append(upper if is_exact else _("{} to {}").format(number(advertiser.ads_min), upper))
-    name = plain(advertiser.name) or advertiser.advertiser_id
+    name = sanitise_text(advertiser.name) or advertiser.advertiser_id
     facts.append(short_id(advertiser.advertiser_id))
-    return Row(
+    return SuggestionRow(
         advertiser.advertiser_id, name, " · ".join(facts), ad_counts.get(advertiser.advertiser_id)
     )

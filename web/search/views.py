@@ -12,81 +12,81 @@ from http import HTTPStatus
 
 from flask import Response, jsonify, redirect, render_template, request, url_for
 from markupsafe import Markup
-from werkzeug.wrappers import Response as Answer
+from werkzeug.wrappers import Response as BaseResponse
 
-from ppcfetch.catalogue.search.ads import AdHits, says
+from ppcfetch.catalogue.search.ads import AdHits, ad_text_matches
 from ppcfetch.catalogue.search.names import AdvertiserHit, DomainHit, find_parts
 from ppcfetch.catalogue.search.query import IN_TEXT, ArchiveReference, SearchWords
 from ppcfetch.catalogue.search.results import (
     Results,
+    find_intended_domain,
     is_advertiser_name,
-    meant_instead,
-    resolve,
+    resolve_reference,
     suggest,
 )
 from ppcfetch.catalogue.search.signs import signs_in
-from ppcfetch.catalogue.titles import id_first, read_twins, short_id
+from ppcfetch.catalogue.titles import id_first, read_disambiguated_names, short_id
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.catalogue.wordings import fold_ads
+from ppcfetch.catalogue.wordings import group_into_cards
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import InvalidDomain
 from ppcfetch.tracking.lists.search import search_for
 from ppcfetch.words import _, plural
-from web.domain_page.facets import Group, Option
+from web.domain_page.facets import FacetGroup, Option
 from web.domain_page.redirects import with_subdomain_note
 from web.http.visitor import current_user, may_browse, services, site
 from web.pages import blueprint
 from web.rendering.formatting import (
     ad_text,
-    marked,
-    plain,
+    highlight_matches,
+    sanitise_text,
 )
-from web.search.name_search import section_for
+from web.search.name_search import name_search_section
 
-MAX_TYPED = 200
-WINDOW = 300
+MAX_QUERY_CHARS = 200
+SEARCH_AD_LIMIT = 300
 """A search considers at most this many matching ads, the most recently shown first."""
 CARDS, MORE_CARDS = 12, 60
-OPTIONS = 10
+MAX_FACET_VALUES = 10
 """The maximum number of values listed for each filter."""
-SUGGESTIONS_KEPT = "public, max-age=60"
+SUGGEST_CACHE_CONTROL = "public, max-age=60"
 
 
 @blueprint.get("/search")
-def search() -> str | Answer:
+def search() -> str | BaseResponse:
     """Redirect to the domain, advertiser or ad that the query names, or show search results."""
     query = request.args.get("q", "")
-    reference = ArchiveReference.parse(query[: MAX_TYPED * 4])
+    reference = ArchiveReference.parse(query[: MAX_QUERY_CHARS * 4])
     if not may_browse():
         return _open_domain((reference and reference.domain) or query)
     catalogue = services().catalogue
-    words = SearchWords.parse(plain(query, MAX_TYPED))
+    words = SearchWords.parse(sanitise_text(query, MAX_QUERY_CHARS))
     # Search ad texts if the query has a % or currency symbol, or search syntax. Symbols and parser
     # warnings (`notes`) do not count in a query with a slash, which is probably a URL.
-    has_price_symbol = signs_in(query[:MAX_TYPED]) and "/" not in query
+    has_price_symbol = signs_in(query[:MAX_QUERY_CHARS]) and "/" not in query
     if has_price_symbol or words.filters or words.excluded or (words.notes and "/" not in query):
         return _render_results(_run_search(query), check=None, why="")
     if reference is not None:
-        return _open_reference(reference, plain(query, MAX_TYPED))
+        return _open_reference(reference, sanitise_text(query, MAX_QUERY_CHARS))
     domain, why = None, ""
     try:
         domain = _parse_query_target(query)
     except InvalidDomain as error:
-        is_word = query.strip().isalpha() and len(query) <= MAX_TYPED
+        is_word = query.strip().isalpha() and len(query) <= MAX_QUERY_CHARS
         why = "" if is_word else _domain_error(query, error)
     # Open the domain, unless it seems to be a typo of a stored domain, or an advertiser's name.
     if domain and not (
-        catalogue.read(meant_instead, domain)
-        or catalogue.read(is_advertiser_name, plain(query, MAX_TYPED), domain)
+        catalogue.read(find_intended_domain, domain)
+        or catalogue.read(is_advertiser_name, sanitise_text(query, MAX_QUERY_CHARS), domain)
     ):
         return _redirect_to_domain(domain, query)
     results = _run_search(query)
     return _render_results(results, check=domain or _guess_domain(results), why=why)
 
 
-def _redirect_to_domain(domain: DomainName, query: str) -> Answer:
+def _redirect_to_domain(domain: DomainName, query: str) -> BaseResponse:
     response = redirect(url_for("domains.show", domain=domain.name), HTTPStatus.SEE_OTHER)
     return with_subdomain_note(response, query, domain)
 
@@ -111,10 +111,12 @@ def _domain_error(query: str, error: InvalidDomain) -> str:
 def _run_search(query: str) -> Results:
     user = current_user()
     user_id = user.id if user else None
-    results = services().catalogue.read(search_for, user_id, plain(query, MAX_TYPED), WINDOW)
-    if len(query.strip()) <= MAX_TYPED:
+    results = services().catalogue.read(
+        search_for, user_id, sanitise_text(query, MAX_QUERY_CHARS), SEARCH_AD_LIMIT
+    )
+    if len(query.strip()) <= MAX_QUERY_CHARS:
         return results
-    note = _("Only the first {} characters were used.").format(MAX_TYPED)
+    note = _("Only the first {} characters were used.").format(MAX_QUERY_CHARS)
     return replace(results, notes=[note, *results.notes])
 
 
@@ -123,29 +125,31 @@ def suggestions() -> Response:
     """Return the autocomplete options for a partial query, with their URLs, as JSON."""
     options: list[Mapping[str, str]] = []
     if may_browse():
-        completions = services().catalogue.read(suggest, plain(request.args.get("q"), MAX_TYPED))
+        completions = services().catalogue.read(
+            suggest, sanitise_text(request.args.get("q"), MAX_QUERY_CHARS)
+        )
         options += map(_domain_option, completions.domains)
         options += map(_advertiser_option, completions.advertisers)
         options += map(_ad_option, completions.ads)
     response = jsonify(options)
     if site().public:
-        response.headers["Cache-Control"] = SUGGESTIONS_KEPT
+        response.headers["Cache-Control"] = SUGGEST_CACHE_CONTROL
     return response
 
 
-def _open_domain(query: str) -> str | Answer:
+def _open_domain(query: str) -> str | BaseResponse:
     """Redirect to the queried domain or show an error, for a visitor who may not search."""
     try:
         domain = _parse_query_target(query)
     except InvalidDomain as error:
-        results = Results(SearchWords.parse(plain(query, MAX_TYPED)))
+        results = Results(SearchWords.parse(sanitise_text(query, MAX_QUERY_CHARS)))
         return _render_results(results, check=None, why=_domain_error(query, error))
     return _redirect_to_domain(domain, query)
 
 
-def _open_reference(reference: ArchiveReference, query: str) -> str | Answer:
+def _open_reference(reference: ArchiveReference, query: str) -> str | BaseResponse:
     """Redirect to our page for an ID or URL from the archive, or report that the ID is unknown."""
-    match = services().catalogue.read(resolve, reference)
+    match = services().catalogue.read(resolve_reference, reference)
     if match and match.creative_id:
         url = url_for("pages.ad", advertiser_id=match.advertiser_id, creative_id=match.creative_id)
     elif match and match.advertiser_id:
@@ -182,23 +186,23 @@ def _render_results(results: Results, *, check: DomainName | None, why: str) -> 
     valid domain, or is empty.
     """
     hits = results.ads
-    cards = fold_ads(hits.ads)
+    cards = group_into_cards(hits.ads)
     advertiser_ids = {hit.advertiser_id for hit in results.advertisers}
     advertiser_ids.update(stored.ad.advertiser_id for stored in hits.ads)
-    namesakes = services().catalogue.read(read_twins, advertiser_ids)
+    namesakes = services().catalogue.read(read_disambiguated_names, advertiser_ids)
     limit = MORE_CARDS if "more" in request.args else CARDS
 
-    def highlight_text(text: str | None, longest: int = MAX_TYPED) -> Markup:
-        return marked(results.search.find_in(ad_text(text, longest)))
+    def highlight_text(text: str | None, longest: int = MAX_QUERY_CHARS) -> Markup:
+        return highlight_matches(results.search.find_in(ad_text(text, longest)))
 
     def highlight_name(name: str | None) -> Markup:
-        return marked(find_parts(plain(name), results.search.name))
+        return highlight_matches(find_parts(sanitise_text(name), results.search.name))
 
     return render_template(
         "search/search.html",
         results=results,
         searched=results.search.written(),
-        archive=section_for(results.search),
+        archive=name_search_section(results.search),
         check=check,
         why=why,
         heading=_heading(hits),
@@ -209,7 +213,7 @@ def _render_results(results: Results, *, check: DomainName | None, why: str) -> 
         card_count=len(cards),
         more=url_for("pages.search", q=results.search.written(), more=1, _anchor="ads"),
         is_cut=hits.is_cut,
-        saying=sum(says(stored, results.search) for stored in hits.ads),
+        saying=sum(ad_text_matches(stored, results.search) for stored in hits.ads),
         only_saying=_search_url(results.search.filtered([*results.search.filters, IN_TEXT])),
         mark_parts=highlight_name,
         ad_text=highlight_text,  # used by the ad cards to format their text
@@ -222,14 +226,18 @@ def _heading(hits: AdHits) -> str:
     return count_ads(hits.count)
 
 
-def _facets(hits: AdHits, search: SearchWords, namesakes: Mapping[str, str]) -> Sequence[Group]:
+def _facets(
+    hits: AdHits, search: SearchWords, namesakes: Mapping[str, str]
+) -> Sequence[FacetGroup]:
     """Return the filters (domain, advertiser, country) that have several values among the ads.
 
     `namesakes` holds the advertisers that share a name with another, so their labels include IDs.
     """
     domains = Counter(stored.domain for stored in hits.ads if not stored.domain.advertiser_id)
     advertisers = Counter(stored.ad.advertiser_id for stored in hits.ads)
-    names = {stored.ad.advertiser_id: plain(stored.ad.advertiser_name) for stored in hits.ads}
+    names = {
+        stored.ad.advertiser_id: sanitise_text(stored.ad.advertiser_name) for stored in hits.ads
+    }
     names |= {key: id_first(names[key], key) for key in namesakes if key in names}
     countries = Counter(code for stored in hits.ads for code in stored.content.countries or ())
     groups = (
@@ -238,7 +246,7 @@ def _facets(hits: AdHits, search: SearchWords, namesakes: Mapping[str, str]) -> 
         ("country", _("Country"), {code: (code, n) for code, n in countries.items()}),
     )
     return [
-        Group(title, list(_facet_options(search, name, values)))
+        FacetGroup(title, list(_facet_options(search, name, values)))
         for name, title, values in groups
         if len(values) > 1
     ]
@@ -248,7 +256,7 @@ def _facet_options(
     search: SearchWords, name: str, values: Mapping[str, tuple[str, int]]
 ) -> Iterator[Option]:
     """Yield links for a filter's commonest values. `values` maps each to (label, ad count)."""
-    commonest = sorted(values.items(), key=lambda item: (-item[1][1], item[0]))[:OPTIONS]
+    commonest = sorted(values.items(), key=lambda item: (-item[1][1], item[0]))[:MAX_FACET_VALUES]
     for value, (label, count) in commonest:
         yield Option(label, _search_url(search, **{name: value}), count)
 
@@ -279,7 +287,7 @@ def _advertiser_option(hit: AdvertiserHit) -> Mapping[str, str]:
     domains = plural(hit.domains, "{} domain", "{} domains")
     return {
         "group": _("Advertisers"),
-        "words": plain(hit.name),
+        "words": sanitise_text(hit.name),
         "note": f"{domains} · {short_id(hit.advertiser_id)}",
         "address": url_for("pages.advertiser", advertiser_id=hit.advertiser_id),
     }
@@ -290,6 +298,8 @@ def _ad_option(stored: StoredAd) -> Mapping[str, str]:
     return {
         "group": _("Ads"),
         "words": ad_text(words.headline or words.description, 80),
-        "note": plain(ad.advertiser_name) if stored.domain.advertiser_id else stored.domain.unicode,
+        "note": sanitise_text(ad.advertiser_name)
+        if stored.domain.advertiser_id
+        else stored.domain.unicode,
         "address": url_for("pages.ad", advertiser_id=ad.advertiser_id, creative_id=ad.creative_id),
     }

@@ -13,15 +13,15 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import Connection, text
 
-LONGEST_REST = timedelta(hours=12)
-TRIAL = timedelta(seconds=30)
+MAX_BLOCK_COOLDOWN = timedelta(hours=12)
+TRIAL_TIMEOUT = timedelta(seconds=30)
 """If a trial request has had no result for this long, another may be sent."""
 PROBATION = timedelta(days=1)
 """A new block within this period after the last was lifted doubles the cooldown. Each such period
 without a block doubles the request rate, up to the full rate."""
 MAX_HALVINGS = 2
 """Each consecutive block halves the request rate, at most this many times."""
-SEARCHES_FIRST = timedelta(minutes=5)
+EXTRA_PREVIEW_DELAY = timedelta(minutes=5)
 """Previews wait this much longer than blocked searches, so that one trial request serves both."""
 
 _SELECT_BLOCKS = text("SELECT * FROM blocks")
@@ -58,7 +58,7 @@ _DELETE_SEARCH_BLOCKS = text("DELETE FROM blocks WHERE NOT of_previews")
 
 
 @dataclass(frozen=True, slots=True)
-class Standing:
+class BlockStatus:
     """The current effect of blocks on an egress. The defaults mean "never blocked"."""
 
     rest: timedelta = timedelta(0)
@@ -70,9 +70,9 @@ class Standing:
     reason: str = ""
 
 
-def read_standings(
+def read_block_statuses(
     connection: Connection, now: datetime, *, of_previews: bool
-) -> Mapping[str, Standing]:
+) -> Mapping[str, BlockStatus]:
     """Return the status of every egress that was ever blocked, by egress name.
 
     Blocked searches stop previews as well. Blocked previews do not stop searches.
@@ -84,16 +84,21 @@ def read_standings(
             days_since_lifted = max((now - (row.lifted_at or now)) // PROBATION, 0)
             halvings = max(min(row.strikes, MAX_HALVINGS) - days_since_lifted, 0)
             wait = max(row.rest_until - now, timedelta(0))
-            statuses[row.egress] = Standing(wait, 0.5**halvings, row.lifted_at is None, row.reason)
+            statuses[row.egress] = BlockStatus(
+                wait, 0.5**halvings, row.lifted_at is None, row.reason
+            )
     for row in rows:
         # Previews also wait out an unlifted block of searches, if that lasts longer.
-        status, wait = (statuses.get(row.egress, Standing()), row.rest_until + SEARCHES_FIRST - now)
+        status, wait = (
+            statuses.get(row.egress, BlockStatus()),
+            row.rest_until + EXTRA_PREVIEW_DELAY - now,
+        )
         if of_previews and not row.of_previews and row.lifted_at is None and wait > status.rest:
-            statuses[row.egress] = Standing(wait, status.factor, status.needs_trial, row.reason)
+            statuses[row.egress] = BlockStatus(wait, status.factor, status.needs_trial, row.reason)
     return statuses
 
 
-def note_block(
+def record_block(
     connection: Connection,
     egress: str,
     *,
@@ -104,17 +109,22 @@ def note_block(
 ) -> None:
     """Record a block and start the egress's cooldown.
 
-    The cooldown is `first`, doubled for each earlier strike up to `LONGEST_REST`. It is never
+    The cooldown is `first`, doubled for each earlier strike up to `MAX_BLOCK_COOLDOWN`. It is never
     shorter than `asked`, the delay that the archive requested.
     """
-    durations = {"first": first, "asked": asked, "longest": LONGEST_REST, "probation": PROBATION}
+    durations = {
+        "first": first,
+        "asked": asked,
+        "longest": MAX_BLOCK_COOLDOWN,
+        "probation": PROBATION,
+    }
     connection.execute(
         _RECORD_BLOCK, {"egress": egress, "of_previews": of_previews, "reason": reason, **durations}
     )
 
 
 def claim_trial(
-    connection: Connection, egress: str, *, of_previews: bool, trial: timedelta = TRIAL
+    connection: Connection, egress: str, *, of_previews: bool, trial: timedelta = TRIAL_TIMEOUT
 ) -> bool:
     """Try to reserve the single trial request after a cooldown; return whether that succeeded."""
     parameters = {"egress": egress, "of_previews": of_previews, "trial": trial}

@@ -11,7 +11,7 @@ from sqlalchemy import Engine, text
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import DatabaseUnavailable
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 
 _UPSERT_PAIR = text("""
 INSERT INTO facts (name, value) VALUES ('control domain with ads', :found)
@@ -31,11 +31,15 @@ class PostgresControlHistory:
     def add(self, pair: tuple[DomainName, str], /) -> None:
         """Record the pair. A database outage is ignored, so as not to lose a paid response."""
         domain, country = pair
-        with suppress(DatabaseUnavailable), translated(), self._database.begin() as connection:
+        with (
+            suppress(DatabaseUnavailable),
+            translate_db_errors(),
+            self._database.begin() as connection,
+        ):
             connection.execute(_UPSERT_PAIR, {"found": f"{domain} {country}"})
 
     def __contains__(self, pair: tuple[DomainName, str], /) -> bool:
         """Return whether the domain has had ads in the country. Raises: DatabaseUnavailable."""
         domain, country = pair
-        with translated(), self._database.begin() as connection:
+        with translate_db_errors(), self._database.begin() as connection:
             return bool(connection.scalar(_PAIR_EXISTS, {"found": f"{domain} {country}"}))

@@ -10,7 +10,7 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.infrastructure.clock import Clock
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 
 _MIN_FAILURES = 3
 _CLEAR_INTERVAL_SECONDS = 2.0
@@ -46,7 +46,11 @@ class HostFailures:
 
     def failed(self, host: str) -> None:
         """Count a request without a usable response."""
-        with suppress(DatabaseUnavailable), translated(), self._database.begin() as connection:
+        with (
+            suppress(DatabaseUnavailable),
+            translate_db_errors(),
+            self._database.begin() as connection,
+        ):
             connection.execute(_ADD_FAILURE, {"host": host})
         self._cleared_at.pop(host, None)
 
@@ -55,7 +59,11 @@ class HostFailures:
         now = self._clock.monotonic()
         if now - self._cleared_at.get(host, -inf) >= _CLEAR_INTERVAL_SECONDS:
             self._cleared_at[host] = now
-            with suppress(DatabaseUnavailable), translated(), self._database.begin() as connection:
+            with (
+                suppress(DatabaseUnavailable),
+                translate_db_errors(),
+                self._database.begin() as connection,
+            ):
                 connection.execute(_CLEAR_FAILURES, {"host": host})
 
 

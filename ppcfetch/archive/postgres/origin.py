@@ -90,7 +90,7 @@ class AdKind(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class NotedSource:
+class RecordedSource:
     """The source that a worker recorded most recently, and when."""
 
     name: str
@@ -101,12 +101,12 @@ class NotedSource:
 
 
 @dataclass(frozen=True, slots=True)
-class Origin:
+class DataOrigin:
     """Where the stored ads are from, and where new ones would come from."""
 
     kind: AdKind | None = None
     """The kind of the stored ads; None before ppcfetch first starts."""
-    source: NotedSource | None = None
+    source: RecordedSource | None = None
     source_age: timedelta = timedelta(0)
     """The time since `source` was recorded."""
     drill: RestoreNotice | None = None
@@ -173,15 +173,15 @@ def require_same_country(stored: str | None, wanted: str | None) -> None:
         raise ConfigurationError(f"{problem} {_COUNTRY_ADVICE}")
 
 
-def read_origin(connection: Connection) -> Origin:
+def read_origin(connection: Connection) -> DataOrigin:
     """Return the kind of the stored ads and the workers' source."""
     row = connection.execute(_SELECT_ORIGIN).one()
     kind = AdKind(row.kind) if row.kind else None
     drill = RestoreNotice.parse(row.drill)
     if row.source is None:
-        return Origin(kind, drill=drill, only_country=row.only_country)
-    source = msgspec.json.decode(row.source, type=NotedSource)
-    return Origin(kind, source, row.now - source.at, drill, row.only_country)
+        return DataOrigin(kind, drill=drill, only_country=row.only_country)
+    source = msgspec.json.decode(row.source, type=RecordedSource)
+    return DataOrigin(kind, source, row.now - source.at, drill, row.only_country)
 
 
 def read_kind(connection: Connection) -> AdKind | None:
@@ -197,7 +197,7 @@ def is_demo_in_use(connection: Connection) -> bool:
     return read_kind(connection) is AdKind.INVENTED and bool(connection.scalar(_IS_DEMO_IN_USE))
 
 
-def note_source(connection: Connection, source: Source) -> Origin:
+def record_source(connection: Connection, source: Source) -> DataOrigin:
     """Record the source that a process starts with, and return the updated origin.
 
     The database adopts the source's kind if its own kind is unknown, or if it is an unused demo.

@@ -28,7 +28,7 @@ ON CONFLICT (lane) DO UPDATE SET cause = excluded.cause, expires_at = excluded.e
 _DELETE_OUTAGE = text("DELETE FROM outages WHERE lane = :lane")
 
 
-def note_outage(connection: Connection, lane: str, error: Retryable, rest: timedelta) -> None:
+def record_outage(connection: Connection, lane: str, error: Retryable, rest: timedelta) -> None:
     """Record that `error` has left a lane without a usable egress for the duration `rest`."""
     cause = "unanswered"
     if isinstance(error, ArchiveBlocked | ArchiveThrottled):

@@ -17,8 +17,8 @@ from hashlib import sha256
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.archive.sources.source import Account
-from ppcfetch.words import _, day, moment
+from ppcfetch.archive.sources.source import ProviderAccount
+from ppcfetch.words import _, day, format_moment
 
 _AUTOMATIC_FRACTION = 0.8
 """Automatic checks together may use this fraction of a period's initial searches."""
@@ -86,7 +86,7 @@ UPDATE quota SET refusal = :refusal, refused_until = clock_timestamp() + CAST(:r
 """)
 
 
-class Hold(StrEnum):
+class QuotaHold(StrEnum):
     """Why no search may be sent to the provider."""
 
     KEY = "key"
@@ -118,7 +118,7 @@ class Quota:
     automatic: int
     """The number of searches that automatic checks have used in this period."""
     refusal: str | None
-    """The provider's latest refusal: `Hold.KEY`, or `Hold.HOURLY` until `refused_until`."""
+    """The provider's last refusal: `QuotaHold.KEY`, or `QuotaHold.HOURLY` until `refused_until`."""
     refused_until: datetime | None
     began_at: datetime | None = None
     renews_early: bool = False
@@ -153,47 +153,47 @@ class Quota:
         plan_size = max(self.per_month or 0, self.left_at_start)
         return self.ends_at is not None and self.searches_left <= plan_size * _LOW_FRACTION
 
-    def hold(self, *, is_automatic: bool = False) -> Hold | None:
+    def hold(self, *, is_automatic: bool = False) -> QuotaHold | None:
         """Return why a search has to wait, or None if it may be sent."""
-        if self.refusal == Hold.KEY:
-            return Hold.KEY
+        if self.refusal == QuotaHold.KEY:
+            return QuotaHold.KEY
         if self.ends_at is None:
-            return Hold.UNREAD
+            return QuotaHold.UNREAD
         if self.searches_left <= 0:
-            return Hold.USED_UP
+            return QuotaHold.USED_UP
         if is_automatic and not self.automatic_left:
-            return Hold.SHARE_USED
+            return QuotaHold.SHARE_USED
         is_throttled = self.refused_until is not None and self.refused_until > self.now
-        return Hold.HOURLY if is_throttled else None
+        return QuotaHold.HOURLY if is_throttled else None
 
-    def end_of(self, hold: Hold) -> datetime:
+    def end_of(self, hold: QuotaHold) -> datetime:
         """Return when a hold ends or, if that is unknown, when the account is next polled."""
         next_poll = self.now + timedelta(minutes=1)
-        if hold is Hold.HOURLY:
+        if hold is QuotaHold.HOURLY:
             return self.refused_until or next_poll
         return (
             max(self.ends_at or next_poll, next_poll)
-            if hold in {Hold.USED_UP, Hold.SHARE_USED}
+            if hold in {QuotaHold.USED_UP, QuotaHold.SHARE_USED}
             else next_poll
         )
 
-    def explain(self, hold: Hold) -> str:
+    def explain(self, hold: QuotaHold) -> str:
         """Return a user-facing explanation of why work is waiting, and until when."""
         match hold:
-            case Hold.KEY:
+            case QuotaHold.KEY:
                 return _(
                     "The provider does not accept our key. Checks keep their place and continue"
                     " once the operator has corrected it."
                 )
-            case Hold.UNREAD:
+            case QuotaHold.UNREAD:
                 return _("The provider has not said yet how many searches are left in the plan.")
-            case Hold.HOURLY:
+            case QuotaHold.HOURLY:
                 template = _(
                     "The provider’s limit of searches for this hour is reached. Checks keep their"
                     " place and are tried again on {}."
                 )
-                return template.format(moment(self.end_of(hold)))
-            case Hold.USED_UP:
+                return template.format(format_moment(self.end_of(hold)))
+            case QuotaHold.USED_UP:
                 template = _(
                     "The searches in our provider’s plan are used up. Checks keep their place and"
                     " continue {}."
@@ -205,7 +205,7 @@ class Quota:
                 )
         if self.renews_on:
             return template.format(_("when the plan renews on {}").format(day(self.renews_on)))
-        if hold is Hold.SHARE_USED:
+        if hold is QuotaHold.SHARE_USED:
             return template.format(_("on {}").format(day(self.ends_at)))
         return template.format(_("when searches are added"))
 
@@ -228,12 +228,12 @@ def choose_provider(connection: Connection, source: str | None, key: str | None 
     return changed_rows > 0
 
 
-def claim_reading(connection: Connection, *, force: bool = False) -> bool:
+def reserve_account_poll(connection: Connection, *, force: bool = False) -> bool:
     """Reserve the next poll of the account; return whether the caller should poll now."""
     return bool(connection.execute(_RESERVE_POLL, {"force": force}).rowcount)
 
 
-def note_account(connection: Connection, account: Account) -> None:
+def record_provider_account(connection: Connection, account: ProviderAccount) -> None:
     """Store the result of a poll, and begin a new period if the plan has renewed or changed."""
     if (quota := read_quota(connection)) is None:
         return
@@ -270,10 +270,14 @@ def count_searches(connection: Connection, searches: int, *, is_automatic: bool)
     return bool(connection.execute(_SUBTRACT_SEARCHES, parameters).rowcount)
 
 
-def note_refusal(connection: Connection, hold: Hold, rest: timedelta | None = None) -> None:
+def record_provider_refusal(
+    connection: Connection, hold: QuotaHold, rest: timedelta | None = None
+) -> None:
     """Record that the provider refused a request. `rest` is the delay that it asked for."""
-    if hold is Hold.USED_UP:
+    if hold is QuotaHold.USED_UP:
         connection.execute(_MARK_USED_UP)
         return
-    rest = min(rest or _HOURLY_LIMIT_DELAY, timedelta(hours=1)) if hold is Hold.HOURLY else None
+    rest = (
+        min(rest or _HOURLY_LIMIT_DELAY, timedelta(hours=1)) if hold is QuotaHold.HOURLY else None
+    )
     connection.execute(_RECORD_REFUSAL, {"refusal": hold.value, "rest": rest})

@@ -14,15 +14,15 @@ from typing import Self
 from urllib.parse import urlsplit
 
 from ppcfetch.archive.ad import Preview, PreviewKind
-from ppcfetch.archive.client import checked_address
+from ppcfetch.archive.client import validate_base_url
 from ppcfetch.archive.content import AdContent, Picture
 from ppcfetch.archive.egress import DIRECT, Proxy
-from ppcfetch.archive.preview.hosts import HOSTS, is_picture
+from ppcfetch.archive.preview.hosts import PREVIEW_URL_PREFIXES, is_picture
 from ppcfetch.archive.preview.picture import MAX_BYTES as MAX_PICTURE_BYTES
-from ppcfetch.archive.preview.picture import save_picture
+from ppcfetch.archive.preview.picture import reencode_picture
 from ppcfetch.archive.preview.script import ScriptedAd, read_bundle, read_script
-from ppcfetch.archive.transport import Reply, Request, Transport
-from ppcfetch.archive.wire.refusal import refuse
+from ppcfetch.archive.transport import ArchiveRequest, ArchiveResponse, Transport
+from ppcfetch.archive.wire.refusal import raise_for_archive_error
 from ppcfetch.errors import (
     ArchiveBlocked,
     ArchiveUnavailable,
@@ -70,7 +70,7 @@ class PreviewClient:
             on_response: called with each host that returns a file, or reports it as gone.
             on_failure: called with the host of each request that fails or is refused.
         """
-        self._emulator = checked_address(emulator) if emulator else None
+        self._emulator = validate_base_url(emulator) if emulator else None
         self._transports = {
             proxy.name if proxy else DIRECT: connect(proxy) for proxy in proxies or (None,)
         }
@@ -132,12 +132,14 @@ class PreviewClient:
     def _fetch_script(self, url: str, via: str, deadline: float) -> ScriptedAd:
         if not url.startswith(_SCRIPT_URL_PREFIX):
             raise PreviewUnreadable(_("Its preview is not on a known host of the archive."))
-        return read_script(self._download(Request(url, max_bytes=MAX_SCRIPT_BYTES), via, deadline))
+        return read_script(
+            self._download(ArchiveRequest(url, max_bytes=MAX_SCRIPT_BYTES), via, deadline)
+        )
 
     def _fetch_page(self, url: str, via: str, deadline: float) -> ScriptedAd:
-        if not url.startswith(HOSTS[PreviewKind.PAGE]):
+        if not url.startswith(PREVIEW_URL_PREFIXES[PreviewKind.PAGE]):
             raise PreviewUnreadable(_("Its preview is not on a known host of the archive."))
-        request = Request(url, max_bytes=MAX_SCRIPT_BYTES)
+        request = ArchiveRequest(url, max_bytes=MAX_SCRIPT_BYTES)
         return read_bundle(self._download(request, via, deadline, is_page=True))
 
     def _fetch_picture(self, url: str, via: str, deadline: float, *, has_text: bool) -> Picture:
@@ -148,14 +150,14 @@ class PreviewClient:
         def fetch() -> Picture:
             if not has_text:
                 self._on_extra(via)
-            body = self._download(Request(url, max_bytes=MAX_PICTURE_BYTES), via, deadline)
-            return save_picture(body, has_text=has_text)
+            body = self._download(ArchiveRequest(url, max_bytes=MAX_PICTURE_BYTES), via, deadline)
+            return reencode_picture(body, has_text=has_text)
 
         # YouTube's mirror hosts serve the same thumbnails, so they share a cache key.
         return self._cached_picture(_YOUTUBE_MIRROR_PATTERN.sub("https://i.ytimg.com/", url), fetch)
 
     def _download(
-        self, request: Request, via: str, deadline: float, *, is_page: bool = False
+        self, request: ArchiveRequest, via: str, deadline: float, *, is_page: bool = False
     ) -> bytes:
         """Return a response's body. `deadline` is on the monotonic clock."""
         timeout = timedelta(seconds=deadline - time.monotonic())
@@ -164,7 +166,7 @@ class PreviewClient:
         host = urlsplit(request.url).netloc
         if self._emulator:
             path = request.url.removeprefix("https://").partition("/")[2]
-            request = Request(f"{self._emulator}/{path}", max_bytes=request.max_bytes)
+            request = ArchiveRequest(f"{self._emulator}/{path}", max_bytes=request.max_bytes)
         try:
             with self._transports[via].exchange(request, within=timeout) as response:
                 self._raise_for_error(response, is_page=is_page)
@@ -180,14 +182,14 @@ class PreviewClient:
         self._on_response(host)
         return body
 
-    def _raise_for_error(self, response: Reply, *, is_page: bool) -> None:
+    def _raise_for_error(self, response: ArchiveResponse, *, is_page: bool) -> None:
         """Raise if the response is an error. Unless `is_page`, HTML means that we are blocked."""
         if response.status in _GONE_STATUSES:
             raise PreviewGone(_("The archive no longer shows this ad."))
         if response.status == HTTPStatus.FORBIDDEN:
             raise PreviewForbidden("the archive refuses this address (403)")
         if response.status != HTTPStatus.OK:
-            refuse(response, now=self._now())
+            raise_for_archive_error(response, now=self._now())
         if not response.body:
             raise ArchiveUnavailable("the archive answers with an empty preview")
         is_html = response.body.lstrip()[:14].lower().startswith(_HTML_PREFIXES)

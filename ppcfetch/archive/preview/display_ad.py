@@ -6,15 +6,15 @@ from urllib.parse import unquote
 
 from ppcfetch.archive.content import Words
 from ppcfetch.archive.preview.hosts import is_picture
-from ppcfetch.archive.preview.javascript import STRING, unescape
-from ppcfetch.archive.preview.strangers import web_link, words
+from ppcfetch.archive.preview.javascript import JS_STRING_PATTERN, unescape
+from ppcfetch.archive.preview.strangers import clean_ad_text, web_link
 
 MAX_PARTS = 1_000
 MAX_PART_LENGTH = 4_000
 """Fields are truncated to this length, which also bounds the number in an entity ``&#999…``."""
 
 _AD_DATA_PATTERN = re.compile(r"<script[^<>]{0,200}+>\s*+var adData\s*+=")
-_FIELD_PATTERN = re.compile(rf"\b([A-Za-z_]\w{{0,63}}+)'?: {STRING.pattern}", re.DOTALL)
+_FIELD_PATTERN = re.compile(rf"\b([A-Za-z_]\w{{0,63}}+)'?: {JS_STRING_PATTERN.pattern}", re.DOTALL)
 """Matches ``headline: 'Tents'``. Names are quoted only inside ``google_template_data``."""
 
 _VIDEO_ID_PATTERN = re.compile(r"[A-Za-z0-9_-]{11}")
@@ -37,7 +37,7 @@ def read_display_ad(html: str) -> tuple[Words, str | None] | None:
     fields = _parse_fields(html, opening.end(), len(html) if end < 0 else end)
 
     def first_text(names: tuple[str, ...], exclude: str | None = None) -> str | None:
-        texts = (words(resolve_entities(fields.get(name, ""))) for name in names)
+        texts = (clean_ad_text(resolve_entities(fields.get(name, ""))) for name in names)
         return next((text for text in texts if text and text != exclude), None)
 
     pictures = [re.sub("^//", "https://", fields.get(name, "")) for name in _PICTURE_KEYS]
@@ -57,7 +57,7 @@ def read_display_ad(html: str) -> tuple[Words, str | None] | None:
             ),
             None,
         )
-        or next(filter(None, map(poster_of, pictures)), None),
+        or next(filter(None, map(poster_video_id, pictures)), None),
     )
     return ad_text, next(filter(is_picture, pictures), poster_url(ad_text.video_id))
 
@@ -68,7 +68,7 @@ def poster_url(video_id: str | None) -> str | None:
     return f"https://i.ytimg.com/vi/{video_id}/hqdefault.jpg" if is_valid else None
 
 
-def poster_of(url: str) -> str | None:
+def poster_video_id(url: str) -> str | None:
     """Return the video ID in a YouTube poster (thumbnail) URL, or None for any other URL."""
     match = _POSTER_URL_PATTERN.match(url)
     return match[1] if match else None

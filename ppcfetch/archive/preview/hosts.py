@@ -15,7 +15,7 @@ _PICTURE_HOSTS = (
     "lh3.googleusercontent.com",
     *(f"encrypted-tbn{number}.gstatic.com" for number in range(4)),
 )
-HOSTS = {
+PREVIEW_URL_PREFIXES = {
     PreviewKind.IMAGE: tuple(f"https://{host}/" for host in _PICTURE_HOSTS),
     PreviewKind.SCRIPT: ("https://displayads-formats.googleusercontent.com/",),
     PreviewKind.PAGE: ("https://tpc.googlesyndication.com/archive/sadbundle/",),
@@ -28,5 +28,5 @@ def is_picture(url: str) -> bool:
     return (
         is_well_formed
         and len(url) <= MAX_ADDRESS_LENGTH
-        and url.startswith(HOSTS[PreviewKind.IMAGE])
+        and url.startswith(PREVIEW_URL_PREFIXES[PreviewKind.IMAGE])
     )

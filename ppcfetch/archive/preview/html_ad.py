@@ -11,7 +11,7 @@ from urllib.parse import unquote
 from ppcfetch.archive.content import Words
 from ppcfetch.archive.preview.display_ad import poster_url
 from ppcfetch.archive.preview.hosts import is_picture
-from ppcfetch.archive.preview.strangers import web_link, words
+from ppcfetch.archive.preview.strangers import clean_ad_text, web_link
 
 MAX_ELEMENTS = 200
 MAX_ELEMENT_LENGTH = 4_000
@@ -76,7 +76,9 @@ def _texts_by_role(html: str) -> dict[str, str]:
     for tag, roles in islice(elements, MAX_ELEMENTS):
         end = html.find(f"</{tag[1]}>", tag.end(), tag.end() + MAX_ELEMENT_LENGTH)
         inner_html = html[tag.end() : end] if end > 0 else ""
-        if text := words(unescape(_TAG_PATTERN.sub("", _BREAK_PATTERN.sub(" ", inner_html)))):
+        if text := clean_ad_text(
+            unescape(_TAG_PATTERN.sub("", _BREAK_PATTERN.sub(" ", inner_html)))
+        ):
             for role in roles[1].split(","):
                 texts.setdefault(role, text)
     return texts

@@ -12,7 +12,7 @@ from ppcfetch.archive.content import Words
 from ppcfetch.archive.preview.display_ad import poster_url
 from ppcfetch.archive.preview.protobuf import messages, texts
 from ppcfetch.archive.preview.script import ScriptedAd
-from ppcfetch.archive.preview.strangers import words
+from ppcfetch.archive.preview.strangers import clean_ad_text
 from ppcfetch.archive.preview.text_ad import MAX_SITELINKS
 
 MAX_BYTES = 64 * 1024
@@ -28,7 +28,7 @@ def read_overlay(url: str) -> ScriptedAd | None:
     parts = overlay_parts(url)
 
     def all_texts(name: str, *path: int) -> list[str]:
-        return list(filter(None, map(words, texts(parts.get(name, b""), 2, *path))))
+        return list(filter(None, map(clean_ad_text, texts(parts.get(name, b""), 2, *path))))
 
     def first_text(name: str, *path: int) -> str | None:
         return next(iter(all_texts(name, *path)), None)

@@ -34,7 +34,7 @@ _SIGN_BIT = 63
 warnings.simplefilter("error", Image.DecompressionBombWarning)
 
 
-def save_picture(body: bytes, *, has_text: bool) -> Picture:
+def reencode_picture(body: bytes, *, has_text: bool) -> Picture:
     """Return a picture of any supported format as WebP, with at most 800 pixels a side.
 
     With `has_text`, the encoding is lossless, unless the result exceeds `MAX_SHARP_BYTES`.

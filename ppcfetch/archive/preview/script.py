@@ -10,10 +10,10 @@ from collections import deque
 from dataclasses import dataclass, replace
 
 from ppcfetch.archive.content import Words
-from ppcfetch.archive.preview.display_ad import poster_of, read_display_ad
+from ppcfetch.archive.preview.display_ad import poster_video_id, read_display_ad
 from ppcfetch.archive.preview.hosts import is_picture
 from ppcfetch.archive.preview.html_ad import read_html_ad
-from ppcfetch.archive.preview.javascript import STRING, unescape
+from ppcfetch.archive.preview.javascript import JS_STRING_PATTERN, unescape
 from ppcfetch.archive.preview.shopping_ad import read_shopping_ad
 from ppcfetch.archive.preview.text_ad import read_text_ad
 from ppcfetch.errors import PreviewGone, PreviewUnreadable
@@ -48,7 +48,7 @@ def read_script(body: bytes) -> ScriptedAd:
     text = body.decode("utf-8", "replace")
     kind, content = _find_draw_call(text)
     if kind == "Image":
-        video_id = poster_of(content)
+        video_id = poster_video_id(content)
         if not is_picture(content):
             raise PreviewUnreadable(_("Its picture is not on a known host of the archive."))
         return ScriptedAd(Words(video_id=video_id) if video_id else None, content)
@@ -80,7 +80,7 @@ def _find_draw_call(text: str) -> tuple[str, str]:
 def _string_argument(text: str, offset: int, index: int) -> str | None:
     """Return string argument `index` of the argument list at `offset`; None if it is malformed."""
     for to_skip in range(index, -1, -1):
-        string = STRING.match(text, offset)
+        string = JS_STRING_PATTERN.match(text, offset)
         comma = string and _COMMA_PATTERN.match(text, string.end())
         if not string or not comma:
             return None

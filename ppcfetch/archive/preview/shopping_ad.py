@@ -6,7 +6,7 @@ from json import loads
 
 from ppcfetch.archive.content import Words
 from ppcfetch.archive.preview.hosts import is_picture
-from ppcfetch.archive.preview.strangers import words
+from ppcfetch.archive.preview.strangers import clean_ad_text
 
 MAX_LISTS = 20
 
@@ -20,9 +20,11 @@ def read_shopping_ad(html: str) -> tuple[Words, str] | None:
         if count == MAX_LISTS:
             break
         match _parse_list(attribute[1]):
-            case [[str(picture), str(title), *others], *_] if is_picture(picture) and words(title):
+            case [[str(picture), str(title), *others], *_] if is_picture(picture) and clean_ad_text(
+                title
+            ):
                 shop = next((name for name in others if isinstance(name, str)), None)
-                return Words(headline=words(title), business=words(shop)), picture
+                return Words(headline=clean_ad_text(title), business=clean_ad_text(shop)), picture
     return None
 
 

@@ -3,7 +3,7 @@
 import re
 from urllib.parse import urlsplit
 
-from ppcfetch.archive.preview.javascript import join_halves
+from ppcfetch.archive.preview.javascript import join_surrogates
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain
 
@@ -19,11 +19,11 @@ _PRIVATE_SUFFIXES = (".local", ".localhost", ".internal", ".lan", ".home.arpa")
 """Host names with these suffixes resolve only within a private network."""
 
 
-def words(text: str | None) -> str | None:
+def clean_ad_text(text: str | None) -> str | None:
     """Return a text on one line, without invisible characters, or None if nothing is left."""
     if not text:
         return None
-    visible = _INVISIBLE_PATTERN.sub("", join_halves(text[: 2 * MAX_LENGTH]))
+    visible = _INVISIBLE_PATTERN.sub("", join_surrogates(text[: 2 * MAX_LENGTH]))
     return " ".join(_CONTROL_PATTERN.sub(" ", visible).split())[:MAX_LENGTH].strip() or None
 
 

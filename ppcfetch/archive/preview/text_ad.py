@@ -5,7 +5,7 @@ from base64 import urlsafe_b64decode
 
 from ppcfetch.archive.content import Words
 from ppcfetch.archive.preview.protobuf import texts
-from ppcfetch.archive.preview.strangers import words
+from ppcfetch.archive.preview.strangers import clean_ad_text
 
 MAX_SITELINKS = 20
 
@@ -26,7 +26,7 @@ def read_text_ad(html: str) -> Words | None:
     message = urlsafe_b64decode(encoded + "=" * (-len(encoded) % 4))
 
     def text_at(*path: int) -> str | None:
-        return next(filter(None, map(words, texts(message, *path))), None)
+        return next(filter(None, map(clean_ad_text, texts(message, *path))), None)
 
     if text_at(_LOCAL, 1) or text_at(_LOCAL, 2):
         return Words(
@@ -43,5 +43,5 @@ def read_text_ad(html: str) -> Words | None:
         description=text_at(_SEARCH, 10),
         display_url=text_at(_SEARCH, 9),
         business=text_at(_SEARCH, 31, 131, 2, 1),
-        sitelinks=tuple(filter(None, map(words, links)))[:MAX_SITELINKS],
+        sitelinks=tuple(filter(None, map(clean_ad_text, links)))[:MAX_SITELINKS],
     )

@@ -8,15 +8,15 @@ import structlog
 
 from ppcfetch.archive.egress import Permit
 from ppcfetch.archive.postgres.quota import (
-    Hold,
-    claim_reading,
-    note_account,
-    note_refusal,
+    QuotaHold,
     read_quota,
+    record_provider_account,
+    record_provider_refusal,
+    reserve_account_poll,
 )
-from ppcfetch.archive.rate_limit.polite import WITHOUT_DATABASE, PoliteRateLimiter
-from ppcfetch.archive.rate_limit.shared import NO_TIME
-from ppcfetch.archive.sources.source import Account
+from ppcfetch.archive.rate_limit.polite import DATABASE_DOWN_DELAY, PoliteRateLimiter
+from ppcfetch.archive.rate_limit.shared import ZERO_DELAY
+from ppcfetch.archive.sources.source import ProviderAccount
 from ppcfetch.errors import (
     AllowanceUsed,
     DatabaseUnavailable,
@@ -26,7 +26,7 @@ from ppcfetch.errors import (
     ProviderRefused,
     Retryable,
 )
-from ppcfetch.infrastructure.database.engine import Engine, translated
+from ppcfetch.infrastructure.database.engine import Engine, translate_db_errors
 from ppcfetch.pool import Pool
 
 _RETRY_DELAY = timedelta(minutes=1)
@@ -39,10 +39,10 @@ class BilledRateLimiter(PoliteRateLimiter):
     def acquire(self, pool: Pool) -> Permit | timedelta:
         """Return a permit, or how long to wait. `permits.meter` counts the search."""
         try:
-            with translated(), self._database.connect() as connection:
+            with translate_db_errors(), self._database.connect() as connection:
                 quota = read_quota(connection)
         except DatabaseUnavailable:
-            return WITHOUT_DATABASE
+            return DATABASE_DOWN_DELAY
         return _RETRY_DELAY if quota is None or quota.hold() else super().acquire(pool)
 
     def failed(self, permit: Permit, error: Retryable) -> timedelta | None:
@@ -54,32 +54,34 @@ class BilledRateLimiter(PoliteRateLimiter):
         self.succeeded(permit)
         with suppress(DatabaseUnavailable):
             _record_refusal(self._database, error)
-        return NO_TIME
+        return ZERO_DELAY
 
 
-def update_quota(database: Engine, read: Callable[[], Account], *, force: bool = False) -> None:
+def update_quota(
+    database: Engine, read: Callable[[], ProviderAccount], *, force: bool = False
+) -> None:
     """Poll the provider's account with `read` (a free request), unless a worker did so recently.
 
     Raises: DatabaseUnavailable, and the errors of `read` other than a refusal.
     """
-    with translated(), database.begin() as connection:
-        if not claim_reading(connection, force=force):
+    with translate_db_errors(), database.begin() as connection:
+        if not reserve_account_poll(connection, force=force):
             return
     try:
         account = read()
     except ProviderRefused as refusal:
         _record_refusal(database, refusal)
         return
-    with translated(), database.begin() as connection:
-        note_account(connection, account)
+    with translate_db_errors(), database.begin() as connection:
+        record_provider_account(connection, account)
 
 
 def _record_refusal(database: Engine, refusal: ProviderRefused) -> None:
-    hold = Hold.USED_UP
+    hold = QuotaHold.USED_UP
     if isinstance(refusal, KeyRefused):
-        hold = Hold.KEY
+        hold = QuotaHold.KEY
     elif isinstance(refusal, HourlyLimitReached):
-        hold = Hold.HOURLY
+        hold = QuotaHold.HOURLY
     structlog.get_logger().warning("provider.refused", reason=hold.value)
-    with translated(), database.begin() as connection:
-        note_refusal(connection, hold, refusal.retry_after)
+    with translate_db_errors(), database.begin() as connection:
+        record_provider_refusal(connection, hold, refusal.retry_after)

@@ -11,7 +11,7 @@ from threading import Lock
 from ppcfetch.archive.egress import Permit
 from ppcfetch.infrastructure.clock import Clock
 
-UNKNOWN_ASKERS = 8
+DEFAULT_PROCESS_COUNT = 8
 """The number of processes assumed to share the rate, until Redis has reported the real number."""
 SECONDS_AFTER_A_FAILURE = 10.0
 
@@ -34,7 +34,7 @@ class LocalRateLimiter:
         self._rate = rate_per_second
         self._clock = clock
         self._lock = Lock()
-        self._process_count = UNKNOWN_ASKERS
+        self._process_count = DEFAULT_PROCESS_COUNT
         self._states = {egress: _EgressState() for egress in egresses}
 
     def shared_by(self, askers: int) -> None:

@@ -14,28 +14,28 @@ from math import inf
 import structlog
 
 from ppcfetch.archive.egress import Permit
-from ppcfetch.archive.pace import Lane, Plan
+from ppcfetch.archive.pace import Lane, PaceLimits
 from ppcfetch.archive.postgres.blocks import (
-    Standing,
+    BlockStatus,
     claim_trial,
     lift_block,
-    note_block,
-    read_standings,
+    read_block_statuses,
+    record_block,
 )
-from ppcfetch.archive.postgres.outages import end_outage, note_outage
+from ppcfetch.archive.postgres.outages import end_outage, record_outage
 from ppcfetch.archive.postgres.request_count import count_request, database_time, next_midnight
 from ppcfetch.archive.rate_limit.shared import (
     MAX_REASON_LENGTH,
-    NO_TIME,
+    ZERO_DELAY,
     RedisRateLimiter,
     is_refusal,
 )
 from ppcfetch.errors import ArchiveBlocked, ArchiveUnreadable, DatabaseUnavailable, Retryable
 from ppcfetch.infrastructure.clock import Clock
-from ppcfetch.infrastructure.database.engine import Engine, translated
+from ppcfetch.infrastructure.database.engine import Engine, translate_db_errors
 from ppcfetch.pool import Pool
 
-WITHOUT_DATABASE = timedelta(seconds=2)
+DATABASE_DOWN_DELAY = timedelta(seconds=2)
 """The retry delay while the database is down. No request is sent without checking the limits."""
 RECHECK_SECONDS = 300.0
 """An exhausted budget is cached for this long before the database is queried again."""
@@ -48,7 +48,13 @@ class PoliteRateLimiter:
     """A thread-safe `RateLimiter` for one lane: searches, pictures or scripts."""
 
     def __init__(
-        self, spacing: RedisRateLimiter, database: Engine, lane: Lane, plan: Plan, *, clock: Clock
+        self,
+        spacing: RedisRateLimiter,
+        database: Engine,
+        lane: Lane,
+        plan: PaceLimits,
+        *,
+        clock: Clock,
     ) -> None:
         self._redis_limiter = spacing
         self._database = database
@@ -73,7 +79,7 @@ class PoliteRateLimiter:
             try:
                 status, budget_wait = self._check_blocks_and_budget(permit.egress, pool)
             except DatabaseUnavailable:
-                return WITHOUT_DATABASE
+                return DATABASE_DOWN_DELAY
             if budget_wait:
                 self._exhausted_budgets[pool] = self._clock.monotonic(), budget_wait.total_seconds()
                 return budget_wait
@@ -87,12 +93,20 @@ class PoliteRateLimiter:
         """Report a successful call, which ends any outage and, after a trial, lifts the block."""
         if self.is_on_trial(permit.egress):
             self._egresses_on_trial.discard(permit.egress)
-            with suppress(DatabaseUnavailable), translated(), self._database.begin() as connection:
+            with (
+                suppress(DatabaseUnavailable),
+                translate_db_errors(),
+                self._database.begin() as connection,
+            ):
                 lift_block(connection, permit.egress, of_previews=self._lane.is_preview)
         self._redis_limiter.succeeded(permit)
         if (now := self._clock.monotonic()) - self._outage_ended_at >= _END_OUTAGE_INTERVAL_SECONDS:
             self._outage_ended_at = now
-            with suppress(DatabaseUnavailable), translated(), self._database.begin() as connection:
+            with (
+                suppress(DatabaseUnavailable),
+                translate_db_errors(),
+                self._database.begin() as connection,
+            ):
                 end_outage(connection, self._lane)
 
     def failed(self, permit: Permit, error: Retryable) -> timedelta | None:
@@ -101,15 +115,19 @@ class PoliteRateLimiter:
         first, egress, of_previews = self._limits.first_rest, permit.egress, self._lane.is_preview
         if first is None or not is_refusal(error):
             return self._back_off(permit, error)
-        delay, reason = error.retry_after or NO_TIME, str(error)[:MAX_REASON_LENGTH]
+        delay, reason = error.retry_after or ZERO_DELAY, str(error)[:MAX_REASON_LENGTH]
         # The fallback if the database is down: the first cooldown, then half the rate.
-        status = Standing(max(first, delay), 0.5)
-        with suppress(DatabaseUnavailable), translated(), self._database.begin() as connection:
-            note_block(
+        status = BlockStatus(max(first, delay), 0.5)
+        with (
+            suppress(DatabaseUnavailable),
+            translate_db_errors(),
+            self._database.begin() as connection,
+        ):
+            record_block(
                 connection, egress, of_previews=of_previews, first=first, asked=delay, reason=reason
             )
             now = database_time(connection)
-            status = read_standings(connection, now, of_previews=of_previews)[egress]
+            status = read_block_statuses(connection, now, of_previews=of_previews)[egress]
         seconds = round(status.rest.total_seconds())
         structlog.get_logger().warning(
             "egress.blocked", egress=egress, lane=self._lane, rest_seconds=seconds, reason=reason
@@ -125,7 +143,11 @@ class PoliteRateLimiter:
         """Count a follow-up request that was sent without a permit, delaying later requests."""
         self._redis_limiter.charge(egress)
         if self._limits.per_day:
-            with suppress(DatabaseUnavailable), translated(), self._database.begin() as connection:
+            with (
+                suppress(DatabaseUnavailable),
+                translate_db_errors(),
+                self._database.begin() as connection,
+            ):
                 count_request(connection, database_time(connection))
 
     def is_on_trial(self, egress: str) -> bool:
@@ -136,11 +158,15 @@ class PoliteRateLimiter:
         """Apply the ordinary short backoff, and record an outage if no egress remains usable."""
         if cooldown := self._redis_limiter.failed(permit, error):
             self._outage_ended_at = -inf
-            with suppress(DatabaseUnavailable), translated(), self._database.begin() as connection:
-                note_outage(connection, self._lane, error, cooldown)
+            with (
+                suppress(DatabaseUnavailable),
+                translate_db_errors(),
+                self._database.begin() as connection,
+            ):
+                record_outage(connection, self._lane, error, cooldown)
         return cooldown
 
-    def _check_blocks_and_budget(self, egress: str, pool: Pool) -> tuple[Standing, timedelta]:
+    def _check_blocks_and_budget(self, egress: str, pool: Pool) -> tuple[BlockStatus, timedelta]:
         """Return the egress's block status, and the wait for the daily budget (zero if none).
 
         The request is counted, and any trial reserved, only if the request may be sent now.
@@ -150,20 +176,20 @@ class PoliteRateLimiter:
             self._lane.is_preview,
             self._redis_limiter.trial,
         )
-        with translated(), self._database.connect() as connection:
+        with translate_db_errors(), self._database.connect() as connection:
             now = database_time(connection)
             statuses = (
-                read_standings(connection, now, of_previews=of_previews)
+                read_block_statuses(connection, now, of_previews=of_previews)
                 if limits.first_rest
                 else {}
             )
-            status = statuses.get(egress, Standing())
+            status = statuses.get(egress, BlockStatus())
             if status.rest:
-                return status, NO_TIME
+                return status, ZERO_DELAY
             if status.needs_trial and not claim_trial(
                 connection, egress, of_previews=of_previews, trial=trial_timeout
             ):
-                return Standing(trial_timeout, status.factor, reason=status.reason), NO_TIME
+                return BlockStatus(trial_timeout, status.factor, reason=status.reason), ZERO_DELAY
             if limits.per_day and not count_request(
                 connection, now, limits.allowance(self._lane, pool)
             ):
@@ -171,4 +197,4 @@ class PoliteRateLimiter:
             connection.commit()
         if status.needs_trial:
             self._egresses_on_trial.add(egress)
-        return status, NO_TIME
+        return status, ZERO_DELAY

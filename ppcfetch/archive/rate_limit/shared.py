@@ -19,7 +19,7 @@ from typing import Any
 from redis import Redis
 
 from ppcfetch.archive.egress import Permit
-from ppcfetch.archive.postgres.blocks import TRIAL
+from ppcfetch.archive.postgres.blocks import TRIAL_TIMEOUT
 from ppcfetch.archive.rate_limit.local import LocalRateLimiter
 from ppcfetch.errors import (
     ArchiveBlocked,
@@ -32,17 +32,17 @@ from ppcfetch.errors import (
 )
 from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.infrastructure.redis.keys import Keys
-from ppcfetch.infrastructure.redis.scripts import RATE_LIMIT, Argument, Scripts
+from ppcfetch.infrastructure.redis.scripts import RATE_LIMIT_SCRIPTS, Argument, Scripts
 from ppcfetch.pool import Pool
 
 CACHED_SECONDS = 0.1
 """Without a rate limit, Redis is skipped for this long after it reports all egresses healthy."""
 RETRY_SECONDS = 5.0
-MIN_PART = 1 / 64
+MIN_RATE_FRACTION = 1 / 64
 """Throttling never slows an egress below this fraction of the full rate."""
 HEADROOM = 0.25
 MAX_REASON_LENGTH = 200
-NO_TIME = timedelta(0)
+ZERO_DELAY = timedelta(0)
 _RETRY_DELAY = timedelta(seconds=RETRY_SECONDS)
 
 
@@ -57,7 +57,7 @@ class RateRules:
     longest_rest: timedelta = timedelta(minutes=3)
     longest_asked: timedelta = timedelta(days=1)
     """The upper limit for a cooldown that an error requests with `retry_after`."""
-    trial: timedelta = TRIAL
+    trial: timedelta = TRIAL_TIMEOUT
     """After a cooldown, one trial call tests the egress. Another may start after this timeout."""
     suspected_rest: timedelta = timedelta(seconds=30)
     """The cooldown after an unparsable response. It outlasts the job's retry delay, so that the
@@ -89,7 +89,7 @@ class RateRules:
 
 
 @dataclass(frozen=True, slots=True)
-class Free:
+class FreePermits:
     """The permits that a worker pool could acquire now, across all egresses."""
 
     permits: int
@@ -125,7 +125,7 @@ class RedisRateLimiter:
             read_limits: returns the current rate and rules, if they can change. The result is
                 cached briefly, unless it has no rate.
         """
-        self._scripts = Scripts(client, RATE_LIMIT)
+        self._scripts = Scripts(client, RATE_LIMIT_SCRIPTS)
         self._keys = keys
         self._egresses = list(egresses)
         self._rate = rate_per_second
@@ -158,7 +158,7 @@ class RedisRateLimiter:
         available = self._local.awake()
         cooldown = self._local.rest()
         if not available:
-            return cooldown or NO_TIME
+            return cooldown or ZERO_DELAY
         keys = [self._keys.paces, self._keys.askers, *map(self._keys.pace, available)]
         start = self._random_index(len(available))
         reply = self._run_script(
@@ -175,7 +175,7 @@ class RedisRateLimiter:
         wait = timedelta(milliseconds=wait_ms)
         return wait if cooldown is None else min(wait, cooldown)
 
-    def free(self) -> dict[Pool, Free] | None:
+    def free(self) -> dict[Pool, FreePermits] | None:
         """Return what each pool could acquire; None if Redis is down or the limits are unknown."""
         if not self._update_limits():
             return None
@@ -184,8 +184,8 @@ class RedisRateLimiter:
         if reply is None:
             return None
         return {
-            Pool.INTERACTIVE: Free(reply[0], timedelta(milliseconds=reply[1])),
-            Pool.BULK: Free(reply[2], timedelta(milliseconds=reply[3])),
+            Pool.INTERACTIVE: FreePermits(reply[0], timedelta(milliseconds=reply[1])),
+            Pool.BULK: FreePermits(reply[2], timedelta(milliseconds=reply[3])),
         }
 
     def note_waiting(self, pools: Iterable[Pool]) -> None:
@@ -206,13 +206,15 @@ class RedisRateLimiter:
         """
         self._cache_health(is_healthy=False)
         failed_egress = permit.egress
-        delay = min(max(error.retry_after or NO_TIME, NO_TIME), self._rules.longest_asked)
+        delay = min(max(error.retry_after or ZERO_DELAY, ZERO_DELAY), self._rules.longest_asked)
         others = [egress for egress in self._egresses if egress != failed_egress]
         keys = [self._keys.paces, *map(self._keys.pace, [failed_egress, *others])]
         reply = self._run_script("failed", keys, self._failure_arguments(error, delay))
         if reply is None:
             is_refused = isinstance(error, ArchiveThrottled | ArchiveBlocked)
-            cooldown = max(delay, self._rules.first_rest(error) if is_refused else NO_TIME) or None
+            cooldown = (
+                max(delay, self._rules.first_rest(error) if is_refused else ZERO_DELAY) or None
+            )
             wait = self._local.failed(failed_egress, cooldown)
             return None if cooldown is None else wait
         wait_ms, cooldown_ms = reply
@@ -267,7 +269,7 @@ class RedisRateLimiter:
         rules = self._rules
         return [
             _failure_kind(error), _ms(delay), _ms(rules.first_rest(error)), _ms(rules.longest_rest),
-            rules.failures, MIN_PART, _ms(rules.trial), str(error)[:MAX_REASON_LENGTH],
+            rules.failures, MIN_RATE_FRACTION, _ms(rules.trial), str(error)[:MAX_REASON_LENGTH],
         ]  # fmt: skip
 
     def _random_index(self, count: int) -> int:

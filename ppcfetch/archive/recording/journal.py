@@ -16,7 +16,7 @@ from ppcfetch.archive.egress import Proxy
 from ppcfetch.archive.recording.file import Exchange, RecordedRequest, RecordedResponse, Recording
 from ppcfetch.archive.recording.redaction import Redactor
 from ppcfetch.archive.sources.source import Source
-from ppcfetch.archive.transport import Reply, Request, Transport, decompress
+from ppcfetch.archive.transport import ArchiveRequest, ArchiveResponse, Transport, decompress
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveUnavailable, PpcFetchError
 from ppcfetch.infrastructure import http
@@ -33,8 +33,8 @@ class _LimitReached(ArchiveUnavailable):
 class _RawExchange:
     """A request and its result. Redaction waits, as later exchanges may reveal more secrets."""
 
-    request: Request
-    sent: http.Request
+    request: ArchiveRequest
+    sent: http.HttpRequest
     result: http.Response | Exception
 
 
@@ -61,7 +61,7 @@ class Journal:
             raise _LimitReached(f"not requested: {self._max_requests} requests are the limit")
         self.requests += 1
 
-    def keep(self, request: Request, reply: Reply) -> None:
+    def keep(self, request: ArchiveRequest, reply: ArchiveResponse) -> None:
         """Add a non-empty response body to `answers`, redacted unless it is an ad's preview."""
         if not reply.body:
             return
@@ -95,7 +95,7 @@ class Journal:
         self._entries.append(entry)
 
 
-def _is_for_preview(request: Request) -> bool:
+def _is_for_preview(request: ArchiveRequest) -> bool:
     """Return whether a request downloads an ad's preview. All others have a form or an API key."""
     return not (request.form or request.secret)
 
@@ -130,14 +130,18 @@ class _RecordingTransport(Transport):
         self._on_exchange = on_exchange
 
     @contextmanager
-    def exchange(self, request: Request, *, within: timedelta) -> Iterator[Reply]:
+    def exchange(self, request: ArchiveRequest, *, within: timedelta) -> Iterator[ArchiveResponse]:
         self._journal.begin()
         with super().exchange(request, within=within) as reply:
             self._journal.keep(request, reply)
             yield reply
 
     def _send(
-        self, client: http.Client, request: Request, sent: http.Request, within: timedelta
+        self,
+        client: http.HttpClient,
+        request: ArchiveRequest,
+        sent: http.HttpRequest,
+        within: timedelta,
     ) -> http.Response:
         """Send and capture a request. Error bodies are read too: they reveal who blocks us."""
         try:

@@ -15,7 +15,7 @@ from ppcfetch.archive.sources.searchapi import SEARCHAPI
 from ppcfetch.archive.sources.searchapi import responses as searchapi
 from ppcfetch.archive.sources.serpapi import SERPAPI
 from ppcfetch.archive.sources.serpapi import responses as serpapi
-from ppcfetch.archive.transport import Reply
+from ppcfetch.archive.transport import ArchiveResponse
 from ppcfetch.archive.wire import page as google
 from ppcfetch.archive.wire import refusal
 from ppcfetch.archive.wire.answer import json_text
@@ -40,7 +40,7 @@ def read_saved(content: bytes, *, now: datetime) -> Recording | ArchivePage:
         return Recording.from_json(data)
     # Google's JSON has numbered keys. Its parser also handles empty and malformed bodies.
     if not (isinstance(data, dict) and data) or any(key.isdecimal() for key in data):
-        refusal.refuse(Reply(HTTPStatus.OK, body=content), now=now)
+        refusal.raise_for_archive_error(ArchiveResponse(HTTPStatus.OK, body=content), now=now)
         return google.read_page(content, now=now)
     reasons = []
     for name, read_page in _PROVIDER_PARSERS.items():
@@ -63,12 +63,12 @@ def read_exchange(recording: Recording, exchange: Exchange) -> ArchivePage | Non
         body = response.body.encode(errors="surrogateescape")
     except UnicodeError:
         raise PpcFetchError("the recorded body is damaged") from None
-    reply = Reply(response.status, response.headers, body)
+    reply = ArchiveResponse(response.status, response.headers, body)
     # Only searches at a provider have this parameter.
     if "engine" in exchange.request.parameters:
-        failures.refuse(reply, provider=source.title, now=now)
+        failures.raise_for_provider_error(reply, provider=source.title, now=now)
     else:
-        refusal.refuse(reply, now=now)
+        refusal.raise_for_archive_error(reply, now=now)
     if not _is_ad_search_for(recording.domain, exchange.request):
         return None
     try:

@@ -13,8 +13,8 @@ from hashlib import blake2b
 from urllib.parse import quote, quote_plus, urlsplit
 
 from ppcfetch.archive.egress import Proxy
-from ppcfetch.archive.preview.hosts import HOSTS
-from ppcfetch.archive.transport import Request
+from ppcfetch.archive.preview.hosts import PREVIEW_URL_PREFIXES
+from ppcfetch.archive.transport import ArchiveRequest
 from ppcfetch.archive.wire.answer import json_text
 from ppcfetch.archive.wire.names import ADVERTISER_PATH, SUGGESTIONS_PATH
 
@@ -43,7 +43,7 @@ _ACCOUNT_PATTERN = re.compile(
 )
 """Matches fields that identify a provider account. A search's ID can be traced to one too."""
 _PREVIEW_HOSTS = "|".join(
-    re.escape(urlsplit(url).netloc) for urls in HOSTS.values() for url in urls
+    re.escape(urlsplit(url).netloc) for urls in PREVIEW_URL_PREFIXES.values() for url in urls
 )
 _ADDRESS_PATTERN = re.compile(
     rb"(?P<kept>(?:"
@@ -103,13 +103,13 @@ class Redactor:
             if len(value) >= _MIN_DISTINCT_LENGTH:
                 self.add_secret(value.encode())
 
-    def body(self, request: Request, body: bytes) -> bytes:
+    def body(self, request: ArchiveRequest, body: bytes) -> bytes:
         """Redact a response body. HTML loses its scripts, styles, comments and attributes."""
         if json_text(body)[:1] not in {b"{", b"["}:
             body = _QUERY_PATTERN.sub(
                 b"?" + _MASK, _ATTRIBUTES_PATTERN.sub(rb"\1", _HIDDEN_HTML_PATTERN.sub(b"", body))
             )
-        body = _ACCOUNT_PATTERN.sub(rb'\1"%s"' % _MASK, without_names(self._mask_secrets(body)))
+        body = _ACCOUNT_PATTERN.sub(rb'\1"%s"' % _MASK, pseudonymise(self._mask_secrets(body)))
         if request.url.endswith((ADVERTISER_PATH, SUGGESTIONS_PATH)):
             return _ANY_NAME_PATTERN.sub(_pseudonymise_field, body)
         return _PROVIDER_NAME_PATTERN.sub(_pseudonymise_field, body) if request.secret else body
@@ -123,7 +123,7 @@ class Redactor:
             for name, value in headers.items()
         }
 
-    def parameter(self, request: Request, name: str, value: str) -> str:
+    def parameter(self, request: ArchiveRequest, name: str, value: str) -> str:
         """Return a request's parameter, redacted in the same way as in responses."""
         if name in {"api_key", "q"}:
             return _MASK.decode()
@@ -132,7 +132,7 @@ class Redactor:
     def text(self, text: str) -> str:
         """Return a redacted message or other short text."""
         encoded = text.encode(errors="replace")
-        return without_names(self._mask_secrets(encoded)).decode(errors="replace")
+        return pseudonymise(self._mask_secrets(encoded)).decode(errors="replace")
 
     def _mask_secrets(self, text: bytes) -> bytes:
         for secret in sorted(self._secrets, key=len, reverse=True):
@@ -143,7 +143,7 @@ class Redactor:
         return _ADDRESS_PATTERN.sub(lambda match: match["kept"] or _MASK, text)
 
 
-def without_names(answer: bytes) -> bytes:
+def pseudonymise(answer: bytes) -> bytes:
     """Replace ad IDs, advertiser IDs and advertiser names in a response body with pseudonyms.
 
     A value always gets the same pseudonym, even across responses. All other bytes are unchanged.

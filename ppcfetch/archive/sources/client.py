@@ -27,11 +27,11 @@ from ppcfetch.archive.ad import Advertiser, ArchivePage, Query, TotalRange
 from ppcfetch.archive.client import ArchiveClient, Route
 from ppcfetch.archive.details import AdDetails
 from ppcfetch.archive.only_country import country_phrase
-from ppcfetch.archive.sources.failures import refuse
-from ppcfetch.archive.sources.source import DEADLINE, Account, Feature, Source
+from ppcfetch.archive.sources.failures import raise_for_provider_error
+from ppcfetch.archive.sources.source import ARCHIVE_TIMEOUT, Feature, ProviderAccount, Source
 from ppcfetch.archive.suggestions import Suggestions
-from ppcfetch.archive.transport import Request
-from ppcfetch.archive.wire.page import MAX_ROWS, says_nothing
+from ppcfetch.archive.transport import ArchiveRequest
+from ppcfetch.archive.wire.page import MAX_ROWS, is_empty_response
 from ppcfetch.errors import (
     ArchiveBlocked,
     ArchiveChanged,
@@ -74,7 +74,7 @@ class ProviderClient(ArchiveClient, ABC):
         source: Source,
         key: str,
         *,
-        stop_within: timedelta = DEADLINE,
+        stop_within: timedelta = ARCHIVE_TIMEOUT,
         pay: Pay | None = None,
         **options: Any,
     ) -> None:
@@ -94,13 +94,15 @@ class ProviderClient(ArchiveClient, ABC):
         self._give_up_at = inf
         self._next_cooldown, self._wasted_searches = _FIRST_COOLDOWN, 0
 
-    def account(self, *, via: str | None = None) -> Account:
+    def account(self, *, via: str | None = None) -> ProviderAccount:
         """Request the account's remaining searches. This is free, and works with none left.
 
         Raises: KeyRefused, ArchiveUnavailable, ArchiveChanged.
         """
         egress = self._egresses[via or next(iter(self._egresses))]
-        return self._account(self._getter(egress, time.monotonic() + DEADLINE.total_seconds()))
+        return self._account(
+            self._getter(egress, time.monotonic() + ARCHIVE_TIMEOUT.total_seconds())
+        )
 
     def details(self, advertiser_id: str, creative_id: str, *, via: str | None = None) -> AdDetails:  # noqa: ARG002 - for providers that have them
         """Raise NotOffered, unless the provider overrides this."""
@@ -128,7 +130,7 @@ class ProviderClient(ArchiveClient, ABC):
         self._give_up_at = time.monotonic() + self._stop_within.total_seconds()
 
     @abstractmethod
-    def _account(self, get: Get[Account]) -> Account:
+    def _account(self, get: Get[ProviderAccount]) -> ProviderAccount:
         """Request the account."""
 
     @abstractmethod
@@ -149,10 +151,10 @@ class ProviderClient(ArchiveClient, ABC):
         # A caller that retries by itself needs neither our retry nor a fresh control query.
         if cursor is not None and query.is_retried:
             query = replace(query, expects_ads=False)
-        elif says_nothing(page) and (query.expects_ads or cursor is not None):
+        elif is_empty_response(page) and (query.expects_ads or cursor is not None):
             self._on_extra(egress.name)
             page = self._page(egress, replace(query, bypasses_cache=True), cursor, deadline)
-        if not says_nothing(page):
+        if not is_empty_response(page):
             return page
         self._confirm_no_ads(egress, deadline, afresh=query.expects_ads)
         return page if cursor is not None else replace(page, total=TotalRange(0, 0))
@@ -211,7 +213,7 @@ class ProviderClient(ArchiveClient, ABC):
                 ) as response:
                     if response.status != HTTPStatus.OK:
                         refund()
-                    refuse(response, provider=self.source.title, now=self._now())
+                    raise_for_provider_error(response, provider=self.source.title, now=self._now())
                     return self._parse_response(response.body, parse)
             except (ArchiveUnreached, ProxyFailed):
                 refund()
@@ -240,10 +242,10 @@ class ProviderClient(ArchiveClient, ABC):
                 self._raise_with_cooldown(str(failure), failure)
             raise
 
-    def _build_request(self, path: str, parameters: Parameters) -> Request:
+    def _build_request(self, path: str, parameters: Parameters) -> ArchiveRequest:
         key_parameters, headers = self._credentials()
         query = urlencode({**parameters, **key_parameters})
-        return Request(
+        return ArchiveRequest(
             f"{self._address}{path}{'?' if query else ''}{query}",
             headers=headers,
             secret=self._key,

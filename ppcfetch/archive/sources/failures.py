@@ -10,7 +10,7 @@ from http import HTTPStatus
 
 import msgspec
 
-from ppcfetch.archive.transport import Reply
+from ppcfetch.archive.transport import ArchiveResponse
 from ppcfetch.archive.wire.anomalies import Anomalies
 from ppcfetch.archive.wire.answer import decode_as, json_text
 from ppcfetch.archive.wire.page import one_line
@@ -61,7 +61,7 @@ class Envelope(msgspec.Struct):
         return ArchiveUnreadable(f"{provider}'s response has no {field}{reason}", field=field)
 
 
-def refuse(reply: Reply, *, provider: str, now: datetime) -> None:
+def raise_for_provider_error(reply: ArchiveResponse, *, provider: str, now: datetime) -> None:
     """Raise the matching exception if a provider's response is an HTTP error or a web page.
 
     A web page with status 403 or 429 comes from an intermediary, and says nothing about our plan.

@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from datetime import date, timedelta
 from enum import Enum, auto
 
-from ppcfetch.archive.suggestions import LIMIT
+from ppcfetch.archive.suggestions import SUGGESTION_LIMIT
 from ppcfetch.words import _
 
-DEADLINE = timedelta(seconds=30)
+ARCHIVE_TIMEOUT = timedelta(seconds=30)
 _PROVIDER_TIMEOUT = timedelta(seconds=90)
 """A provider retries on its side, and an empty search has taken more than half a minute."""
 _UNSUPPORTED_COUNTRIES = frozenset(
@@ -62,7 +62,7 @@ class Source:
     """The URL of a server that replaces Google's preview hosts, if any."""
     profile_cost: int = 1
     """The maximum number of searches billed for reading an advertiser's profile."""
-    max_suggestions: int = LIMIT
+    max_suggestions: int = SUGGESTION_LIMIT
     """How many advertisers, and how many domains, a search by name can give."""
     only_country: str | None = None
     """The country to which this process restricts searches; None to use the database's choice."""
@@ -90,11 +90,11 @@ class Source:
     @property
     def deadline(self) -> timedelta:
         """How long a response may take."""
-        return _PROVIDER_TIMEOUT if self.is_billed else DEADLINE
+        return _PROVIDER_TIMEOUT if self.is_billed else ARCHIVE_TIMEOUT
 
 
 @dataclass(frozen=True, slots=True)
-class Account:
+class ProviderAccount:
     """Our plan's limits and usage as a provider reports them, in searches; None if not reported."""
 
     searches_left: int

@@ -10,15 +10,15 @@ from datetime import UTC, date, datetime
 from typing import NoReturn
 
 from ppcfetch.archive.ad import ArchivePage, Preview, PreviewKind, Query
-from ppcfetch.archive.preview.hosts import HOSTS
+from ppcfetch.archive.preview.hosts import PREVIEW_URL_PREFIXES
 from ppcfetch.archive.wire.anomalies import Anomalies
-from ppcfetch.archive.wire.answer import Answer, Moment, Row
-from ppcfetch.archive.wire.page import PAGE_SIZE, page_in
+from ppcfetch.archive.wire.answer import Moment, WirePage, WireRow
+from ppcfetch.archive.wire.page import PAGE_SIZE, build_archive_page
 from ppcfetch.archive.wire.preview import checked_preview
 from ppcfetch.archive.wire.rows import FORMATS, RowReader
 from ppcfetch.errors import ArchiveUnreadable
 
-NOTHING = ArchivePage((), None, None)
+NO_ADS_PAGE = ArchivePage((), None, None)
 """The page returned when a provider reports no ads. The client still has to verify that."""
 
 _FORMAT_CODES = {str(name): code for code, name in FORMATS.items()}
@@ -27,23 +27,23 @@ _MAX_PIXELS = 99_999
 _MAX_COUNT = 10**9
 
 
-class ListedAd(Row, frozen=True):
+class ListedAd(WireRow, frozen=True):
     """An ad in Google's row format, except that its preview is a URL rather than HTML."""
 
     preview: Preview | None = None
 
 
 class _ProviderRowReader(RowReader):
-    def _preview(self, row: Row) -> Preview:
+    def _preview(self, row: WireRow) -> Preview:
         if isinstance(row, ListedAd) and row.preview:
             return checked_preview(row.preview, self.findings)
         return super()._preview(row)
 
-    def _refuse(self, _row: Row | None) -> NoReturn:
+    def _refuse(self, _row: WireRow | None) -> NoReturn:
         raise ArchiveUnreadable("no ad of the page has well-formed IDs", field="ad_creatives[0]")
 
 
-def page_of(
+def build_provider_page(
     rows: Sequence[ListedAd | None],
     *,
     next_cursor: str | None,
@@ -57,8 +57,8 @@ def page_of(
     Raises: ArchiveUnreadable.
     """
     lower, upper = (None, None) if total is None else (str(_lower_bound(total)), str(total))
-    wire_page = Answer(list(rows), next_cursor, lower, upper)
-    return page_in(
+    wire_page = WirePage(list(rows), next_cursor, lower, upper)
+    return build_archive_page(
         wire_page, _ProviderRowReader(now, query.domain.name if query else None, findings)
     )
 
@@ -90,7 +90,9 @@ def preview_of(
         return None
     size = [side if side and 0 < side <= _MAX_PIXELS else None for side in (width, height)]
     # Pictures can share the URL prefix of web pages, so a `picture` is a page only with ".html".
-    if url.startswith(HOSTS[PreviewKind.PAGE]) and not (picture and ".html" not in url):
+    if url.startswith(PREVIEW_URL_PREFIXES[PreviewKind.PAGE]) and not (
+        picture and ".html" not in url
+    ):
         return Preview(PreviewKind.PAGE, url, *size)
     return Preview(PreviewKind.IMAGE, url, *size) if picture else Preview(PreviewKind.SCRIPT, url)
 
@@ -100,7 +102,7 @@ def format_code(name: str | None) -> int | None:
     return _FORMAT_CODES.get(name or "")
 
 
-def moment_of(text: str | None) -> Moment | None:
+def parse_iso_moment(text: str | None) -> Moment | None:
     """Convert ISO 8601 to Google's timestamp. Bad input gives a value that `RowReader` rejects."""
     if text is None:
         return None
@@ -108,7 +110,7 @@ def moment_of(text: str | None) -> Moment | None:
     return Moment(str(int(time.timestamp())) if time else "")
 
 
-def day_of(text: str | None) -> date | None:
+def parse_utc_day(text: str | None) -> date | None:
     """Return the UTC date of an ISO 8601 date or time, or None if the text is invalid."""
     time = _parse_utc_time(text or "")
     return time.date() if time else None
@@ -121,6 +123,6 @@ def _parse_utc_time(text: str) -> datetime | None:
     return None
 
 
-def count_of(number: int | None) -> int | None:
+def clamp_count(number: int | None) -> int | None:
     """Clamp a search count to the storable range. An overdrawn plan's negative count becomes 0."""
     return None if number is None else min(max(number, 0), _MAX_COUNT)

@@ -46,7 +46,7 @@ class Inline(msgspec.Struct, gc=False, frozen=True):
     markup: str | None = field(name="2", default=None)
 
 
-class Content(msgspec.Struct, gc=False, frozen=True):
+class WireContent(msgspec.Struct, gc=False, frozen=True):
     """An ad's preview. One of the three fields is set."""
 
     script: Linked | None = field(name="1", default=None)
@@ -54,14 +54,14 @@ class Content(msgspec.Struct, gc=False, frozen=True):
     inline: Inline | None = field(name="3", default=None)
 
 
-class Row(msgspec.Struct, gc=False, frozen=True):
+class WireRow(msgspec.Struct, gc=False, frozen=True):
     """One ad in the search results. `advertiser` and `creative` are the advertiser and ad IDs."""
 
     descriptive: ClassVar = ("content", "format", "name", "days")
 
     advertiser: str | None = field(name="1", default=None)
     creative: str | None = field(name="2", default=None)
-    content: Content | None = field(name="3", default=None)
+    content: WireContent | None = field(name="3", default=None)
     format: int | None = field(name="4", default=None)
     first_shown: Moment | None = field(name="6", default=None)
     last_shown: Moment | None = field(name="7", default=None)
@@ -70,13 +70,13 @@ class Row(msgspec.Struct, gc=False, frozen=True):
     domain: str | None = field(name="14", default=None)
 
 
-class Answer(msgspec.Struct, gc=False, frozen=True):
+class WirePage(msgspec.Struct, gc=False, frozen=True):
     """A page of search results. `lower` and `upper` bound the total number of ads.
 
     Errors use the same keys: `upper` and `status` are then numeric codes, and `cursor` a message.
     """
 
-    rows: list[Row | None] | None = field(name="1", default=None)
+    rows: list[WireRow | None] | None = field(name="1", default=None)
     """None stands for a row that is not an object."""
     cursor: str | None = field(name="2", default=None)
     lower: str | None = field(name="4", default=None)
@@ -96,9 +96,9 @@ def json_text(body: bytes) -> bytes:
     return body.strip().removeprefix(_BOM).lstrip().removeprefix(_XSSI_PREFIX).lstrip()
 
 
-def decode(body: bytes, findings: Anomalies) -> Answer:
+def decode(body: bytes, findings: Anomalies) -> WirePage:
     """Decode a page of search results; see `decode_as`."""
-    return decode_as(Answer, body, findings)
+    return decode_as(WirePage, body, findings)
 
 
 def decode_as(kind: type[Struct], body: bytes, findings: Anomalies) -> Struct:

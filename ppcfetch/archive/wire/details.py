@@ -14,18 +14,18 @@ from msgspec import field
 
 from ppcfetch.archive.details import (
     AdDetails,
+    AudienceSelection,
     Criterion,
     Exposure,
     Impressions,
     Platform,
-    Selection,
 )
 from ppcfetch.archive.regions import COUNTRIES
 from ppcfetch.archive.wire.anomalies import Anomalies
-from ppcfetch.archive.wire.answer import Content, decode, decode_as
-from ppcfetch.archive.wire.page import COUNT, PLATFORM_CODES, refuse_error
+from ppcfetch.archive.wire.answer import WireContent, decode, decode_as
+from ppcfetch.archive.wire.page import COUNT_PATTERN, PLATFORM_CODES, raise_for_error_body
 from ppcfetch.archive.wire.preview import read_preview
-from ppcfetch.archive.wire.question import CONTEXT, Question, form
+from ppcfetch.archive.wire.question import REQUEST_CONTEXT, WireRequest, encode_form
 from ppcfetch.archive.wire.rows import MAX_NAME_LENGTH
 
 PATH = "/anji/_/rpc/LookupService/GetCreativeById?authuser=0"
@@ -105,7 +105,7 @@ class _Creative(msgspec.Struct):
     # `decode_as` drops invalid values in these fields instead of rejecting the response.
     descriptive: ClassVar = ("variants", "audience", "labels", "countries", "total", "payer")
 
-    variants: list[Content] | None = field(name="5", default=None)
+    variants: list[WireContent] | None = field(name="5", default=None)
     audience: _Audience | None = field(name="13", default=None)
     labels: _Labels | None = field(name="16", default=None)
     countries: list[_WireExposure] | None = field(name="17", default=None)
@@ -117,10 +117,10 @@ class _DetailsResponse(msgspec.Struct):
     creative: _Creative | None = field(name="1", default=None)
 
 
-def details_of(advertiser_id: str, creative_id: str) -> Question[AdDetails | None]:
+def details_request(advertiser_id: str, creative_id: str) -> WireRequest[AdDetails | None]:
     """Build the request for an ad's details."""
-    request = {"1": advertiser_id, "2": creative_id, "5": CONTEXT}
-    return Question(PATH, form(request), read_details)
+    request = {"1": advertiser_id, "2": creative_id, "5": REQUEST_CONTEXT}
+    return WireRequest(PATH, encode_form(request), read_details)
 
 
 def read_details(body: bytes) -> AdDetails | None:
@@ -131,7 +131,7 @@ def read_details(body: bytes) -> AdDetails | None:
     anomalies = Anomalies()
     creative = decode_as(_DetailsResponse, body, anomalies).creative
     if creative is None:
-        refuse_error(decode(body, anomalies))
+        raise_for_error_body(decode(body, anomalies))
         return None
     variants = (
         read_preview(content, anomalies) for content in (creative.variants or [])[:MAX_VARIANTS]
@@ -168,25 +168,25 @@ def _parse_exposure(exposure: _WireExposure) -> Exposure:
         if platform.place in PLATFORMS and (impressions := _parse_impressions(platform))
     }
     return Exposure(
-        first_day=numbered_day(exposure.first_day),
-        last_day=numbered_day(exposure.last_day),
+        first_day=parse_yyyymmdd(exposure.first_day),
+        last_day=parse_yyyymmdd(exposure.last_day),
         impressions=_parse_impressions(exposure),
         platforms=platforms or None,
-        counted_from=numbered_day(exposure.counted_from),
-        count_due=numbered_day(exposure.count_due),
+        counted_from=parse_yyyymmdd(exposure.counted_from),
+        count_due=parse_yyyymmdd(exposure.count_due),
     )
 
 
 def _parse_impressions(exposure: _WireExposure) -> Impressions | None:
     """Return the range of impressions, if any. Small counts come without a lower bound."""
     lower, upper = (
-        int(count) if count and COUNT.fullmatch(count) else None
+        int(count) if count and COUNT_PATTERN.fullmatch(count) else None
         for count in (exposure.lower, exposure.upper)
     )
     return None if lower is None and upper is None else Impressions(lower, upper)
 
 
-def numbered_day(number: int | None) -> date | None:
+def parse_yyyymmdd(number: int | None) -> date | None:
     """Parse a date written as a number, such as 20261130; None if it is missing or invalid."""
     with suppress(ValueError, OverflowError):
         year, month_day = divmod(number or 0, 10_000)
@@ -194,12 +194,14 @@ def numbered_day(number: int | None) -> date | None:
     return None
 
 
-def _parse_audience(audience: _Audience | None) -> dict[Criterion, Selection] | None:
+def _parse_audience(audience: _Audience | None) -> dict[Criterion, AudienceSelection] | None:
     if audience is None or audience.criteria is None:
         return None
     uses = {
         criterion: getattr(audience.criteria, criterion.name.lower()) for criterion in Criterion
     }
     return {
-        criterion: Selection(use.included, use.excluded) for criterion, use in uses.items() if use
+        criterion: AudienceSelection(use.included, use.excluded)
+        for criterion, use in uses.items()
+        if use
     }

@@ -14,12 +14,12 @@ import msgspec
 from msgspec import field
 
 from ppcfetch.archive.ad import Advertiser
-from ppcfetch.archive.suggestions import LIMIT, SuggestedAdvertiser, Suggestions
+from ppcfetch.archive.suggestions import SUGGESTION_LIMIT, SuggestedAdvertiser, Suggestions
 from ppcfetch.archive.wire.anomalies import Anomalies
 from ppcfetch.archive.wire.answer import decode, decode_as
-from ppcfetch.archive.wire.page import read_total, refuse_error
-from ppcfetch.archive.wire.question import Question, form
-from ppcfetch.archive.wire.rows import ADVERTISER, MAX_NAME_LENGTH
+from ppcfetch.archive.wire.page import raise_for_error_body, read_total
+from ppcfetch.archive.wire.question import WireRequest, encode_form
+from ppcfetch.archive.wire.rows import ADVERTISER_ID_PATTERN, MAX_NAME_LENGTH
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveUnreadable, InvalidDomain
 
@@ -80,10 +80,12 @@ class _SuggestionsResponse(msgspec.Struct):
     items: list[_Suggestion | None] | None = field(name="1", default=None)
 
 
-def advertiser_of(advertiser_id: str) -> Question[Advertiser | None]:
+def advertiser_request(advertiser_id: str) -> WireRequest[Advertiser | None]:
     """Build the request for an advertiser's profile."""
-    request = form({"1": advertiser_id, "3": _COMMERCIAL_FILTER})
-    return Question(ADVERTISER_PATH, request, partial(read_advertiser, advertiser_id=advertiser_id))
+    request = encode_form({"1": advertiser_id, "3": _COMMERCIAL_FILTER})
+    return WireRequest(
+        ADVERTISER_PATH, request, partial(read_advertiser, advertiser_id=advertiser_id)
+    )
 
 
 def read_advertiser(body: bytes, *, advertiser_id: str) -> Advertiser | None:
@@ -93,25 +95,27 @@ def read_advertiser(body: bytes, *, advertiser_id: str) -> Advertiser | None:
     """
     profile = decode_as(_ProfileResponse, body, Anomalies()).profile
     if profile is None:
-        refuse_error(decode(body, Anomalies()))
+        raise_for_error_body(decode(body, Anomalies()))
         return None
     if profile.id != advertiser_id:
         raise ArchiveUnreadable("the archive's answer is about another advertiser", field="1.1")
     identity = profile.identity or _Identity()
     return Advertiser(
         advertiser_id,
-        stored_name(profile.name),
+        sanitise_name(profile.name),
         country_code(profile.country),
-        legal_name=stored_name(identity.legal_name),
+        legal_name=sanitise_name(identity.legal_name),
         is_verified=identity.status == _VERIFIED_STATUS,
         is_political=_POLITICAL_TOPIC in (profile.topics or ()),
     )
 
 
-def suggestions_for(text: str) -> Question[Suggestions | None]:
+def suggestions_request(text: str) -> WireRequest[Suggestions | None]:
     """Build the request for advertisers and domains whose names contain `text`."""
-    request = form({"1": text, "2": LIMIT, "3": LIMIT, "5": _COMMERCIAL_FILTER})
-    return Question(SUGGESTIONS_PATH, request, read_suggestions)
+    request = encode_form(
+        {"1": text, "2": SUGGESTION_LIMIT, "3": SUGGESTION_LIMIT, "5": _COMMERCIAL_FILTER}
+    )
+    return WireRequest(SUGGESTIONS_PATH, request, read_suggestions)
 
 
 def read_suggestions(body: bytes) -> Suggestions | None:
@@ -121,14 +125,14 @@ def read_suggestions(body: bytes) -> Suggestions | None:
     """
     items = decode_as(_SuggestionsResponse, body, Anomalies()).items
     if not items:
-        refuse_error(decode(body, Anomalies()))
+        raise_for_error_body(decode(body, Anomalies()))
         return None
     accounts = [_parse_account(item.account) for item in items if item and item.account]
     sites = [item.site.domain for item in items if item and item.site and item.site.domain]
-    return suggestions_of(accounts, sites, limit=LIMIT)
+    return build_suggestions(accounts, sites, limit=SUGGESTION_LIMIT)
 
 
-def suggestions_of(
+def build_suggestions(
     accounts: Sequence[SuggestedAdvertiser], sites: Sequence[str], *, limit: int
 ) -> Suggestions:
     """Return the valid, distinct entries among the first `limit` advertisers and domains.
@@ -139,7 +143,7 @@ def suggestions_of(
     advertisers = {
         account.advertiser_id: account
         for account in accounts
-        if ADVERTISER.fullmatch(account.advertiser_id)
+        if ADVERTISER_ID_PATTERN.fullmatch(account.advertiser_id)
     }
     if not advertisers and (accounts or not sites):
         raise ArchiveUnreadable("the archive's suggestions cannot be read", field="1[0]")
@@ -163,7 +167,7 @@ def suggested_advertiser(
     total = read_total(*size, Anomalies())
     ad_range = (total.lower, total.upper) if total else (None, None)
     return SuggestedAdvertiser(
-        advertiser_id or "", stored_name(name), country_code(country), *ad_range
+        advertiser_id or "", sanitise_name(name), country_code(country), *ad_range
     )
 
 
@@ -180,7 +184,7 @@ def _valid_domains(names: Iterable[str]) -> Iterator[str]:
             yield DomainName.parse(name).name
 
 
-def stored_name(name: str | None) -> str | None:
+def sanitise_name(name: str | None) -> str | None:
     """Truncate a name and drop characters that PostgreSQL cannot store; None if empty."""
     return Anomalies().text(name or "", longest=MAX_NAME_LENGTH, name="name") or None
 

@@ -1,7 +1,8 @@
 """Encodes a search of Google's ad archive, and parses the page of ads in the response.
 
 `ArchiveClient` does the I/O. The JSON has numbered keys, whose meanings are known from recorded
-traffic. The archive returns ``{}`` if a request lacks `CONTEXT` or asks for more than 100 rows.
+traffic. The archive returns ``{}`` if a request lacks `REQUEST_CONTEXT` or asks for more than 100
+rows.
 """
 
 import re
@@ -10,8 +11,8 @@ from datetime import datetime
 from ppcfetch.archive.ad import ArchivePage, Query, TotalRange
 from ppcfetch.archive.regions import REGIONS
 from ppcfetch.archive.wire.anomalies import Anomalies
-from ppcfetch.archive.wire.answer import Answer, decode
-from ppcfetch.archive.wire.question import CONTEXT, form
+from ppcfetch.archive.wire.answer import WirePage, decode
+from ppcfetch.archive.wire.question import REQUEST_CONTEXT, encode_form
 from ppcfetch.archive.wire.rows import RowReader
 from ppcfetch.errors import (
     ArchiveChanged,
@@ -27,7 +28,7 @@ MAX_ROWS = 1_000
 MAX_CURSOR_LENGTH = 4_096
 PLATFORM_CODES = {"play": 1, "maps": 2, "search": 3, "shopping": 4, "youtube": 5}
 
-COUNT = re.compile(r"[0-9]{1,18}")
+COUNT_PATTERN = re.compile(r"[0-9]{1,18}")
 # The gRPC status codes that the archive's errors use.
 _INVALID_ARGUMENT = 3
 _RESOURCE_EXHAUSTED = 8
@@ -45,24 +46,28 @@ def request_body(query: Query, cursor: str | None) -> bytes:
         filters |= {"12": {"1": "", "2": True}, "13": {"1": [advertiser_id]}}
     if query.platform:
         filters["14"] = [PLATFORM_CODES[query.platform]]
-    return form({"2": PAGE_SIZE, "3": filters} | ({"4": cursor} if cursor else {}) | {"7": CONTEXT})
+    return encode_form(
+        {"2": PAGE_SIZE, "3": filters} | ({"4": cursor} if cursor else {}) | {"7": REQUEST_CONTEXT}
+    )
 
 
 def read_page(body: bytes, *, now: datetime, query: Query | None = None) -> ArchivePage:
     """Parse a response body into a page of ads.
 
     If `query` is given, ads of other domains or advertisers are dropped. An empty page is
-    ambiguous; see `says_nothing`.
+    ambiguous; see `is_empty_response`.
 
     Raises: ArchiveUnavailable, ArchiveThrottled, ArchiveRejected, ArchiveChanged.
     """
     anomalies = Anomalies()
     response = decode(body, anomalies)
-    refuse_error(response)
-    return page_in(response, RowReader(now, query.domain.name if query else None, anomalies))
+    raise_for_error_body(response)
+    return build_archive_page(
+        response, RowReader(now, query.domain.name if query else None, anomalies)
+    )
 
 
-def page_in(answer: Answer, reader: RowReader) -> ArchivePage:
+def build_archive_page(answer: WirePage, reader: RowReader) -> ArchivePage:
     """Validate a decoded response and convert it to a page. Raises: ArchiveUnreadable."""
     rows, anomalies = answer.rows or [], reader.findings
     if len(rows) > MAX_ROWS:
@@ -81,7 +86,7 @@ def page_in(answer: Answer, reader: RowReader) -> ArchivePage:
     )
 
 
-def says_nothing(page: ArchivePage) -> bool:
+def is_empty_response(page: ArchivePage) -> bool:
     """Return whether the response was ``{}``: no ads, a misunderstood request or a silent block."""
     return not page.ads and page.next_cursor is None and page.total is None
 
@@ -102,7 +107,7 @@ def error_text(body: bytes) -> str:
     return one_line(message if message is not None else body.decode("utf-8", "replace"))
 
 
-def refuse_error(answer: Answer) -> None:
+def raise_for_error_body(answer: WirePage) -> None:
     """Raise if a response with HTTP status 200 contains an error.
 
     Errors reuse a page's keys: `cursor` then holds the message, and `upper` the error code.
@@ -127,7 +132,7 @@ def refuse_error(answer: Answer) -> None:
     raise ArchiveUnavailable(message)
 
 
-def _validated_cursor(response: Answer) -> str | None:
+def _validated_cursor(response: WirePage) -> str | None:
     cursor = response.cursor or None
     if cursor is None:
         return None
@@ -145,7 +150,7 @@ def read_total(
     if isinstance(upper, int):
         findings.note("number where text was expected")
         upper = str(upper)
-    if COUNT.fullmatch(lower or "") and COUNT.fullmatch(upper or ""):
+    if COUNT_PATTERN.fullmatch(lower or "") and COUNT_PATTERN.fullmatch(upper or ""):
         low, high = int(lower or 0), int(upper or 0)
         if low <= high:
             return TotalRange(low, high)

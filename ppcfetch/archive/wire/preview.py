@@ -11,9 +11,9 @@ from bs4 import BeautifulSoup, Tag
 from bs4.exceptions import ParserRejectedMarkup
 
 from ppcfetch.archive.ad import Preview, PreviewKind
-from ppcfetch.archive.preview.hosts import HOSTS, MAX_ADDRESS_LENGTH
+from ppcfetch.archive.preview.hosts import MAX_ADDRESS_LENGTH, PREVIEW_URL_PREFIXES
 from ppcfetch.archive.wire.anomalies import Anomalies
-from ppcfetch.archive.wire.answer import Content
+from ppcfetch.archive.wire.answer import WireContent
 
 MAX_MARKUP_LENGTH = 65_536
 
@@ -29,11 +29,11 @@ _PIXELS_PATTERN = re.compile(r"\s*([0-9]{1,5})(?:px)?\s*", re.IGNORECASE | re.AS
 _MAX_DIGITS = 5
 _NO_PREVIEW = Preview(PreviewKind.NONE)
 
-Picture = tuple[str | None, str | None, str | None]
+ImgAttributes = tuple[str | None, str | None, str | None]
 """The raw src, width and height attributes of an ``<img>`` or ``<iframe>``."""
 
 
-def read_preview(content: Content | None, findings: Anomalies) -> Preview:
+def read_preview(content: WireContent | None, findings: Anomalies) -> Preview:
     """Return the preview in a row's content; its kind is NONE if there is no usable one."""
     if content is None:
         findings.note("row without content")
@@ -47,12 +47,12 @@ def read_preview(content: Content | None, findings: Anomalies) -> Preview:
     return _NO_PREVIEW
 
 
-def read_img(markup: str) -> Picture | None:
+def read_img(markup: str) -> ImgAttributes | None:
     """Return the attributes of the first ``<img>`` outside comments and scripts, or None."""
     return _parse_element("img", markup)
 
 
-def _parse_element(tag: str, markup: str) -> Picture | None:
+def _parse_element(tag: str, markup: str) -> ImgAttributes | None:
     if len(markup) > MAX_MARKUP_LENGTH or not re.search(rf"<{tag}[\s/>]", markup, re.IGNORECASE):
         return None
     try:
@@ -67,7 +67,7 @@ def _parse_element(tag: str, markup: str) -> Picture | None:
     return _str_or_none(src), _str_or_none(width), _str_or_none(height)
 
 
-def read_usual_img(markup: str) -> Picture | None:
+def read_usual_img(markup: str) -> ImgAttributes | None:
     """Parse the archive's usual ``<img>`` form, as a fast path for `read_img`; otherwise None."""
     match = _USUAL_IMG_PATTERN.fullmatch(markup)
     return (match["src"], match["width"], match["height"]) if match else None
@@ -94,7 +94,7 @@ def checked_preview(preview: Preview, findings: Anomalies) -> Preview:
     url = preview.url or ""
     if len(url) > MAX_ADDRESS_LENGTH or not _is_web_url(url):
         findings.note("preview that is not a web link")
-    elif not url.startswith(HOSTS[preview.kind]):
+    elif not url.startswith(PREVIEW_URL_PREFIXES[preview.kind]):
         findings.note("preview outside the archive's own hosts")
     else:
         return preview

@@ -6,14 +6,14 @@ from dataclasses import dataclass
 from typing import Generic, TypeVar
 from urllib.parse import urlencode
 
-CONTEXT = {"1": 1, "2": 0, "3": 2840}
+REQUEST_CONTEXT = {"1": 1, "2": 0, "3": 2840}
 """Selects commercial ads, as seen from the United States. Political ads (topic 2) are not read."""
 
 Answer = TypeVar("Answer")
 
 
 @dataclass(frozen=True, slots=True)
-class Question(Generic[Answer]):
+class WireRequest(Generic[Answer]):
     """A form, the path to post it to, and the function that parses the response body."""
 
     path: str
@@ -21,6 +21,6 @@ class Question(Generic[Answer]):
     read: Callable[[bytes], Answer]
 
 
-def form(request: Mapping[str, object]) -> bytes:
+def encode_form(request: Mapping[str, object]) -> bytes:
     """Encode a request as JSON in the form field ``f.req``."""
     return urlencode({"f.req": json.dumps(request, separators=(",", ":"))}).encode()

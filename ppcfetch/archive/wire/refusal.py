@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 from email.utils import parsedate_to_datetime
 from http import HTTPStatus
 
-from ppcfetch.archive.transport import Reply
+from ppcfetch.archive.transport import ArchiveResponse
 from ppcfetch.archive.wire.answer import json_text
 from ppcfetch.archive.wire.page import error_text, one_line
 from ppcfetch.errors import (
@@ -31,7 +31,7 @@ _BLOCKED_STATUSES = frozenset(
 _URL_HOST_PATTERN = re.compile(r"(?:https?:)?//(?:[^/?#\\]*@)?([^/?#\\@]*)", re.IGNORECASE)
 
 
-def refuse(reply: Reply, *, now: datetime) -> None:
+def raise_for_archive_error(reply: ArchiveResponse, *, now: datetime) -> None:
     """Raise if the response is an HTTP error, a redirect or HTML. Retry-After is capped at 1 h.
 
     Raises: ArchiveBlocked, ArchiveThrottled, ArchiveRejected, ArchiveUnavailable.
@@ -71,7 +71,7 @@ def retry_after(
     return min(max(delay, timedelta(0)), longest)
 
 
-def _raise_if_html(reply: Reply) -> None:
+def _raise_if_html(reply: ArchiveResponse) -> None:
     content_type = reply.headers.get("content-type", "").strip().lower()
     if json_text(reply.body)[:1] == b"<" or (
         content_type.startswith("text/html") and not _is_json(reply)
@@ -79,12 +79,12 @@ def _raise_if_html(reply: Reply) -> None:
         raise ArchiveBlocked("the archive answers with a web page instead of data")
 
 
-def _is_json(reply: Reply) -> bool:
+def _is_json(reply: ArchiveResponse) -> bool:
     """Return whether the body looks like JSON despite its content type."""
     return json_text(reply.body)[:1] in {b"", b"{"}
 
 
-def _describe_redirect(reply: Reply) -> str:
+def _describe_redirect(reply: ArchiveResponse) -> str:
     """Return " to HOST" for a redirect, omitting the query, which may contain our IP address."""
     match = _URL_HOST_PATTERN.match(reply.headers.get("location", ""))
     return f" to {one_line(match[1], 80)}" if match else ""

@@ -11,7 +11,7 @@ from datetime import UTC, datetime, timedelta
 
 from ppcfetch.archive.ad import Ad, AdFormat, Preview
 from ppcfetch.archive.wire.anomalies import Anomalies
-from ppcfetch.archive.wire.answer import Moment, Row
+from ppcfetch.archive.wire.answer import Moment, WireRow
 from ppcfetch.archive.wire.preview import read_preview
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveUnreadable, InvalidDomain
@@ -25,7 +25,7 @@ _FUTURE_TOLERANCE = timedelta(days=1)
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MAX_DIGITS = 12
 _NANOS_PER_SECOND = 1_000_000_000
-ADVERTISER = re.compile(r"AR[0-9]{20}")
+ADVERTISER_ID_PATTERN = re.compile(r"AR[0-9]{20}")
 _CREATIVE_ID_PATTERN = re.compile(r"CR[0-9]{20}")
 
 
@@ -45,7 +45,7 @@ class RowReader:
     def __post_init__(self) -> None:
         self._max_timestamp = int((self.now + _FUTURE_TOLERANCE - _EPOCH).total_seconds())
 
-    def read(self, rows: Iterable[Row | None]) -> tuple[Ad, ...]:
+    def read(self, rows: Iterable[WireRow | None]) -> tuple[Ad, ...]:
         """Return the ads in the order of their rows, each once, with repeated rows merged.
 
         Raises: ArchiveUnreadable if none of the rows can be read.
@@ -62,7 +62,7 @@ class RowReader:
             self._refuse(rows[0])
         return tuple(ads.values())
 
-    def _parse_rows(self, rows: Iterable[Row | None]) -> Iterator[Ad]:
+    def _parse_rows(self, rows: Iterable[WireRow | None]) -> Iterator[Ad]:
         """Yield the valid ads, counting any that break the most-recently-shown-first order."""
         previous_time: datetime | None = None
         for ad in filter(None, map(self._parse_row, rows)):
@@ -71,7 +71,7 @@ class RowReader:
             previous_time = ad.last_shown or previous_time
             yield ad
 
-    def _parse_row(self, row: Row | None) -> Ad | None:
+    def _parse_row(self, row: WireRow | None) -> Ad | None:
         if row is None:
             self.findings.note("row that is not an object")
             return None
@@ -94,7 +94,7 @@ class RowReader:
             preview=self._preview(row),
         )
 
-    def _preview(self, row: Row) -> Preview:
+    def _preview(self, row: WireRow) -> Preview:
         return read_preview(row.content, self.findings)
 
     def _parse_name(self, name: str | None) -> str | None:
@@ -117,7 +117,7 @@ class RowReader:
             return None
         return days
 
-    def _parse_dates(self, row: Row) -> tuple[datetime | None, datetime | None]:
+    def _parse_dates(self, row: WireRow) -> tuple[datetime | None, datetime | None]:
         first = self._parse_date(row.first_shown, "first-shown date")
         last = self._parse_date(row.last_shown, "last-shown date")
         if first and last and first > last:
@@ -139,7 +139,7 @@ class RowReader:
         self.findings.note(f"impossible {name}")
         return None
 
-    def _refuse(self, row: Row | None) -> None:
+    def _refuse(self, row: WireRow | None) -> None:
         """Raise ArchiveUnreadable with the JSON path of the fault in the page's first row."""
         field_path = f"1[0].{_malformed_id_key(row)}" if row else "1[0]"
         raise ArchiveUnreadable(
@@ -148,16 +148,16 @@ class RowReader:
         )
 
 
-def _malformed_id_key(row: Row) -> str | None:
+def _malformed_id_key(row: WireRow) -> str | None:
     """Return the JSON key of the row's malformed ID ("1" advertiser, "2" ad), or None."""
-    if not ADVERTISER.fullmatch(row.advertiser or ""):
+    if not ADVERTISER_ID_PATTERN.fullmatch(row.advertiser or ""):
         return "1"
     return None if _CREATIVE_ID_PATTERN.fullmatch(row.creative or "") else "2"
 
 
-def _describe_mismatch(row: Row, target: str) -> str | None:
+def _describe_mismatch(row: WireRow, target: str) -> str | None:
     """Return a warning if the row does not belong to `target`, a domain or an advertiser ID."""
-    if ADVERTISER.fullmatch(target):
+    if ADVERTISER_ID_PATTERN.fullmatch(target):
         return None if row.advertiser == target else "row of another advertiser"
     return None if _matches_domain(row.domain, target) else "row of another domain"
 

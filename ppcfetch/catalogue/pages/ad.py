@@ -13,15 +13,15 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.archive.ad import Advertiser
 from ppcfetch.archive.details import AdDetails
-from ppcfetch.catalogue.ads import newest_ads, one_ad
+from ppcfetch.catalogue.ads import newest_ads, read_ad_records
 from ppcfetch.catalogue.backlog import read_transcriber
 from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.views import AdQuery, StoredAd
-from ppcfetch.catalogue.wordings import SameAds, fold_ads
+from ppcfetch.catalogue.wordings import SameAds, group_into_cards
 from ppcfetch.catalogue.words import public_error
 from ppcfetch.infrastructure.database.reading import planned_once
 
-LOOKED_AT = 60
+MAX_RELATED_ADS = 60
 """This many of the advertiser's newest ads are searched for duplicates and related ads."""
 
 _EXTRA_FIELDS = ("display_url", "business", "call_to_action")
@@ -105,7 +105,7 @@ class AdPage:
 
 def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdPage:
     """Load everything that an ad's page shows. Raises: NotFound."""
-    records = one_ad(connection, advertiser_id, creative_id)
+    records = read_ad_records(connection, advertiser_id, creative_id)
     newest = max(records, key=lambda record: record.last_fetch_id)
     fetch_ids = {
         fetch_id for record in records for fetch_id in (record.first_fetch_id, record.last_fetch_id)
@@ -115,8 +115,8 @@ def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdP
     content = connection.execute(_SELECT_CONTENT, key).one_or_none()
     lacks_words = bool(content and content.lacks_words and read_transcriber(connection))
     query = AdQuery(newest.domain, advertiser_id=advertiser_id)
-    recent_ads = newest_ads(connection, query, LOOKED_AT)
-    same, *others = fold_ads(
+    recent_ads = newest_ads(connection, query, MAX_RELATED_ADS)
+    same, *others = group_into_cards(
         [newest, *(other for other in recent_ads if other.ad.creative_id != creative_id)]
     )
     return AdPage(

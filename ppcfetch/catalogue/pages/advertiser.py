@@ -12,7 +12,7 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, newest_ads, stored_ad
+from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, newest_ads, stored_ad
 from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.payers import has_name_of
 from ppcfetch.catalogue.search.names import AdvertiserHit, find_advertisers
@@ -22,15 +22,15 @@ from ppcfetch.days import archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.errors import NotFound
-from ppcfetch.text.folding import fold
+from ppcfetch.text.folding import fold_text
 
-DOMAINS = 50
+MAX_PAID_DOMAINS = 50
 """At most this many domains are listed."""
-ADS_LOOKED_AT = 100
+SAMPLE_ADS_PER_DOMAIN = 100
 """This many ads per domain are sampled to find the most frequent wording and the countries."""
-DOMAINS_WITH_NEWEST, NEWEST = 4, 60
+DOMAINS_WITH_NEWEST, MAX_LATEST_ADS = 4, 60
 """From how many domains the newest ads are shown, and how many are read altogether."""
-NAMESAKES = 10
+MAX_NAMESAKES = 10
 
 # One row: the advertiser's name, and its totals over all domains.
 _SELECT_ADVERTISER = text(f"""
@@ -68,7 +68,7 @@ SELECT paid.domain AS paid_domain, paid.ads AS paid_ads, paid.first_shown AS sin
             FROM json_each_text(running -> 'ads' -> CAST(:advertiser AS text))
         ) FROM domain_activity
         WHERE domain = paid.domain AND CAST(running ->> 'fetch_id' AS bigint) = fetch_id
-    ) AS running_ads, places.found AS places, kept.*, advertisers.name, {CONTENT}
+    ) AS running_ads, places.found AS places, kept.*, advertisers.name, {CONTENT_COLUMNS}
 FROM paid
 LEFT JOIN LATERAL (
     SELECT wording, min(creative_id) AS creative_id FROM (
@@ -89,7 +89,7 @@ LEFT JOIN LATERAL (
     OFFSET 0
 ) kept ON true
 LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
-{WITH_CONTENT}
+{JOIN_CONTENT_SQL}
 """)  # noqa: S608 -- our own names
 
 
@@ -134,7 +134,11 @@ class AdvertiserPage:
 
 def read_advertiser(connection: Connection, advertiser_id: str) -> AdvertiserPage:
     """Return an advertiser with the domains that have most of its ads. Raises: NotFound."""
-    parameters = {"advertiser": advertiser_id, "count": DOMAINS, "looked_at": ADS_LOOKED_AT}
+    parameters = {
+        "advertiser": advertiser_id,
+        "count": MAX_PAID_DOMAINS,
+        "looked_at": SAMPLE_ADS_PER_DOMAIN,
+    }
     advertiser = connection.execute(_SELECT_ADVERTISER, parameters).one_or_none()
     if advertiser is None:
         raise NotFound(f"there is no advertiser {advertiser_id} here")
@@ -194,7 +198,7 @@ def _read_newest_ads(
         for stored in newest_ads(
             connection,
             AdQuery(entry.domain, None, advertiser_id, AdSort.FIRST_SHOWN),
-            NEWEST // len(busiest),
+            MAX_LATEST_ADS // len(busiest),
         )
         if stored.ad.first_shown is not None
     ]
@@ -205,6 +209,6 @@ def _read_newest_ads(
 def _find_namesakes(connection: Connection, advertiser: Row[Any]) -> Sequence[AdvertiserHit]:
     if not advertiser.name:
         return ()
-    hits = find_advertisers(connection, advertiser.name, NAMESAKES + 1)
-    same_name = [hit for hit in hits if fold(hit.name or "") == fold(advertiser.name)]
+    hits = find_advertisers(connection, advertiser.name, MAX_NAMESAKES + 1)
+    same_name = [hit for hit in hits if fold_text(hit.name or "") == fold_text(advertiser.name)]
     return [hit for hit in same_name if hit.advertiser_id != advertiser.advertiser_id]

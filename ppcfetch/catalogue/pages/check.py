@@ -10,9 +10,9 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import Connection, TextClause, text
 
-from ppcfetch.archive.ad_codes import FORMATS
-from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
-from ppcfetch.catalogue.progress import FETCH
+from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
+from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, stored_ad
+from ppcfetch.catalogue.progress import SELECT_FETCH
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.days import archive_day, first_new_day, start_of
 from ppcfetch.domains.domain_name import DomainName
@@ -20,11 +20,11 @@ from ppcfetch.errors import NotFound
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
 from ppcfetch.fetching.refresh.postgres.fetches import fetch_of
 
-LOOKED_AT = 5_000
+MAX_SCANNED_PER_FORMAT = 5_000
 """Per ad format, this many of the newest ads are scanned for new or changed ones."""
-MOST = 300
+MAX_ADS_PER_FORMAT = 300
 """Per ad format, at most this many new ads and this many changed ads are loaded."""
-AHEAD = timedelta(days=1)
+ARCHIVE_DATE_MARGIN = timedelta(days=1)
 """Ads may be dated this long after the check, because the archive's days may begin before ours."""
 
 # The first complete check of a domain has none before it, so nothing is new in it.
@@ -53,7 +53,7 @@ ORDER BY kept.{shown} DESC, kept.advertiser_id, kept.creative_id
 """
 
 
-_CONTENT_SQL = {"content": CONTENT, "with_content": WITH_CONTENT}
+_CONTENT_SQL = {"content": CONTENT_COLUMNS, "with_content": JOIN_CONTENT_SQL}
 _SELECT_NEW = text(
     _CHECK_ADS_SQL.format(column="first_fetch_id", shown="first_shown", **_CONTENT_SQL)
 )
@@ -92,7 +92,7 @@ class CheckOutcome:
 
 
 @dataclass(frozen=True, slots=True)
-class Found:
+class CheckAds:
     """The new or the changed ads of a check."""
 
     ads: Sequence[StoredAd] = ()
@@ -107,15 +107,15 @@ class CheckPage:
     fetch: Fetch
     before: datetime | None
     """End of the last complete check before it; None if there is nothing to compare with."""
-    new: Found = Found()
+    new: CheckAds = CheckAds()
     """Ads that are new since `before`, the newest first."""
-    changed: Found = Found()
+    changed: CheckAds = CheckAds()
     """Ads whose most recent change was found by this check."""
 
 
 def read_check(connection: Connection, domain: DomainName, fetch_id: int) -> CheckPage:
     """Load a check with its new and changed ads. Raises: NotFound."""
-    row = connection.execute(FETCH, {"id": fetch_id}).one_or_none()
+    row = connection.execute(SELECT_FETCH, {"id": fetch_id}).one_or_none()
     if row is None or row.domain != domain.name:
         raise NotFound(f"there is no check {fetch_id} of {domain}")
     fetch = fetch_of(row)
@@ -124,7 +124,9 @@ def read_check(connection: Connection, domain: DomainName, fetch_id: int) -> Che
     ).one_or_none()
     if previous is None:
         return CheckPage(fetch, None)
-    new = _new_ads_parameters(fetch, previous.id, previous.finished_at) | {"count": MOST}
+    new = _new_ads_parameters(fetch, previous.id, previous.finished_at) | {
+        "count": MAX_ADS_PER_FORMAT
+    }
     changed = new | {"first_id": fetch.id, "start": "-infinity", "until": "infinity"}
     return CheckPage(
         fetch=fetch,
@@ -146,7 +148,7 @@ def read_outcome(connection: Connection, fetch: Fetch) -> CheckOutcome:
         return CheckOutcome(previous.finished_at)
     format_rows = connection.execute(_COUNT_NEW, parameters).all()
     new_ads = sum(row.new_ads for row in format_rows)
-    reached_limit = any(row.looked_at == LOOKED_AT for row in format_rows)
+    reached_limit = any(row.looked_at == MAX_SCANNED_PER_FORMAT for row in format_rows)
     return CheckOutcome(previous.finished_at, new_ads, reached_limit and new_ads < added_count)
 
 
@@ -163,18 +165,18 @@ def _new_ads_parameters(
         "domain": fetch.domain.name,
         "first_id": previous_id + 1 if fetch.state is FetchState.DONE else fetch.id,
         "id": fetch.id,
-        "formats": sorted(FORMATS),
-        "looked_at": LOOKED_AT,
+        "formats": sorted(FORMATS_BY_CODE),
+        "looked_at": MAX_SCANNED_PER_FORMAT,
         "start": start_of(first_new_day(archive_day(ended_at), archive_day(previous_end))),
-        "until": ended_at + AHEAD,
+        "until": ended_at + ARCHIVE_DATE_MARGIN,
     }
 
 
 def _read_check_ads(
     connection: Connection, statement: TextClause, parameters: Mapping[str, object]
-) -> Found:
+) -> CheckAds:
     rows = connection.execute(statement, parameters).all()
-    return Found(
+    return CheckAds(
         [stored_ad(row) for row in rows],
         sum({row.format: row.counted for row in rows}.values()),
     )

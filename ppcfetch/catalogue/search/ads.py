@@ -13,7 +13,7 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.archive.placements import ALL_COUNTRIES
-from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
+from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, stored_ad
 from ppcfetch.catalogue.search import filters
 from ppcfetch.catalogue.search.query import IN_TEXT, SearchWords
 from ppcfetch.catalogue.search.signs import signs_in
@@ -24,7 +24,7 @@ from ppcfetch.words import _, number
 
 MAX_MATCHES = 2_000
 """At most this many matches are collected and sorted. The index cannot return the newest first."""
-MAX_LOOKED_AT = 10_000
+MAX_CANDIDATE_ADS = 10_000
 """At most this many candidates (all words, in any order) are tested for phrases and exclusions."""
 
 # One row per candidate ad. `texts` is NULL if the index alone proves the match.
@@ -44,7 +44,7 @@ LIMIT :most
 
 # The full rows of the :count most recently shown ads among the given keys.
 _SELECT_NEWEST_MATCHES = text(f"""
-SELECT kept.*, advertisers.name, {CONTENT}
+SELECT kept.*, advertisers.name, {CONTENT_COLUMNS}
 FROM (
     SELECT ads.* FROM unnest(
         CAST(:domains AS text[]), CAST(:advertisers AS text[]), CAST(:creatives AS text[])
@@ -60,7 +60,7 @@ FROM (
 LEFT JOIN LATERAL (
     SELECT name FROM advertisers WHERE advertiser_id = kept.advertiser_id OFFSET 0
 ) advertisers ON true
-{WITH_CONTENT}
+{JOIN_CONTENT_SQL}
 ORDER BY last_shown DESC NULLS LAST, kept.domain, kept.advertiser_id, kept.creative_id
 """)  # noqa: S608 -- our own names
 
@@ -148,7 +148,7 @@ def find_ads(
         else []
     )
     if only_text:
-        ads = [stored for stored in ads if says(stored, search)]
+        ads = [stored for stored in ads if ad_text_matches(stored, search)]
     return AdHits(ads[:count], len(ads) if only_text else len(matches), is_cut=len(matches) >= most)
 
 
@@ -160,7 +160,7 @@ def _find_matches(
     statement = text(_SELECT_CANDIDATES.format(conditions=_content_where(parameters)))
     parameters |= {"certain": search.expression, "unwanted": search.unwanted_words}
     matches: list[Row[Any]] = []
-    for limit in (max_matches, MAX_LOOKED_AT):  # the smaller limit is usually enough
+    for limit in (max_matches, MAX_CANDIDATE_ADS):  # the smaller limit is usually enough
         rows = connection.execute(statement, {**parameters, "most": limit}).all()
         confirmed = (row for row in rows if row.texts is None or search.is_said_in(row.texts))
         matches = list(islice(confirmed, max_matches))
@@ -169,14 +169,16 @@ def _find_matches(
     return matches
 
 
-def says(stored: StoredAd, search: SearchWords) -> bool:
+def ad_text_matches(stored: StoredAd, search: SearchWords) -> bool:
     """Return whether an ad's text matches, ignoring its display URL and business name."""
     words = stored.content.words
     texts = (words.headline, words.description, words.call_to_action, *words.sitelinks)
     return search.is_said_in([*filter(None, (*texts, stored.content.picture_text))])
 
 
-def read_coverage(connection: Connection, resolved: filters.Resolved) -> tuple[int, int] | None:
+def read_coverage(
+    connection: Connection, resolved: filters.ResolvedFilters
+) -> tuple[int, int] | None:
     """Count the ads within the domain and advertiser filters: (ads with known text, all ads).
 
     Return None if there are too many to count on every search.
@@ -184,10 +186,10 @@ def read_coverage(connection: Connection, resolved: filters.Resolved) -> tuple[i
     parameters = _query_parameters(SearchWords(), resolved)
     filter_names = [name for name in parameters if name not in _COUNTRY_FILTERS]
     is_narrowed = "domain" in filter_names or "advertiser" in filter_names
-    if not is_narrowed and connection.scalar(_ESTIMATE_CONTENT_ROWS) >= MAX_LOOKED_AT:
+    if not is_narrowed and connection.scalar(_ESTIMATE_CONTENT_ROWS) >= MAX_CANDIDATE_ADS:
         return None
     counts = _count_searchable(connection, filter_names, parameters)
-    if counts.ads >= MAX_LOOKED_AT:
+    if counts.ads >= MAX_CANDIDATE_ADS:
         return None
     stored_count = connection.scalar(
         text(_COUNT_STORED.format(conditions=_where(filter_names))), parameters
@@ -196,7 +198,11 @@ def read_coverage(connection: Connection, resolved: filters.Resolved) -> tuple[i
 
 
 def read_gaps(
-    connection: Connection, search: SearchWords, resolved: filters.Resolved, *, is_cut: bool = False
+    connection: Connection,
+    search: SearchWords,
+    resolved: filters.ResolvedFilters,
+    *,
+    is_cut: bool = False,
 ) -> Iterator[str]:
     """Yield a sentence for each reason why a search may have missed ads whose text is known.
 
@@ -210,9 +216,9 @@ def read_gaps(
         or any(len(phrase) > 1 for phrase in search.phrases)
     ):
         candidates = _count_searchable(connection, parameters, parameters)
-        if candidates.ads >= MAX_LOOKED_AT:
+        if candidates.ads >= MAX_CANDIDATE_ADS:
             note = _("Only {} ads with these words were looked at. Add a word or a filter.")
-            yield note.format(number(MAX_LOOKED_AT))
+            yield note.format(number(MAX_CANDIDATE_ADS))
     if _COUNTRY_FILTERS & parameters.keys():
         counts = _count_searchable(
             connection, [name for name in parameters if name not in _COUNTRY_FILTERS], parameters
@@ -233,10 +239,10 @@ def _count_searchable(
         return connection.execute(statement, parameters).one()
 
 
-def _query_parameters(search: SearchWords, resolved: filters.Resolved) -> dict[str, object]:
+def _query_parameters(search: SearchWords, resolved: filters.ResolvedFilters) -> dict[str, object]:
     words = {"words": search.wanted_words} if search.phrases else {}
     countries = [code for name in _COUNTRY_FILTERS for code in resolved.values.get(name, ())]
-    return {**words, **resolved.values, "asked": countries, "looked_at": MAX_LOOKED_AT}
+    return {**words, **resolved.values, "asked": countries, "looked_at": MAX_CANDIDATE_ADS}
 
 
 def _content_where(names: Collection[str]) -> str:

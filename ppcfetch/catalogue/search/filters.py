@@ -24,7 +24,7 @@ _NO_MATCH_NOTES = {
 
 
 @dataclass(frozen=True, slots=True)
-class Resolved:
+class ResolvedFilters:
     """The filters of a search as stored names, IDs and codes."""
 
     values: Mapping[str, Sequence[str]]
@@ -37,7 +37,7 @@ class Resolved:
         return is_wanted and value not in self.values.get(f"not_{name}", ())
 
 
-def resolve_filters(connection: Connection, search: SearchWords) -> Resolved:
+def resolve_filters(connection: Connection, search: SearchWords) -> ResolvedFilters:
     """Resolve each filter, with a note for the user if it matches nothing or too many names."""
     values: dict[str, list[str]] = {}
     notes = []
@@ -65,7 +65,7 @@ def resolve_filters(connection: Connection, search: SearchWords) -> Resolved:
         values["domain"] = [domain for domain in search.listed if domain in allowed]
     if search.unlisted:
         values.setdefault("not_domain", []).extend(search.unlisted)
-    return Resolved(values, notes)
+    return ResolvedFilters(values, notes)
 
 
 def _resolve_domain(connection: Connection, name: str) -> Sequence[str]:

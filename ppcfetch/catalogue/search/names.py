@@ -15,11 +15,11 @@ from sqlalchemy import Connection, Row, text
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import ads_once_sql, is_domain_sql
 from ppcfetch.infrastructure.database.planner import without_table_scans
-from ppcfetch.text.folding import distance
+from ppcfetch.text.folding import edit_distance
 
 MAX_CANDIDATES = 200
 """Each index scan returns at most this many names for ranking."""
-PIECE = 3
+TRIGRAM_LENGTH = 3
 MIN_LENGTH, MAX_LENGTH = 3, 60
 """Typos are corrected only in labels whose length is in this range."""
 LONG_NAME = 9
@@ -115,7 +115,8 @@ def find_advertisers(connection: Connection, words: str, count: int) -> Sequence
     trigrams = {trigram for part in parts for trigram in _trigrams(part)}
     parameters = {
         "parts": parts,
-        "pieces": [trigram for trigram in trigrams if len(trigram) == PIECE] or list(trigrams),
+        "pieces": [trigram for trigram in trigrams if len(trigram) == TRIGRAM_LENGTH]
+        or list(trigrams),
         "most": MAX_CANDIDATES,
         "count": count,
     }
@@ -133,14 +134,16 @@ def similar_domains(connection: Connection, typed: str, count: int) -> Sequence[
     with without_table_scans(connection):
         rows = connection.execute(_SELECT_SIMILAR_DOMAINS, {"label": label}).all()
     hits = {
-        _hit_from_row(row) for row in rows if distance(label, row.domain.partition(".")[0]) <= 1
+        _hit_from_row(row)
+        for row in rows
+        if edit_distance(label, row.domain.partition(".")[0]) <= 1
     }
     if len(label) >= LONG_NAME and not hits:
         # If two letters are wrong, one third of the name is right.
         size = len(label) // 3
         for part in (label[:size], label[size : 2 * size], label[2 * size :]):
             hits.update(_domains_containing(connection, part, MAX_CANDIDATES))
-    distances = {hit: distance(label, hit.domain.unicode.partition(".")[0]) for hit in hits}
+    distances = {hit: edit_distance(label, hit.domain.unicode.partition(".")[0]) for hit in hits}
     close = [hit for hit in hits if hit.ads and distances[hit] <= 2]  # noqa: PLR2004 - see above
     return sorted(close, key=lambda hit: (distances[hit], -hit.ads, hit.domain.name))[:count]
 
@@ -172,7 +175,10 @@ def _domain_parameters(part: str, count: int) -> dict[str, object]:
 
 def _trigrams(part: str) -> set[str]:
     """Split text like the SQL function `pieces`: "tents" gives "ten", "ent" and "nts"."""
-    return {part[start : start + PIECE] for start in range(max(1, len(part) - PIECE + 1))}
+    return {
+        part[start : start + TRIGRAM_LENGTH]
+        for start in range(max(1, len(part) - TRIGRAM_LENGTH + 1))
+    }
 
 
 def _hit_from_row(row: Row[Any]) -> DomainHit:

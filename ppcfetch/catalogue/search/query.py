@@ -12,18 +12,18 @@ from itertools import pairwise
 from typing import NamedTuple
 from urllib.parse import unquote
 
-from ppcfetch.catalogue.search.signs import is_signed_in, join_signs, signs_in
-from ppcfetch.text.comparing.index import certain, possible, words_of_term
-from ppcfetch.text.comparing.terms import Term, is_spaced
+from ppcfetch.catalogue.search.signs import join_signs, matches_with_signs, signs_in
+from ppcfetch.text.comparing.index import candidate_tsquery, exact_tsquery, words_of_term
+from ppcfetch.text.comparing.terms import SearchTerm, is_spaced
 from ppcfetch.words import _
 
 MAX_PHRASES = 12
 """Words and phrases beyond this number are ignored, with a note to the user."""
-MIN_BEGINNING = 2
+MIN_PREFIX_LENGTH = 2
 """The last word also matches as a prefix if it has at least this many characters."""
 
 FILTERS = ("domain", "advertiser", "country")
-LIST = "list"
+LIST_FILTER = "list"
 """The filter by a user's domain list. The caller resolves it into `SearchWords.listed`."""
 _MATCH_NOTHING_TSQUERY = "'a' & !'a'"
 
@@ -80,10 +80,10 @@ class SearchWords:
     """The other filters: exclusions, alternatives to the three above, and `IN_TEXT`."""
     notes: Sequence[str] = ()
     """Messages for the user about input that was ignored or not understood."""
-    terms: Sequence[Term] = ()
+    terms: Sequence[SearchTerm] = ()
     """The phrases as they were typed, with their symbols and umlauts."""
-    excluded_terms: Sequence[Term] = ()
-    whole: Term | None = None
+    excluded_terms: Sequence[SearchTerm] = ()
+    whole: SearchTerm | None = None
     """All words as one term, if none is quoted, so that Copper Kettle also finds CopperKettle."""
     signs: frozenset[str] = frozenset()
     """Percent and currency signs that were typed without a word. They may be anywhere in an ad."""
@@ -120,14 +120,14 @@ class SearchWords:
             words.append(token[0])
             phrase = (
                 tuple(words_of_term(quoted or unquoted))
-                if Term(quoted or unquoted).spellings
+                if SearchTerm(quoted or unquoted).spellings
                 else ()
             )
             if key or _UNSUPPORTED_OPERATOR_PATTERN.search(unquoted):
                 notes.append(_describe_unknown_operator(token[0], phrase))
             if phrase:
                 (excluded if minus else phrases).append(quoted or unquoted)
-                is_open = not minus and not quoted and _may_be_prefix(Term(unquoted))
+                is_open = not minus and not quoted and _may_be_prefix(SearchTerm(unquoted))
             elif not minus:
                 signs |= signs_in(quoted or unquoted)
         if max(len(phrases), len(excluded)) > MAX_PHRASES:
@@ -142,7 +142,7 @@ class SearchWords:
             notes=tuple(dict.fromkeys(notes)),
             terms=_build_terms(phrases[:MAX_PHRASES], is_open=is_open),
             excluded_terms=_build_terms(excluded[:MAX_PHRASES]),
-            whole=Term(required_text, is_open)
+            whole=SearchTerm(required_text, is_open)
             if len(phrases) > 1 and '"' not in required_text
             else None,
             signs=frozenset(signs),
@@ -186,8 +186,8 @@ class SearchWords:
     def is_said_in(self, texts: Sequence[str]) -> bool:
         """Return whether an ad's texts have all required terms and signs, and no excluded term."""
 
-        def has(term: Term | None) -> bool:
-            return term is not None and any(is_signed_in(term, text) for text in texts)
+        def has(term: SearchTerm | None) -> bool:
+            return term is not None and any(matches_with_signs(term, text) for text in texts)
 
         has_terms = all(map(has, self.terms)) or has(self.whole)
         has_signs = not self.signs or self.signs <= signs_in(" ".join(texts))
@@ -203,20 +203,20 @@ class SearchWords:
         """A `tsquery` for definite matches, whose text needs no further test."""
         if self.signs or any(signs_in(term.typed) for term in self.terms):
             return _MATCH_NOTHING_TSQUERY
-        unwanted = (f"!({possible(term)})" for term in self.excluded_terms)
-        return " & ".join([*map(certain, self.terms), *unwanted])
+        unwanted = (f"!({candidate_tsquery(term)})" for term in self.excluded_terms)
+        return " & ".join([*map(exact_tsquery, self.terms), *unwanted])
 
     @property
     def wanted_words(self) -> str:
         """A `tsquery` for all possible matches, which the index alone can answer."""
-        all_terms = " & ".join(map(possible, self.terms))
-        return f"{all_terms} | {possible(self.whole)}" if self.whole else all_terms
+        all_terms = " & ".join(map(candidate_tsquery, self.terms))
+        return f"{all_terms} | {candidate_tsquery(self.whole)}" if self.whole else all_terms
 
     @property
     def unwanted_words(self) -> str:
         """A `tsquery` for the ads that definitely contain an excluded term."""
         return " | ".join(
-            f"({certain(term)})" for term in self.excluded_terms if not signs_in(term.typed)
+            f"({exact_tsquery(term)})" for term in self.excluded_terms if not signs_in(term.typed)
         )
 
     @property
@@ -264,16 +264,16 @@ def _describe_unknown_operator(typed: str, phrase: Phrase) -> str:
     return note.format(typed, " ".join(phrase))
 
 
-def _build_terms(typed: Iterable[str], *, is_open: bool = False) -> Sequence[Term]:
+def _build_terms(typed: Iterable[str], *, is_open: bool = False) -> Sequence[SearchTerm]:
     """Build a term from each text. With `is_open`, the last term also matches as a prefix."""
     texts = list(typed)
     return tuple(
-        Term(text, is_open and number == len(texts)) for number, text in enumerate(texts, 1)
+        SearchTerm(text, is_open and number == len(texts)) for number, text in enumerate(texts, 1)
     )
 
 
-def _may_be_prefix(term: Term) -> bool:
+def _may_be_prefix(term: SearchTerm) -> bool:
     """Allow prefix matching, except for short words, amounts ("20%") and unspaced scripts."""
     last = term.spellings[0].parts[-1]
     is_amount = last.isdigit() and signs_in(term.typed)
-    return is_spaced(last) and len(last) >= MIN_BEGINNING and not is_amount
+    return is_spaced(last) and len(last) >= MIN_PREFIX_LENGTH and not is_amount

@@ -20,18 +20,18 @@ from ppcfetch.catalogue.search.names import (
 )
 from ppcfetch.catalogue.search.query import ArchiveReference, SearchWords
 from ppcfetch.catalogue.search.signs import signs_in
-from ppcfetch.catalogue.search.spelling import corrected
+from ppcfetch.catalogue.search.spelling import correct_spelling
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import wordings
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain
 from ppcfetch.words import _
 
-NAMES = 10
+MAX_NAME_HITS = 10
 """A search lists at most this many domains, and as many advertisers."""
 MIN_LENGTH = 2
 SUGGESTED_DOMAINS, SUGGESTED_ADVERTISERS, SUGGESTED_ADS = 4, 2, 2
-FEW_MATCHES = 100
+MAX_COMPLETION_MATCHES = 100
 """Autocompletion picks its ads from at most this many matches."""
 
 _MAX_NAMES_COMPARED = 10
@@ -68,7 +68,7 @@ class Results:
 
 
 @dataclass(frozen=True, slots=True)
-class Suggestions:
+class Completions:
     """The completions that are offered while a user types."""
 
     domains: Sequence[DomainHit] = ()
@@ -80,7 +80,7 @@ class Suggestions:
 def look_up_words(connection: Connection, search: SearchWords, count: int) -> Results:
     """Run a parsed search, returning matching domains, advertisers and up to `count` ads."""
     name = search.name
-    domains, advertisers = _search_names(connection, name, NAMES, NAMES)
+    domains, advertisers = _search_names(connection, name, MAX_NAME_HITS, MAX_NAME_HITS)
     ads = find_ads(connection, search, count)
     similar = () if domains or " " in name else similar_domains(connection, name, 1)
     rephrased = None
@@ -108,7 +108,9 @@ def look_up_words(connection: Connection, search: SearchWords, count: int) -> Re
 
 def _correct_search(connection: Connection, search: SearchWords) -> str | None:
     """Return the search text with typos corrected and operators kept; None if nothing changes."""
-    correction = corrected(connection, [word for phrase in search.phrases for word in phrase])
+    correction = correct_spelling(
+        connection, [word for phrase in search.phrases for word in phrase]
+    )
     if correction is None:
         return None
     words = iter(correction.split())
@@ -121,16 +123,16 @@ def _format_phrase(phrase: Sequence[str]) -> str:
     return phrase[0] if len(phrase) == 1 else f'"{" ".join(phrase)}"'
 
 
-def suggest(connection: Connection, typed: str) -> Suggestions:
+def suggest(connection: Connection, typed: str) -> Completions:
     """Return the few likeliest results for a partly typed search."""
     search = SearchWords.parse(typed)
     name = "" if search.filters else typed  # no name contains a filter
     name_hits = _search_names(connection, name, SUGGESTED_DOMAINS, SUGGESTED_ADVERTISERS)
-    ad_hits = find_ads(connection, search, FEW_MATCHES, most=FEW_MATCHES)
-    return Suggestions(*name_hits, [group.face for group in wordings(ad_hits.ads)[:SUGGESTED_ADS]])
+    ad_hits = find_ads(connection, search, MAX_COMPLETION_MATCHES, most=MAX_COMPLETION_MATCHES)
+    return Completions(*name_hits, [group.face for group in wordings(ad_hits.ads)[:SUGGESTED_ADS]])
 
 
-def meant_instead(connection: Connection, domain: DomainName) -> DomainHit | None:
+def find_intended_domain(connection: Connection, domain: DomainName) -> DomainHit | None:
     """Return a similarly spelled domain with ads, if one exists and `domain` is not stored."""
     if connection.scalar(text(_SELECT_EXISTS["domain"]), {"domain": domain.name}):
         return None
@@ -146,7 +148,9 @@ def is_advertiser_name(connection: Connection, typed: str, domain: DomainName) -
     return any(name in (hit.name or "").casefold().replace(",", " ").split() for hit in hits)
 
 
-def resolve(connection: Connection, reference: ArchiveReference) -> ArchiveReference | None:
+def resolve_reference(
+    connection: Connection, reference: ArchiveReference
+) -> ArchiveReference | None:
     """Reduce pasted IDs or a URL from Google's ad archive to the most specific page on this site.
 
     Prefer a stored ad, then a stored advertiser, then the domain; otherwise return None. An ad's ID

@@ -3,7 +3,7 @@
 import re
 import unicodedata
 
-from ppcfetch.text.comparing.terms import Term
+from ppcfetch.text.comparing.terms import SearchTerm
 
 _MAX_SIGN_DISTANCE = 2
 """A sign belongs to words if it is among this many characters before or after them."""
@@ -27,7 +27,7 @@ def join_signs(typed: str) -> str:
     return typed
 
 
-def is_signed_in(term: Term, text: str) -> bool:
+def matches_with_signs(term: SearchTerm, text: str) -> bool:
     """Return whether a text has a term with its signs on either side: `21€` matches "€21"."""
     required_signs = signs_in(term.typed)
     if not required_signs:

@@ -6,14 +6,14 @@ from collections.abc import Iterator, Sequence
 from sqlalchemy import Connection, text
 
 from ppcfetch.infrastructure.database.planner import without_table_scans
-from ppcfetch.text.comparing.index import words_of
-from ppcfetch.text.folding import distance
+from ppcfetch.text.comparing.index import index_words
+from ppcfetch.text.folding import edit_distance
 
 MIN_LENGTH, MAX_LENGTH = 4, 30
 """Only words whose length is in this range are corrected."""
 MAX_CORRECTED = 3
 """Only this many words at the start of a search are corrected."""
-LOOKED_AT = 200
+MAX_SAMPLED_TEXTS = 200
 """Each index scan samples at most this many texts."""
 LETTERS = "abcdefghijklmnopqrstuvwxyz0123456789"
 
@@ -30,7 +30,7 @@ CROSS JOIN LATERAL (
 """)
 
 
-def corrected(connection: Connection, words: Sequence[str]) -> str | None:
+def correct_spelling(connection: Connection, words: Sequence[str]) -> str | None:
     """Correct up to one typo per word and join the words. Return None if nothing changes.
 
     Words that an ad or an advertiser has stay as they are.
@@ -58,9 +58,11 @@ def _correct_word(connection: Connection, word: str) -> str:
     if not MIN_LENGTH <= len(word) <= MAX_LENGTH:
         return word
     tsquery = " | ".join(f"'{variant}'" for variant in {*misspelled(word)})
-    ad_texts = connection.scalars(_SELECT_AD_TEXTS, {"words": tsquery, "count": LOOKED_AT}).all()
-    parameters = {"parts": [word[:3], word[-3:]], "count": LOOKED_AT}
+    ad_texts = connection.scalars(
+        _SELECT_AD_TEXTS, {"words": tsquery, "count": MAX_SAMPLED_TEXTS}
+    ).all()
+    parameters = {"parts": [word[:3], word[-3:]], "count": MAX_SAMPLED_TEXTS}
     names = connection.scalars(_SELECT_ADVERTISER_NAMES, parameters).all()
-    frequency = Counter(token for sample in (*ad_texts, *names) for token in words_of(sample))
-    close = [token for token in frequency if distance(token, word) <= 1]
+    frequency = Counter(token for sample in (*ad_texts, *names) for token in index_words(sample))
+    close = [token for token in frequency if edit_distance(token, word) <= 1]
     return max(close, key=lambda token: (token == word, frequency[token], token), default=word)

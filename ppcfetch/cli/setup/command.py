@@ -23,12 +23,12 @@ from ppcfetch.archive.postgres.origin import is_demo_in_use, require_same_countr
 from ppcfetch.cli.files import refuse_dash
 from ppcfetch.cli.setup.questions import REAL_SOURCES, Questions
 from ppcfetch.cli.setup.settings_file import SettingsFile
-from ppcfetch.cli.terminal import by_this_user
+from ppcfetch.cli.terminal import audit_entry
 from ppcfetch.cli.up import DEMO_LOGIN
 from ppcfetch.errors import ConfigurationError, InvalidFilter, NotAllowedNow
-from ppcfetch.infrastructure.audit import Action
+from ppcfetch.infrastructure.audit import AuditAction
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.infrastructure.database.engine import Engine, translated
+from ppcfetch.infrastructure.database.engine import Engine, translate_db_errors
 from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.infrastructure.embedded import running
 from ppcfetch.settings import PREFIX, Settings, settings_in_environment
@@ -122,13 +122,13 @@ def _ask_and_save(questions: Questions, env_file: SettingsFile, stack: ExitStack
     if engine is None:
         migrate.upgrade(url)
     country = questions.answers["only_country"]
-    with translated(), database.begin() as connection:
+    with translate_db_errors(), database.begin() as connection:
         require_same_country(choose_country(connection, country, replaces=True), country)
     old_address = questions.old_address
     if old_address and (old_account := Users(database).by_email(EmailAddress(old_address))):
-        change_action = by_this_user(Action.CHANGE_ADDRESS, "ppcfetch setup")
+        change_action = audit_entry(AuditAction.CHANGE_ADDRESS, "ppcfetch setup")
         AddressChanges(database).change(old_account.user, address, change_action)
-    action = by_this_user(Action.ADD_USER, "ppcfetch setup")
+    action = audit_entry(AuditAction.ADD_USER, "ppcfetch setup")
     click.echo(set_up_operator(database, address, password, action, demo=DEMO_EMAIL))
     if settings.database_url is None:
         (settings.data_dir / DEMO_LOGIN).unlink(missing_ok=True)
@@ -139,7 +139,7 @@ def _ask_and_save(questions: Questions, env_file: SettingsFile, stack: ExitStack
 def _ask_for_country(questions: Questions, engine: Engine | None) -> None:
     stored, is_final = None, False
     if engine is not None:
-        with translated(), engine.connect() as connection:
+        with translate_db_errors(), engine.connect() as connection:
             stored, is_final = read_only_country(connection), is_country_final(connection)
     questions.ask_for_country(stored, is_final=is_final)
 
@@ -179,7 +179,7 @@ def _engine_if_migrated(url: str, engine: Engine) -> Engine | None:
 
 def _refuse_demo_database(engine: Engine, settings: Settings) -> None:
     """Raise ConfigurationError if real ads would be mixed with the demo's invented ones."""
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         is_demo = is_demo_in_use(connection)
     if is_demo and not find_source(settings).is_invented:
         place = "the database" if settings.database_url else settings.data_dir

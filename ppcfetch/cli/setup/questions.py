@@ -21,7 +21,7 @@ from ppcfetch.archive.only_country import country_phrase, parse_only_country
 from ppcfetch.archive.postgres.origin import require_same_country
 from ppcfetch.archive.sources import SOURCES
 from ppcfetch.archive.sources.client import ProviderClient
-from ppcfetch.archive.sources.source import Account
+from ppcfetch.archive.sources.source import ProviderAccount
 from ppcfetch.cli.mail import send_test_mail
 from ppcfetch.cli.setup.settings_file import line_for
 from ppcfetch.cli.terminal import printable
@@ -312,7 +312,7 @@ def _try_control_domain(settings: Settings) -> None:
         click.echo(f"The country could not be tried: {printable(error)}", err=True)
 
 
-def _describe_plan(account: Account) -> str:
+def _describe_plan(account: ProviderAccount) -> str:
     total = f" of {account.per_month:,} a month" if account.per_month else ""
     renewal = f"; the plan renews on {account.renews_on}" if account.renews_on else ""
     warning = ""

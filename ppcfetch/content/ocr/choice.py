@@ -15,18 +15,18 @@ from PIL import Image
 
 from ppcfetch.catalogue.unread import UNCLEAR, UNSUPPORTED
 from ppcfetch.content.model import RAPID, WRITING_SYSTEMS, installed_models
-from ppcfetch.content.ocr.engine import LEFT_OUT, Found, OcrEngine, confidence_in
+from ppcfetch.content.ocr.engine import SKIPPED_TEXT, OcrEngine, OcrWord, confidence_in
 from ppcfetch.content.ocr.rapid import Rapid
 from ppcfetch.content.ocr.rows import descends
-from ppcfetch.content.ocr.shapes import NAMES, likelihoods
+from ppcfetch.content.ocr.shapes import SYSTEM_NAMES, likelihoods
 
 LATIN, VIETNAMESE = "Latin", "Vietnamese"
-SURE = 88
+HIGH_CONFIDENCE = 88
 """At this confidence no other model is tried, and a word is trusted on its own."""
 MIN_CONFIDENCE = 80
 """The minimum confidence over all rows together."""
-MIN_OF_ROW = 65
-NO_IDEA = 25
+MIN_ROW_CONFIDENCE = 65
+MIN_WORD_CONFIDENCE = 25
 """Below this confidence a word counts as unreadable."""
 # The probabilities at which a writing system is worth trying, and is considered present.
 POSSIBLE, LIKELY = 0.05, 0.6
@@ -50,11 +50,11 @@ _MODELS_WITHOUT_LATIN = {f"Tesseract {name}" for name in ("Cyrillic", "Greek", "
 
 
 @dataclass(frozen=True, slots=True)
-class Attempt:
+class OcrAttempt:
     """The words that one model recognised in each row."""
 
     model: str
-    rows: Sequence[Sequence[Found]]
+    rows: Sequence[Sequence[OcrWord]]
 
     @property
     def confidence(self) -> float:
@@ -62,7 +62,7 @@ class Attempt:
         return confidence_in(self.words)
 
     @property
-    def words(self) -> list[Found]:
+    def words(self) -> list[OcrWord]:
         """The words of all rows."""
         return [word for row in self.rows for word in row]
 
@@ -70,7 +70,8 @@ class Attempt:
     def has_doubts(self) -> bool:
         """Whether a word's confidence is so low that it may be in another writing system."""
         return any(
-            word.confidence < (SURE if _ACCENT_PATTERN.search(word.text) else MIN_CONFIDENCE)
+            word.confidence
+            < (HIGH_CONFIDENCE if _ACCENT_PATTERN.search(word.text) else MIN_CONFIDENCE)
             and _TWO_LETTERS_PATTERN.search(word.text)
             for word in self.words
         )
@@ -89,7 +90,7 @@ class Attempt:
         Always true for writing systems that Latin text cannot be mistaken for.
         """
         pattern = _DISTINCTIVE_LETTERS.get(writing_system)
-        texts = (word.text for word in self.words if word.confidence >= SURE)
+        texts = (word.text for word in self.words if word.confidence >= HIGH_CONFIDENCE)
         return pattern is None or any(re.search(pattern, text, re.IGNORECASE) for text in texts)
 
 
@@ -118,7 +119,7 @@ class Models:
         while self._loaded:
             self._loaded.popitem()[1].close()
 
-    def read(self, rows: Sequence[Image.Image]) -> Attempt | str:
+    def read(self, rows: Sequence[Image.Image]) -> OcrAttempt | str:
         """Return the best OCR result for one ad's rows, or a reason if none is good enough.
 
         The reason is `UNCLEAR`, `UNSUPPORTED`, or a writing system whose model is not installed.
@@ -128,7 +129,7 @@ class Models:
         # The writing systems that appear to be present: the likeliest, and any likely in one row.
         seen = [ranked[0], *(name for name in ranked if any(row[name] > LIKELY for row in odds))]
         seen = [name for name in seen if name != VIETNAMESE]  # French has the same shapes
-        attempts: list[Attempt] = []
+        attempts: list[OcrAttempt] = []
         for name in ranked:  # grows when a Latin model meets words of another writing system
             if name not in {*seen, LATIN, VIETNAMESE} and _any_confident(attempts):
                 continue  # one doubtful word is no reason to try a system seen in no row
@@ -142,7 +143,9 @@ class Models:
                         seen.append(other_system)
                         continue
                 if all(map(is_legible, attempt.rows)) and attempt.shows(name):
-                    if attempt.confidence >= SURE and not (name == LATIN and attempt.has_doubts):
+                    if attempt.confidence >= HIGH_CONFIDENCE and not (
+                        name == LATIN and attempt.has_doubts
+                    ):
                         return attempt
                     attempts.append(attempt)
         if missing := [name for name in seen if not self.names(name)]:
@@ -150,7 +153,7 @@ class Models:
         usable = (attempt for attempt in attempts if attempt.confidence >= MIN_CONFIDENCE)
         return max(usable, key=lambda attempt: attempt.confidence, default=None) or UNCLEAR
 
-    def row(self, model: str, row: Image.Image) -> Sequence[Found]:
+    def row(self, model: str, row: Image.Image) -> Sequence[OcrWord]:
         """Read one row with a model, using a Latin model for embedded Latin words if needed."""
         words = self.load(model).row(row)
         if model in WRITING_SYSTEMS[LATIN]:
@@ -159,43 +162,47 @@ class Models:
             return words
         latin = self.row(self.names(LATIN)[0], row)
         if (
-            min((word.confidence for word in latin), default=0) >= SURE
+            min((word.confidence for word in latin), default=0) >= HIGH_CONFIDENCE
             and likelihoods(row)[LATIN] > LIKELY
         ):
             return latin
         return [next((alt for alt in latin if _prefer_latin(alt, word)), word) for word in words]
 
-    def _attempt(self, model: str, rows: Sequence[Image.Image]) -> Attempt:
+    def _attempt(self, model: str, rows: Sequence[Image.Image]) -> OcrAttempt:
         """Read rows with one model, stopping after the first illegible row."""
         words_by_row = []
         for row in rows:
             words_by_row.append(self.row(model, row))
             if not is_legible(words_by_row[-1]):
                 break
-        return Attempt(model, words_by_row)
+        return OcrAttempt(model, words_by_row)
 
 
-def is_legible(row: Sequence[Found], least: float = MIN_OF_ROW) -> bool:
+def is_legible(row: Sequence[OcrWord], least: float = MIN_ROW_CONFIDENCE) -> bool:
     """Return whether a row's confidence reaches `least`, with no gap or long unreadable word."""
-    unreadable = (word.box for word in row if word.confidence < NO_IDEA)
+    unreadable = (word.box for word in row if word.confidence < MIN_WORD_CONFIDENCE)
     is_whole = all(right - left < 1.5 * (bottom - top) for left, top, right, bottom in unreadable)
-    return is_whole and confidence_in(row) >= least and all(word.text != LEFT_OUT for word in row)
+    return (
+        is_whole and confidence_in(row) >= least and all(word.text != SKIPPED_TEXT for word in row)
+    )
 
 
-def _any_confident(attempts: Sequence[Attempt]) -> bool:
-    return any(attempt.confidence >= SURE for attempt in attempts)
+def _any_confident(attempts: Sequence[OcrAttempt]) -> bool:
+    return any(attempt.confidence >= HIGH_CONFIDENCE for attempt in attempts)
 
 
 def _rank_writing_systems(odds: Sequence[Mapping[str, float]], widths: Sequence[int]) -> list[str]:
     """Return the writing systems that are worth a try, the likeliest first."""
-    means = {name: fmean([row[name] for row in odds], widths) for name in NAMES}
-    ranked = sorted(NAMES, key=means.__getitem__, reverse=True)
+    means = {name: fmean([row[name] for row in odds], widths) for name in SYSTEM_NAMES}
+    ranked = sorted(SYSTEM_NAMES, key=means.__getitem__, reverse=True)
     others = [name for name in ranked if name != LATIN and means[name] >= POSSIBLE][:MAX_TRIED]
     others += _HAN if ranked[0] in _HAN else []
     return [name for name in ranked if name == LATIN or name in others]
 
 
-def _non_latin_system(attempt: Attempt, rows: Sequence[Image.Image], likeliest: str) -> str | None:
+def _non_latin_system(
+    attempt: OcrAttempt, rows: Sequence[Image.Image], likeliest: str
+) -> str | None:
     """Return the other writing system that a Latin model has misread, or None."""
     if likeliest == VIETNAMESE and attempt.may_be_vietnamese:
         return VIETNAMESE  # a Latin model drops accents but still reports high confidence
@@ -208,17 +215,17 @@ def _non_latin_system(attempt: Attempt, rows: Sequence[Image.Image], likeliest: 
     return None
 
 
-def _prefer_latin(latin: Found, word: Found) -> bool:
+def _prefer_latin(latin: OcrWord, word: OcrWord) -> bool:
     """Return whether the Latin model's word overlaps `word` and should replace it."""
     lefts, _, rights, _ = zip(latin.box, word.box, strict=True)
     overlaps = 2 * (min(rights) - max(lefts)) > max(rights) - min(lefts)
-    if latin.text.isupper() and word.text.isalpha() and word.confidence >= SURE:
+    if latin.text.isupper() and word.text.isalpha() and word.confidence >= HIGH_CONFIDENCE:
         return False  # capitals often look the same in both alphabets, and so do short words
     is_plain = not latin.text.isalpha() or (latin.text.isascii() and len(latin.text) > _SHORT_WORD)
-    return overlaps and is_plain and latin.confidence >= max(SURE, word.confidence)
+    return overlaps and is_plain and latin.confidence >= max(HIGH_CONFIDENCE, word.confidence)
 
 
-def _as_bar_or_letter(word: Found, row: Image.Image) -> Found:
+def _as_bar_or_letter(word: OcrWord, row: Image.Image) -> OcrWord:
     """Distinguish the separator "|" from the word "I": the bar extends below the baseline."""
     if word.text not in {"I", "l", "|"}:
         return word

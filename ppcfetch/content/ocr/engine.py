@@ -12,12 +12,12 @@ from ppcfetch.catalogue.unread import UNCLEAR
 
 Box = tuple[int, int, int, int]
 """Left, top, right and bottom, in pixels."""
-LEFT_OUT = "\N{REPLACEMENT CHARACTER}"
+SKIPPED_TEXT = "\N{REPLACEMENT CHARACTER}"
 """The placeholder for characters that an engine has skipped."""
 
 
 @dataclass(frozen=True, slots=True)
-class Found:
+class OcrWord:
     """A word recognised by an OCR engine."""
 
     text: str
@@ -38,7 +38,7 @@ class Transcript:
     """If nothing was found, why not: see `catalogue.unread`."""
 
 
-def confidence_in(words: Sequence[Found]) -> float:
+def confidence_in(words: Sequence[OcrWord]) -> float:
     """Return the mean confidence weighted by width, so that arrows and dots hardly count."""
     widths = [max(word.box[2] - word.box[0], 1) for word in words]
     return fmean([word.confidence for word in words], widths) if words else 0
@@ -47,11 +47,11 @@ def confidence_in(words: Sequence[Found]) -> float:
 class OcrEngine(Protocol):
     """Finds words in pictures, one picture at a time and on one core."""
 
-    def lines(self, picture: Image.Image, *, is_block: bool) -> Sequence[Sequence[Found]]:
+    def lines(self, picture: Image.Image, *, is_block: bool) -> Sequence[Sequence[OcrWord]]:
         """Return the lines from the top down; `is_block` says that they form one column."""
         ...
 
-    def row(self, picture: Image.Image) -> Sequence[Found]:
+    def row(self, picture: Image.Image) -> Sequence[OcrWord]:
         """Return the words of a single line from left to right, each spelled in reading order."""
         ...
 

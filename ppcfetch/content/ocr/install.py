@@ -16,7 +16,7 @@ from pathlib import Path
 
 import structlog
 
-from ppcfetch.content.model import ADDED, TESSERACT, installed_engines
+from ppcfetch.content.model import RAPID_FOLDER, TESSERACT, installed_engines
 from ppcfetch.infrastructure.embedded.process import start_child
 
 RETRY_SECONDS = 300
@@ -34,7 +34,7 @@ def ensure_engine(lock: Path, meanwhile: Callable[[], AbstractContextManager[Non
     Each installation attempt runs inside the context manager `meanwhile()`.
     """
     engines = installed_engines()
-    if TESSERACT in engines or (engines and not ADDED.is_dir()):
+    if TESSERACT in engines or (engines and not RAPID_FOLDER.is_dir()):
         return
     while True:
         with meanwhile():
@@ -44,7 +44,7 @@ def ensure_engine(lock: Path, meanwhile: Callable[[], AbstractContextManager[Non
         time.sleep(RETRY_SECONDS)
 
 
-def install(lock: Path, folder: Path = ADDED) -> bool:
+def install(lock: Path, folder: Path = RAPID_FOLDER) -> bool:
     """Install a lock file's packages unless already installed; return whether that succeeded.
 
     On failure, pip prints the reason.

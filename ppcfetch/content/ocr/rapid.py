@@ -15,16 +15,16 @@ from statistics import fmean
 
 from PIL import Image
 
-from ppcfetch.content.model import ADDED
-from ppcfetch.content.ocr.engine import LEFT_OUT, Found
+from ppcfetch.content.model import RAPID_FOLDER
+from ppcfetch.content.ocr.engine import SKIPPED_TEXT, OcrWord
 from ppcfetch.content.ocr.rows import MARGIN as ROW_MARGIN
-from ppcfetch.content.ocr.rows import has_ink, phrases_of
+from ppcfetch.content.ocr.rows import has_ink, phrase_spans
 
 MARGIN = 0.2
 """RapidOCR pads a box on each side by this fraction of its height."""
-DOUBT = 2
+UNCERTAINTY_FACTOR = 2
 """RapidOCR is more confident than Tesseract, so its uncertainty is multiplied by this factor."""
-REACH = 0.6
+CHARACTER_RADIUS = 0.6
 """Dark pixels within this fraction of the row height from a recognised character belong to it."""
 
 
@@ -34,8 +34,8 @@ class Rapid:
     def __init__(self) -> None:
         # Unless this is set before it is loaded, ONNX Runtime reports its use to Microsoft.
         os.environ["ORT_DISABLE_TELEMETRY"] = "1"
-        if ADDED.is_dir():
-            sys.path.append(str(ADDED))
+        if RAPID_FOLDER.is_dir():
+            sys.path.append(str(RAPID_FOLDER))
         rapidocr = import_module("rapidocr")
         # A model without a path would be downloaded if its file differs from the expected one.
         models = Path(str(rapidocr.__file__)).with_name("models")
@@ -55,9 +55,9 @@ class Rapid:
             }
         )
 
-    def lines(self, picture: Image.Image, *, is_block: bool) -> Sequence[Sequence[Found]]:
+    def lines(self, picture: Image.Image, *, is_block: bool) -> Sequence[Sequence[OcrWord]]:
         """Return the words of each line; with `is_block`, join phrases at the same height."""
-        lines: list[list[Found]] = []
+        lines: list[list[OcrWord]] = []
         for phrase in sorted(self._detect_phrases(picture), key=_centre_y):
             if is_block and lines and _is_same_line(phrase, lines[-1][0]):
                 lines[-1] += _split_phrase(phrase)
@@ -65,9 +65,9 @@ class Rapid:
                 lines.append([*_split_phrase(phrase)])
         return [sorted(line, key=lambda word: word.box) for line in lines]
 
-    def row(self, picture: Image.Image) -> Sequence[Found]:
+    def row(self, picture: Image.Image) -> Sequence[OcrWord]:
         """Return one line's words, with a zero-confidence placeholder for each skipped part."""
-        spans = ((left - ROW_MARGIN, right + ROW_MARGIN) for left, right in phrases_of(picture))
+        spans = ((left - ROW_MARGIN, right + ROW_MARGIN) for left, right in phrase_spans(picture))
         words = (word for span in spans for word in self._read_span(picture, *span))
         return sorted(words, key=lambda word: word.box)
 
@@ -75,7 +75,7 @@ class Rapid:
         """Free the memory of the models."""
         self._ocr = None
 
-    def _detect_phrases(self, picture: Image.Image) -> Iterator[Found]:
+    def _detect_phrases(self, picture: Image.Image) -> Iterator[OcrWord]:
         result = self._ocr(picture)
         if not getattr(result, "txts", None):
             return
@@ -84,9 +84,9 @@ class Rapid:
             right, bottom = map(int, corners.max(axis=0))
             margin = int(min(bottom - top, right - left) * MARGIN)
             box = (left + margin, top, right - margin, bottom)
-            yield Found(text.strip(), box, _confidence(score))
+            yield OcrWord(text.strip(), box, _confidence(score))
 
-    def _read_span(self, row: Image.Image, left: int, right: int) -> Iterator[Found]:
+    def _read_span(self, row: Image.Image, left: int, right: int) -> Iterator[OcrWord]:
         """Yield the words between two x coordinates of a row, then any placeholders."""
         phrase = row.crop((left, 0, right, row.height))
         result = self._ocr.recognize_txt([self._ocr.load_img(phrase)])
@@ -94,35 +94,35 @@ class Rapid:
         # Convert the model's output column for each non-space character to an x coordinate.
         columns = (column for word in letters.word_cols for column in word)
         xs = [round((column + 0.5) * phrase.width / letters.line_txt_len) for column in columns]
-        radius, offset = round(REACH * row.height), 0
+        radius, offset = round(CHARACTER_RADIUS * row.height), 0
         for word in re.finditer(r"\S+", result.txts[0]):
             first, last = xs[offset], xs[(offset := offset + len(word[0])) - 1]
             box = (left + max(first - radius // 3, 0), 0, left + last + radius // 3, row.height)
-            yield Found(word[0], box, _confidence(fmean(letters.confs[slice(*word.span())])))
+            yield OcrWord(word[0], box, _confidence(fmean(letters.confs[slice(*word.span())])))
         # RapidOCR skips unknown characters without losing confidence, so look for text in the gaps.
         for before, after in pairwise([-radius, *xs, phrase.width + radius]):
             box = (left + before + radius, 0, left + after - radius, row.height)
             if box[2] - box[0] > radius and has_ink(row.crop(box)):
-                yield Found(LEFT_OUT, box, 0)
+                yield OcrWord(SKIPPED_TEXT, box, 0)
 
 
 def _confidence(score: float) -> float:
     """Convert a RapidOCR score to Tesseract's scale of 0 to 100: 0.95 becomes 90."""
-    return max(0, 100 - DOUBT * 100 * (1 - score))
+    return max(0, 100 - UNCERTAINTY_FACTOR * 100 * (1 - score))
 
 
-def _split_phrase(phrase: Found) -> Iterator[Found]:
+def _split_phrase(phrase: OcrWord) -> Iterator[OcrWord]:
     """Split a phrase as if all letters were equally wide; each word includes its space."""
     left, top, right, bottom = phrase.box
     for word in re.finditer(r"(\S+)\s*", phrase.text):
         begin, end = (left + (right - left) * index // len(phrase.text) for index in word.span())
-        yield Found(word[1], (begin, top, end, bottom), phrase.confidence)
+        yield OcrWord(word[1], (begin, top, end, bottom), phrase.confidence)
 
 
-def _centre_y(word: Found) -> float:
+def _centre_y(word: OcrWord) -> float:
     return (word.box[1] + word.box[3]) / 2
 
 
-def _is_same_line(first: Found, second: Found) -> bool:
+def _is_same_line(first: OcrWord, second: OcrWord) -> bool:
     height = min(word.box[3] - word.box[1] for word in (first, second))
     return abs(_centre_y(first) - _centre_y(second)) < height / 2

@@ -16,7 +16,7 @@ from ppcfetch.content.ocr.engine import Box
 
 INK = 185
 """A pixel darker than this belongs to a letter. Divider lines and frames are paler."""
-MARK = 0.4
+ACCENT_HEIGHT = 0.4
 """A band up to this fraction of the typical line height holds accents, or is a divider line."""
 TALL = 1.8
 """A band taller than this many typical line heights may be two rows that touch."""
@@ -33,7 +33,7 @@ Span = tuple[int, int]
 
 
 @dataclass(frozen=True, slots=True)
-class Row:
+class RowImage:
     """The image of one line of text, before OCR."""
 
     picture: Image.Image
@@ -45,7 +45,7 @@ class Row:
     has_stars: bool
 
 
-def rows_of(picture: Image.Image) -> list[Row]:
+def rows_of(picture: Image.Image) -> list[RowImage]:
     """Return the rows of dark text on white, from the top down."""
     ink = _ink_mask(picture)
     for left, right in _spans(_profile(ink.transpose(Image.Transpose.TRANSPOSE)), above=200):
@@ -66,7 +66,7 @@ def rows_of(picture: Image.Image) -> list[Row]:
     return [_build_row(picture, ink, band) for band in bands]
 
 
-def phrases_of(row: Image.Image) -> list[Span]:
+def phrase_spans(row: Image.Image) -> list[Span]:
     """Return the horizontal spans of a row's text, split at gaps wider than a space."""
     return _columns(_ink_mask(row), gap=0.75 * row.height)
 
@@ -120,7 +120,9 @@ def _remove_logo(ink: Image.Image, band: Span, line_height: float) -> None:
             continue
         erased = strip.copy()
         erased.paste(0, (left, 0, right, erased.height))
-        is_text = [end - begin > MARK * line_height for begin, end in _spans(_profile(erased))]
+        is_text = [
+            end - begin > ACCENT_HEIGHT * line_height for begin, end in _spans(_profile(erased))
+        ]
         if sum(is_text) > 1:
             ink.paste(erased, (0, top))
             return
@@ -128,10 +130,10 @@ def _remove_logo(ink: Image.Image, band: Span, line_height: float) -> None:
 
 def _attach_accents(bands: list[Span], line_height: float) -> list[Span]:
     """Merge each thin band into the nearest row, or drop it if no row is close."""
-    rows = [band for band in bands if band[1] - band[0] > MARK * line_height]
-    for top, bottom in (band for band in bands if band[1] - band[0] <= MARK * line_height):
+    rows = [band for band in bands if band[1] - band[0] > ACCENT_HEIGHT * line_height]
+    for top, bottom in (band for band in bands if band[1] - band[0] <= ACCENT_HEIGHT * line_height):
         gaps = [max(begin - bottom, top - end) for begin, end in rows]
-        if gaps and min(gaps) < MARK * line_height / 2:
+        if gaps and min(gaps) < ACCENT_HEIGHT * line_height / 2:
             nearest = gaps.index(min(gaps))
             rows[nearest] = (min(top, rows[nearest][0]), max(bottom, rows[nearest][1]))
     return rows
@@ -150,7 +152,7 @@ def _split_band(band: Span, profile: list[float], line_height: float) -> Iterato
     yield band
 
 
-def _build_row(picture: Image.Image, ink: Image.Image, band: Span) -> Row:
+def _build_row(picture: Image.Image, ink: Image.Image, band: Span) -> RowImage:
     top, bottom = band
     left, _, right, _ = ink.crop((0, top, ink.width, bottom)).getbbox() or (0, 0, 1, 1)
     box = (left, top, right, bottom)
@@ -165,7 +167,7 @@ def _build_row(picture: Image.Image, ink: Image.Image, band: Span) -> Row:
     while (remaining := remaining - histogram[shade]) > 0:
         shade += 1
     padded = picture.crop((left - 2, top - 1, right + 2, bottom + 1))
-    return Row(
+    return RowImage(
         picture=ImageOps.expand(padded, MARGIN, "white"),
         box=box,
         is_blue=blueness > BLUE,

@@ -20,7 +20,7 @@ WEIGHTS = Path(__file__).with_name("shapes.png")
 """The weights as an image: a row per writing system, a column per pattern, then the intercept."""
 ZERO, UNIT = 128, 4
 """The grey value that encodes a weight of zero, and the grey levels per unit of weight."""
-NAMES = (
+SYSTEM_NAMES = (
     "Latin", "Vietnamese", "Cyrillic", "Greek", "Arabic", "Hebrew", "Devanagari", "Thai", "Korean",
     "Japanese", "Chinese", "Armenian", "Bengali", "Ethiopic", "Georgian", "Gujarati", "Kannada",
     "Khmer", "Malayalam", "Myanmar", "Sinhala", "Tamil", "Telugu", "Lao", "Gurmukhi",
@@ -38,7 +38,7 @@ def likelihoods(line: Image.Image) -> dict[str, float]:
     counts = [*patterns(line), 1]
     nonzero = list(filter(None, counts))  # most patterns do not occur
     scores = [math.exp(sum(map(mul, compress(row, counts), nonzero))) for row in _weights()]
-    return {name: score / sum(scores) for name, score in zip(NAMES, scores, strict=True)}
+    return {name: score / sum(scores) for name, score in zip(SYSTEM_NAMES, scores, strict=True)}
 
 
 def patterns(line: Image.Image) -> list[float]:

@@ -7,8 +7,8 @@ from statistics import fmean
 from PIL import Image, ImageOps
 from tesserocr import PSM, RIL, PyTessBaseAPI, iterate_level
 
-from ppcfetch.content.model import MODEL, model_folder
-from ppcfetch.content.ocr.engine import Found, confidence_in
+from ppcfetch.content.model import DEFAULT_MODEL, model_folder
+from ppcfetch.content.ocr.engine import OcrWord, confidence_in
 
 _FRAGMENTING_MODELS = {"Thai", "Hangul", "Japanese", "HanS", "HanT"}
 """Models whose words are returned in pieces, which have no blanks between them."""
@@ -27,17 +27,17 @@ _REPLACEMENTS = {"\u200e": "", "\u200f": "", "\u0e4d\u0e32": "\u0e33", "\u00b5":
 class Tesseract:
     """The `OcrEngine` implementation for Tesseract."""
 
-    def __init__(self, deadline_ms: int, model: str = MODEL) -> None:
+    def __init__(self, deadline_ms: int, model: str = DEFAULT_MODEL) -> None:
         self._api = PyTessBaseAPI(path=str(model_folder()), lang=model)
         self._deadline_ms = deadline_ms
-        self._may_retry_raw = model != MODEL
+        self._may_retry_raw = model != DEFAULT_MODEL
         self._splits_words = model in _FRAGMENTING_MODELS
 
-    def lines(self, picture: Image.Image, *, is_block: bool) -> Sequence[Sequence[Found]]:
+    def lines(self, picture: Image.Image, *, is_block: bool) -> Sequence[Sequence[OcrWord]]:
         """Return the lines, or none if the deadline passes."""
         return self._read(picture, PSM.SINGLE_BLOCK if is_block else PSM.SPARSE_TEXT)
 
-    def row(self, picture: Image.Image) -> Sequence[Found]:
+    def row(self, picture: Image.Image) -> Sequence[OcrWord]:
         """Return the words, or none if the deadline passes."""
         lines = self._read(ImageOps.expand(picture, (0, _MARGIN), "white"), PSM.SINGLE_LINE)
         words = [word for line in lines for word in line]
@@ -50,7 +50,7 @@ class Tesseract:
         """Free the memory of the model."""
         self._api.End()
 
-    def _read(self, picture: Image.Image, mode: PSM) -> list[list[Found]]:
+    def _read(self, picture: Image.Image, mode: PSM) -> list[list[OcrWord]]:
         self._api.SetPageSegMode(mode)
         # Tesseract retries doubtful lines as white on black, which a single row never is.
         self._api.SetVariable(
@@ -70,10 +70,10 @@ class Tesseract:
         for _, rows in groupby(
             (row for row in table if row[0] == _WORD_LEVEL), lambda row: row[2:5]
         ):
-            words: list[list[Found]] = []
+            words: list[list[OcrWord]] = []
             for row in rows:
                 left, top, width, height = map(int, row[6:10])
-                piece = Found(
+                piece = OcrWord(
                     row[11].strip(), (left, top, left + width, top + height), float(row[10])
                 )
                 is_joined = not next(blanks) and self._splits_words and words
@@ -82,7 +82,7 @@ class Tesseract:
         return [line for line in lines if line]
 
 
-def _join_pieces(pieces: Sequence[Found]) -> Found:
+def _join_pieces(pieces: Sequence[OcrWord]) -> OcrWord:
     text = "".join(piece.text for piece in pieces)
     for wrong, correct in _REPLACEMENTS.items():
         text = text.replace(wrong, correct)
@@ -90,4 +90,4 @@ def _join_pieces(pieces: Sequence[Found]) -> Found:
     confidence = fmean(
         [part.confidence for part in pieces], [len(part.text) or 1 for part in pieces]
     )
-    return Found(text, (min(lefts), min(tops), max(rights), max(bottoms)), confidence)
+    return OcrWord(text, (min(lefts), min(tops), max(rights), max(bottoms)), confidence)

@@ -10,31 +10,31 @@ from ppcfetch.domains.domain_list.free_text import COMMENT, MAX_NAME_LENGTH
 from ppcfetch.domains.domain_list.reader import (
     EVERYTHING,
     MAX_NAMES,
-    Column,
+    DomainColumn,
     DomainList,
-    Entry,
+    ListEntry,
     Stored,
     TooManyCells,
     UnknownColumn,
 )
-from ppcfetch.domains.domain_list.rows import MAX_CELL_LINES, MAX_IN_VAIN, SEPARATORS
+from ppcfetch.domains.domain_list.rows import MAX_BACKTRACKED_LINES, MAX_CELL_LINES, SEPARATORS
 from ppcfetch.domains.domain_list.sources import MAX_HEADER_LENGTH, SHOWN_LINES
-from ppcfetch.domains.domain_list.table import HEADERS
+from ppcfetch.domains.domain_list.table import DOMAIN_HEADERS
 
 __all__ = [
     "COMMENT",
+    "DOMAIN_HEADERS",
     "EVERYTHING",
-    "HEADERS",
+    "MAX_BACKTRACKED_LINES",
     "MAX_CELL_LINES",
     "MAX_HEADER_LENGTH",
-    "MAX_IN_VAIN",
     "MAX_NAMES",
     "MAX_NAME_LENGTH",
     "SEPARATORS",
     "SHOWN_LINES",
-    "Column",
+    "DomainColumn",
     "DomainList",
-    "Entry",
+    "ListEntry",
     "Stored",
     "TooManyCells",
     "UnknownColumn",

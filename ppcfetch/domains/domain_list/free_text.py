@@ -1,7 +1,7 @@
 """Find the domains in one line or table cell of a list that a user imports.
 
-The text is split into words. Each word that resembles a domain or link becomes a `Finding`, with
-either the parsed domain or a message for the user. `reader` is the main caller.
+The text is split into words. Each word that resembles a domain or link becomes a `DomainCandidate`,
+with either the parsed domain or a message for the user. `reader` is the main caller.
 """
 
 import re
@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from ppcfetch.domains.domain_name import MAX_LENGTH, DomainName
-from ppcfetch.domains.link_wrappers import carried, unwrapped
+from ppcfetch.domains.link_wrappers import embedded_urls, unwrapped
 from ppcfetch.errors import InvalidDomain
 from ppcfetch.words import _
 
@@ -18,7 +18,7 @@ COMMENT = "#"
 MAX_NAME_LENGTH = 40
 """The maximum length of user input quoted in a message."""
 MAX_LINK_LENGTH = 8192
-PLATFORMS = frozenset(
+PROFILE_SITES = frozenset(
     f"{name}.com"
     for name in ("linkedin", "facebook", "instagram", "x", "twitter", "xing", "crunchbase")
 )
@@ -52,7 +52,7 @@ _COMMENT_PATTERN = re.compile(r"(?:\A|(?<=\s))#(?!\d+[.:)]?(?:\s|\Z)|N/A|DIV/0!|
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class DomainCandidate:
     """A word that looks like a domain, with the parsed domain or the reason for rejecting it."""
 
     word: str
@@ -64,7 +64,7 @@ class Finding:
     """True for a rival, False for the user's client, None if the list does not say."""
 
 
-def find(text: str) -> Iterator[Finding]:
+def scan_domains(text: str) -> Iterator[DomainCandidate]:
     """Yield everything that looks like a domain or a link."""
     if not may_have_domain(text):
         return
@@ -77,7 +77,9 @@ def find(text: str) -> Iterator[Finding]:
         result = _parse_word(word)
         if result.domain and is_sentence and word[0].islower() and _PROSE.fullmatch(word):
             message = _("“{}” looks like part of a sentence. If it is a domain, write https://{}.")
-            result = Finding(word, reason=message.format(short(word), result.domain))
+            result = DomainCandidate(
+                word, reason=message.format(short_excerpt(word), result.domain)
+            )
         yield result
         if result.domain and "/" in word and "//" not in word:
             yield from _second_domain_warning(word)
@@ -85,23 +87,23 @@ def find(text: str) -> Iterator[Finding]:
 
 def domains_in(text: str) -> Sequence[DomainName]:
     """Return the domains of a text."""
-    return [result.domain for result in find(text) if result.domain]
+    return [result.domain for result in scan_domains(text) if result.domain]
 
 
-def may_be_misread(text: str, found: Finding) -> bool:
+def may_be_misread(text: str, found: DomainCandidate) -> bool:
     """Return whether the domain came from a social profile, a short link or a split name."""
     if found.domain is None:
         return False
-    if found.domain.name in PLATFORMS:
+    if found.domain.name in PROFILE_SITES:
         return f"{found.domain}/" in found.word
     if _SHORT_LINK_PATTERN.fullmatch(found.word):
         return True
     return len(text) < MAX_LENGTH and bool(_SPLIT_NAME_PATTERN.fullmatch(text.strip()))
 
 
-def other_site_in(found: Finding) -> DomainName | None:
+def other_site_in(found: DomainCandidate) -> DomainName | None:
     """Return another domain embedded in a link, which may be an unknown redirect's destination."""
-    domains = (_parse_word(url).domain for url in carried(found.word)) if found.domain else ()
+    domains = (_parse_word(url).domain for url in embedded_urls(found.word)) if found.domain else ()
     return next((site for site in domains if site not in {None, found.domain}), None)
 
 
@@ -122,15 +124,17 @@ def count_dotted(text: str) -> int:
     return sum(1 for word in words(text) if _DOT_PATTERN.search(word) or "://" in word)
 
 
-def nothing_in(text: str) -> Finding:
-    """Return a rejection, with its reason, for a text in which `find` found nothing."""
+def no_domain_result(text: str) -> DomainCandidate:
+    """Return a rejection, with its reason, for a text in which `scan_domains` found nothing."""
     if (
         len(text.split()) == 1
         and (result := _parse_word(text.strip())).reason
         and _DOT_PATTERN.search(text)
     ):
         return result
-    return Finding(text, reason=_("There is no domain in “{}”.").format(short(text.strip())))
+    return DomainCandidate(
+        text, reason=_("There is no domain in “{}”.").format(short_excerpt(text.strip()))
+    )
 
 
 def is_comment(text: str) -> bool:
@@ -149,7 +153,7 @@ def split_comment(text: str) -> tuple[str, str]:
     return (text[: match.start()], text[match.start() :]) if match else (text, "")
 
 
-def short(text: str) -> str:
+def short_excerpt(text: str) -> str:
     """Truncate a text and blank its unprintable characters, for quoting in a message."""
     plain = "".join(char if char.isprintable() else " " for char in text[: MAX_NAME_LENGTH + 1])
     return plain if len(plain) <= MAX_NAME_LENGTH else plain[: MAX_NAME_LENGTH - 1] + "…"
@@ -172,24 +176,26 @@ def _can_end_domain(char: str) -> bool:
     return char.isalnum() or char in "…\ufffd" or unicodedata.category(char) in {"Mc", "Mn"}
 
 
-def _parse_word(word: str) -> Finding:
+def _parse_word(word: str) -> DomainCandidate:
     try:
         is_long_link = len(word) > MAX_LENGTH and "://" in word
         link = unwrapped(word[:MAX_LINK_LENGTH])[:MAX_LENGTH] if is_long_link else word
         domain = DomainName.parse(link)
     except InvalidDomain as invalid:
-        return Finding(word, reason=str(invalid))
+        return DomainCandidate(word, reason=str(invalid))
     if domain.has_real_ending:
-        return Finding(word, domain)
+        return DomainCandidate(word, domain)
     message = _("“{}” is not a domain: there is no ending .{}.")
     name = domain.title or domain.name
-    reason = message.format(short(name), short(name.rpartition(".")[2]))
-    return Finding(word, reason=reason, unless_stored=domain)
+    reason = message.format(short_excerpt(name), short_excerpt(name.rpartition(".")[2]))
+    return DomainCandidate(word, reason=reason, unless_stored=domain)
 
 
-def _second_domain_warning(word: str) -> Iterator[Finding]:
+def _second_domain_warning(word: str) -> Iterator[DomainCandidate]:
     """Report the second name in "a.example/b.example", which may be a path or a domain."""
     first, second = word.split("/", 2)[:2]
     if _DOMAIN_HINT.search(second) and _parse_word(second).domain:
         message = _("“{}” was read as a page of {}. If it is a domain, put a space before it.")
-        yield Finding(second, reason=message.format(short(second), short(first)))
+        yield DomainCandidate(
+            second, reason=message.format(short_excerpt(second), short_excerpt(first))
+        )

@@ -14,13 +14,13 @@ from math import inf
 from typing import BinaryIO
 
 from ppcfetch.domains.domain_list import free_text
-from ppcfetch.domains.domain_list.free_text import Finding, short
+from ppcfetch.domains.domain_list.free_text import DomainCandidate, short_excerpt
 from ppcfetch.domains.domain_list.role_reader import RoleReader
 from ppcfetch.domains.domain_list.rows import SEPARATORS, Row
-from ppcfetch.domains.domain_list.sources import Source, Table, open_source
-from ppcfetch.domains.domain_list.table import Layout, folded
+from ppcfetch.domains.domain_list.sources import FileContents, InputTable, open_source
+from ppcfetch.domains.domain_list.table import Layout, header_key
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.domains.list_text import WINDOWS, NotText, TextLines
+from ppcfetch.domains.list_text import WINDOWS_1252, NotText, TextLines
 from ppcfetch.words import _, number, plural
 
 EVERYTHING = "*"
@@ -33,7 +33,7 @@ BATCH = 500
 
 Stored = Callable[[Sequence[DomainName]], Collection[DomainName]]
 """A function that filters domains to those already stored."""
-_Results = Iterator[tuple[int, Finding]]
+_Results = Iterator[tuple[int, DomainCandidate]]
 """Domain candidates with their line numbers."""
 _ASCII_WORD = re.compile(r'[^ \t,;|/"]+')
 
@@ -47,7 +47,7 @@ class UnknownColumn(ValueError):
 
 
 @dataclass(frozen=True, slots=True)
-class Entry:
+class ListEntry:
     """One item of a list: a domain, or the reason why the item was rejected."""
 
     line: int
@@ -58,7 +58,7 @@ class Entry:
 
 
 @dataclass(frozen=True, slots=True)
-class Column:
+class DomainColumn:
     """A column that was read (`taken`), or a skipped column that also contains domains."""
 
     name: str
@@ -92,17 +92,17 @@ class DomainList:
         """
         self.text = TextLines(source, is_utf8=is_utf8)
         self.stored = stored
-        self.columns: list[Column] = []
+        self.columns: list[DomainColumn] = []
         self._requested = [column] if isinstance(column, str) else list(column or ())
         self._max_words = self._words_left = most
-        self._source = Source()
+        self._source = FileContents()
         self._guessed_names: dict[str, None] = {}
         self._warnings: list[str] = []
         self._commented_count = 0
         self._rival_count = 0
         self._roles = RoleReader()
 
-    def __iter__(self) -> Iterator[Entry]:
+    def __iter__(self) -> Iterator[ListEntry]:
         """Yield the entries, without empty lines and comments."""
         self._source = open_source(self.text, self._requested)
         results = self._scan_tables() if self._source.tables else self._scan_lines()
@@ -110,9 +110,9 @@ class DomainList:
             doubtful = [item.unless_stored for _line, item in batch if item.unless_stored]
             stored_domains = self.stored(doubtful) if doubtful else ()
             for line, item in batch:
-                entry = Entry(line, item.domain, item.reason, item.is_rival)
+                entry = ListEntry(line, item.domain, item.reason, item.is_rival)
                 if item.unless_stored and item.unless_stored in stored_domains:
-                    entry = Entry(line, item.unless_stored, None, item.is_rival)
+                    entry = ListEntry(line, item.unless_stored, None, item.is_rival)
                 self._rival_count += bool(entry.domain and entry.is_rival)
                 yield entry
 
@@ -123,7 +123,7 @@ class DomainList:
         kind = source.kind or _("{} text").format(self.text.encoding)
         names = [column.name for column in self.columns if column.taken]
         if source.heading:
-            names = [short(source.heading[1][0].strip())]
+            names = [short_excerpt(source.heading[1][0].strip())]
         if not names:
             return _("{} without the name of a column").format(kind)
         template = _("{} with the columns {}") if names[1:] else _("{} with the column {}")
@@ -136,7 +136,7 @@ class DomainList:
     @property
     def beginning(self) -> str:
         """The first lines, quoted, to show to the user when no domain was found."""
-        return " / ".join(f"“{short(text)}”" for text in self._source.beginning)
+        return " / ".join(f"“{short_excerpt(text)}”" for text in self._source.beginning)
 
     @property
     def notes(self) -> Sequence[str]:
@@ -161,7 +161,7 @@ class DomainList:
                 "The file does not name its encoding, so {} was guessed. Check the spelling of {};"
                 " if it is wrong, save the list as UTF-8."
             )
-            notes.append(message.format(WINDOWS, _quote_names([*self._guessed_names])))
+            notes.append(message.format(WINDOWS_1252, _quote_names([*self._guessed_names])))
         if self._commented_count:
             notes.append(
                 plural(
@@ -175,7 +175,7 @@ class DomainList:
     def _scan_lines(self) -> _Results:
         heading, names = self._source.heading or (0, ())
         for name in self._requested:
-            if name not in {EVERYTHING, "1"} and folded(name) not in map(folded, names):
+            if name not in {EVERYTHING, "1"} and header_key(name) not in map(header_key, names):
                 raise _unknown_column_error(name, names or self._source.beginning[:1])
         for line, text in self._source.lines:
             if text and not self._roles.take_heading(line, text) and line != heading:
@@ -190,7 +190,7 @@ class DomainList:
                 yield from self._scan_row(row, table, selected, tally)
             indexes = sorted({*(selected or ()), *tally.counts})[:MAX_COLUMNS]
             self.columns += [
-                Column(
+                DomainColumn(
                     _column_label(table, index),
                     taken=selected is None or index in selected,
                     domains=tally.counts[index],
@@ -200,7 +200,7 @@ class DomainList:
             ]
 
     def _scan_row(
-        self, row: Row, table: Table, selected: Collection[int] | None, tally: "_Seen"
+        self, row: Row, table: InputTable, selected: Collection[int] | None, tally: "_Seen"
     ) -> _Results:
         """Yield a row's domains and rejections. `selected` has column indexes, or None for all."""
         (line, cells), layout = row, table.layout
@@ -217,7 +217,7 @@ class DomainList:
         elif is_read and line < header and (is_strict or (selected and layout.is_regular)):
             for domain in self._domains(" ".join(cells)):
                 reason = _("{} stands above the header of the table.").format(domain.unicode)
-                yield line, Finding(domain.name, reason=reason)
+                yield line, DomainCandidate(domain.name, reason=reason)
         elif is_read and not is_strict and self._source.separator and len(cells) != layout.width:
             yield from self._scan_line(line, " ".join(cells), needs_domain=line > header)
         else:
@@ -252,13 +252,15 @@ class DomainList:
                 tally.add(index, self._domains(cell))
             line += cell.count("\n") * step
 
-    def _explain_no_domain(self, cells: Sequence[str], selected: Collection[int]) -> Finding:
+    def _explain_no_domain(
+        self, cells: Sequence[str], selected: Collection[int]
+    ) -> DomainCandidate:
         text = " ".join(cell for index, cell in enumerate(cells) if index in selected).strip()
-        reason = free_text.nothing_in(text).reason if text else None
+        reason = free_text.no_domain_result(text).reason if text else None
         if others := free_text.domains_in(" ".join(cells)):
             elsewhere = _("{} is in another column.").format(others[0].unicode)
             reason = f"{reason or _('The cell is empty.')} {elsewhere}"
-        return Finding("", reason=reason or _("There is no domain on this line."))
+        return DomainCandidate("", reason=reason or _("There is no domain on this line."))
 
     def _scan_line(self, line: int, text: str, *, needs_domain: bool) -> _Results:
         is_rival = None if free_text.is_comment(text) else self._roles.of_line(line, text)
@@ -270,34 +272,39 @@ class DomainList:
         if comment:
             self._commented_count += len(self._domains(comment))
         self._enforce_word_limit(text)
-        if self.text.encoding == WINDOWS and not text.isascii():
+        if self.text.encoding == WINDOWS_1252 and not text.isascii():
             self._record_guessed_names(text)
-        for item in free_text.find(text):
+        for item in free_text.scan_domains(text):
             needs_domain = False
             if len(self._warnings) <= MAX_NAMES:
                 self._warn_if_misread(line, text, item)
             if "\ufffd" in item.word and item.reason and (byte := self.text.wrong_byte(line)):
                 message = _("Byte {} of the file is not {}: save the list as UTF-8.")
-                yield line, Finding("", reason=message.format(number(byte), self.text.encoding))
+                yield (
+                    line,
+                    DomainCandidate("", reason=message.format(number(byte), self.text.encoding)),
+                )
             else:
                 yield line, item
         if needs_domain and any(char.isalnum() for char in text):
-            yield line, free_text.nothing_in(text)
+            yield line, free_text.no_domain_result(text)
 
-    def _warn_if_misread(self, line: int, text: str, item: Finding) -> None:
+    def _warn_if_misread(self, line: int, text: str, item: DomainCandidate) -> None:
         if other := free_text.other_site_in(item):
             warning = _("Check line {}: a link was read as {}, but may lead on to {}.")
             self._warnings.append(warning.format(number(line), item.domain, other))
         elif free_text.may_be_misread(text, item):
             warning = _("Check line {}: “{}” was read as {}.")
-            self._warnings.append(warning.format(number(line), short(text.strip()), item.domain))
+            self._warnings.append(
+                warning.format(number(line), short_excerpt(text.strip()), item.domain)
+            )
 
     def _record_guessed_names(self, text: str) -> None:
         """Record domain-like words with non-ASCII letters or punctuation, which may be garbled."""
         for word in _ASCII_WORD.findall(text):
             is_guessed = not word.isascii() and free_text.may_have_domain(word)
             if is_guessed and len(self._guessed_names) <= MAX_NAMES:
-                self._guessed_names[short(word)] = None
+                self._guessed_names[short_excerpt(word)] = None
 
     def _domains(self, text: str) -> Sequence[DomainName]:
         if not free_text.may_have_domain(text):
@@ -328,7 +335,7 @@ class _Seen:
 
 
 def _select_columns(
-    tables: Sequence[Table], requested: Sequence[str]
+    tables: Sequence[InputTable], requested: Sequence[str]
 ) -> Sequence[Collection[int] | None]:
     """Return the column indexes to read in each table, None for all. Raises: UnknownColumn."""
     if EVERYTHING in requested:
@@ -351,16 +358,16 @@ def _rejections_in_other_cells(row: Row, selected: Collection[int]) -> _Results:
     """Yield invalid domains in unselected cells: without a header, they may be mistyped entries."""
     line, cells = row
     others = " ".join(cell for index, cell in enumerate(cells) if index not in selected)
-    return ((line, item) for item in free_text.find(others) if item.reason)
+    return ((line, item) for item in free_text.scan_domains(others) if item.reason)
 
 
-def _column_label(table: Table, index: int) -> str:
+def _column_label(table: InputTable, index: int) -> str:
     name = table.layout.name_of(index)
     return f"{table.sheet}!{name}" if table.sheet else name
 
 
 def _unknown_column_error(name: str, names: Iterable[str]) -> UnknownColumn:
-    headers = ", ".join(short(header.strip()) for header in islice(names, MAX_NAMES))
+    headers = ", ".join(short_excerpt(header.strip()) for header in islice(names, MAX_NAMES))
     return UnknownColumn(f"no column {name!r}; the first line has: {headers or 'no names'}")
 
 

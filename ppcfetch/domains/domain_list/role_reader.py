@@ -13,7 +13,7 @@ import re
 from collections.abc import Mapping, Sequence
 from itertools import dropwhile
 
-from ppcfetch.domains.domain_list.free_text import may_have_domain, short, words
+from ppcfetch.domains.domain_list.free_text import may_have_domain, short_excerpt, words
 from ppcfetch.domains.domain_list.roles import (
     is_unqualified,
     mentions_client,
@@ -24,9 +24,15 @@ from ppcfetch.domains.domain_list.roles import (
     says_rival,
     says_yes,
 )
-from ppcfetch.domains.domain_list.sections import Section
-from ppcfetch.domains.domain_list.sources import Table
-from ppcfetch.domains.domain_list.table import HEADERS, MAX_HEADER_WORDS, MAX_JUDGED, Layout, folded
+from ppcfetch.domains.domain_list.sections import RoleSection
+from ppcfetch.domains.domain_list.sources import InputTable
+from ppcfetch.domains.domain_list.table import (
+    DOMAIN_HEADERS,
+    MAX_CELL_CHARS,
+    MAX_HEADER_WORDS,
+    Layout,
+    header_key,
+)
 from ppcfetch.words import _, number
 
 _MAX_WARNINGS = 8
@@ -44,7 +50,7 @@ class RoleReader:
 
     def __init__(self) -> None:
         self._warnings: dict[str, str] = {}
-        self._section: Section | None = None
+        self._section: RoleSection | None = None
         self._ended_section: int | None = None
         """The first line of a section of rivals that has just ended."""
         self._last_line, self._spacing = 0, 1
@@ -55,7 +61,7 @@ class RoleReader:
         """The warnings to show to the user."""
         return [*self._warnings.values()]
 
-    def begin_table(self, table: Table, *, is_read: bool) -> None:
+    def begin_table(self, table: InputTable, *, is_read: bool) -> None:
         """Start a new table, taking its default role from the sheet name or header.
 
         `is_read` is False if none of the table's columns is being imported.
@@ -87,14 +93,14 @@ class RoleReader:
         role, section = role_of_label(text), self._section
         if role is None:
             self._warn_if_role_ignored(_line_name(line), text)
-            is_header = section and not section.last_text and folded(text) in HEADERS
+            is_header = section and not section.last_text and header_key(text) in DOMAIN_HEADERS
             is_form = text.rstrip().endswith(":") or text.strip() in _EMPTY_FIELD_VALUES
             if is_form or (any(map(str.isalpha, text)) and not is_header):
                 self._end_rival_section()
         elif is_title:
             self._title_role = role
         else:
-            self._begin_section(Section(role, folded(text), line, line))
+            self._begin_section(RoleSection(role, header_key(text), line, line))
         return role is not None
 
     def of_line(self, line: int, text: str) -> bool | None:
@@ -102,9 +108,9 @@ class RoleReader:
         if not may_have_domain(text):
             return None
         role, is_leading = self._inline_role(line, text)
-        text = text[:MAX_JUDGED]
+        text = text[:MAX_CELL_CHARS]
         if role is not None and is_leading:
-            self._begin_section(Section(role, "", line, line, is_sentence=True, last_text=text))
+            self._begin_section(RoleSection(role, "", line, line, is_sentence=True, last_text=text))
             return role
         if self._section and role is None and not self._section.reaches(line, text):
             self._end_rival_section()
@@ -128,7 +134,7 @@ class RoleReader:
             return roles.pop()
         if text := role_text or " ".join(flags.values()).strip():
             message = _("Check line {}: “{}” is neither client nor rival.")
-            self._warn(text, message.format(number(line), short(text)))
+            self._warn(text, message.format(number(line), short_excerpt(text)))
         # If the table only flags rivals, a row without a flag is a client.
         elif {*layout.marks.values()} == {True}:
             return False
@@ -156,7 +162,7 @@ class RoleReader:
     def _is_under_rivals(self) -> bool:
         return bool(self._section.is_rival if self._section else self._title_role)
 
-    def _begin_section(self, section: Section) -> None:
+    def _begin_section(self, section: RoleSection) -> None:
         prior = self._section
         # If "Competitors" is repeated for each client, the line before it is probably a client.
         if prior and prior.is_rival and prior.last_text and prior.heading == section.heading != "":
@@ -188,7 +194,7 @@ class RoleReader:
 
     def _inline_role(self, line: int, text: str) -> tuple[bool | None, bool]:
         """Return the role given by a line's other words, and whether they precede its domains."""
-        tokens = words(_COLON.sub(" ", text[:MAX_JUDGED]))
+        tokens = words(_COLON.sub(" ", text[:MAX_CELL_CHARS]))
         indexes = [index for index, token in enumerate(tokens) if may_have_domain(token)]
         if not 0 < len(indexes) < len(tokens):
             return None, False
@@ -208,7 +214,7 @@ class RoleReader:
 
     def _warn_if_role_ignored(self, where: str, text: str) -> None:
         if mentions_rival(text) or (self._is_under_rivals and says_rival(text) is False):
-            self._warn(text, _UNCLEAR_ROLE.format(where, short(text.strip(" ,;"))))
+            self._warn(text, _UNCLEAR_ROLE.format(where, short_excerpt(text.strip(" ,;"))))
 
     def _warn(self, key: str, message: str) -> None:
         """Record at most one warning per key; beyond the limit, add a single summary."""

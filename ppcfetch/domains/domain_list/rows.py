@@ -9,7 +9,7 @@ from ppcfetch.words import _
 SEPARATORS = {"\t": _("tabs"), ";": _("semicolons"), ",": _("commas"), "|": _("vertical bars")}
 MAX_CELL_LINES = 100
 """A quote that is not closed within this many lines counts as an ordinary character."""
-MAX_IN_VAIN = 10_000
+MAX_BACKTRACKED_LINES = 10_000
 """After backtracking over this many lines in total, stop looking ahead for closing quotes."""
 
 Line = tuple[int, str]
@@ -52,7 +52,7 @@ class _Lines:
 
         def record() -> Iterator[str]:
             yield text + "\n"
-            limit = MAX_CELL_LINES if self._backtracked < MAX_IN_VAIN else 0
+            limit = MAX_CELL_LINES if self._backtracked < MAX_BACKTRACKED_LINES else 0
             while len(lookahead) < limit and (line := next(self, None)):
                 lookahead.append(line)
                 yield line[1] + "\n"

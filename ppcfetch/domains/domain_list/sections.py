@@ -22,7 +22,7 @@ _CONTINUED = re.compile(r"(?:[,;&]|\b(?:and|und|et))\s*$")
 
 
 @dataclass(slots=True)
-class Section:
+class RoleSection:
     """The lines under a heading or label that names a role."""
 
     is_rival: bool

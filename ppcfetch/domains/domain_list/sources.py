@@ -11,9 +11,9 @@ from dataclasses import dataclass, replace
 from itertools import chain
 
 from ppcfetch.domains.domain_list import documents
-from ppcfetch.domains.domain_list.free_text import short
+from ppcfetch.domains.domain_list.free_text import short_excerpt
 from ppcfetch.domains.domain_list.rows import SEPARATORS, Line, Row, csv_rows
-from ppcfetch.domains.domain_list.table import Layout, find_layout, folded
+from ppcfetch.domains.domain_list.table import Layout, find_layout, header_key
 from ppcfetch.domains.domain_list.workbook import is_workbook, read_sheets
 from ppcfetch.domains.list_text import TextLines
 from ppcfetch.words import _
@@ -33,7 +33,7 @@ _JSON_START_PATTERN = re.compile(r'\s*(?:\[\s*)?(?:\{\s*)?(?<=[\[{\s])(?:"|\Z)')
 
 
 @dataclass(frozen=True, slots=True)
-class Table:
+class InputTable:
     """A table's rows, and the layout inferred from its first rows."""
 
     rows: Iterable[Row]
@@ -45,13 +45,13 @@ class Table:
 
 
 @dataclass(frozen=True, slots=True)
-class Source:
+class FileContents:
     """A file's contents: tables, the likeliest domain list first, or else lines of free text."""
 
     kind: str | None = None
     """The format's name for users, such as "a workbook"; None for plain text or CSV."""
     beginning: Sequence[str] = ()
-    tables: Sequence[Table] = ()
+    tables: Sequence[InputTable] = ()
     separator: str | None = None
     lines: Iterable[Line] = ()
     heading: Row | None = None
@@ -60,7 +60,7 @@ class Source:
     """Names of an e-mail's files, which are not read."""
 
 
-def open_source(text: TextLines, wanted: Collection[str]) -> Source:
+def open_source(text: TextLines, wanted: Collection[str]) -> FileContents:
     """Detect a file's format, reading only as much as necessary. Raises: NotText."""
     beginning = text.peek()
     if is_workbook(beginning):
@@ -68,14 +68,14 @@ def open_source(text: TextLines, wanted: Collection[str]) -> Source:
     if documents.is_mail(beginning):
         body, attached = documents.read_mail(text.read(MAX_FILE))
         source = _open_text(enumerate(body.splitlines(), 1), wanted, _("the text of an e-mail"))
-        return replace(source, attachments=[*map(short, attached)])
+        return replace(source, attachments=[*map(short_excerpt, attached)])
     if documents.is_html(beginning):
         lines = documents.html_text(text.read(MAX_FILE)).splitlines()
         return _open_text(enumerate(lines, 1), wanted, _("a web page"))
     return _open_text(enumerate(text, 1), wanted)
 
 
-def _open_workbook(content: bytes, wanted: Collection[str]) -> Source:
+def _open_workbook(content: bytes, wanted: Collection[str]) -> FileContents:
     sheets, ranked = read_sheets(content), []
     for sheet in sheets:
         sample, size = [], 0
@@ -90,38 +90,44 @@ def _open_workbook(content: bytes, wanted: Collection[str]) -> Source:
         is_cover = layout.listed <= 1
         length = 0 if layout.is_named else -layout.listed
         rank = (not layout.has_domains, sheet.is_hidden, is_cover, not layout.is_named, length)
-        name = short(sheet.name)
-        ranked.append((rank, Table(sheet.rows, layout, name if sheets[1:] else "", name)))
+        name = short_excerpt(sheet.name)
+        ranked.append((rank, InputTable(sheet.rows, layout, name if sheets[1:] else "", name)))
     beginning = [
         " ".join(cells) for first in sheets[:1] for _line, cells in first.rows[:SHOWN_LINES]
     ]
     tables = [table for _rank, table in sorted(ranked, key=lambda pair: pair[0])]
-    return Source(_("a workbook"), beginning, tables)
+    return FileContents(_("a workbook"), beginning, tables)
 
 
-def _open_text(stream: Iterator[Line], wanted: Collection[str], kind: str | None = None) -> Source:
+def _open_text(
+    stream: Iterator[Line], wanted: Collection[str], kind: str | None = None
+) -> FileContents:
     head = _take_lines(stream, SAMPLE_LINES, SAMPLE_SIZE)
     if not head:
-        return Source(kind)
+        return FileContents(kind)
     beginning = [text for _line, text in head if text.strip()][:SHOWN_LINES]
     if _JSON_START_PATTERN.match(head[0][1].strip()[:100]):
         is_jsonl = documents.json_object(head[0][1]) is not None
         document = head if is_jsonl else head + _take_lines(stream, MAX_FILE, MAX_FILE)
         records = documents.json_records("\n".join(text for _line, text in document))
         if not records and not is_jsonl:
-            return Source(kind, beginning, lines=chain(document, stream))
+            return FileContents(kind, beginning, lines=chain(document, stream))
         sample = (records or head)[:SAMPLE_LINES]
         layout = find_layout([*documents.json_rows(sample, sample)], wanted)
         rows = documents.json_rows(chain(records or head, stream), sample)
-        return Source("JSON", beginning, [Table(rows, layout)])
+        return FileContents("JSON", beginning, [InputTable(rows, layout)])
     declared = _EXCEL_SEP_PATTERN.fullmatch(head[0][1])
     head = head[1:] if declared else head
     separator, layout = _detect_separator(head, [declared[1]] if declared else SEPARATORS, wanted)
     lines = chain(head, stream)
     if layout.width > 1 and (layout.is_named or layout.is_regular or wanted):
-        return Source(kind, beginning, [Table(csv_rows(lines, separator), layout)], separator)
+        return FileContents(
+            kind, beginning, [InputTable(csv_rows(lines, separator), layout)], separator
+        )
     has_heading = len(layout.names) == 1 and (layout.is_named or _has_column(layout, wanted))
-    return Source(kind, beginning, lines=lines, heading=layout.header if has_heading else None)
+    return FileContents(
+        kind, beginning, lines=lines, heading=layout.header if has_heading else None
+    )
 
 
 def _take_lines(lines: Iterator[Line], count: int, size: int) -> list[Line]:
@@ -160,4 +166,4 @@ def _detect_separator(
 
 
 def _has_column(layout: Layout, wanted: Collection[str]) -> bool:
-    return bool({*map(folded, wanted)} & {*map(folded, layout.names)} - {""})
+    return bool({*map(header_key, wanted)} & {*map(header_key, layout.names)} - {""})

@@ -11,11 +11,17 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache, cached_property
 
-from ppcfetch.domains.domain_list.free_text import PLATFORMS, find, is_comment, short, words
+from ppcfetch.domains.domain_list.free_text import (
+    PROFILE_SITES,
+    is_comment,
+    scan_domains,
+    short_excerpt,
+    words,
+)
 from ppcfetch.domains.domain_list.roles import role_of_label, says_rival, says_yes
 from ppcfetch.domains.domain_list.rows import Row
 
-HEADERS = (
+DOMAIN_HEADERS = (
     *("domain", "domains", "domain name", "root domain", "website", "websites", "web site"),
     *("website url", "url", "urls", "host", "hostname", "site", "homepage", "webseite"),
     *("sites", "web", "www", "link", "internet", "domaine", "dominio", "domínio", "domein"),
@@ -24,7 +30,7 @@ HEADERS = (
 """Header names that indicate a column of domains, the best first."""
 MAX_TITLE_ROWS = 50
 MAX_HEADER_WORDS = 4
-MAX_JUDGED = 500
+MAX_CELL_CHARS = 500
 """How many characters of a cell are inspected."""
 REGULAR = 0.8
 """The fraction of rows that must have equal width for text without a known header to be a table."""
@@ -76,8 +82,10 @@ class Layout:
 
     def name_of(self, place: int) -> str:
         """Return what a column is called: its header if that is unique, or else its number."""
-        names = [short(" ".join(name.split())) for name in self.names]
-        is_unique = place < len(names) and [*map(folded, names)].count(folded(names[place])) == 1
+        names = [short_excerpt(" ".join(name.split())) for name in self.names]
+        is_unique = (
+            place < len(names) and [*map(header_key, names)].count(header_key(names[place])) == 1
+        )
         is_word = is_unique and any(char.isalpha() for char in names[place])
         return names[place] if is_word else str(place + 1)
 
@@ -101,7 +109,10 @@ class Layout:
         if re.fullmatch("[1-9][0-9]{0,2}", name):
             return int(name) - 1
         for index, header in enumerate(self.names):
-            if folded(name) in {folded(header), folded(short(" ".join(header.split())))}:
+            if header_key(name) in {
+                header_key(header),
+                header_key(short_excerpt(" ".join(header.split()))),
+            }:
                 return index
         return None
 
@@ -117,9 +128,9 @@ class _DomainCell:
     """Whether there are no other words."""
 
 
-def folded(name: str) -> str:
+def header_key(name: str) -> str:
     """Normalise a column name for comparison: "Website_URL:" becomes "website url"."""
-    return " ".join(re.findall(r"[^\W_]+", name[:MAX_JUDGED].casefold()))
+    return " ".join(re.findall(r"[^\W_]+", name[:MAX_CELL_CHARS].casefold()))
 
 
 def find_layout(rows: Sequence[Row], wanted: Collection[str] = ()) -> Layout:
@@ -129,7 +140,7 @@ def find_layout(rows: Sequence[Row], wanted: Collection[str] = ()) -> Layout:
         {col: cell for col, text in enumerate(cells) if (cell := parse_cell(text))}
         for _line, cells in rows
     ]
-    header_index = _find_header(rows, domain_cells, {*map(folded, wanted)} - {""})
+    header_index = _find_header(rows, domain_cells, {*map(header_key, wanted)} - {""})
     header = None if header_index is None else rows[header_index]
     body = [
         (cells, domains)
@@ -170,9 +181,9 @@ def _find_role_column(names: Sequence[str], columns: Mapping[int, Sequence[str]]
     must be just a role label, because a company may be called Rival Sports.
     """
     hits = {col: sum(says_rival(text) is not None for text in columns[col]) for col in columns}
-    role_cols = [col for col, name in enumerate(names) if folded(name) in _ROLE_HEADERS]
+    role_cols = [col for col, name in enumerate(names) if header_key(name) in _ROLE_HEADERS]
     type_cols = [
-        col for col, name in enumerate(names) if _CATEGORY_HEADERS & {*folded(name).split()}
+        col for col, name in enumerate(names) if _CATEGORY_HEADERS & {*header_key(name).split()}
     ]
     candidates = [col for col in role_cols if hits.get(col)]
     candidates += [
@@ -197,8 +208,8 @@ def _find_yes_no_columns(
 
 
 def _parse_cell(text: str) -> _DomainCell | None:
-    text = text[:MAX_JUDGED]
-    matches = [match for match in find(text) if match.domain]
+    text = text[:MAX_CELL_CHARS]
+    matches = [match for match in scan_domains(text) if match.domain]
     if not matches:
         return None
     page = matches[0].word if _PATH_PATTERN.search(matches[0].word) else None
@@ -207,16 +218,20 @@ def _parse_cell(text: str) -> _DomainCell | None:
 
 def _header_rank(name: str) -> float | None:
     """Rank a header as the name of a domain column: 0 is best, and None means no match."""
-    if folded(name) in HEADERS:
-        return HEADERS.index(folded(name))
-    parts = folded(re.sub("(?<=[a-z])(?=[A-Z])", " ", name)).split()
-    ranks = [HEADERS.index(part) for part in parts if part in HEADERS]
+    if header_key(name) in DOMAIN_HEADERS:
+        return DOMAIN_HEADERS.index(header_key(name))
+    parts = header_key(re.sub("(?<=[a-z])(?=[A-Z])", " ", name)).split()
+    ranks = [DOMAIN_HEADERS.index(part) for part in parts if part in DOMAIN_HEADERS]
     if not ranks or len(parts) > MAX_HEADER_WORDS or _NOT_IN_HEADER.intersection(parts):
         return None
-    if any(find(name[:MAX_JUDGED])):
+    if any(scan_domains(name[:MAX_CELL_CHARS])):
         return None
-    url_rank = HEADERS.index("url")  # "Company Website" ranks between "Website" and "URL"
-    return url_rank - 1 / (min(ranks) + 2) if min(ranks) < url_rank else len(HEADERS) + min(ranks)
+    url_rank = DOMAIN_HEADERS.index("url")  # "Company Website" ranks between "Website" and "URL"
+    return (
+        url_rank - 1 / (min(ranks) + 2)
+        if min(ranks) < url_rank
+        else len(DOMAIN_HEADERS) + min(ranks)
+    )
 
 
 def _find_header(
@@ -237,16 +252,16 @@ def _find_header(
             continue
         url_cols = [col for col, cell in enumerate(cells) if _header_rank(cell) is not None]
         if after_data:  # a client called Web Works must not turn the rows above into titles
-            url_cols = [col for col in url_cols if folded(cells[col]) in HEADERS]
+            url_cols = [col for col in url_cols if header_key(cells[col]) in DOMAIN_HEADERS]
         heads_domains = any(last_row.get(col, -1) > row for col in url_cols)
-        is_wanted = any(folded(cell) in wanted and not cell.isdecimal() for cell in cells)
+        is_wanted = any(header_key(cell) in wanted and not cell.isdecimal() for cell in cells)
         filled = sum(bool(cell.strip()) for cell in cells)
         if (
             is_wanted
             or heads_domains
             or (not after_data and not domain_cells[row] and (url_cols or filled > 1))
         ):
-            is_exact = any(folded(cells[col]) in HEADERS for col in url_cols)
+            is_exact = any(header_key(cells[col]) in DOMAIN_HEADERS for col in url_cols)
             candidates.append((is_wanted, heads_domains and filled > 1, filled, is_exact, -row))
     return -max(candidates)[-1] if candidates else None
 
@@ -258,7 +273,7 @@ def _choose_domain_columns(
 
     Use the single column with the best header, or else all columns that are mostly domains.
     """
-    if _AD_EXPORT_HEADERS.issubset(header := [*map(folded, names)]):
+    if _AD_EXPORT_HEADERS.issubset(header := [*map(header_key, names)]):
         return {header.index("domain")}, True
     columns: dict[int, list[_DomainCell]] = {}
     filled: Counter[int] = Counter()
@@ -277,18 +292,18 @@ def _choose_domain_columns(
         return {
             min(named, key=lambda col: (2 * len(columns[col]) < top_count, ranks[col], col))
         }, True
-    exact = [col for col in ranks if folded(names[col]) in HEADERS]
+    exact = [col for col in ranks if header_key(names[col]) in DOMAIN_HEADERS]
     if exact and not mostly_domains:
         return {min(exact, key=ranks.__getitem__)}, True
     person_cols = {
-        col for col, name in enumerate(names) if _PERSON_HEADERS & {*folded(name).split()}
+        col for col, name in enumerate(names) if _PERSON_HEADERS & {*header_key(name).split()}
     }
     return mostly_domains - person_cols or mostly_domains or sites, False
 
 
 def _are_profiles(cells: Sequence[_DomainCell]) -> bool:
     """Return whether a column links to company profiles on a third-party site like LinkedIn."""
-    if 2 * sum(bool(cell.page) and cell.domain in PLATFORMS for cell in cells) > len(cells):
+    if 2 * sum(bool(cell.page) and cell.domain in PROFILE_SITES for cell in cells) > len(cells):
         return True
     pages = {cell.page for cell in cells}
     return len({cell.domain for cell in cells}) == 1 and None not in pages and len(pages) > 1

@@ -20,7 +20,7 @@ import structlog
 from ppcfetch.domains.domain_list import workbook_process
 from ppcfetch.domains.domain_list.free_text import may_have_domain
 from ppcfetch.domains.domain_list.rows import Row
-from ppcfetch.domains.domain_list.table import HEADERS, folded
+from ppcfetch.domains.domain_list.table import DOMAIN_HEADERS, header_key
 from ppcfetch.domains.list_text import UNPACK_FIRST, NotText
 from ppcfetch.words import _, number
 
@@ -29,7 +29,7 @@ MAX_ROWS = 250_000
 MAX_SHEETS = 100
 MAX_UNPACKED = 128 << 20
 MAX_MEMORY = 768 << 20
-SECONDS = 30
+PARSE_TIMEOUT_SECONDS = 30
 WAIT_SECONDS = 5
 """How long to wait for another workbook to finish. It is short, as waiting blocks a web thread."""
 
@@ -77,11 +77,11 @@ def read_sheets(content: bytes) -> Sequence[Sheet]:
             [sys.executable, "-P", workbook_process.__file__, *limits],
             input=content,
             capture_output=True,
-            timeout=SECONDS,
+            timeout=PARSE_TIMEOUT_SECONDS,
             check=False,
         )
     except subprocess.TimeoutExpired:
-        raise _too_large(_("{} seconds to read it").format(SECONDS)) from None
+        raise _too_large(_("{} seconds to read it").format(PARSE_TIMEOUT_SECONDS)) from None
     finally:
         _PARSER_LOCK.release()
     if result.returncode:
@@ -107,7 +107,9 @@ def _build_sheet(
     text_counts = Counter(cells[line][column] for line, column, _link in links)
     for line, column, link in links:
         text = cells[line][column]
-        is_header = line == rows[0][0] and text_counts[text] == 1 and folded(text) in HEADERS
+        is_header = (
+            line == rows[0][0] and text_counts[text] == 1 and header_key(text) in DOMAIN_HEADERS
+        )
         if not is_header and not may_have_domain(text):
             cells[line][column] = link
     return Sheet(name, is_hidden, rows)

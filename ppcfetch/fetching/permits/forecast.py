@@ -1,9 +1,9 @@
 """Estimate when a job may send its rate-limited requests, for progress displays and operators.
 
-Every request to Google's ad archive needs a permit, and a `Claim` is a job's request for one. The
-forecast simulates the scheduling rule (see `rule`) on the permit queue, assuming that no new jobs
-arrive. Look-ups, which users wait for, go before background work. Users take turns, and so do each
-user's requesters, such as their lists and their schedule.
+Every request to Google's ad archive needs a permit, and a `PermitRequest` is a job's request for
+one. The forecast simulates the scheduling rule (see `rule`) on the permit queue, assuming that no
+new jobs arrive. Look-ups, which users wait for, go before background work. Users take turns, and so
+do each user's requesters, such as their lists and their schedule.
 """
 
 from collections import Counter
@@ -17,22 +17,22 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.archive.pace import Lane, Plan, read_pace, read_plan
-from ppcfetch.fetching.permits.line import Line, claims_of, read_line
+from ppcfetch.archive.pace import Lane, PaceLimits, read_pace, read_pace_limits
+from ppcfetch.fetching.permits.line import PermitQueue, permit_requests, read_permit_queue
 from ppcfetch.fetching.permits.rule import (
     BACKGROUND_EVERY,
     OPERATOR,
-    Claim,
-    Turns,
+    PermitRequest,
+    PermitTurns,
     Urgency,
     person_of,
 )
 from ppcfetch.pool import Pool
 
 ADS_PER_PAGE = 100
-SLOW = 10.0
+MAX_FORECAST_RATE = 10.0
 """Above this many requests a second, threads and response times decide how long a job takes."""
-EFFORT = 3000
+MAX_SIMULATION_COST = 3000
 """The simulation stops after about this many comparisons, and a formula estimates the remainder."""
 MAX_COUNTED = 20_000
 """At most this many waiting jobs are counted for each requester."""
@@ -115,7 +115,7 @@ class _Work:
     `left` counts the requests to go, and `pages` those done. Unless `is_known`, `left` is a guess.
     """
 
-    claims: Sequence[Claim]
+    claims: Sequence[PermitRequest]
     left: int
     pages: int = 0
     jobs: int = 1
@@ -124,14 +124,16 @@ class _Work:
 
 def read_forecast(connection: Connection, job_id: int) -> Forecast | None:
     """Return an active job's forecast; None if the rate limit is not what the job waits for."""
-    plan = read_plan(connection)
+    plan = read_pace_limits(connection)
     if plan is None or not (rate := plan.rates.get(Lane.SEARCHES)):
         return None
-    queue = read_line(connection, plan, [job_id, *connection.scalars(_SELECT_ADMITTED_JOBS)])
+    queue = read_permit_queue(
+        connection, plan, [job_id, *connection.scalars(_SELECT_ADMITTED_JOBS)]
+    )
     if not any(claim.job == job_id for claim in queue.claims):
         return None
     job = queue.jobs[job_id]
-    if (plan.is_billed or rate * len(plan.egresses) > SLOW) and not job.needs_permit:
+    if (plan.is_billed or rate * len(plan.egresses) > MAX_FORECAST_RATE) and not job.needs_permit:
         return None
     pace = read_pace(connection, pool=Pool(job.pool))
     if pace.outage:
@@ -162,10 +164,10 @@ def read_forecast(connection: Connection, job_id: int) -> Forecast | None:
 
 def read_upcoming(connection: Connection, count: int = 10) -> Sequence[Upcoming]:
     """Return the next requests in their order; none while no job waits for the rate limit."""
-    plan = read_plan(connection)
+    plan = read_pace_limits(connection)
     if plan is None or not (rate := plan.rates.get(Lane.SEARCHES)):
         return []
-    queue = read_line(connection, plan, connection.scalars(_SELECT_ADMITTED_JOBS).all())
+    queue = read_permit_queue(connection, plan, connection.scalars(_SELECT_ADMITTED_JOBS).all())
     if not any(job.needs_permit for job in queue.jobs.values()):
         return []
     simulation = _Simulation(
@@ -181,7 +183,9 @@ def read_upcoming(connection: Connection, count: int = 10) -> Sequence[Upcoming]
     ]
 
 
-def _front_work(connection: Connection, queue: Line, plan: Plan) -> tuple[dict[int, _Work], float]:
+def _front_work(
+    connection: Connection, queue: PermitQueue, plan: PaceLimits
+) -> tuple[dict[int, _Work], float]:
     """Return the work of the queue's jobs by job ID, and the average pages of recent checks."""
     fetches = {
         row.job_id: row for row in connection.execute(_READ_SIZES, {"ids": list(queue.jobs)})
@@ -205,7 +209,9 @@ def _front_work(connection: Connection, queue: Line, plan: Plan) -> tuple[dict[i
     return work, average_pages
 
 
-def _all_work(connection: Connection, queue: Line, plan: Plan, job: Row[Any]) -> dict[int, _Work]:
+def _all_work(
+    connection: Connection, queue: PermitQueue, plan: PaceLimits, job: Row[Any]
+) -> dict[int, _Work]:
     """Return all waiting work by job ID. Groups of jobs further back get negative IDs."""
     work, average = _front_work(connection, queue, plan)
     parameters = {
@@ -220,7 +226,7 @@ def _all_work(connection: Connection, queue: Line, plan: Plan, job: Row[Any]) ->
         for job_count, turn in ((row.ahead, ahead_turn), (row.behind, _LAST_TURN)):
             if job_count:
                 group_id, person = -len(work), person_of(row.requester)
-                claim = Claim(group_id, person, row.requester, Urgency.BACKGROUND, turn)
+                claim = PermitRequest(group_id, person, row.requester, Urgency.BACKGROUND, turn)
                 work[group_id] = _Work([claim], max(round(job_count * average), 1), jobs=job_count)
     return work
 
@@ -241,13 +247,15 @@ def _estimate_requests(fetch: Row[Any]) -> int | None:
 class _Simulation:
     """Grants permits on a copy of the queue, one every `interval` seconds."""
 
-    def __init__(self, work: Mapping[int, _Work], queue: Line, plan: Plan, interval: float) -> None:
+    def __init__(
+        self, work: Mapping[int, _Work], queue: PermitQueue, plan: PaceLimits, interval: float
+    ) -> None:
         self.work = {job_id: replace(item) for job_id, item in work.items()}
         self._turns = deepcopy(queue.turns)
         self._queue, self._plan, self._interval = queue, plan, interval
         self._granted = 0
 
-    def step(self) -> tuple[Claim, Urgency]:
+    def step(self) -> tuple[PermitRequest, Urgency]:
         """Grant one permit; return the request that got it, and that request's urgency."""
         now = self._queue.now + self._granted * self._interval
         claim = self._turns.next(
@@ -259,7 +267,7 @@ class _Simulation:
         if not item.left:
             del self.work[claim.job]
         elif _is_urgent(claim) or claim.first_check_pages is not None:
-            item.claims = claims_of(self._queue.jobs[claim.job], self._plan, item.pages)
+            item.claims = permit_requests(self._queue.jobs[claim.job], self._plan, item.pages)
         return claim, urgency
 
     def until(self, job: int) -> tuple[int, bool]:
@@ -273,7 +281,7 @@ class _Simulation:
                 for item in self.work.values()
                 if _is_urgent(item.claims[0])
             )
-            if urgent and self._granted * len(self.work) < EFFORT:
+            if urgent and self._granted * len(self.work) < MAX_SIMULATION_COST:
                 self.step()
             elif _is_urgent(self.work[job].claims[0]):
                 return self._granted + urgent + urgent // (BACKGROUND_EVERY - 1), False
@@ -283,13 +291,15 @@ class _Simulation:
         return self._granted, False
 
 
-def _count_background_permits(job: int, work: Mapping[int, _Work], turns: Turns, plan: Plan) -> int:
+def _count_background_permits(
+    job: int, work: Mapping[int, _Work], turns: PermitTurns, plan: PaceLimits
+) -> int:
     """Return how many permits all background work uses until the given background job is done."""
     target, [job_claim] = work[job], work[job].claims
     # The jobs of one requester alternate in rounds of `bulk_pages` pages.
     rounds = ceil((target.pages % plan.bulk_pages + target.left) / plan.bulk_pages)
     needed = target.left
-    # A domain's first check lets some later first checks overtake it; see `Claim.may_pass`.
+    # A domain's first check lets some later first checks overtake it; see `PermitRequest.may_pass`.
     giving_way = [peer.claims[0] for peer in work.values() if peer.pages + peer.left > 1]
     overtaken = [
         claim.turn for claim in giving_way if target.left == 1 and job_claim.may_pass(claim)
@@ -335,5 +345,5 @@ def _round_robin_total(
     )
 
 
-def _is_urgent(claim: Claim) -> bool:
+def _is_urgent(claim: PermitRequest) -> bool:
     return claim.urgency is not Urgency.BACKGROUND

@@ -17,13 +17,19 @@ from itertools import islice
 from sqlalchemy import Engine
 
 from ppcfetch.archive.egress import Permit
-from ppcfetch.archive.pace import Plan
-from ppcfetch.archive.rate_limit.polite import WITHOUT_DATABASE
-from ppcfetch.archive.rate_limit.shared import Free, RedisRateLimiter
+from ppcfetch.archive.pace import PaceLimits
+from ppcfetch.archive.rate_limit.polite import DATABASE_DOWN_DELAY
+from ppcfetch.archive.rate_limit.shared import FreePermits, RedisRateLimiter
 from ppcfetch.errors import DatabaseUnavailable, NoPermit
-from ppcfetch.fetching.permits.line import Line, anybody_waits, call, note_permit, read_line
-from ppcfetch.fetching.permits.rule import OPERATOR, Claim, Urgency
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.fetching.permits.line import (
+    PermitQueue,
+    anybody_waits,
+    read_permit_queue,
+    record_permit,
+    wake_waiting_jobs,
+)
+from ppcfetch.fetching.permits.rule import OPERATOR, PermitRequest, Urgency
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job
 from ppcfetch.queue.ports import Publisher
@@ -31,21 +37,21 @@ from ppcfetch.queue.ports import Publisher
 Acquire = Callable[[Pool], Permit | timedelta]
 """The rate limiter's `acquire` method, which also applies blocks and the daily budget."""
 
-SOON = timedelta(seconds=0.1)
+POLL_DELAY_AFTER_WAKE = timedelta(seconds=0.1)
 """A woken job has usually taken its permit within this time."""
-LONGEST_PAUSE = timedelta(seconds=5)
+MAX_POLL_DELAY = timedelta(seconds=5)
 """The queue is polled at least this often, since a cooldown can be lifted or a pool can resume."""
-AT_ONCE = 32
+WAKE_BATCH_SIZE = 32
 """The most jobs woken per poll. While this many permits are free, no job has to wait."""
 
-_VERIFICATION = Claim(0, OPERATOR, "verification", Urgency.BACKGROUND)
+_VERIFICATION = PermitRequest(0, OPERATOR, "verification", Urgency.BACKGROUND)
 """The permit request for probes of the archive, which have no job (see `archive.verify`)."""
 
 
 class Gate:
     """Grants permits from the token buckets in Redis. The threads of a process can share it."""
 
-    def __init__(self, database: Engine, buckets: RedisRateLimiter, plan: Plan) -> None:
+    def __init__(self, database: Engine, buckets: RedisRateLimiter, plan: PaceLimits) -> None:
         self._database = database
         self.buckets = buckets
         self._limits = plan
@@ -56,7 +62,7 @@ class Gate:
         Raises: NoPermit if the job has to wait in the permit queue.
         """
         try:
-            with translated():
+            with translate_db_errors():
                 # Billed searches always use the queue, which applies the provider's quota.
                 uses_queue = self._limits.is_billed or anybody_waits(self._database)
                 if uses_queue and (free := self.buckets.free()):
@@ -64,9 +70,9 @@ class Gate:
                         raise NoPermit
                     return self._acquire_in_turn(self._read_queue([job.id]), job.id, free, acquire)
         except DatabaseUnavailable:
-            return WITHOUT_DATABASE
+            return DATABASE_DOWN_DELAY
         if self._limits.is_billed:
-            return WITHOUT_DATABASE  # Only Redis can enforce the provider's hourly limit.
+            return DATABASE_DOWN_DELAY  # Only Redis can enforce the provider's hourly limit.
         # The queue is empty, or no job can be woken because Redis is unavailable.
         permit = acquire(job.pool)
         if isinstance(permit, Permit) or self.buckets.free() is None:
@@ -77,45 +83,45 @@ class Gate:
         """Return a permit for a probe of the archive, in the operator's turn, or a retry delay."""
         if (free := self.buckets.free()) is None:
             return acquire(Pool.BULK)
-        with translated():
+        with translate_db_errors():
             queue = self._read_queue()
         queue = replace(queue, claims=[*queue.claims, _VERIFICATION])
         try:
             return self._acquire_in_turn(queue, _VERIFICATION.job, free, acquire)
         except NoPermit:
-            return max(free[next(queue.order())[1]].wait, SOON)
+            return max(free[next(queue.order())[1]].wait, POLL_DELAY_AFTER_WAKE)
 
     def call_next(self, publisher: Publisher) -> timedelta | None:
         """Wake the jobs for which permits are free, and return the delay until the next poll.
 
         Return None if the queue is empty. Raises: DatabaseUnavailable, StreamUnavailable.
         """
-        with translated():
+        with translate_db_errors():
             if not anybody_waits(self._database):
                 return None
             if (free := self.buckets.free()) is None:
-                return LONGEST_PAUSE
+                return MAX_POLL_DELAY
             if not free[Pool.INTERACTIVE].permits:
                 self.buckets.note_waiting(Pool)
-                return min(free[Pool.INTERACTIVE].wait, LONGEST_PAUSE)
+                return min(free[Pool.INTERACTIVE].wait, MAX_POLL_DELAY)
             queue = self._read_queue()
         self.buckets.note_waiting({Pool(queue.jobs[claim.job].pool) for claim in queue.claims})
         due_jobs = [claim.job for claim, _ in _grantable_now(queue, free)]
         if not due_jobs:
-            return min(free[Pool.BULK].wait, LONGEST_PAUSE) if queue.claims else LONGEST_PAUSE
+            return min(free[Pool.BULK].wait, MAX_POLL_DELAY) if queue.claims else MAX_POLL_DELAY
         if sleeping := [job for job in due_jobs if not queue.jobs[job].admitted]:
-            with translated(), self._database.begin() as connection:
-                woken = call(connection, sleeping)
+            with translate_db_errors(), self._database.begin() as connection:
+                woken = wake_waiting_jobs(connection, sleeping)
             publisher.publish(woken)
-        return SOON
+        return POLL_DELAY_AFTER_WAKE
 
     def _acquire_in_turn(
-        self, queue: Line, job: int, free: Mapping[Pool, Free], acquire: Acquire
+        self, queue: PermitQueue, job: int, free: Mapping[Pool, FreePermits], acquire: Acquire
     ) -> Permit | timedelta:
         """Call `acquire` if the job is far enough ahead in the queue; else raise NoPermit."""
         contenders = queue
         # With plenty of free permits, ignore the jobs ahead of this one.
-        if free[Pool.BULK].permits >= AT_ONCE:
+        if free[Pool.BULK].permits >= WAKE_BATCH_SIZE:
             contenders = replace(
                 queue, claims=[claim for claim in queue.claims if claim.job == job]
             )
@@ -125,21 +131,23 @@ class Gate:
         claim, bucket = job_grant
         permit = acquire(bucket)
         if isinstance(permit, Permit):
-            with suppress(DatabaseUnavailable), translated():
-                note_permit(self._database, queue, claim)
+            with suppress(DatabaseUnavailable), translate_db_errors():
+                record_permit(self._database, queue, claim)
         elif (free_now := self.buckets.free()) and not free_now[bucket].permits:
             # Queue only if the bucket is empty. Otherwise the job would be woken again immediately.
             raise NoPermit
         return permit
 
-    def _read_queue(self, extra_job_ids: Sequence[int] = ()) -> Line:
+    def _read_queue(self, extra_job_ids: Sequence[int] = ()) -> PermitQueue:
         with self._database.connect() as connection:
-            return read_line(connection, self._limits, extra_job_ids)
+            return read_permit_queue(connection, self._limits, extra_job_ids)
 
 
-def _grantable_now(queue: Line, free: Mapping[Pool, Free]) -> Iterator[tuple[Claim, Pool]]:
+def _grantable_now(
+    queue: PermitQueue, free: Mapping[Pool, FreePermits]
+) -> Iterator[tuple[PermitRequest, Pool]]:
     """Yield the permit requests at the queue's front, with their buckets, while permits last."""
-    for ahead, (claim, bucket) in enumerate(islice(queue.order(), AT_ONCE)):
+    for ahead, (claim, bucket) in enumerate(islice(queue.order(), WAKE_BATCH_SIZE)):
         if ahead >= free[bucket].permits:
             return
         yield claim, bucket

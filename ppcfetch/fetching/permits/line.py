@@ -1,8 +1,8 @@
 """Read and update the permit queue: the jobs that wait, without a thread, for the rate limit.
 
-A permit allows one call to Google's ad archive, and a `Claim` is a job's request for one. The queue
-consists of the rows of `jobs` with `needs_permit`, grouped by requester (such as `user:7` or
-`schedule:7`). `rule` defines their order; `gate` and `forecast` are the main callers.
+A permit allows one call to Google's ad archive, and a `PermitRequest` is a job's request for one.
+The queue consists of the rows of `jobs` with `needs_permit`, grouped by requester (such as `user:7`
+or `schedule:7`). `rule` defines their order; `gate` and `forecast` are the main callers.
 """
 
 from collections import Counter
@@ -14,19 +14,19 @@ from typing import Any
 import msgspec
 from sqlalchemy import Connection, Engine, Row, text
 
-from ppcfetch.archive.pace import Lane, Plan
+from ppcfetch.archive.pace import Lane, PaceLimits
 from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.archive.postgres.request_count import requests_today
-from ppcfetch.fetching.permits.rule import Claim, Turns, Urgency, person_of
-from ppcfetch.infrastructure.database.driver import ask, lent
+from ppcfetch.fetching.permits.rule import PermitRequest, PermitTurns, Urgency, person_of
+from ppcfetch.infrastructure.database.driver import borrow_raw, run_prepared
 from ppcfetch.pool import Pool
 
-PROMPT = timedelta(seconds=3)
+WAKE_TIMEOUT = timedelta(seconds=3)
 """A woken job that has not started within this time is late, and is skipped."""
 LATE_JOBS = 2
 """A worker pool with this many late jobs is skipped as paused, busy or down. A single late job may
 only have lost its Redis message."""
-FIRST_JOBS = {Pool.INTERACTIVE: 100, Pool.BULK: 8}
+JOBS_PER_REQUESTER = {Pool.INTERACTIVE: 100, Pool.BULK: 8}
 """How many jobs of each requester are read from the front of the queue."""
 _AUTOMATIC_PREFIXES = frozenset({"suggestions", "countries", "profile"})
 """The requester prefixes of bulk jobs that no user has requested."""
@@ -104,33 +104,37 @@ ON CONFLICT (name) DO UPDATE SET value = excluded.value
 
 
 @dataclass(frozen=True, slots=True)
-class Line:
+class PermitQueue:
     """A snapshot of the front of the permit queue: the first jobs of each requester."""
 
     now: float
-    turns: Turns
-    claims: Sequence[Claim]
+    turns: PermitTurns
+    claims: Sequence[PermitRequest]
     """The eligible requests: excludes those of stalled pools, and those without daily budget."""
     jobs: Mapping[int, Row[Any]]
 
-    def order(self) -> Iterator[tuple[Claim, Pool]]:
+    def order(self) -> Iterator[tuple[PermitRequest, Pool]]:
         """Yield each job's next request with its token bucket, in the order of service."""
         return self.turns.order(self.claims, self.now)
 
 
 def anybody_waits(database: Engine) -> bool:
     """Return whether any job waits for a permit. This is cheap enough to run for every request."""
-    with lent(database) as raw:
-        return ask(raw, _SELECT_FIRST_WAITING, {}).fetchone() is not None
+    with borrow_raw(database) as raw:
+        return run_prepared(raw, _SELECT_FIRST_WAITING, {}).fetchone() is not None
 
 
-def read_line(connection: Connection, plan: Plan, also: Collection[int] = ()) -> Line:
+def read_permit_queue(
+    connection: Connection, plan: PaceLimits, also: Collection[int] = ()
+) -> PermitQueue:
     """Read the permit queue, plus the jobs with IDs in `also`, which want a permit or soon will."""
     now, turns_json = connection.execute(_SELECT_TURNS).one()
-    limits = {pool.value: count for pool, count in FIRST_JOBS.items()}
+    limits = {pool.value: count for pool, count in JOBS_PER_REQUESTER.items()}
     rows = connection.execute(_SELECT_FRONT_JOBS, {**limits, "also": list(also)}).all()
     # Waking a job sets `admitted` and `due_at`, so these jobs were woken but took no permit.
-    late = [row for row in rows if row.needs_permit and row.admitted and row.due_at < now - PROMPT]
+    late = [
+        row for row in rows if row.needs_permit and row.admitted and row.due_at < now - WAKE_TIMEOUT
+    ]
     unstarted = Counter(row.pool for row in late if row.state == "queued")
     stalled_pools = {pool for pool, count in unstarted.items() if count >= LATE_JOBS}
     waiting = [
@@ -144,18 +148,20 @@ def read_line(connection: Connection, plan: Plan, also: Collection[int] = ()) ->
     claims = [
         claim
         for row in waiting
-        for claim in claims_of(row, plan)
+        for claim in permit_requests(row, plan)
         if _has_budget(claim, Pool(row.pool), plan, sent_today)
     ]
-    return Line(
+    return PermitQueue(
         now.timestamp(),
-        msgspec.json.decode(turns_json, type=Turns) if turns_json else Turns(),
+        msgspec.json.decode(turns_json, type=PermitTurns) if turns_json else PermitTurns(),
         claims,
         {row.id: row for row in rows},
     )
 
 
-def claims_of(job: Row[Any], plan: Plan, pages: int | None = None) -> Sequence[Claim]:
+def permit_requests(
+    job: Row[Any], plan: PaceLimits, pages: int | None = None
+) -> Sequence[PermitRequest]:
     """Return a job's permit requests, now or after it has read `pages` pages.
 
     The job has one urgent request for each user who waits for it. If no user waits, or the job has
@@ -169,7 +175,7 @@ def claims_of(job: Row[Any], plan: Plan, pages: int | None = None) -> Sequence[C
     if not waiters or pages >= plan.interactive_pages:
         first_check_pages = pages if job.begins_first_check and pages <= 1 else None
         return [
-            Claim(
+            PermitRequest(
                 job.id,
                 person_of(job.requester),
                 job.requester,
@@ -178,10 +184,14 @@ def claims_of(job: Row[Any], plan: Plan, pages: int | None = None) -> Sequence[C
                 first_check_pages,
             )
         ]
-    return [Claim(job.id, person, name, urgency, job.turn) for person, name in waiters.items()]
+    return [
+        PermitRequest(job.id, person, name, urgency, job.turn) for person, name in waiters.items()
+    ]
 
 
-def call(connection: Connection, job_ids: Collection[int]) -> Sequence[tuple[int, Pool]]:
+def wake_waiting_jobs(
+    connection: Connection, job_ids: Collection[int]
+) -> Sequence[tuple[int, Pool]]:
     """Mark waiting jobs as ready; return the (job ID, pool) pairs to publish to Redis, in order."""
     woken = {
         row.id: Pool(row.pool) for row in connection.execute(_WAKE_JOBS, {"ids": list(job_ids)})
@@ -189,13 +199,13 @@ def call(connection: Connection, job_ids: Collection[int]) -> Sequence[tuple[int
     return [(job, woken[job]) for job in job_ids if job in woken]
 
 
-def note_permit(database: Engine, line: Line, claim: Claim) -> None:
+def record_permit(database: Engine, line: PermitQueue, claim: PermitRequest) -> None:
     """Record that a request got its permit, and take its job out of the queue."""
     line.turns.note(claim, line.now)
     line.turns.forget_idle(line.claims)
     turns = msgspec.json.encode(line.turns).decode()
-    with lent(database) as raw:
-        ask(raw, _RECORD_PERMIT, {"job": claim.job, "turns": turns})
+    with borrow_raw(database) as raw:
+        run_prepared(raw, _RECORD_PERMIT, {"job": claim.job, "turns": turns})
 
 
 def is_automatic(job: Row[Any]) -> bool:
@@ -205,7 +215,7 @@ def is_automatic(job: Row[Any]) -> bool:
     return job.pool == Pool.BULK and job.requester.partition(":")[0] in _AUTOMATIC_PREFIXES
 
 
-def _has_budget(claim: Claim, pool: Pool, limits: Plan, sent_today: int) -> bool:
+def _has_budget(claim: PermitRequest, pool: Pool, limits: PaceLimits, sent_today: int) -> bool:
     """Return whether the daily request budget allows waking a job.
 
     The site and alarms can only explain why a whole pool waits. So background work in the

@@ -32,7 +32,7 @@ from ppcfetch.fetching.permits.line import is_automatic
 from ppcfetch.fetching.permits.rule import person_of
 from ppcfetch.fetching.refresh.fetch import WALK, FetchReason
 from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS, read_allowance
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.queue.job import Job
 
 _RETRY_DELAY = timedelta(hours=1)
@@ -77,7 +77,7 @@ class Meter:
 
     def require(self, job: Job) -> None:
         """Raise what `pay` would, before the job spends time waiting for the rate limit."""
-        with translated(), self._database.begin() as connection:
+        with translate_db_errors(), self._database.begin() as connection:
             self._authorise(connection, job, 1)
 
     @contextmanager
@@ -96,7 +96,7 @@ class Meter:
         LeaseLost, DatabaseUnavailable.
         """
         job = _CHARGED_JOB.get()
-        with translated(), self._database.begin() as connection:
+        with translate_db_errors(), self._database.begin() as connection:
             spending = self._authorise(connection, job, searches)
             automatic = spending["purpose"] == "automatic"
             if not count_searches(connection, searches, is_automatic=automatic):
@@ -136,7 +136,11 @@ class Meter:
         return {"user": user_id, "domain": row.domain, "purpose": purpose, "searches": searches}
 
     def _refund(self, job_id: int, spending_id: int, searches: int, *, automatic: bool) -> None:
-        with suppress(DatabaseUnavailable), translated(), self._database.begin() as connection:
+        with (
+            suppress(DatabaseUnavailable),
+            translate_db_errors(),
+            self._database.begin() as connection,
+        ):
             connection.execute(_ADD_JOB_SEARCHES, {"job": job_id, "searches": -searches})
             connection.execute(_DELETE_SPENDING, {"id": spending_id})
             count_searches(connection, -searches, is_automatic=automatic)

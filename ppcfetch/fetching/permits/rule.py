@@ -55,7 +55,7 @@ def person_of(requester: str) -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class Claim:
+class PermitRequest:
     """A job's request for its next permit. A shared look-up has one for each waiting user."""
 
     job: int
@@ -68,7 +68,7 @@ class Claim:
     first_check_pages: int | None = None
     """The pages read (0 or 1) by a domain's first check in the background; otherwise None."""
 
-    def may_pass(self, ahead: "Claim") -> bool:
+    def may_pass(self, ahead: "PermitRequest") -> bool:
         """Return whether this is a first page that may overtake the second page of `ahead`."""
         return (
             self.first_check_pages == 0
@@ -79,7 +79,7 @@ class Claim:
 
 
 @dataclass(slots=True)
-class Turns:
+class PermitTurns:
     """The round-robin state: who has had permits recently. Times are in seconds."""
 
     served: dict[str, dict[str, float]] = field(default_factory=dict)
@@ -92,7 +92,7 @@ class Turns:
     used_reserve: bool = False
     """Whether the last permit was allowed to use the tokens reserved for look-ups."""
 
-    def next(self, claims: Collection[Claim], now: float) -> Claim:
+    def next(self, claims: Collection[PermitRequest], now: float) -> PermitRequest:
         """Return the request that gets the next permit."""
         best = min(claims, key=lambda claim: self.rank(claim, now))
         if best.first_check_pages != 1:
@@ -100,7 +100,7 @@ class Turns:
         overtaking = (claim for claim in claims if claim.may_pass(best))
         return min(overtaking, key=lambda claim: (claim.turn, claim.job), default=best)
 
-    def rank(self, claim: Claim, now: float) -> tuple[float, ...]:
+    def rank(self, claim: PermitRequest, now: float) -> tuple[float, ...]:
         """Return a request's sort key: its priority class, then who was served longest ago."""
         urgency = self.urgency_of(claim, now)
         return (
@@ -116,7 +116,7 @@ class Turns:
         """Return when a user, or one of their requesters, last had a permit of this urgency."""
         return self.served.get(person, {}).get(f"{urgency} {requester}", _NEVER)
 
-    def urgency_of(self, claim: Claim, now: float) -> Urgency:
+    def urgency_of(self, claim: PermitRequest, now: float) -> Urgency:
         """Return a request's effective urgency, after applying the limit on `FIRST` requests."""
         first_times = self.firsts.get(claim.person, [])
         at_limit = len(first_times) >= FIRSTS_A_MINUTE and first_times[0] > now - MINUTE
@@ -127,12 +127,12 @@ class Turns:
         """Whether the next permit is the one that is guaranteed to background work."""
         return self.since_background >= BACKGROUND_EVERY - 1
 
-    def bucket_for(self, claim: Claim) -> Pool:
+    def bucket_for(self, claim: PermitRequest) -> Pool:
         """Return the pool to pass to the rate limiter. `BULK` cannot use the look-ups' reserve."""
         can_wait = claim.urgency is Urgency.BACKGROUND and not self.is_background_due
         return Pool.BULK if can_wait else Pool.INTERACTIVE
 
-    def note(self, claim: Claim, now: float) -> None:
+    def note(self, claim: PermitRequest, now: float) -> None:
         """Record that a request got a permit."""
         urgency = self.urgency_of(claim, now)
         self.last = max(now, self.last + _TICK_SECONDS)  # no ties, even if the clock is set back
@@ -144,7 +144,7 @@ class Turns:
         self.used_reserve = self.bucket_for(claim) is Pool.INTERACTIVE
         self.since_background = 0 if urgency is Urgency.BACKGROUND else self.since_background + 1
 
-    def forget_idle(self, claims: Collection[Claim]) -> None:
+    def forget_idle(self, claims: Collection[PermitRequest]) -> None:
         """Drop the users and requesters that are not waiting and had no permit for a minute."""
         waiting = {(claim.person, claim.requester) for claim in claims}
         users = {person for person, _ in waiting}
@@ -158,7 +158,9 @@ class Turns:
                 del self.served[person]
                 self.firsts.pop(person, None)
 
-    def order(self, claims: Collection[Claim], now: float) -> Iterator[tuple[Claim, Pool]]:
+    def order(
+        self, claims: Collection[PermitRequest], now: float
+    ) -> Iterator[tuple[PermitRequest, Pool]]:
         """Yield one request of each job with its `bucket_for`, in the order of service."""
         turns, remaining = deepcopy(self), list(claims)
         while remaining:

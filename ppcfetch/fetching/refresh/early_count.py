@@ -8,10 +8,10 @@ comparison or news depends on it. `postgres.early_counts` stores it.
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 
-from ppcfetch.days import LAG, start_of
-from ppcfetch.fetching.refresh.fetch import SAME_TOP
+from ppcfetch.days import ARCHIVE_LAG, start_of
+from ppcfetch.fetching.refresh.fetch import REREAD_TOP_AFTER
 
-_MAX_READING_TIME = 2 * SAME_TOP
+_MAX_READING_TIME = 2 * REREAD_TOP_AFTER
 """A slower check is not exact, since unread ads move to pages that it has already read. The limit
 allows for one wait at a provider's hourly limit."""
 
@@ -31,7 +31,9 @@ def has_read_all_running(day: date, reached: datetime | None, took: timedelta) -
 
     `reached` is the oldest last-shown time read in order; `took` is how long the running ads took.
     """
-    return reached is not None and reached < start_of(day - LAG) and took <= _MAX_READING_TIME
+    return (
+        reached is not None and reached < start_of(day - ARCHIVE_LAG) and took <= _MAX_READING_TIME
+    )
 
 
 def choose_count(stored: EarlyCount | None, found: EarlyCount, pages: int) -> EarlyCount:

@@ -60,7 +60,7 @@ class EndedCheck:
         return self.job_state is JobState.DONE and not self.at_ceiling
 
 
-class Tells(Enum):
+class EventScope(Enum):
     """Which events a check may write."""
 
     NOTHING = auto()
@@ -75,7 +75,7 @@ class Ending:
 
     state: FetchState
     error: str | None = None
-    tells: Tells = Tells.NOTHING
+    tells: EventScope = EventScope.NOTHING
     since: datetime | None = None
     """The end of the earlier check that the events compare with."""
 
@@ -96,8 +96,10 @@ def decide_ending(check: EndedCheck) -> Ending:
         return _incomplete(error, since=check.checked_at or partly_read_at)
     if check.shrinkage.shrunk:
         return Ending(FetchState.DONE)
-    return Ending(FetchState.DONE, tells=Tells.EVERYTHING, since=check.checked_at)
+    return Ending(FetchState.DONE, tells=EventScope.EVERYTHING, since=check.checked_at)
 
 
 def _incomplete(error: str | None, *, since: datetime | None) -> Ending:
-    return Ending(FetchState.PARTIAL, error, Tells.ARRIVALS if since else Tells.NOTHING, since)
+    return Ending(
+        FetchState.PARTIAL, error, EventScope.ARRIVALS if since else EventScope.NOTHING, since
+    )

@@ -51,7 +51,7 @@ class FetchReason(StrEnum):
         return cls.COMMAND
 
 
-SAME_TOP = timedelta(hours=1)
+REREAD_TOP_AFTER = timedelta(hours=1)
 """After a longer interruption, many ads have moved to the listing's top, which must be reread."""
 _CLOCK_TOLERANCE = timedelta(minutes=5)
 
@@ -189,11 +189,11 @@ IN_THE_FUTURE = f"> clock_timestamp() + interval '{_CLOCK_TOLERANCE.seconds} sec
 
 
 # `has_shrunk` is true if fewer than 5% of at least 20 expected ads remain.
-MIN_TO_SHRINK = 20
-SHRUNK_TO = 0.05
+MIN_TAKEDOWN_ADS = 20
+TAKEDOWN_FRACTION = 0.05
 
 
-def kind_of(
+def choose_fetch_kind(
     mark: datetime | None,
     walked_at: datetime | None,
     *,
@@ -215,7 +215,7 @@ def has_shrunk(found: int, before: int) -> bool:
 
     That may be a fault of the archive, so nothing is concluded until the next check agrees.
     """
-    return before >= MIN_TO_SHRINK and found < before * SHRUNK_TO
+    return before >= MIN_TAKEDOWN_ADS and found < before * TAKEDOWN_FRACTION
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import islice
 
-from ppcfetch.domains.domain_list import Entry
+from ppcfetch.domains.domain_list import ListEntry
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest, PostgresImports
 from ppcfetch.queue.after_commit import publish_committed
@@ -20,7 +20,7 @@ MAX_REFUSED = 1000
 
 
 @dataclass(frozen=True, slots=True)
-class Report:
+class ImportResult:
     """The running totals of an import: how many input lines had each outcome."""
 
     lines: int = 0
@@ -31,7 +31,7 @@ class Report:
     fresh: int = 0
     active: int = 0
     refusals: int = 0
-    refused: tuple[Entry, ...] = ()
+    refused: tuple[ListEntry, ...] = ()
     """The first `MAX_REFUSED` lines without a valid domain; `refusals` counts all such lines."""
 
     @property
@@ -41,22 +41,22 @@ class Report:
 
 
 def import_domains(
-    entries: Iterable[Entry],
+    entries: Iterable[ListEntry],
     wish: BulkRequest,
     *,
     imports: PostgresImports,
     publisher: Publisher,
-    told: Callable[[Report], None],
+    told: Callable[[ImportResult], None],
     keep: Callable[[Sequence[DomainName]], object] = lambda _domains: None,
     dry_run: bool = False,
-) -> Report:
+) -> ImportResult:
     """Request a check, with the options in `wish`, of each domain that is not fresh or active.
 
     `keep` is called with each batch's domains before they are requested. `told` is a progress
     callback, which gets the totals after each batch. An interrupted import can safely be repeated.
     Raises: DatabaseUnavailable.
     """
-    report, seen = Report(), set[str]()
+    report, seen = ImportResult(), set[str]()
     remaining = iter(entries)
     while batch := list(islice(remaining, BATCH)):
         domains = _take_unseen_domains(batch, seen)
@@ -75,16 +75,16 @@ def request_domains(
     *,
     imports: PostgresImports,
     publisher: Publisher,
-) -> Report:
+) -> ImportResult:
     """Call `import_domains` for parsed domains, putting a list's clients before their rivals."""
     clients_first = sorted(domains, key=lambda domain: domain in wish.rivals)
-    entries = (Entry(number, domain) for number, domain in enumerate(clients_first, 1))
+    entries = (ListEntry(number, domain) for number, domain in enumerate(clients_first, 1))
     return import_domains(
         entries, wish, imports=imports, publisher=publisher, told=lambda _report: None
     )
 
 
-def _take_unseen_domains(batch: Sequence[Entry], seen: set[str]) -> list[DomainName]:
+def _take_unseen_domains(batch: Sequence[ListEntry], seen: set[str]) -> list[DomainName]:
     """Return the batch's valid domains that are not in `seen`, and add them to `seen`."""
     domains = []
     for entry in batch:
@@ -95,16 +95,16 @@ def _take_unseen_domains(batch: Sequence[Entry], seen: set[str]) -> list[DomainN
 
 
 def _add_batch(
-    report: Report,
-    batch: Sequence[Entry],
+    report: ImportResult,
+    batch: Sequence[ListEntry],
     domains: Sequence[DomainName],
     *,
     fresh: int,
     active: int,
-) -> Report:
+) -> ImportResult:
     refused = tuple(_invalid_entries(batch))
     valid = len(batch) - len(refused)
-    return Report(
+    return ImportResult(
         lines=batch[-1].line,
         asked=report.asked + len(domains) - fresh - active,
         duplicate=report.duplicate + valid - len(domains),
@@ -115,5 +115,5 @@ def _add_batch(
     )
 
 
-def _invalid_entries(batch: Iterable[Entry]) -> Iterator[Entry]:
+def _invalid_entries(batch: Iterable[ListEntry]) -> Iterator[ListEntry]:
     return (entry for entry in batch if entry.domain is None)

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from enum import Enum, auto
 
-from ppcfetch.archive.ad import WHOLE_SHARE
+from ppcfetch.archive.ad import MIN_COMPLETE_FRACTION
 from ppcfetch.fetching.refresh.fetch import has_shrunk
 
 _ACCEPT_SHORT_AFTER = timedelta(days=14)
@@ -26,7 +26,7 @@ class ListEnd(Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class Listing:
+class ListingSize:
     """The number of ads in a listing, and the lower bound of the total that the archive reports."""
 
     ads: int
@@ -35,15 +35,15 @@ class Listing:
     @property
     def is_cut(self) -> bool:
         """Whether the listing has ended far below its total."""
-        return self.ads < WHOLE_SHARE * self.total
+        return self.ads < MIN_COMPLETE_FRACTION * self.total
 
 
 def is_below_total(found: int, total: int | None) -> bool:
     """Return whether a listing has ads, but far fewer than the lower bound of its total."""
-    return found > 0 and Listing(found, total or 0).is_cut
+    return found > 0 and ListingSize(found, total or 0).is_cut
 
 
-def judge_list_end(
+def classify_list_end(
     found: int, total: int | None, *, had: int, broken_for: timedelta, stayed_short: bool
 ) -> ListEnd:
     """Classify a listing of `found` ads by its reported `total` and the ads the domain `had`.
@@ -54,6 +54,6 @@ def judge_list_end(
     # If the reported total has collapsed too, the listing is not at fault: this may be a takedown.
     if not is_below_total(found, total) or has_shrunk(total or 0, had):
         return ListEnd.ORDINARY
-    if found >= WHOLE_SHARE * had:
+    if found >= MIN_COMPLETE_FRACTION * had:
         return ListEnd.STAYS_SHORT if stayed_short else ListEnd.ORDINARY
     return ListEnd.STAYS_SHORT if broken_for >= _ACCEPT_SHORT_AFTER else ListEnd.BROKEN_OFF

@@ -31,7 +31,7 @@ class Tally:
     """The ads found, old or new, that belong to the advertisers of the expected ads."""
 
 
-def judge_missing(running: Tally, every: Tally | None, *, was_doubted: bool) -> Shrinkage:
+def evaluate_missing_ads(running: Tally, every: Tally | None, *, was_doubted: bool) -> Shrinkage:
     """Evaluate the counts of the running ads and of all ads (`every`; None for a short check)."""
     running_loss = Shrinkage.of(running.left, running.expected, was_doubted=False)
     if every is None:

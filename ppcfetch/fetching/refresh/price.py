@@ -10,24 +10,30 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from math import ceil
 
-from ppcfetch.archive.pace import ORDINARY_SEARCHES
+from ppcfetch.archive.pace import DEFAULT_SEARCH_CEILING
 from ppcfetch.archive.wire.page import PAGE_SIZE
-from ppcfetch.fetching.refresh.fetch import SAME_TOP, Fetch, FetchKind, WalkScope, kind_of
+from ppcfetch.fetching.refresh.fetch import (
+    REREAD_TOP_AFTER,
+    Fetch,
+    FetchKind,
+    WalkScope,
+    choose_fetch_kind,
+)
 from ppcfetch.words import _, number, plural
 
 _CONFIRM_SEARCHES = 2
 """Confirming an empty response takes a retry, and a control query for a domain that has ads."""
-REPEATS = 4
+RETRY_SEARCHES = 4
 """The most searches that a continued check wastes on an expired cursor: two tries, each with a
 control query. This also covers one bad response (two searches) and a full last page (one)."""
 _TOTAL_TOLERANCE = 1.05
 """A check may find a few more ads than the total, since ads start and expire while it runs."""
-TRIED_AGAIN_AFTER = timedelta(days=30)
+RETRY_STOPPED_AFTER = timedelta(days=30)
 """For this long after a check has stopped, the next check is assumed to need more searches."""
 
 
 @dataclass(frozen=True, slots=True)
-class Size:
+class DomainSize:
     """The facts about a domain that determine a check's cost. The defaults mean an unknown domain.
 
     `mark` is the high-water mark. `walked_at` is the end of the last full check, and `checked_at`
@@ -35,7 +41,7 @@ class Size:
     """
 
     now: datetime
-    ordinary: int = ORDINARY_SEARCHES
+    ordinary: int = DEFAULT_SEARCH_CEILING
     """The default ceiling: the searches that a check may use without anybody's consent."""
     mark: datetime | None = None
     walked_at: datetime | None = None
@@ -62,7 +68,7 @@ class Size:
 
 
 @dataclass(frozen=True, slots=True)
-class Price:
+class CheckCost:
     """How far a check reads, and its cost in searches."""
 
     kind: FetchKind
@@ -88,9 +94,9 @@ class Price:
         return max(min(accepted or 0, self.ceiling), self.ordinary)
 
 
-def price_check(size: Size, reach: WalkScope, running: Fetch | None = None) -> Price:
+def price_check(size: DomainSize, reach: WalkScope, running: Fetch | None = None) -> CheckCost:
     """Return the cost of a domain's next check, or the remaining cost of the check `running`."""
-    kind = kind_of(
+    kind = choose_fetch_kind(
         size.mark, size.walked_at, now=size.now, full_every=reach.full_every, full=reach.full
     )
     until = size.mark - reach.overlap if size.mark and kind is FetchKind.REFRESH else None
@@ -116,18 +122,18 @@ def price_check(size: Size, reach: WalkScope, running: Fetch | None = None) -> P
         estimate = _full_check_cost(max(size.ads, found_ads)) if size.ads or size.checked_at else 1
         is_known = not running or size.ads > found_ads
     estimate = max(estimate - pages_read, 1)
-    if running and running.finished_at and size.now - running.finished_at > SAME_TOP:
+    if running and running.finished_at and size.now - running.finished_at > REREAD_TOP_AFTER:
         estimate += pages_read if running.needs_consent else 0  # The first pages must be reread.
     ceiling = with_margin(estimate) if estimate > size.ordinary else size.ordinary
     if running and running.needs_consent and is_known:
-        ceiling = max(ceiling, estimate + REPEATS)
+        ceiling = max(ceiling, estimate + RETRY_SEARCHES)
     agreed = with_margin(_full_check_cost(size.agreed_ads)) if size.agreed_ads else 0
-    return Price(
+    return CheckCost(
         kind, until, estimate, ceiling, size.ordinary, max(agreed, size.ordinary), is_known
     )
 
 
-def price_short_check(size: Size, reach: WalkScope) -> Price:
+def price_short_check(size: DomainSize, reach: WalkScope) -> CheckCost:
     """Return the cost of the short check that the schedule starts in place of a full check.
 
     For a partly read domain, that check reads the newest ads within the default ceiling.
@@ -135,10 +141,10 @@ def price_short_check(size: Size, reach: WalkScope) -> Price:
     if size.checked_at or size.partly_read_mark is None:
         return price_check(size, reach.without_full_checks)
     until, limit = size.partly_read_mark - reach.overlap, size.ordinary
-    return Price(FetchKind.REFRESH, until, 1, ceiling=limit, ordinary=limit, unattended=limit)
+    return CheckCost(FetchKind.REFRESH, until, 1, ceiling=limit, ordinary=limit, unattended=limit)
 
 
-def estimate_regular_check(size: Size, reach: WalkScope) -> int:
+def estimate_regular_check(size: DomainSize, reach: WalkScope) -> int:
     """Return the searches of a domain's usual short check, once a full check has completed.
 
     For a partly read domain without an exact count this is an upper bound: all its ads may run.
@@ -148,7 +154,7 @@ def estimate_regular_check(size: Size, reach: WalkScope) -> int:
     return price_check(size, reach.without_full_checks).estimate
 
 
-def estimate_rest(size: Size, stopped: Fetch) -> int:
+def estimate_remaining(size: DomainSize, stopped: Fetch) -> int:
     """Return the schedule's estimate of the searches needed to finish a stopped check.
 
     A short check's length is unknown, so users are shown the cost of the whole domain. The schedule
@@ -163,7 +169,7 @@ def estimate_rest(size: Size, stopped: Fetch) -> int:
             added_ads = listed_ads - size.agreed_ads
             total_pages += ceil(added_ads / PAGE_SIZE) if total.lower > size.agreed_ads else 0
             total_pages = min(total_pages, _full_check_cost(total.upper))
-        is_outdated = stopped.finished_at and size.now - stopped.finished_at > SAME_TOP
+        is_outdated = stopped.finished_at and size.now - stopped.finished_at > REREAD_TOP_AFTER
         remaining = max(total_pages - stopped.pages, 1) + (stopped.pages if is_outdated else 0)
     tried = max(size.tried_pages, stopped.pages)
     return max(remaining, with_margin(tried) - stopped.pages) if tried > 1 else remaining

@@ -26,7 +26,7 @@ class TooManyActive(NotAllowedNow):
 
 
 @dataclass(frozen=True, slots=True)
-class Request:
+class RefreshRequest:
     """A request to refresh a domain."""
 
     domain: DomainName
@@ -70,7 +70,7 @@ class RefreshResult:
 class Fetches(Protocol):
     """Durable storage for checks: a request that has been acknowledged is never lost."""
 
-    def request(self, request: Request) -> RefreshResult:
+    def request(self, request: RefreshRequest) -> RefreshResult:
         """Store a request with its job in one transaction, or add it to the active fetch.
 
         Raises: AlreadyFresh unless force is on; TooManyActive when the limit is reached.
@@ -86,7 +86,9 @@ class Fetches(Protocol):
         ...
 
 
-def request_refresh(request: Request, *, fetches: Fetches, publisher: Publisher) -> RefreshResult:
+def request_refresh(
+    request: RefreshRequest, *, fetches: Fetches, publisher: Publisher
+) -> RefreshResult:
     """Return the fetch that will refresh the domain: a new one, or the active one.
 
     Once this returns, the request is in the database and cannot be lost: while Redis is unavailable

@@ -11,14 +11,14 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 
 from ppcfetch.archive.ad import ArchivePage, Query
-from ppcfetch.archive.order import reached
+from ppcfetch.archive.order import listed_back_to
 from ppcfetch.fetching.refresh.fetch import WalkTask
 from ppcfetch.fetching.walk.checkpoint import Checkpoint, has_doubted_reply
 from ppcfetch.queue.job import Job
 
 
 @dataclass(frozen=True, slots=True)
-class History:
+class CheckHistory:
     """What earlier checks of a domain have found."""
 
     was_checked: bool = False
@@ -50,7 +50,7 @@ class History:
         """
         if before.lap or before.lap_pages:
             return before
-        oldest = reached(page.ads)
+        oldest = listed_back_to(page.ads)
         has_all_missed = bool(before.until and self.mark and oldest and oldest < self.mark)
         return replace(before, leaves_top=not self.was_checked or has_all_missed)
 
@@ -61,5 +61,5 @@ class Provider:
 
     name: str
     """Only compared, to notice a cursor that another source has issued."""
-    read_history: Callable[[WalkTask], History]
+    read_history: Callable[[WalkTask], CheckHistory]
     """Raises: DatabaseUnavailable."""

@@ -16,15 +16,15 @@ from math import ceil
 from typing import Any
 
 from ppcfetch.archive.ad import ArchivePage
-from ppcfetch.archive.order import reached, times_of, without_strays
+from ppcfetch.archive.order import last_shown_times, listed_back_to, without_strays
 from ppcfetch.archive.wire.page import PAGE_SIZE
 from ppcfetch.errors import WaitReason
 from ppcfetch.queue.job import Job
 
 MAX_LAPS = 20
 """The most passes after pass 0. Any further changes are left to the next check."""
-NOTHING_LEFT = "the archive answered nothing for a cursor that it gave"
-LOOKS_AT_NOTHING = 3
+EMPTY_PAGE_ERROR = "the archive answered nothing for a cursor that it gave"
+EMPTY_PAGE_TRIES = 3
 """An empty page after a cursor is accepted only after this many tries, with growing delays."""
 MAX_RESTARTS = 5
 """The most restarts after rejected cursors in one walk. Each repeats the requests of its pass."""
@@ -153,10 +153,10 @@ def checkpoint_after(
     `walk_pages` counts the pages of all passes, including this page, and `found` the distinct ads
     so far. With both, a walk that cannot catch up with the top ends before `MAX_LAPS`.
     """
-    times = times_of(page.ads)
+    times = last_shown_times(page.ads)
     ordered_times = without_strays(times) or times
     at_end = page.next_cursor is None
-    oldest = min(ordered_times, default=None) if at_end else reached(page.ads)
+    oldest = min(ordered_times, default=None) if at_end else listed_back_to(page.ads)
     dirty = before.dirty or not keeps_order(before, page)
     until = None if dirty else before.until
     reached_until = until is not None and oldest is not None and oldest < until
@@ -187,7 +187,7 @@ def checkpoint_after(
 
 def newest_on(page: ArchivePage) -> datetime | None:
     """Return the newest last shown time of a page, without single rows that are out of order."""
-    times = times_of(page.ads)
+    times = last_shown_times(page.ads)
     return max(without_strays(times) or times, default=None)
 
 
@@ -199,7 +199,7 @@ def is_suspicious_end(job: Job, before: Checkpoint, page: ArchivePage) -> bool:
     """
     if before.cursor is None or page.ads or page.next_cursor is not None:
         return False
-    return job.attempts + 1 < LOOKS_AT_NOTHING or job.wait_reason is not WaitReason.EMPTY_PAGE
+    return job.attempts + 1 < EMPTY_PAGE_TRIES or job.wait_reason is not WaitReason.EMPTY_PAGE
 
 
 def lacks_cursor(before: Checkpoint, page: ArchivePage) -> bool:
@@ -225,7 +225,7 @@ def keeps_order(before: Checkpoint, page: ArchivePage) -> bool:
     max_time = before.oldest
     if max_time and not max_time.microsecond:  # Perhaps from a provider, which drops the fraction.
         max_time = max_time.replace(microsecond=999_999)
-    return without_strays(times_of(page.ads), max_time) is not None
+    return without_strays(last_shown_times(page.ads), max_time) is not None
 
 
 def _cannot_catch_up(after: Checkpoint, walk_pages: int, found: int) -> bool:

@@ -14,13 +14,13 @@ from ppcfetch.archive.sources.source import Source
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveUnreadable, Retryable
 from ppcfetch.fetching.refresh.fetch import WALK, WalkTask
-from ppcfetch.fetching.walk.billing import History, Provider
+from ppcfetch.fetching.walk.billing import CheckHistory, Provider
 from ppcfetch.fetching.walk.checkpoint import Checkpoint
 from ppcfetch.fetching.walk.run_job import Progress, run_job
 from ppcfetch.infrastructure.clock import SystemClock
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job, JobState
-from ppcfetch.queue.lease import Holder, Lease
+from ppcfetch.queue.lease import Lease, LeaseHolder
 
 
 def dry_run(
@@ -44,7 +44,7 @@ def dry_run(
         task=WalkTask(0, domain).to_json(),
         checkpoint={},
     )
-    run = _RunInMemory(Lease(job, job.fence, Holder("", ""), request=""))
+    run = _RunInMemory(Lease(job, job.fence, LeaseHolder("", ""), request=""))
     for _progress in run_job(
         run,
         archive=archive,
@@ -52,14 +52,14 @@ def dry_run(
         rate_limiter=_BlockingRateLimiter(take_turn),
         clock=SystemClock(),
         patience=timedelta(0),
-        provider=Provider(source.name, lambda _task: History()) if source.is_billed else None,
+        provider=Provider(source.name, lambda _task: CheckHistory()) if source.is_billed else None,
     ):
         pass
 
 
 @dataclass(slots=True)
 class _RunInMemory:
-    """Implements `Run` and `Pages`, with just enough state to detect an endless listing."""
+    """Implements `JobRun` and `Pages`, with just enough state to detect an endless listing."""
 
     lease: Lease
     found: set[str] = field(default_factory=set)

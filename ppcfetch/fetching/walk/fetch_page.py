@@ -13,7 +13,7 @@ from typing import Protocol, TypeVar
 
 from ppcfetch.archive.ad import ArchivePage, Query
 from ppcfetch.archive.egress import Permit
-from ppcfetch.archive.pace import NOT_ITS_TURN
+from ppcfetch.archive.pace import RATE_LIMITED_PREFIX
 from ppcfetch.archive.ports import Archive, RateLimiter
 from ppcfetch.errors import (
     ArchiveBlocked,
@@ -28,10 +28,10 @@ from ppcfetch.errors import (
     WaitReason,
 )
 from ppcfetch.infrastructure.clock import Clock
-from ppcfetch.infrastructure.counts import count, observe
+from ppcfetch.infrastructure.counts import count_metric, observe
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job
-from ppcfetch.queue.worker_ports import Run
+from ppcfetch.queue.worker_ports import JobRun
 
 MIN_NAP_SECONDS = 0.001
 MAX_NAP_SECONDS = 0.25
@@ -39,7 +39,7 @@ MAX_NAP_SECONDS = 0.25
 T = TypeVar("T")
 
 
-class Gate(Protocol):
+class GatePort(Protocol):
     """Decides which job gets the next permit."""
 
     def acquire(
@@ -49,7 +49,7 @@ class Gate(Protocol):
         ...
 
 
-class Meter(Protocol):
+class MeterPort(Protocol):
     """Counts the requests that a provider bills, and stops a job at its spending limit."""
 
     def require(self, job: Job) -> None:
@@ -70,9 +70,9 @@ class ArchiveAccess:
     clock: Clock
     patience: timedelta
     """The longest time that a job waits in its thread. For longer waits, the job is postponed."""
-    gate: Gate | None = None
+    gate: GatePort | None = None
     """None if there is no rate limit."""
-    meter: Meter | None = None
+    meter: MeterPort | None = None
     """None if requests are free."""
 
     def acquire(self, job: Job) -> Permit | timedelta:
@@ -83,21 +83,21 @@ class ArchiveAccess:
 
 
 def fetch_page(
-    run: Run, query: Query, cursor: str | None, *, access: ArchiveAccess
+    run: JobRun, query: Query, cursor: str | None, *, access: ArchiveAccess
 ) -> Generator[None, None, ArchivePage]:
     """Request one page of ads through `ask_archive`."""
     return (yield from ask_archive(run, partial(access.archive.page, query, cursor), access=access))
 
 
 def ask_archive(
-    run: Run, request: Callable[..., T], *, access: ArchiveAccess
+    run: JobRun, request: Callable[..., T], *, access: ArchiveAccess
 ) -> Generator[None, None, T]:
     """Call `request(via=egress)` and return its response. If one egress fails, try another.
 
     Store each response before the next request: a job that has to queue for a permit restarts from
     its checkpoint.
     Yields None at moments when the run may be stopped without losing work.
-    Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
+    Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.
     """
     started_at = access.clock.monotonic()
     while True:
@@ -150,11 +150,11 @@ def _call_with_metrics(request: Callable[[], T], clock: Clock) -> T:
     try:
         response = request()
     except PpcFetchError as error:
-        count("archive_requests", _outcome_label(error))
+        count_metric("archive_requests", _outcome_label(error))
         raise
     finally:
         observe("archive_request_seconds", clock.monotonic() - started_at)
-    count("archive_requests", "answered")
+    count_metric("archive_requests", "answered")
     return response
 
 
@@ -173,7 +173,7 @@ def _outcome_label(error: PpcFetchError) -> str:
     return "unanswered"
 
 
-def _wait_for_permit(run: Run, *, access: ArchiveAccess) -> Generator[None, None, Permit]:
+def _wait_for_permit(run: JobRun, *, access: ArchiveAccess) -> Generator[None, None, Permit]:
     """Sleep until a permit is granted; raise ArchiveThrottled if that would exceed `patience`."""
     if access.meter:
         access.meter.require(run.lease.job)
@@ -183,7 +183,7 @@ def _wait_for_permit(run: Run, *, access: ArchiveAccess) -> Generator[None, None
     while not isinstance(permit := access.acquire(run.lease.job), Permit):
         run.check()
         if _elapsed(started_at, access) + permit > access.patience:
-            message = f"{NOT_ITS_TURN} {permit.total_seconds():.0f} s"
+            message = f"{RATE_LIMITED_PREFIX} {permit.total_seconds():.0f} s"
             raise ArchiveThrottled(message, retry_after=permit, reason=WaitReason.RATE_LIMIT)
         clock.sleep(min(max(permit.total_seconds(), MIN_NAP_SECONDS), MAX_NAP_SECONDS))
         yield None

@@ -21,9 +21,9 @@ from ppcfetch.errors import (
     Retryable,
     WaitReason,
 )
-from ppcfetch.fetching.walk.billing import History
+from ppcfetch.fetching.walk.billing import CheckHistory
 from ppcfetch.fetching.walk.checkpoint import (
-    NOTHING_LEFT,
+    EMPTY_PAGE_ERROR,
     Checkpoint,
     checkpoint_after,
     has_doubted_reply,
@@ -39,14 +39,14 @@ Reply = ArchivePage | Failure
 
 
 @dataclass(frozen=True, slots=True)
-class Position:
+class WalkState:
     """The state of a walk at the time of a request."""
 
     job: Job
     checkpoint: Checkpoint
     provider: str | None = None
     """The provider's name; None if the archive is read directly."""
-    history: History | None = None
+    history: CheckHistory | None = None
     """The results of the domain's earlier checks; loaded only with a provider."""
     is_advertiser: bool = False
     had_ads: bool = False
@@ -102,7 +102,7 @@ class Fail:
 _Step = Store | AskAgain | StartFromTop | Fail
 
 
-def decide_next_step(at: Position, reply: Reply) -> _Step:
+def decide_next_step(at: WalkState, reply: Reply) -> _Step:
     """Return the walk's next step, given its state `at` and the page or error that it received."""
     if not isinstance(reply, ArchivePage):
         return _after_failure(at, reply)
@@ -124,7 +124,7 @@ def is_empty(reply: Reply) -> bool:
     return isinstance(reply, ArchivePage) and not reply.ads and reply.next_cursor is None
 
 
-def _accept_page(walk: Position, page: ArchivePage) -> Store:
+def _accept_page(walk: WalkState, page: ArchivePage) -> Store:
     """Store a page and advance the checkpoint. A page that is out of order gets a warning."""
     before = walk.history.decide_on_top(walk.checkpoint, page) if walk.history else walk.checkpoint
     if not keeps_order(before, page):
@@ -134,7 +134,7 @@ def _accept_page(walk: Position, page: ArchivePage) -> Store:
     return Store(page, replace(after, provider=walk.provider) if after.cursor else after)
 
 
-def _store_and_repeat(walk: Position, page: ArchivePage) -> Store:
+def _store_and_repeat(walk: WalkState, page: ArchivePage) -> Store:
     """Store a page's ads, but request the page again. Its warnings are left to the repeat."""
     # The newest time on the first stored page decides how far back the next check must read.
     newest = walk.checkpoint.newest if walk.checkpoint.lap_pages else newest_on(page)
@@ -143,26 +143,26 @@ def _store_and_repeat(walk: Position, page: ArchivePage) -> Store:
     return Store(replace(page, warnings=()), checkpoint)
 
 
-def _after_empty_page(walk: Position, page: ArchivePage) -> _Step:
+def _after_empty_page(walk: WalkState, page: ArchivePage) -> _Step:
     """Handle an empty page, which may mean the listing's end, a glitch or an expired cursor."""
     job, before = walk.job, walk.checkpoint
     if before.cursor is not None and not has_doubted_reply(job):
-        return AskAgain(ArchiveUnavailable(NOTHING_LEFT, reason=WaitReason.EMPTY_PAGE))
+        return AskAgain(ArchiveUnavailable(EMPTY_PAGE_ERROR, reason=WaitReason.EMPTY_PAGE))
     if before.cursor is None and _should_retry_empty_top(walk):
         message = "the archive lists none of the known ads"
         return AskAgain(ArchiveUnavailable(message, reason=WaitReason.EMPTY_TOP))
     if walk.may_have_expired:
         return StartFromTop(before.restart())
     if before.is_old and before.cursor is not None:
-        return Fail(ArchiveRejected(NOTHING_LEFT))
+        return Fail(ArchiveRejected(EMPTY_PAGE_ERROR))
     if is_suspicious_end(job, before, page):
-        return AskAgain(ArchiveUnavailable(NOTHING_LEFT, reason=WaitReason.EMPTY_PAGE))
+        return AskAgain(ArchiveUnavailable(EMPTY_PAGE_ERROR, reason=WaitReason.EMPTY_PAGE))
     if walk.is_advertiser and not job.pages:
         return Store(page, replace(before, identifies=True))
     return _accept_page(walk, page)
 
 
-def _should_retry_empty_top(walk: Position) -> bool:
+def _should_retry_empty_top(walk: WalkState) -> bool:
     """Return whether an empty first page contradicts the known ads for the first time."""
     if walk.provider or walk.checkpoint.identifies:
         return False  # A provider's client has already retried the first page.
@@ -171,7 +171,7 @@ def _should_retry_empty_top(walk: Position) -> bool:
     return (walk.had_ads or walk.job.pages > 0) and not has_doubted_reply(walk.job)
 
 
-def _after_failure(walk: Position, error: Failure) -> _Step:
+def _after_failure(walk: WalkState, error: Failure) -> _Step:
     # While the circuit breaker is open, a failure arrives as the cause of ArchiveThrottled.
     cause = error.__cause__ if isinstance(error, ArchiveThrottled) else error
     if walk.has_foreign_cursor and isinstance(cause, Permanent | ArchiveUnavailable):
@@ -184,7 +184,7 @@ def _after_failure(walk: Position, error: Failure) -> _Step:
     return Fail(error) if isinstance(error, Permanent) else AskAgain(error)
 
 
-def _after_old_cursor_failed(walk: Position, error: Failure) -> _Step:
+def _after_old_cursor_failed(walk: WalkState, error: Failure) -> _Step:
     """Distinguish an expired cursor from an outage, which must not discard the walk's progress.
 
     1. The cursor fails, and is tried again.

@@ -1,8 +1,8 @@
 """Compute how one page from the ad archive changes a domain's stored ads and their counters.
 
-`postgres.page_write` calls `changes` and writes the result. A fetch is one update of the domain's
-ads, and may have many pages. One large SQL statement would use less CPU than this module, but could
-not be tested without a database.
+`postgres.page_write` calls `compute_changes` and writes the result. A fetch is one update of the
+domain's ads, and may have many pages. One large SQL statement would use less CPU than this module,
+but could not be tested without a database.
 """
 
 from collections import defaultdict
@@ -24,7 +24,7 @@ _Value = TypeVar("_Value", int, datetime)
 
 
 @dataclass(frozen=True, slots=True)
-class StoredAd:
+class AdRow:
     """A row of `ads`, with the fetches that first saw, last saw and last changed the ad.
 
     `ad.advertiser_name` may be None, because names are stored with the advertisers.
@@ -37,10 +37,10 @@ class StoredAd:
 
 
 @dataclass(frozen=True, slots=True)
-class Known:
+class StoredPageData:
     """The data already stored for the ads and advertisers on a page."""
 
-    ads: Mapping[AdKey, StoredAd] = field(default_factory=dict)
+    ads: Mapping[AdKey, AdRow] = field(default_factory=dict)
     names: Mapping[str, str | None] = field(default_factory=dict)
     """The names of the advertisers that are known in any domain, by ID."""
     in_domain: Collection[str] = ()
@@ -77,7 +77,7 @@ class DayChange:
 class PageChanges:
     """The ads to store, and by how much each counter grows or shrinks."""
 
-    ads: list[StoredAd] = field(default_factory=list)
+    ads: list[AdRow] = field(default_factory=list)
     found: int = 0
     """Ads that this fetch has not seen before."""
     new: int = 0
@@ -95,7 +95,7 @@ class PageChanges:
     names: dict[str, str | None] = field(default_factory=dict)
     """The names to store, by ID, for advertisers that are renamed or new to the whole database."""
 
-    def add(self, before: StoredAd | None, after: StoredAd) -> None:
+    def add(self, before: AdRow | None, after: AdRow) -> None:
         """Add an ad, given its stored row (None if the ad is new) and its updated row."""
         ad, fetch_id = after.ad, after.last_fetch_id
         self.ads.append(after)
@@ -116,10 +116,10 @@ class PageChanges:
             self.days[advertiser, ad.format, last].ended += delta
 
 
-def changes(ads: Iterable[Ad], known: Known, fetch_id: int) -> PageChanges:
+def compute_changes(ads: Iterable[Ad], known: StoredPageData, fetch_id: int) -> PageChanges:
     """Compare a page's ads with the stored data, and return the rows and counter changes."""
     page = PageChanges()
-    for ad in each_once(ads):
+    for ad in deduplicate_ads(ads):
         before = known.ads.get((ad.advertiser_id, ad.creative_id))
         page.add(before, _updated_row(before, ad, fetch_id))
     page.new_advertisers = len(page.advertisers.keys() - set(known.in_domain))
@@ -131,16 +131,16 @@ def changes(ads: Iterable[Ad], known: Known, fetch_id: int) -> PageChanges:
     return page
 
 
-def each_once(ads: Iterable[Ad]) -> Iterable[Ad]:
+def deduplicate_ads(ads: Iterable[Ad]) -> Iterable[Ad]:
     """Deduplicate ads, merging the rows of an ad that appears more than once."""
     ads_by_key: dict[AdKey, Ad] = {}
     for ad in ads:
         key = (ad.advertiser_id, ad.creative_id)
-        ads_by_key[key] = merged(ads_by_key[key], ad) if key in ads_by_key else ad
+        ads_by_key[key] = merge_ad(ads_by_key[key], ad) if key in ads_by_key else ad
     return ads_by_key.values()
 
 
-def merged(earlier: Ad, later: Ad) -> Ad:
+def merge_ad(earlier: Ad, later: Ad) -> Ad:
     """Merge two records of the same ad.
 
     The date range only widens. Otherwise the later record wins, except where it omits something, as
@@ -169,17 +169,17 @@ def _has_less_detail(preview: Preview, stored: Preview) -> bool:
     return preview.kind is PreviewKind.NONE or preview == Preview(stored.kind, stored.url)
 
 
-def _updated_row(before: StoredAd | None, ad: Ad, fetch_id: int) -> StoredAd:
+def _updated_row(before: AdRow | None, ad: Ad, fetch_id: int) -> AdRow:
     """Return the row of an ad once a fetch has seen it."""
     if before is None:
-        return StoredAd(ad, first_fetch_id=fetch_id, last_fetch_id=fetch_id)
-    new = merged(before.ad, ad)
+        return AdRow(ad, first_fetch_id=fetch_id, last_fetch_id=fetch_id)
+    new = merge_ad(before.ad, ad)
     old = before.ad
     if old.preview == Preview(new.preview.kind, new.preview.url):  # Learning its size is no change.
         old = replace(old, preview=new.preview)
     # An ad that is new in this fetch does not count as changed as well.
     changed = before.first_fetch_id != fetch_id and _compared_fields(new) != _compared_fields(old)
-    return StoredAd(
+    return AdRow(
         new,
         first_fetch_id=before.first_fetch_id,
         last_fetch_id=fetch_id,

@@ -24,25 +24,31 @@ from ppcfetch.errors import (
     Permanent,
 )
 from ppcfetch.fetching.refresh.fetch import WalkTask
-from ppcfetch.fetching.walk.billing import History, Provider
+from ppcfetch.fetching.walk.billing import CheckHistory, Provider
 from ppcfetch.fetching.walk.checkpoint import (
     Checkpoint,
 )
-from ppcfetch.fetching.walk.fetch_page import ArchiveAccess, Gate, Meter, ask_archive, fetch_page
+from ppcfetch.fetching.walk.fetch_page import (
+    ArchiveAccess,
+    GatePort,
+    MeterPort,
+    ask_archive,
+    fetch_page,
+)
 from ppcfetch.fetching.walk.next_step import (
     AskAgain,
     Fail,
-    Position,
     Reply,
     StartFromTop,
     Store,
+    WalkState,
     decide_next_step,
     is_empty,
 )
 from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.queue.job import Job, JobState
 from ppcfetch.queue.lease import Lease
-from ppcfetch.queue.worker_ports import Run, until_answered
+from ppcfetch.queue.worker_ports import JobRun, retry_while_leased
 
 MAX_BARREN_PAGES = 2
 """How many consecutive pages may bring no new ad, beyond those explained by rereading."""
@@ -83,7 +89,7 @@ class Pages(Protocol):
 
 
 def run_job(  # noqa: PLR0913 - all but one are named
-    run: Run,
+    run: JobRun,
     *,
     archive: Archive,
     pages: Pages,
@@ -91,10 +97,10 @@ def run_job(  # noqa: PLR0913 - all but one are named
     clock: Clock,
     patience: timedelta,
     ask_above: int | None = None,
-    gate: Gate | None = None,
+    gate: GatePort | None = None,
     provider: Provider | None = None,
-    meter: Meter | None = None,
-    read_history: Callable[[WalkTask], History] = lambda _task: History(),
+    meter: MeterPort | None = None,
+    read_history: Callable[[WalkTask], CheckHistory] = lambda _task: CheckHistory(),
 ) -> Iterator[Progress | None]:
     """Read and store a domain's ads, from the job's checkpoint to the end.
 
@@ -108,7 +114,7 @@ def run_job(  # noqa: PLR0913 - all but one are named
     - `read_history` shows whether an empty first page is suspicious (without a provider). It also
       counts the ads found, so that a walk that cannot keep up with the listing ends early.
 
-    Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
+    Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.
     """
     access = ArchiveAccess(archive, rate_limiter, clock, patience, gate, meter)
     task, before = _parse_job(run.lease.job)
@@ -117,21 +123,23 @@ def run_job(  # noqa: PLR0913 - all but one are named
     _enforce_page_limit(run.lease.job, before, max_pages)  # The last run may have been killed.
     query = Query(task.domain, expects_ads=before.until is not None)
     provider_name = provider.name if provider else None
-    history = until_answered(run, clock, partial(provider.read_history, task)) if provider else None
+    history = (
+        retry_while_leased(run, clock, partial(provider.read_history, task)) if provider else None
+    )
     before = replace(before, is_old=True) if history and history.has_waited else before
     while True:
-        state = Position(
+        state = WalkState(
             run.lease.job, before, provider_name, history, bool(task.domain.advertiser_id)
         )
         # A later pass (`lap`) rereads the first pages. The ad count decides when it gives up.
         if before.lap and before.lap_pages:
             state = replace(
-                state, found=until_answered(run, clock, lambda: read_history(task)).found
+                state, found=retry_while_leased(run, clock, lambda: read_history(task)).found
             )
         response = yield from _send_request(run, query, state, access)
         if is_empty(response) and not provider:
             state = replace(
-                state, had_ads=until_answered(run, clock, lambda: read_history(task)).had_ads
+                state, had_ads=retry_while_leased(run, clock, lambda: read_history(task)).had_ads
             )
         match decide_next_step(state, response):
             case AskAgain(error) | Fail(error):
@@ -153,7 +161,7 @@ def run_job(  # noqa: PLR0913 - all but one are named
 
 
 def _send_request(
-    run: Run, query: Query, state: Position, access: ArchiveAccess
+    run: JobRun, query: Query, state: WalkState, access: ArchiveAccess
 ) -> Generator[None, None, Reply]:
     """Send the walk's next request with a permit; return the page, or how the request failed."""
     if state.history:
@@ -184,9 +192,9 @@ def _parse_job(job: Job) -> tuple[WalkTask, Checkpoint]:
 
 
 def _store_page(
-    run: Run, page: ArchivePage, checkpoint: Checkpoint, *, pages: Pages, clock: Clock
+    run: JobRun, page: ArchivePage, checkpoint: Checkpoint, *, pages: Pages, clock: Clock
 ) -> Progress:
-    return until_answered(run, clock, lambda: pages.write_page(run.lease, page, checkpoint))
+    return retry_while_leased(run, clock, lambda: pages.write_page(run.lease, page, checkpoint))
 
 
 def _detect_endless_listing(before: Checkpoint, after: Checkpoint, progress: Progress) -> str:

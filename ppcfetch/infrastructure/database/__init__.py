@@ -3,5 +3,5 @@
 Queries on a feature's tables belong in that feature's package. Start at `engine`.
 """
 
-WAITING = "Waiting for the database"
+DB_WAIT_MESSAGE = "Waiting for the database"
 """The start of `busy`'s retry message. It is here so that the launcher need not load a driver."""

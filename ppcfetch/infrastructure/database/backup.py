@@ -28,13 +28,13 @@ from sqlalchemy import Connection, Row, exc, text
 from ppcfetch.errors import ConfigurationError, PpcFetchError
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.driver import driver
-from ppcfetch.infrastructure.database.engine import maintenance_engine, translated
-from ppcfetch.infrastructure.database.grants import RIGHTS
-from ppcfetch.infrastructure.database.restored import Record, note_restore
+from ppcfetch.infrastructure.database.engine import maintenance_engine, translate_db_errors
+from ppcfetch.infrastructure.database.grants import TABLE_PRIVILEGES
+from ppcfetch.infrastructure.database.restored import AuditWriter, record_restore
 
 FORMAT = 1
 END = b"\\.\n"
-QUICK = 1
+BACKUP_GZIP_LEVEL = 1
 """This gzip level gives files a tenth larger than the best level, but is several times as fast."""
 WRITE_BYTES = 1 << 18
 DAMAGED = "the backup is incomplete or damaged: use another one"
@@ -97,7 +97,7 @@ def back_up(url: str, file: IO[bytes]) -> Backup:
     A migration that starts meanwhile waits, without blocking other sessions.
     Raises: DatabaseUnavailable, ConfigurationError; OSError from the file.
     """
-    with _connect(url) as connection, migrate.kept_as_it_is(connection):
+    with _connect(url) as connection, migrate.block_migrations(connection):
         connection.execution_options(isolation_level="REPEATABLE READ", postgresql_readonly=True)
         revision = migrate.revision_of(connection)
         if revision is None:
@@ -123,7 +123,7 @@ def back_up(url: str, file: IO[bytes]) -> Backup:
 
 
 def restore(
-    url: str, file: IO[bytes], *, as_drill: bool = False, record: Record = lambda *_: None
+    url: str, file: IO[bytes], *, as_drill: bool = False, record: AuditWriter = lambda *_: None
 ) -> Backup:
     """Load a backup into an empty database and upgrade it. On any error, it stays empty.
 
@@ -144,7 +144,7 @@ def restore(
             rows, left_out = _copy_all(connection, lines)
         connection.execute(_RENEW_EPOCH)
         migrate.upgrade_within(connection)
-        note_restore(connection, _parse_made_at(header), record, as_drill=as_drill)
+        record_restore(connection, _parse_made_at(header), record, as_drill=as_drill)
         tables = ", ".join(row.quoted for row in connection.execute(_SELECT_TABLES))
         connection.exec_driver_sql(f"ANALYZE {tables}")
     return replace(header, rows=rows, left_out=left_out)
@@ -171,7 +171,9 @@ def _partition_tables(
     """
     is_current = revision == migrate.head()
     included = [
-        table for table in tables if table.name in RIGHTS or (table.readable and not is_current)
+        table
+        for table in tables
+        if table.name in TABLE_PRIVILEGES or (table.readable and not is_current)
     ]
     return included, tuple(table.name for table in tables if table not in included)
 
@@ -180,7 +182,7 @@ def _partition_tables(
 def _connect(url: str) -> Iterator[Connection]:
     """Yield a connection without time limits, which commits at the end."""
     engine = maintenance_engine(url)
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         yield connection
         connection.commit()
 
@@ -188,7 +190,7 @@ def _connect(url: str) -> Iterator[Connection]:
 @contextmanager
 def _compressing(file: IO[bytes]) -> Iterator[Callable[[bytes], object]]:
     """Yield a function that writes gzip. GzipFile would write again after the file has failed."""
-    compressor = zlib.compressobj(QUICK, wbits=16 + zlib.MAX_WBITS)
+    compressor = zlib.compressobj(BACKUP_GZIP_LEVEL, wbits=16 + zlib.MAX_WBITS)
     yield lambda data: file.write(compressor.compress(data))
     file.write(compressor.flush())
 

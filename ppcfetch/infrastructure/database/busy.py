@@ -8,7 +8,7 @@ from psycopg import errors
 from sqlalchemy import exc
 
 from ppcfetch.errors import DatabaseUnavailable
-from ppcfetch.infrastructure.database import WAITING
+from ppcfetch.infrastructure.database import DB_WAIT_MESSAGE
 from ppcfetch.infrastructure.database.connection import NoAnswer
 from ppcfetch.words import duration
 
@@ -43,7 +43,7 @@ def retry_while_busy(
                 raise DatabaseUnavailable(
                     f"the database was still slow or locked after {duration(patience)}: {error}"
                 ) from error
-            say(f"{WAITING}, for up to {duration(patience)} in all. The cause: {error}")
+            say(f"{DB_WAIT_MESSAGE}, for up to {duration(patience)} in all. The cause: {error}")
             time.sleep(_BACKOFF_SECONDS)
         else:
             return

@@ -20,7 +20,7 @@ from psycopg.pq import TransactionStatus
 
 Result = TypeVar("Result")
 
-PROMPT_SECONDS = 5
+SHORT_TIMEOUT_SECONDS = 5
 """The timeout for connecting and for trivial statements, such as a ping."""
 
 _TRANSACTION_TIMEOUT_SINCE = 170_000
@@ -77,7 +77,7 @@ class NoAnswer(psycopg.OperationalError):
 class GuardedConnection(psycopg.Connection[Any]):
     """A connection that times out on a frozen server and leaves no session state in a pooler."""
 
-    max_silence: float = PROMPT_SECONDS
+    max_silence: float = SHORT_TIMEOUT_SECONDS
     """The seconds without a response after which `NoAnswer` is raised."""
     is_patient = False
     """Whether to wait beyond `max_silence` while a second connection sees the session working."""
@@ -143,7 +143,7 @@ class GuardedConnection(psycopg.Connection[Any]):
             _pending_waits.pop(id(self), None)
 
     def ping(self) -> None:
-        """Raise a psycopg error unless the server responds within `PROMPT_SECONDS`."""
+        """Raise a psycopg error unless the server responds within `SHORT_TIMEOUT_SECONDS`."""
         with self._short_timeout():
             self.execute(b"")
 
@@ -199,7 +199,7 @@ class GuardedConnection(psycopg.Connection[Any]):
 
     @contextmanager
     def _short_timeout(self) -> Iterator[None]:
-        previous, self.max_silence = self.max_silence, PROMPT_SECONDS
+        previous, self.max_silence = self.max_silence, SHORT_TIMEOUT_SECONDS
         self.autocommit = True
         yield  # After an error the pool discards the connection.
         self.autocommit = False
@@ -239,7 +239,7 @@ class GuardedConnection(psycopg.Connection[Any]):
             with self._connect_to_any_host(self._parameters) as probe:
                 return bool(probe.execute(_IS_BACKEND_ACTIVE, parameters).fetchall()[0][0])
         except psycopg.OperationalError as error:
-            return has_no_slot(error)
+            return is_server_full(error)
 
 
 def longest_wait() -> str:
@@ -248,6 +248,6 @@ def longest_wait() -> str:
     return host and f"{host} has not answered for {monotonic() - since:.0f} s"
 
 
-def has_no_slot(error: Exception) -> bool:
+def is_server_full(error: Exception) -> bool:
     """Return whether the server or a pooler refused a connection because it has too many."""
     return any(message in str(error) for message in _SERVER_FULL_MESSAGES)

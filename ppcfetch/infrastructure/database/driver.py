@@ -11,19 +11,19 @@ import psycopg
 from psycopg.rows import namedtuple_row
 from sqlalchemy import Connection, Engine, PoolProxiedConnection, exc
 
-from ppcfetch.infrastructure.database.connection import PROMPT_SECONDS, GuardedConnection
+from ppcfetch.infrastructure.database.connection import SHORT_TIMEOUT_SECONDS, GuardedConnection
 
-Raw: TypeAlias = psycopg.Connection[Any]
+RawConnection: TypeAlias = psycopg.Connection[Any]
 Cursor: TypeAlias = psycopg.Cursor[Any]
-"""A cursor whose rows are named tuples, as `ask` returns it."""
+"""A cursor whose rows are named tuples, as `run_prepared` returns it."""
 
 
 @contextmanager
-def driver(connection: Connection) -> Iterator[Raw]:
+def driver(connection: Connection) -> Iterator[RawConnection]:
     """Yield the psycopg connection behind a SQLAlchemy connection, in the same transaction.
 
-    psycopg's errors are raised as SQLAlchemy's, which `translated` in `engine` understands. A
-    broken connection is not returned to the pool.
+    psycopg's errors are raised as SQLAlchemy's, which `translate_db_errors` in `engine`
+    understands. A broken connection is not returned to the pool.
     """
     raw = _as_psycopg(connection.connection.driver_connection)
     with _as_sqlalchemy_errors(raw, connection.invalidate):
@@ -31,7 +31,7 @@ def driver(connection: Connection) -> Iterator[Raw]:
 
 
 @contextmanager
-def lent(engine: Engine) -> Iterator[Raw]:
+def borrow_raw(engine: Engine) -> Iterator[RawConnection]:
     """Yield a psycopg connection from the engine's pool. Errors are raised as in `driver`.
 
     Statements run in autocommit mode. Behind a pooler such as PgBouncer, where our timeouts apply
@@ -57,7 +57,7 @@ def lent(engine: Engine) -> Iterator[Raw]:
 
 
 @contextmanager
-def patient(raw: Raw) -> Iterator[None]:
+def extended_timeout(raw: RawConnection) -> Iterator[None]:
     """Inside the block, extend the client-side timeout while the server is still working."""
     if not isinstance(raw, GuardedConnection):
         yield
@@ -70,19 +70,19 @@ def patient(raw: Raw) -> Iterator[None]:
 
 
 @contextmanager
-def impatient(raw: Raw) -> Iterator[None]:
+def short_timeout(raw: RawConnection) -> Iterator[None]:
     """Inside the block, use a short client-side timeout. This suits trivial statements."""
     if not isinstance(raw, GuardedConnection):
         yield
         return
-    previous, raw.max_silence = raw.max_silence, PROMPT_SECONDS
+    previous, raw.max_silence = raw.max_silence, SHORT_TIMEOUT_SECONDS
     try:
         yield
     finally:
         raw.max_silence = previous
 
 
-def ask(raw: Raw, statement: bytes, values: Mapping[str, object]) -> Cursor:
+def run_prepared(raw: RawConnection, statement: bytes, values: Mapping[str, object]) -> Cursor:
     """Run a prepared statement; in a pipeline, its rows can be read later."""
     return raw.cursor(row_factory=namedtuple_row).execute(statement, values, prepare=True)
 
@@ -113,14 +113,14 @@ def _check_out(engine: Engine) -> PoolProxiedConnection:
         ) from error
 
 
-def _as_psycopg(connection: object) -> Raw:
+def _as_psycopg(connection: object) -> RawConnection:
     if not isinstance(connection, psycopg.Connection):
         raise TypeError(f"expected a connection of psycopg, not {type(connection).__name__}")
     return connection
 
 
 @contextmanager
-def _as_sqlalchemy_errors(raw: Raw, invalidate: Callable[[], None]) -> Iterator[None]:
+def _as_sqlalchemy_errors(raw: RawConnection, invalidate: Callable[[], None]) -> Iterator[None]:
     try:
         yield
     except psycopg.Error as error:

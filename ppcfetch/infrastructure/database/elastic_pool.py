@@ -16,7 +16,7 @@ import psycopg
 from sqlalchemy import exc
 from sqlalchemy.pool import ConnectionPoolEntry, Pool
 
-from ppcfetch.infrastructure.database.connection import GuardedConnection, has_no_slot
+from ppcfetch.infrastructure.database.connection import GuardedConnection, is_server_full
 
 IDLE_SECONDS = 5.0
 RESERVED_SLOTS = 6
@@ -112,7 +112,7 @@ class ElasticPool(Pool):
             try:
                 return self._open()
             except psycopg.OperationalError as error:
-                if not has_no_slot(error) or monotonic() > deadline:
+                if not is_server_full(error) or monotonic() > deadline:
                     raise
                 self._crowded_until = monotonic() + _CROWDED_SECONDS
 

@@ -1,7 +1,7 @@
 """Create SQLAlchemy engines for PostgreSQL, with timeouts and in UTC, and translate errors.
 
 `make_engine` is for normal work, and `maintenance_engine` for migrations and backups. Callers wrap
-their queries in `translated`, so that an outage raises `DatabaseUnavailable`.
+their queries in `translate_db_errors`, so that an outage raises `DatabaseUnavailable`.
 """
 
 import math
@@ -21,7 +21,7 @@ from sqlalchemy.pool import ConnectionPoolEntry
 
 from ppcfetch.errors import ConfigurationError, DatabaseFull, DatabaseUnavailable, DatabaseUnfit
 from ppcfetch.infrastructure.database.connection import (
-    PROMPT_SECONDS,
+    SHORT_TIMEOUT_SECONDS,
     GuardedConnection,
     longest_wait,
 )
@@ -30,12 +30,12 @@ from ppcfetch.infrastructure.database.reading import ReadingConnection
 
 __all__ = [
     "Engine",
-    "address_of",
     "forgotten_settings",
     "is_read_only",
     "maintenance_engine",
     "make_engine",
-    "translated",
+    "parse_database_url",
+    "translate_db_errors",
 ]
 
 READER_ROLE = "ppcfetch_reader"
@@ -132,7 +132,7 @@ def make_engine(  # noqa: PLR0913 - keywords with defaults
 
     Raises: ConfigurationError if the URL is not a PostgreSQL URL.
     """
-    address = address_of(url)
+    address = parse_database_url(url)
     # JIT compilation, which some distributions enable, takes longer than any of our statements.
     options = {**_COMMON_SETTINGS, "jit": "off", **_timeouts(lease)}
     if one_plan:
@@ -151,7 +151,9 @@ def make_engine(  # noqa: PLR0913 - keywords with defaults
         idle_seconds=idle_seconds,
         growth_delay=growth_delay if read_only else 0,
     )
-    timeout = timedelta(milliseconds=int(options["statement_timeout"]), seconds=PROMPT_SECONDS)
+    timeout = timedelta(
+        milliseconds=int(options["statement_timeout"]), seconds=SHORT_TIMEOUT_SECONDS
+    )
     _use_guarded_connections(engine, options, timeout, is_reading=read_only)
     if ping:
         event.listen(engine, "checkin", _record_use)
@@ -166,7 +168,7 @@ def maintenance_engine(url: str, *, silence: timedelta = _MAINTENANCE_TIMEOUT) -
     Raises: ConfigurationError if the URL is not a PostgreSQL URL.
     """
     engine = create_engine(
-        address_of(url),
+        parse_database_url(url),
         connect_args=_connect_args("ppcfetch maintenance"),
         hide_parameters=True,
         isolation_level="READ COMMITTED",
@@ -190,7 +192,7 @@ def forgotten_settings(connection: Connection) -> tuple[str, ...]:
     return tuple(name for name, value in expected.items() if actual.get(name) != value)
 
 
-def address_of(url: str) -> URL:
+def parse_database_url(url: str) -> URL:
     """Parse and validate a database URL, and select the psycopg driver in it.
 
     Raises: ConfigurationError, whose message omits the URL because it may contain a password.
@@ -216,7 +218,7 @@ def address_of(url: str) -> URL:
 
 
 @contextmanager
-def translated() -> Iterator[None]:
+def translate_db_errors() -> Iterator[None]:
     """Translate outages to DatabaseUnavailable, and schema or privilege errors to DatabaseUnfit.
 
     If the response to COMMIT was lost, the transaction may still have committed. Programming
@@ -286,7 +288,7 @@ def _connect_args(application: str) -> dict[str, Any]:
     return {
         "application_name": application,
         "client_encoding": "UTF8",
-        "connect_timeout": PROMPT_SECONDS,
+        "connect_timeout": SHORT_TIMEOUT_SECONDS,
         "keepalives": 1,
         "keepalives_idle": 10,
         "keepalives_interval": 5,

@@ -1,7 +1,7 @@
 """Least-privilege grants on each table for the website, the workers and the read-only role.
 
-`RIGHTS` lists the privileges. `ppcfetch db grant` applies them to a PostgreSQL login, and each
-schema upgrade renews them. The website switches to the read-only "reader" role to show pages.
+`TABLE_PRIVILEGES` lists the privileges. `ppcfetch db grant` applies them to a PostgreSQL login, and
+each schema upgrade renews them. The website switches to the read-only "reader" role to show pages.
 """
 
 from enum import StrEnum
@@ -10,10 +10,14 @@ from typing import NamedTuple
 from sqlalchemy import Connection, exc, text
 
 from ppcfetch.errors import ConfigurationError
-from ppcfetch.infrastructure.database.engine import READER_ROLE, maintenance_engine, translated
+from ppcfetch.infrastructure.database.engine import (
+    READER_ROLE,
+    maintenance_engine,
+    translate_db_errors,
+)
 
 
-class Part(StrEnum):
+class LoginPurpose(StrEnum):
     """The part of ppcfetch that a PostgreSQL login is for."""
 
     SITE = "site"
@@ -45,7 +49,7 @@ _READ_EXCEPT_PASSWORD = (
     "SELECT (id, email, operator, colleague, created_at, disabled_at, time_zone)"  # noqa: S105 -- columns
 )
 
-RIGHTS = {
+TABLE_PRIVILEGES = {
     # Data from Google's ad archive
     "ad_content": Rights(READ, WRITE, WRITE),
     "ad_days": Rights(READ, READ, WRITE),
@@ -201,14 +205,14 @@ GROUP BY grantee HAVING bool_or(relname = 'jobs') AND count(DISTINCT relname) = 
 """)
 
 
-def grant(url: str, login: str, part: Part) -> None:
+def grant(url: str, login: str, part: LoginPurpose) -> None:
     """Give an existing login the site's or the workers' privileges. This is safe to repeat.
 
     Raises: ConfigurationError if there is no such login, or we may not grant; DatabaseUnavailable.
     """
     advice = "run this as the owner of the tables, after `ppcfetch db upgrade`"
     engine = maintenance_engine(url)
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         role = connection.execute(_SELECT_ROLE, {"name": login}).one_or_none()
         if role is None:
             raise ConfigurationError(
@@ -230,7 +234,7 @@ def grant(url: str, login: str, part: Part) -> None:
 
 
 def renew_grants(connection: Connection) -> None:
-    """Reset the privileges of the reader role and the site and worker logins to `RIGHTS`.
+    """Reset the privileges of the reader role and the site and worker logins to `TABLE_PRIVILEGES`.
 
     The schema must be the newest. For anybody but the owner of the tables this does nothing.
     """
@@ -239,7 +243,9 @@ def renew_grants(connection: Connection) -> None:
     _run_script(connection, _CREATE_READER_ROLE)
     _replace_privileges(connection, READER_ROLE, "reader")
     for login in connection.execute(_SELECT_MANAGED_LOGINS).all():
-        _replace_privileges(connection, login.name, Part.SITE if login.is_site else Part.WORKERS)
+        _replace_privileges(
+            connection, login.name, LoginPurpose.SITE if login.is_site else LoginPurpose.WORKERS
+        )
 
 
 def _owns_tables(connection: Connection) -> bool:
@@ -256,9 +262,9 @@ def _replace_privileges(connection: Connection, role_name: str, purpose: str) ->
         f"ALTER DEFAULT PRIVILEGES IN SCHEMA {role.schema} REVOKE ALL ON TABLES FROM {role.quoted}",
     ]
     for relation in connection.execute(_SELECT_OWNED_RELATIONS).all():
-        if relation.name in RIGHTS:
+        if relation.name in TABLE_PRIVILEGES:
             statements.append(f"REVOKE ALL ON {relation.name} FROM {role.quoted} CASCADE")
-            if rights := getattr(RIGHTS[relation.name], purpose):
+            if rights := getattr(TABLE_PRIVILEGES[relation.name], purpose):
                 statements.append(f"GRANT {rights} ON {relation.name} TO {role.quoted}")
         elif relation.is_sequence and role_name != READER_ROLE:
             statements.append(f"GRANT USAGE, SELECT ON SEQUENCE {relation.name} TO {role.quoted}")

@@ -13,7 +13,11 @@ from sqlalchemy import Connection, text
 
 import ppcfetch
 from ppcfetch.errors import ConfigurationError, DatabaseUnavailable
-from ppcfetch.infrastructure.database.engine import READER_ROLE, maintenance_engine, translated
+from ppcfetch.infrastructure.database.engine import (
+    READER_ROLE,
+    maintenance_engine,
+    translate_db_errors,
+)
 from ppcfetch.infrastructure.database.grants import renew_grants
 
 if TYPE_CHECKING:  # Alembic is imported lazily: it would add 9 MiB to every process.
@@ -69,13 +73,13 @@ def upgrade(
     for attempt, tries_left in enumerate(reversed(range(tries))):
         timeout = _BRIEF_LOCK_SECONDS if attempt < _BRIEF_TRIES else LOCK_SECONDS
         try:
-            with translated(), engine.begin() as connection:
+            with translate_db_errors(), engine.begin() as connection:
                 upgrade_within(connection, to=to, patience=timeout, progress=progress)
         except DatabaseUnavailable as error:
             cause = getattr(error.__cause__, "orig", None)
             if not isinstance(cause, LockNotAvailable | DeadlockDetected):
                 raise
-            with translated(), engine.connect() as connection:
+            with translate_db_errors(), engine.connect() as connection:
                 blocker = connection.scalar(_DESCRIBE_OLDEST_TRANSACTION) or "another transaction"
             if not tries_left:
                 raise DatabaseUnavailable(
@@ -129,7 +133,7 @@ def disk_space(url: str) -> tuple[int, int]:
     A table keeps its old rows beside the rewritten ones, and an upgrade over several releases may
     rewrite one twice. The write-ahead log gets all that too, up to its limit.
     """
-    with translated(), maintenance_engine(url).connect() as connection:
+    with translate_db_errors(), maintenance_engine(url).connect() as connection:
         size, log_limit = connection.execute(_SELECT_SIZES).one()
     return size, 2 * size + min(2 * size, log_limit)
 
@@ -152,7 +156,7 @@ def _announce_steps(current: str | None, to: str, progress: Progress) -> Callabl
 
 
 @contextmanager
-def kept_as_it_is(connection: Connection) -> Iterator[None]:
+def block_migrations(connection: Connection) -> Iterator[None]:
     """Hold off migrations inside the block. Begins a new transaction on the connection."""
     # Lock on a second connection. On the caller's, the snapshot would be taken before the wait for
     # the lock, and a session-level lock would be left behind in a pooler such as PgBouncer.
@@ -171,7 +175,7 @@ def has_reader(connection: Connection) -> bool:
 def revision(url: str) -> str | None:
     """Return the revision that the database is at, None when it has no tables of ours."""
     engine = maintenance_engine(url)
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         return revision_of(connection)
 
 

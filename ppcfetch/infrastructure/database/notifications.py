@@ -7,8 +7,8 @@ from psycopg import sql
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.infrastructure.database.connection import GuardedConnection
-from ppcfetch.infrastructure.database.driver import lent
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.driver import borrow_raw
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 
 _NOTIFY = text("SELECT pg_notify(:channel, '')")
 _STOP_POLL_SECONDS = 0.25
@@ -28,7 +28,7 @@ def wait_for_notification(engine: Engine, channel: str, seconds: float, stopping
     Raises: DatabaseUnavailable.
     """
     deadline = monotonic() + seconds
-    with translated(), lent(engine) as raw:
+    with translate_db_errors(), borrow_raw(engine) as raw:
         if not isinstance(raw, GuardedConnection) or raw.is_pooled:
             return False
         if channel not in raw.channels:

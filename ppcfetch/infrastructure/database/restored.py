@@ -15,10 +15,10 @@ from datetime import UTC, datetime
 import msgspec
 from sqlalchemy import Connection, text
 
-from ppcfetch.infrastructure.database.engine import Engine, translated
+from ppcfetch.infrastructure.database.engine import Engine, translate_db_errors
 from ppcfetch.words import _, duration
 
-Record = Callable[[Connection, str], None]
+AuditWriter = Callable[[Connection, str], None]
 """A callback that writes an audit entry for the given target, in the connection's transaction."""
 
 _NOTICE, _DRILL = "restore notice", "drill"
@@ -96,8 +96,8 @@ class RestoreNotice:
         )
 
 
-def note_restore(
-    connection: Connection, made_at: datetime, record: Record, *, as_drill: bool
+def record_restore(
+    connection: Connection, made_at: datetime, record: AuditWriter, *, as_drill: bool
 ) -> RestoreNotice:
     """Revoke sessions and password links, advance the positions, and record the restore."""
     connection.execute(_REVOKE_SESSIONS_AND_LINKS)
@@ -110,13 +110,13 @@ def note_restore(
     return notice
 
 
-def go_live(connection: Connection, record: Record) -> RestoreNotice | None:
+def go_live(connection: Connection, record: AuditWriter) -> RestoreNotice | None:
     """Turn a drill into a real restore dated now, and return the new notice.
 
     If the database is not a drill, only advance the positions, audit that, and return None.
     """
     if drill := RestoreNotice.parse(connection.scalar(_DELETE_FACT, {"name": _DRILL})):
-        return note_restore(connection, drill.made_at, record, as_drill=False)
+        return record_restore(connection, drill.made_at, record, as_drill=False)
     connection.execute(_ADVANCE_POSITIONS)
     record(connection, "database")
     return None
@@ -124,7 +124,7 @@ def go_live(connection: Connection, record: Record) -> RestoreNotice | None:
 
 def is_drill(engine: Engine) -> bool:
     """Return whether the database is a rehearsal copy that must send no mail or requests."""
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         return connection.scalar(_SELECT_FACT, {"name": _DRILL}) is not None
 
 
@@ -133,7 +133,7 @@ def read_restore_notice(connection: Connection) -> RestoreNotice | None:
     return RestoreNotice.parse(connection.scalar(_SELECT_FACT, {"name": _NOTICE}))
 
 
-def dismiss_restore_notice(connection: Connection, record: Record) -> bool:
+def dismiss_restore_notice(connection: Connection, record: AuditWriter) -> bool:
     """Remove the notice, and return whether there was one. This does not end a drill."""
     notice = RestoreNotice.parse(connection.scalar(_DELETE_FACT, {"name": _NOTICE}))
     if notice:

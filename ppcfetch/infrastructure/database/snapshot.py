@@ -5,7 +5,7 @@ from contextlib import contextmanager
 
 from sqlalchemy import Connection, Engine
 
-from ppcfetch.infrastructure.database.engine import is_read_only, translated
+from ppcfetch.infrastructure.database.engine import is_read_only, translate_db_errors
 
 
 @contextmanager
@@ -14,7 +14,7 @@ def snapshot(engine: Engine) -> Iterator[Connection]:
 
     Raises: DatabaseUnavailable.
     """
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         if not is_read_only(engine):
             connection.execution_options(
                 isolation_level="REPEATABLE READ", postgresql_readonly=True

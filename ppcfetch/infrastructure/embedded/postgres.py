@@ -20,10 +20,10 @@ from ppcfetch.infrastructure.embedded import folder as files
 from ppcfetch.infrastructure.embedded import system_user, wheels
 from ppcfetch.infrastructure.embedded.installed import Installed
 from ppcfetch.infrastructure.embedded.postgres_locks import DataInUse, sole_server
-from ppcfetch.infrastructure.embedded.process import PROCESS_TABLE, Launch, spawn
+from ppcfetch.infrastructure.embedded.process import PROCESS_TABLE, LaunchSpec, spawn
 from ppcfetch.infrastructure.embedded.running import ignore_libpq_variables
 from ppcfetch.infrastructure.embedded.server import EmbeddedServer
-from ppcfetch.infrastructure.embedded.system_user import Account, account_of, new_account
+from ppcfetch.infrastructure.embedded.system_user import SystemUser, account_of, new_account
 
 USER = "ppcfetch"
 _SOCKET_PORT = 5432  # only part of the socket's name; each server has a folder of its own
@@ -85,30 +85,30 @@ class EmbeddedPostgres(EmbeddedServer):
     def destroy(self) -> None:
         """Stop the server and delete all its data, also outside the folder."""
         self.stop()
-        data_root = system_user.data_place(self.folder)
+        data_root = system_user.find_data_root(self.folder)
         if data_root is not None:
             shutil.rmtree(data_root)
         super().destroy()
 
-    def _prepare(self) -> Launch:
+    def _prepare(self) -> LaunchSpec:
         # When we are root, the server's user must be able to enter the folder, but not list it.
         mode = 0o711 if os.geteuid() == 0 else 0o700
         self.folder.mkdir(mode=mode, parents=True, exist_ok=True)
         self._lock_folder(self.folder)
-        data_root = system_user.data_place(self.folder)
+        data_root = system_user.find_data_root(self.folder)
         has_data = data_root is not None and (data_root / "data").exists()
         account = (
             account_of(data_root / "data") if data_root is not None and has_data else new_account()
         )
         if data_root is None:
-            data_root = system_user.new_place(self.folder, account)
+            data_root = system_user.create_data_root(self.folder, account)
         self._lock_folder(data_root)
         self._data = data_root / "data"
         bin_dir = self._open_data(account) if self._data.exists() else self._create_data(account)
         self._socket = files.socket_folder(self.folder, uid=account.uid)
         return self._build_launch(bin_dir / "postgres", account, self._socket)
 
-    def _run(self, launch: Launch) -> None:
+    def _run(self, launch: LaunchSpec) -> None:
         """Start the server unless another one may be using its data."""
         socket_file = (self._socket or self.folder) / _SOCKET_NAME
         # Only with a working /proc has `start` been able to search for leftover processes.
@@ -121,7 +121,7 @@ class EmbeddedPostgres(EmbeddedServer):
             raise
         ignore_libpq_variables(self.url)
 
-    def _create_data(self, account: Account) -> Path:
+    def _create_data(self, account: SystemUser) -> Path:
         """Initialise the data folder, and return the `bin` folder of the PostgreSQL used."""
         self._password = files.password(self.folder)
         for server in self._installed:
@@ -135,7 +135,7 @@ class EmbeddedPostgres(EmbeddedServer):
         self._init_atomically(bin_dir / "initdb", int(wheels.POSTGRES_MAJOR), account)
         return bin_dir
 
-    def _open_data(self, account: Account) -> Path:
+    def _open_data(self, account: SystemUser) -> Path:
         """Load the password, and return the `bin` folder that matches the data's version."""
         password = files.read(self.folder / "password")
         if password is None:
@@ -156,7 +156,7 @@ class EmbeddedPostgres(EmbeddedServer):
             )
         return _wheel_bin_dir(account)
 
-    def _init_atomically(self, initdb: Path, major: int, account: Account) -> None:
+    def _init_atomically(self, initdb: Path, major: int, account: SystemUser) -> None:
         """Run initdb in a staging folder and rename that, so an interruption does no harm."""
         staging = self._data.with_name("data.new")
         shutil.rmtree(staging, ignore_errors=True)
@@ -178,7 +178,7 @@ class EmbeddedPostgres(EmbeddedServer):
             pwfile.unlink(missing_ok=True)
         staging.rename(self._data)
 
-    def _initdb(self, command: list[str], staging: Path, account: Account) -> None:
+    def _initdb(self, command: list[str], staging: Path, account: SystemUser) -> None:
         command += [
             f"--username={USER}",
             "--auth=scram-sha-256",
@@ -190,7 +190,7 @@ class EmbeddedPostgres(EmbeddedServer):
             command.append("--no-sync")
         log = files.open_log(self.log)
         try:
-            exit_code = spawn(Launch(command, staging, account, signal.SIGTERM), log=log).wait()
+            exit_code = spawn(LaunchSpec(command, staging, account, signal.SIGTERM), log=log).wait()
         finally:
             os.close(log)
         if exit_code != 0:
@@ -198,7 +198,7 @@ class EmbeddedPostgres(EmbeddedServer):
                 f"PostgreSQL could not create {self._data}: {self._failure_reason()}"
             )
 
-    def _build_launch(self, program: Path, account: Account, socket_dir: Path) -> Launch:
+    def _build_launch(self, program: Path, account: SystemUser, socket_dir: Path) -> LaunchSpec:
         settings = _SETTINGS | (_DURABLE if self._durable else _NOT_DURABLE)
         settings["listen_addresses"] = ""
         settings["port"] = str(_SOCKET_PORT)
@@ -206,7 +206,7 @@ class EmbeddedPostgres(EmbeddedServer):
         command = [str(program), "-D", str(self._data)]
         for name, value in settings.items():
             command += ["-c", f"{name}={value}"]
-        return Launch(
+        return LaunchSpec(
             command,
             self._data,
             account,
@@ -238,7 +238,7 @@ class EmbeddedPostgres(EmbeddedServer):
         return f"postgresql+psycopg://{USER}:{self._password}@/postgres?{query}"
 
 
-def _wheel_bin_dir(account: Account) -> Path:
+def _wheel_bin_dir(account: SystemUser) -> Path:
     wheel = wheels.postgres_wheel()
     return wheels.postgres_programs(
         system_user.programs(wheel, wheels.postgres_parts(wheel), account)

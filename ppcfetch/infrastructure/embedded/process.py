@@ -16,7 +16,7 @@ from typing import IO
 
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure.embedded import launcher
-from ppcfetch.infrastructure.embedded.system_user import Account
+from ppcfetch.infrastructure.embedded.system_user import SystemUser
 
 PROCESS_TABLE = Path("/proc")
 """Where Linux lists its processes. Other systems have no such folder."""
@@ -26,13 +26,13 @@ _FORCED_SECONDS = 5.0
 
 
 @dataclass(frozen=True, slots=True)
-class Launch:
+class LaunchSpec:
     """How to run and stop a server."""
 
     command: Sequence[str]
     inside: Path
     """The server's working folder, by which we recognize its processes."""
-    account: Account
+    account: SystemUser
     polite: signal.Signals
     """The signal for a graceful shutdown."""
     firm: signal.Signals = signal.SIGKILL
@@ -42,7 +42,7 @@ class Launch:
     process_table: Path = PROCESS_TABLE
 
 
-def spawn(launch: Launch, *, log: int) -> subprocess.Popen[bytes]:
+def spawn(launch: LaunchSpec, *, log: int) -> subprocess.Popen[bytes]:
     """Start a server in a minimal environment, with its output going to the descriptor `log`."""
     return start_child(
         launch.command,
@@ -63,7 +63,7 @@ def start_child(
     environment: Mapping[str, str],
     death_signal: signal.Signals,
     folder: Path | None = None,
-    account: Account | None = None,
+    account: SystemUser | None = None,
     inherited: Sequence[int] = (),
 ) -> subprocess.Popen[bytes]:
     """Start a child that dies with this process, in a new session so that Ctrl-C misses it.
@@ -85,7 +85,7 @@ def start_child(
     )
 
 
-def end(process: subprocess.Popen[bytes], launch: Launch) -> None:
+def stop_process(process: subprocess.Popen[bytes], launch: LaunchSpec) -> None:
     """Stop a child process with increasing force, even if it is suspended."""
     steps = (
         (launch.polite, _GRACEFUL_SECONDS),
@@ -101,7 +101,7 @@ def end(process: subprocess.Popen[bytes], launch: Launch) -> None:
     raise ConfigurationError(f"process {process.pid} does not end, even when killed")
 
 
-def clear(launch: Launch) -> None:
+def reap_leftovers(launch: LaunchSpec) -> None:
     """Wait for leftover server processes to exit, and kill them after a timeout.
 
     They were signalled when their parent died, but may be suspended, hence SIGCONT. Call this only
@@ -118,7 +118,7 @@ def clear(launch: Launch) -> None:
     )
 
 
-def survivors(launch: Launch) -> list[int]:
+def survivors(launch: LaunchSpec) -> list[int]:
     """Return the PIDs of the processes with the server's executable, user and working folder.
 
     The list is empty on systems without ``/proc``, where only the server's own checks remain.
@@ -143,7 +143,7 @@ def _is_server_process(entry: Path, *, program: str, cwd: Path, uid: int) -> boo
         return False
 
 
-def _wait_until_gone(launch: Launch, timeout: float) -> bool:
+def _wait_until_gone(launch: LaunchSpec, timeout: float) -> bool:
     deadline = time.monotonic() + timeout
     while survivors(launch):
         if time.monotonic() > deadline:

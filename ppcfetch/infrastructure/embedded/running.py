@@ -8,7 +8,7 @@ from pathlib import Path
 
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure.embedded import folder as files
-from ppcfetch.infrastructure.embedded.server import PROGRAM
+from ppcfetch.infrastructure.embedded.server import PROGRAM_FILE
 
 _ADDRESSES_FILE = "running.json"
 
@@ -63,7 +63,7 @@ def ignore_libpq_variables(database: str) -> None:
 
 def program_of(data_dir: Path, server: str) -> str | None:
     """Return the path of the executable last used for `server`, "postgres" or "valkey"."""
-    return files.read(data_dir / server / PROGRAM)
+    return files.read(data_dir / server / PROGRAM_FILE)
 
 
 def _is_running(data_dir: Path) -> bool:

@@ -13,9 +13,9 @@ from typing import ClassVar, Self
 
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure.embedded import folder as files
-from ppcfetch.infrastructure.embedded.process import Launch, clear, end, spawn
+from ppcfetch.infrastructure.embedded.process import LaunchSpec, reap_leftovers, spawn, stop_process
 
-PROGRAM = "program"
+PROGRAM_FILE = "program"
 """The name of the file, in a server's folder, that holds the path of the executable last used."""
 _POLL_SECONDS = 0.02
 _STARTUP_SECONDS = 120.0  # after a crash, a server first replays its log
@@ -41,7 +41,7 @@ class EmbeddedServer(ABC):
         self.folder = folder.resolve()
         self._locks: dict[Path, int] = {}
         self._process: subprocess.Popen[bytes] | None = None
-        self._launch: Launch | None = None
+        self._launch: LaunchSpec | None = None
         self._socket: Path | None = None
         self._password = ""
         self.loss: str | None = None
@@ -56,9 +56,9 @@ class EmbeddedServer(ABC):
             cleanup.callback(self.stop)
             try:
                 self._launch = self._prepare()
-                clear(self._launch)
+                reap_leftovers(self._launch)
                 self._run(self._launch)
-                files.write(self.folder / PROGRAM, self._launch.command[0])
+                files.write(self.folder / PROGRAM_FILE, self._launch.command[0])
             except OSError as exc:
                 advice = "check its owner and mode, or choose another PPCFETCH_DATA_DIR"
                 if exc.errno in {errno.ENOSPC, errno.EDQUOT}:
@@ -72,8 +72,8 @@ class EmbeddedServer(ABC):
     def stop(self) -> None:
         """Stop the server if it is running, and unlock its folder."""
         if self._process is not None and self._launch is not None:
-            end(self._process, self._launch)
-            clear(self._launch)
+            stop_process(self._process, self._launch)
+            reap_leftovers(self._launch)
         self._process = None
         # Without the lock, folder and sockets already belong to another process.
         if self._locks and self._socket is not None:
@@ -127,7 +127,7 @@ class EmbeddedServer(ABC):
         self.stop()
 
     @abstractmethod
-    def _prepare(self) -> Launch:
+    def _prepare(self) -> LaunchSpec:
         """Prepare the folder and return what to run."""
 
     @abstractmethod
@@ -142,7 +142,7 @@ class EmbeddedServer(ABC):
         if folder not in self._locks:
             self._locks[folder] = files.lock(folder)
 
-    def _run(self, launch: Launch) -> None:
+    def _run(self, launch: LaunchSpec) -> None:
         """Spawn the server and wait until it is ready."""
         log = files.open_log(self.log)
         try:

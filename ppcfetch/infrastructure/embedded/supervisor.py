@@ -28,10 +28,10 @@ POLL_SECONDS = 0.2
 _OUTPUT_POLL_SECONDS = 0.05
 FIRST_PAUSE_SECONDS = 0.5
 MAX_PAUSE_SECONDS = 30.0
-CALM_SECONDS = 60.0
+STABLE_UPTIME_SECONDS = 60.0
 """A program that has run for this long counts as stable, which resets its backoff."""
 MAX_LOG_BYTES = 20_000_000
-LOG_LOOK_SECONDS = 60.0
+LOG_CHECK_SECONDS = 60.0
 EXIT_CONFIGURATION = 2
 
 
@@ -152,11 +152,13 @@ class Supervisor:
             return
         uptime = time.monotonic() - child.started
         # A configuration error soon after the first start is fatal: restarting would not help.
-        if code == EXIT_CONFIGURATION and child.pause == 0.0 and uptime < CALM_SECONDS:
+        if code == EXIT_CONFIGURATION and child.pause == 0.0 and uptime < STABLE_UPTIME_SECONDS:
             message = f"{child.program.name} cannot start: see {child.program.log}"
             raise ConfigurationError(message)
         child.process = None
-        _schedule_restart(child, reset_backoff=uptime >= CALM_SECONDS or child.pause == 0.0)
+        _schedule_restart(
+            child, reset_backoff=uptime >= STABLE_UPTIME_SECONDS or child.pause == 0.0
+        )
         structlog.get_logger().warning(
             "program.died", name=child.program.name, code=code, again_in_seconds=child.pause
         )
@@ -216,7 +218,7 @@ def _schedule_restart(child: Child, *, reset_backoff: bool) -> None:
 def _rotate_log_if_due(child: Child) -> None:
     """Periodically rotate a running program's log. Errors, such as a full disk, are only logged."""
     now = time.monotonic()
-    if now - child.log_looked_at < LOG_LOOK_SECONDS:
+    if now - child.log_looked_at < LOG_CHECK_SECONDS:
         return
     child.log_looked_at = now
     try:

@@ -2,7 +2,7 @@
 
 PostgreSQL refuses to run as root, so root runs it as an unprivileged user. That user cannot reach
 executables or data below a private folder such as ``/root``, whose permissions we never change.
-Instead we use a fallback folder, the first of `SHELTERS` that root owns, which then contains:
+Instead we use a fallback folder, the first of `FALLBACK_DIRS` that root owns, which then contains:
 
 - ``postgresql-<version>``: a copy of the executables, which only root can change.
 - ``data-<random>``: the data, and a file ``folder`` with the path of the configured server folder.
@@ -25,13 +25,13 @@ from pathlib import Path
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure.embedded import folder as files
 
-SHELTERS = (Path("/var/lib/ppcfetch"), Path("/var/tmp/ppcfetch"))  # noqa: S108 - owner is checked
+FALLBACK_DIRS = (Path("/var/lib/ppcfetch"), Path("/var/tmp/ppcfetch"))  # noqa: S108 - owner is checked
 _DATA_PREFIX = "data-"
 _NON_ROOT_USERS = ("postgres", "nobody")
 
 
 @dataclass(frozen=True, slots=True)
-class Account:
+class SystemUser:
     """A system user. `switch` means that a child process must switch to it from our own user."""
 
     uid: int
@@ -39,12 +39,12 @@ class Account:
     switch: bool
 
 
-def own_account() -> Account:
+def own_account() -> SystemUser:
     """Return the user of this process."""
-    return Account(uid=os.geteuid(), gid=os.getegid(), switch=False)
+    return SystemUser(uid=os.geteuid(), gid=os.getegid(), switch=False)
 
 
-def new_account() -> Account:
+def new_account() -> SystemUser:
     """Return the user for a new data folder: our own, or an unprivileged one if we are root."""
     if os.geteuid() != 0:
         return own_account()
@@ -53,14 +53,14 @@ def new_account() -> Account:
             entry = pwd.getpwnam(name)
         except KeyError:
             continue
-        return Account(uid=entry.pw_uid, gid=entry.pw_gid, switch=True)
+        return SystemUser(uid=entry.pw_uid, gid=entry.pw_gid, switch=True)
     raise ConfigurationError(
         "PostgreSQL does not run as root and there is no user "
         f"{' or '.join(_NON_ROOT_USERS)}: start as an ordinary user or set PPCFETCH_DATABASE_URL"
     )
 
 
-def account_of(data: Path) -> Account:
+def account_of(data: Path) -> SystemUser:
     """Return the owner of an existing data folder, as whom the server must run again."""
     status = data.lstat()
     if os.geteuid() != 0 and status.st_uid != os.geteuid():
@@ -70,10 +70,10 @@ def account_of(data: Path) -> Account:
         )
     if status.st_uid == 0:
         raise ConfigurationError(f"{data} belongs to root, which PostgreSQL does not run as")
-    return Account(status.st_uid, status.st_gid, switch=os.geteuid() == 0)
+    return SystemUser(status.st_uid, status.st_gid, switch=os.geteuid() == 0)
 
 
-def reachable(path: Path, account: Account) -> bool:
+def reachable(path: Path, account: SystemUser) -> bool:
     """Return whether the user can enter the folder, or execute the file, at `path`.
 
     A subprocess tests this as that user, because mode bits do not reflect ACLs or mount options.
@@ -93,7 +93,7 @@ def reachable(path: Path, account: Account) -> bool:
     return result.returncode == 0
 
 
-def data_place(folder: Path) -> Path | None:
+def find_data_root(folder: Path) -> Path | None:
     """Return the parent of a server folder's `data` directory, or None if it has no data yet.
 
     Raises: ConfigurationError if that location is missing or belongs to another server folder.
@@ -102,7 +102,7 @@ def data_place(folder: Path) -> Path | None:
     if stored_path is None:
         return folder if (folder / "data").exists() else None
     path = Path(stored_path)
-    if path.parent not in SHELTERS or not path.name.startswith(_DATA_PREFIX):
+    if path.parent not in FALLBACK_DIRS or not path.name.startswith(_DATA_PREFIX):
         raise ConfigurationError(f"{folder / 'place'} names {path}, which ppcfetch did not create")
     if not path.is_dir() or path.lstat().st_uid != os.geteuid():
         raise ConfigurationError(
@@ -113,7 +113,7 @@ def data_place(folder: Path) -> Path | None:
     return path
 
 
-def new_place(folder: Path, account: Account) -> Path:
+def create_data_root(folder: Path, account: SystemUser) -> Path:
     """Return where to create the data: in the folder itself if the server's user can enter it."""
     if reachable(folder, account):
         return folder
@@ -124,7 +124,7 @@ def new_place(folder: Path, account: Account) -> Path:
     return data_root
 
 
-def programs(wheel: Path, parts: Iterable[Path], account: Account) -> Path:
+def programs(wheel: Path, parts: Iterable[Path], account: SystemUser) -> Path:
     """Return the folder `wheel` if the user can reach its `parts`, else a reachable copy."""
     parts = list(parts)
     if all(reachable(wheel / part, account) for part in parts):
@@ -148,9 +148,9 @@ def _check_back_reference(data_root: Path, folder: Path) -> None:
     files.write(data_root / "folder", str(folder))
 
 
-def _find_fallback_dir(account: Account) -> Path:
+def _find_fallback_dir(account: SystemUser) -> Path:
     """Return the first fallback folder that only we can write to and that `account` can enter."""
-    for fallback in SHELTERS:
+    for fallback in FALLBACK_DIRS:
         try:
             fallback.mkdir(mode=0o755, exist_ok=True)
         except OSError:
@@ -161,8 +161,8 @@ def _find_fallback_dir(account: Account) -> Path:
             return fallback
     raise ConfigurationError(
         "PostgreSQL's own user cannot enter the data folder, nor a folder of root among "
-        f"{', '.join(map(str, SHELTERS))}: choose a PPCFETCH_DATA_DIR that every user can enter, "
-        "or set PPCFETCH_DATABASE_URL"
+        f"{', '.join(map(str, FALLBACK_DIRS))}: choose a PPCFETCH_DATA_DIR "
+        "that every user can enter, or set PPCFETCH_DATABASE_URL"
     )
 
 

@@ -15,8 +15,8 @@ from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure.embedded import folder as files
 from ppcfetch.infrastructure.embedded import wheels
 from ppcfetch.infrastructure.embedded.installed import Installed
-from ppcfetch.infrastructure.embedded.process import Launch
-from ppcfetch.infrastructure.embedded.server import PROGRAM, EmbeddedServer
+from ppcfetch.infrastructure.embedded.process import LaunchSpec
+from ppcfetch.infrastructure.embedded.server import PROGRAM_FILE, EmbeddedServer
 from ppcfetch.infrastructure.embedded.system_user import own_account
 
 _PROBE_SECONDS = 1.0
@@ -41,7 +41,7 @@ class EmbeddedValkey(EmbeddedServer):
         self._binary = binary
         self._installed = [server.program for server in installed]
 
-    def _prepare(self) -> Launch:
+    def _prepare(self) -> LaunchSpec:
         self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         self._lock_folder(self.folder)
         program = self._binary or self._choose_program()
@@ -55,9 +55,9 @@ class EmbeddedValkey(EmbeddedServer):
         # The password is in a file because every user can read the arguments of a process.
         files.write(self.folder / "valkey.conf", self._config_text(data, self._socket))
         command = [str(program), str(self.folder / "valkey.conf")]
-        return Launch(command, data, account, signal.SIGTERM)
+        return LaunchSpec(command, data, account, signal.SIGTERM)
 
-    def _run(self, launch: Launch) -> None:
+    def _run(self, launch: LaunchSpec) -> None:
         """Start the server. If it exits during start-up, set its data aside and try again."""
         data, damaged = launch.inside, self.folder / "data.damaged"
         try:
@@ -83,7 +83,7 @@ class EmbeddedValkey(EmbeddedServer):
         """
         data = self.folder / "data"
         if data.exists():
-            last_program = files.read(self.folder / PROGRAM)
+            last_program = files.read(self.folder / PROGRAM_FILE)
             if last_program is None:
                 return wheels.valkey_program()
             if Path(last_program).is_file():

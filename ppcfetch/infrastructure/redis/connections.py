@@ -29,7 +29,7 @@ from redis.retry import Retry
 from ppcfetch.errors import ConfigurationError, StreamUnavailable
 from ppcfetch.infrastructure.redis import sentinel
 
-ANSWER = timedelta(seconds=5)
+REDIS_TIMEOUT = timedelta(seconds=5)
 MARGIN = timedelta(seconds=3)
 """The time that a blocking read may take beyond its blocking time."""
 HEALTH_CHECK_SECONDS = 30
@@ -57,7 +57,7 @@ class Connections:
             client.close()
 
 
-def connect(url: str, *, block: timedelta, answer: timedelta = ANSWER) -> Connections:
+def connect(url: str, *, block: timedelta, answer: timedelta = REDIS_TIMEOUT) -> Connections:
     """Create the clients. They do not connect until their first command.
 
     `block` is the longest blocking read, and `answer` is the timeout for all other responses.
@@ -72,7 +72,7 @@ def connect(url: str, *, block: timedelta, answer: timedelta = ANSWER) -> Connec
 
 
 @contextmanager
-def translated() -> Iterator[None]:
+def translate_redis_errors() -> Iterator[None]:
     """Turn every error of the driver or the server into StreamUnavailable."""
     try:
         yield
@@ -87,7 +87,7 @@ def translated() -> Iterator[None]:
 
 
 def command(client: Redis, *words: str | int) -> Any:
-    """Run a raw command and return its response. Call this inside `translated`."""
+    """Run a raw command and return its response. Call this inside `translate_redis_errors`."""
     return client.execute_command(*words)  # type: ignore[no-untyped-call]
 
 

@@ -12,7 +12,7 @@ from datetime import timedelta
 
 from redis import Redis
 
-from ppcfetch.infrastructure.redis.connections import command, translated
+from ppcfetch.infrastructure.redis.connections import command, translate_redis_errors
 from ppcfetch.infrastructure.redis.keys import Keys
 
 _PENDING = b""
@@ -44,7 +44,7 @@ class FormAnswers:
         After None, call `keep` or `release`: until then, duplicate submissions wait here.
         """
         deadline = time.monotonic() + self._timeout.total_seconds()
-        with translated():
+        with translate_redis_errors():
             while not self._redis.set(self._redis_key(key), _PENDING, nx=True, px=self._ttl):
                 if sealed := command(self._redis, "GET", self._redis_key(key)):
                     return _unseal(key, sealed)
@@ -55,12 +55,12 @@ class FormAnswers:
 
     def keep(self, key: bytes, answer: bytes) -> None:
         """Cache the response for duplicate submissions."""
-        with translated():
+        with translate_redis_errors():
             self._redis.set(self._redis_key(key), _seal(key, answer), px=self._ttl)
 
     def release(self, key: bytes) -> None:
         """Let the next submission of the form be handled as new."""
-        with translated():
+        with translate_redis_errors():
             self._redis.delete(self._redis_key(key))
 
     def _redis_key(self, key: bytes) -> str:

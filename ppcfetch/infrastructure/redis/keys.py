@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from ppcfetch.pool import Pool
 
-GROUP = "workers"
+CONSUMER_GROUP = "workers"
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,5 +93,5 @@ class Keys:
         return [self.live, *(self.stream(pool) for pool in Pool)]
 
 
-PICTURES, SCRIPTS = Keys("{ppcfetch}:pictures"), Keys("{ppcfetch}:scripts")
+PICTURE_LANE_KEYS, SCRIPT_LANE_KEYS = Keys("{ppcfetch}:pictures"), Keys("{ppcfetch}:scripts")
 """Ad previews come from other hosts than the archive, so their rate limits have separate keys."""

@@ -7,11 +7,11 @@ from typing import Any
 
 from redis import Redis
 
-from ppcfetch.infrastructure.redis.connections import translated
+from ppcfetch.infrastructure.redis.connections import translate_redis_errors
 
 PRELUDE = "prelude.lua"
-STREAM = "ppcfetch.queue.redis"
-RATE_LIMIT = "ppcfetch.archive.rate_limit"
+QUEUE_SCRIPTS = "ppcfetch.queue.redis"
+RATE_LIMIT_SCRIPTS = "ppcfetch.archive.rate_limit"
 """Packages that have a folder of scripts."""
 
 Argument = str | bytes | int | float
@@ -26,7 +26,7 @@ class Scripts:
 
     def run(self, script: str, keys: Sequence[str], arguments: Sequence[Argument] = ()) -> Any:
         """Return the reply of a script. Raises: StreamUnavailable."""
-        with translated():
+        with translate_redis_errors():
             return self._scripts[script](keys=list(keys), args=list(arguments))
 
 

@@ -4,9 +4,9 @@ Each alarm has a name, such as `crash_loop`, and a cause: a function that return
 problem, or None. Causes run after every sweep (a worker's periodic maintenance round), so they must
 be cheap.
 
-To add an alarm, write its cause in the matching submodule, register it in `causes`, and give it a
-column in `operations.idleness`. Document it in docs/operations.md, and trigger it on real servers
-in tests/contract/operations.
+To add an alarm, write its cause in the matching submodule, register it in `build_alarm_causes`, and
+give it a column in `operations.idleness`. Document it in docs/operations.md, and trigger it on real
+servers in tests/contract/operations.
 """
 
 from collections.abc import Sequence
@@ -20,16 +20,16 @@ from sqlalchemy import Engine
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.alarms.archive import (
     changed_archive,
-    has_no_account,
+    is_account_unusable,
+    is_quota_low,
     provider_problem,
-    runs_out,
-    silent_archive,
+    unreachable_archive,
     wrong_source,
 )
 from ppcfetch.operations.alarms.deployment import expiring_certificate, release_problem
 from ppcfetch.operations.alarms.lifecycle import MIXED_RELEASES, Alarm, Alarms, is_problem_stored
 from ppcfetch.operations.alarms.people import failing_mail, stopped_watches
-from ppcfetch.operations.alarms.problem import Cause, Problem, hourly_while_well
+from ppcfetch.operations.alarms.problem import AlarmProblem, Cause, hourly_while_healthy
 from ppcfetch.operations.alarms.queue import (
     crash_loop,
     differing_ledger,
@@ -45,14 +45,14 @@ from ppcfetch.operations.alarms.storage import (
     refusing_redis,
 )
 from ppcfetch.operations.certificate import SiteCertificate
-from ppcfetch.operations.ledger import Ledger, read_books
+from ppcfetch.operations.ledger import Ledger, read_ledger_snapshot
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.pool import Pool
 
-__all__ = ["Alarm", "Alarms", "Cause", "Problem", "causes"]
+__all__ = ["Alarm", "AlarmProblem", "Alarms", "Cause", "build_alarm_causes"]
 
 
-def causes(  # noqa: PLR0913 - all but two are keyword-only
+def build_alarm_causes(  # noqa: PLR0913 - all but two are keyword-only
     engine: Engine,
     redis: Redis,
     *,
@@ -76,7 +76,7 @@ def causes(  # noqa: PLR0913 - all but two are keyword-only
         by_name[f"pending_{pool}"] = partial(pending_deliveries, engine, redis, pool, lease)
         by_name[f"stuck_{pool}"] = partial(stuck_pool, engine, inspector, pool, lease)
     by_name["ledger_differs"] = partial(
-        differing_ledger, engine, Ledger(partial(read_books, engine, redis)), lease
+        differing_ledger, engine, Ledger(partial(read_ledger_snapshot, engine, redis)), lease
     )
     by_name["sweep_fails"] = partial(failing_chores, engine)
     by_name["crash_loop"] = partial(crash_loop, engine, lease)
@@ -85,13 +85,13 @@ def causes(  # noqa: PLR0913 - all but two are keyword-only
     by_name["backup_fails"] = partial(failing_backup, engine, backup_overdue, lease)
     by_name["redis_away"] = partial(refusing_redis, redis)
     by_name["disk_full"] = partial(full_disk, engine, folder)
-    by_name["evidence_large"] = hourly_while_well(
+    by_name["evidence_large"] = hourly_while_healthy(
         partial(large_evidence, engine, pictures_mb),
         partial(is_problem_stored, engine, "evidence_large"),
     )
-    by_name["archive_away"] = partial(silent_archive, engine, inspector, egresses)
-    by_name["plan_low"] = partial(provider_problem, engine, runs_out)
-    by_name["provider_refuses"] = partial(provider_problem, engine, has_no_account, lease)
+    by_name["archive_away"] = partial(unreachable_archive, engine, inspector, egresses)
+    by_name["plan_low"] = partial(provider_problem, engine, is_quota_low)
+    by_name["provider_refuses"] = partial(provider_problem, engine, is_account_unusable, lease)
     by_name["archive_changed"] = partial(changed_archive, engine)
     by_name["wrong_source"] = partial(wrong_source, engine, lease)
     by_name[MIXED_RELEASES] = partial(release_problem, engine, lambda running: running.is_mixed)

@@ -1,6 +1,6 @@
 """Detect problems with Google's ad archive, or with the paid provider through which we read it.
 
-`alarms.causes` registers these detectors. Each returns the current problem, or None.
+`alarms.build_alarm_causes` registers these detectors. Each returns the current problem, or None.
 """
 
 from collections.abc import Callable, Sequence
@@ -12,10 +12,10 @@ from sqlalchemy import Engine, text
 from ppcfetch.archive.advice import Advice, advice_for
 from ppcfetch.archive.pace import Lane, read_pace
 from ppcfetch.archive.postgres.origin import read_origin
-from ppcfetch.archive.postgres.quota import Hold, Quota, read_quota
-from ppcfetch.infrastructure.database.engine import translated
-from ppcfetch.operations.alarms.problem import Problem
-from ppcfetch.operations.plan import finding_of_plan
+from ppcfetch.archive.postgres.quota import Quota, QuotaHold, read_quota
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.operations.alarms.problem import AlarmProblem
+from ppcfetch.operations.plan import diagnose_plan
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.operations.verification import last_verification
 from ppcfetch.pool import Pool
@@ -23,75 +23,79 @@ from ppcfetch.pool import Pool
 _HAS_ACTIVE_JOBS = text("SELECT EXISTS (SELECT FROM jobs WHERE state IN ('queued', 'running'))")
 
 
-def silent_archive(
+def unreachable_archive(
     engine: Engine, inspector: RedisInspector, egresses: Sequence[str]
-) -> Problem | None:
+) -> AlarmProblem | None:
     """Report that the archive blocks us, or that every egress (route to it) is failing."""
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         for lane, noun in ((Lane.SEARCHES, "the archive"), (Lane.PICTURES, "previews")):
             pace = read_pace(connection, lane, Pool.INTERACTIVE)
             if pace.block and pace.continues_at:
                 advice = Advice.PREVIEWS_BLOCKED if lane.is_preview else Advice.BLOCKED
-                return Problem(
+                return AlarmProblem(
                     f"{noun} cannot be read, because we are blocked: {pace.block}; nothing is lost,"
                     f" and the next try is at {pace.continues_at:%Y-%m-%d %H:%M} UTC; {advice}"
                 )
     statuses = inspector.egresses(egresses)
     if any(egress.state not in {"resting", "on trial"} for egress in statuses):
         return None
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         if not connection.scalar(_HAS_ACTIVE_JOBS):
             return None  # Without jobs nothing has retried, so the failure may be stale.
     remedy = advice_for(statuses[0].why) or Advice.UNAVAILABLE
-    return Problem(
+    return AlarmProblem(
         f"the archive cannot be read: {statuses[0].why}; checks wait until it answers,"
         f" and ppcfetch status --egresses says more; {remedy}"
     )
 
 
-def wrong_source(engine: Engine, patience: timedelta) -> Problem | None:
+def wrong_source(engine: Engine, patience: timedelta) -> AlarmProblem | None:
     """Report workers whose source of ads conflicts with the database, say emulated versus real.
 
     Waiting does not help, so the problem is backdated by `patience`, the alarms' grace period.
     """
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         origin = read_origin(connection)
-    return Problem(origin.warning, lasted=patience) if origin.problem and not origin.drill else None
+    return (
+        AlarmProblem(origin.warning, lasted=patience)
+        if origin.problem and not origin.drill
+        else None
+    )
 
 
 def provider_problem(
     engine: Engine, applies: Callable[[Quota], bool], patience: timedelta = timedelta(0)
-) -> Problem | None:
+) -> AlarmProblem | None:
     """Report the state of the provider's search quota, if the predicate `applies` is true for it.
 
     A rejected API key will not fix itself, so it is backdated by the grace period, `patience`.
     """
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         quota = read_quota(connection)
     if quota is None or not applies(quota):
         return None
-    diagnosis = finding_of_plan(replace(quota, refused_until=None))
-    lasted = patience if quota.hold() is Hold.KEY else timedelta(0)
-    return Problem(f"{diagnosis.found}; {diagnosis.advice}", lasted)
+    diagnosis = diagnose_plan(replace(quota, refused_until=None))
+    lasted = patience if quota.hold() is QuotaHold.KEY else timedelta(0)
+    return AlarmProblem(f"{diagnosis.found}; {diagnosis.advice}", lasted)
 
 
-def runs_out(quota: Quota) -> bool:
+def is_quota_low(quota: Quota) -> bool:
     """Return whether the provider account works but has few searches left."""
-    return quota.is_low and not has_no_account(quota)
+    return quota.is_low and not is_account_unusable(quota)
 
 
-def has_no_account(quota: Quota) -> bool:
+def is_account_unusable(quota: Quota) -> bool:
     """Return whether the provider refuses the key, or its account cannot be read."""
-    return quota.hold() in {Hold.KEY, Hold.UNREAD}
+    return quota.hold() in {QuotaHold.KEY, QuotaHold.UNREAD}
 
 
-def changed_archive(engine: Engine) -> Problem | None:
+def changed_archive(engine: Engine) -> AlarmProblem | None:
     """Report the probes that failed when the archive's behaviour was last verified."""
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         verification = last_verification(connection)
     if verification is None or not verification.broken:
         return None
-    return Problem(
+    return AlarmProblem(
         f"the archive does not answer as expected: {', '.join(verification.broken)};"
         " ppcfetch archive verify says what that breaks"
     )

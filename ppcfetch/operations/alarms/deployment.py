@@ -1,30 +1,32 @@
-"""Detect an expiring TLS certificate and mixed or outdated releases, for `alarms.causes`."""
+"""Detect an expiring TLS certificate and mixed or outdated releases, for `alarms`."""
 
 from collections.abc import Callable
 from datetime import timedelta
 
 from sqlalchemy import Engine
 
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.restored import is_drill
-from ppcfetch.operations.alarms.problem import Problem
+from ppcfetch.operations.alarms.problem import AlarmProblem
 from ppcfetch.operations.certificate import SiteCertificate
 from ppcfetch.operations.running_releases import RunningReleases, read_running_releases
 
 
 def expiring_certificate(
     engine: Engine, certificate: SiteCertificate | None, patience: timedelta
-) -> Problem | None:
+) -> AlarmProblem | None:
     """Report that the site's certificate expires soon, except during a drill (restore rehearsal).
 
     Renewal has been failing for days, so the problem is backdated by the grace period, `patience`.
     """
     message = certificate.problem() if certificate and not is_drill(engine) else None
-    return Problem(message, lasted=patience) if message else None
+    return AlarmProblem(message, lasted=patience) if message else None
 
 
-def release_problem(engine: Engine, applies: Callable[[RunningReleases], bool]) -> Problem | None:
+def release_problem(
+    engine: Engine, applies: Callable[[RunningReleases], bool]
+) -> AlarmProblem | None:
     """Report a problem with the running releases, if the predicate `applies` is true for them."""
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         running = read_running_releases(connection)
-    return Problem(f"{running.problem}; {running.advice}") if applies(running) else None
+    return AlarmProblem(f"{running.problem}; {running.advice}") if applies(running) else None

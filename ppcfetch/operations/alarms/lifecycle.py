@@ -18,20 +18,20 @@ from uuid import uuid4
 from sqlalchemy import Engine, text
 
 from ppcfetch.errors import PpcFetchError
-from ppcfetch.infrastructure.database.engine import translated
-from ppcfetch.operations.alarms.problem import Cause, Problem
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.operations.alarms.problem import AlarmProblem, Cause
 from ppcfetch.operations.monitoring.alarm_news import (
     MAIL_DEADLINE,
     POST_DEADLINE,
-    Post,
+    AlarmSender,
+    build_alarm_payload,
     log_alarm,
-    news_of,
 )
-from ppcfetch.operations.sweeper import sweeper_turn
-from ppcfetch.queue.lease import Holder
-from ppcfetch.queue.postgres.sweep import take_turn
+from ppcfetch.operations.sweeper import read_sweeper_lock
+from ppcfetch.queue.lease import LeaseHolder
+from ppcfetch.queue.postgres.sweep import acquire_named_lock
 
-POSTING_TURN = 2 * (POST_DEADLINE + MAIL_DEADLINE)
+POSTING_LOCK_TTL = 2 * (POST_DEADLINE + MAIL_DEADLINE)
 """How long the posting lock lasts, so that another process can take over if its holder dies."""
 MIXED_RELEASES = "mixed_releases"
 """The only alarm with a grace period of a day, since mixed releases are normal during a deploy."""
@@ -108,7 +108,7 @@ class Alarm:
 
 def is_problem_stored(engine: Engine, name: str) -> bool:
     """Return whether any process has recorded this alarm's problem. Raises: DatabaseUnavailable."""
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         return bool(connection.scalar(_IS_PROBLEM_STORED, {"name": name}))
 
 
@@ -121,7 +121,7 @@ class Alarms:
         causes: Mapping[str, Cause],
         *,
         patience: timedelta,
-        post: Post | None = None,
+        post: AlarmSender | None = None,
         quiet: Callable[[], Collection[str]] = tuple,
     ) -> None:
         """Monitor `causes`, which maps each alarm's name to the function that detects its problem.
@@ -134,14 +134,14 @@ class Alarms:
         self._causes = causes
         self._grace_period = patience
         self._post = post
-        self._holder = Holder("alarms", uuid4().hex)
+        self._holder = LeaseHolder("alarms", uuid4().hex)
 
     def current(self) -> list[Alarm]:
         """Return the active alarms. Raises: DatabaseUnavailable.
 
         If no worker sweeps, the stored alarms may be stale, so detect the problems now instead.
         """
-        turn = sweeper_turn(self._engine)
+        turn = read_sweeper_lock(self._engine)
         if turn is None or not turn.is_current:
             problems, _ = self._detect_problems()
             if MIXED_RELEASES not in {alarm.name for alarm in self.noted()}:
@@ -156,7 +156,7 @@ class Alarms:
 
     def noted(self) -> list[Alarm]:
         """Return the active alarms as stored by the last `watch` in any process."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             return [Alarm(*row) for row in connection.execute(_SELECT_ACTIVE_ALARMS)]
 
     def watch(self) -> None:
@@ -173,7 +173,7 @@ class Alarms:
             "unknown": undetermined,
             "patience": self._grace_period,
         }
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(_DELETE_STALE_PROBLEMS, parameters)
             connection.execute(_UPSERT_PROBLEMS, parameters)
             begun = connection.execute(_BEGIN_ALARMS, parameters).all()
@@ -185,7 +185,7 @@ class Alarms:
 
     def _detect_problems(
         self, skipped: Collection[str] = ()
-    ) -> tuple[dict[str, Problem], list[str]]:
+    ) -> tuple[dict[str, AlarmProblem], list[str]]:
         """Return the problems by alarm name, and the names of the causes that raised an error."""
         problems, undetermined = {}, []
         for name, cause in self._causes.items():
@@ -198,9 +198,9 @@ class Alarms:
 
     def _notify_operators(self) -> None:
         """Post under a lock, since another process may call `watch` while a receiver is slow."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             has_pending = connection.execute(_SELECT_PENDING_NOTIFICATIONS).first() is not None
-        if has_pending and self._lock_posting_for(POSTING_TURN):
+        if has_pending and self._lock_posting_for(POSTING_LOCK_TTL):
             try:
                 self._post_pending()
             finally:
@@ -208,19 +208,19 @@ class Alarms:
 
     def _lock_posting_for(self, duration: timedelta) -> bool:
         """Take or renew the posting lock, and return whether we hold it. Zero releases it."""
-        return take_turn(self._engine, "alarm news", self._holder, duration)
+        return acquire_named_lock(self._engine, "alarm news", self._holder, duration)
 
     def _post_pending(self) -> None:
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(_DELETE_UNANNOUNCED_ALARMS)
             pending = connection.execute(_SELECT_PENDING_NOTIFICATIONS).all()
         for row in pending:
             state = "began" if row.ended_at is None else "ended"
-            payload = news_of(row.name, state, row.message, row.since)
+            payload = build_alarm_payload(row.name, state, row.message, row.since)
             if self._post is not None and not self._post(payload):
                 return  # The next `watch` sends the remaining notifications.
             statement = _MARK_POSTED if row.ended_at is None else _DELETE_ALARM
-            with translated(), self._engine.begin() as connection:
+            with translate_db_errors(), self._engine.begin() as connection:
                 connection.execute(statement, {"name": row.name})
-            if not self._lock_posting_for(POSTING_TURN):
+            if not self._lock_posting_for(POSTING_LOCK_TTL):
                 return

@@ -1,15 +1,15 @@
 """Detect problems that keep users waiting: failing e-mail and overdue scheduled checks.
 
-`alarms.causes` registers these detectors. Each returns the current problem, or None.
+`alarms.build_alarm_causes` registers these detectors. Each returns the current problem, or None.
 """
 
 from datetime import timedelta
 
 from sqlalchemy import Engine, text
 
-from ppcfetch.accounts.account_mail import ALARM_AFTER, lasting_failure
-from ppcfetch.infrastructure.database.engine import translated
-from ppcfetch.operations.alarms.problem import Problem
+from ppcfetch.accounts.account_mail import MAIL_ALARM_DELAY, read_mail_failure
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.operations.alarms.problem import AlarmProblem
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.pauses import PostgresPauses
 from ppcfetch.tracking.lateness.lateness import count_stopped
@@ -33,26 +33,28 @@ SELECT EXISTS (
 """)
 
 
-def failing_mail(engine: Engine) -> Problem | None:
+def failing_mail(engine: Engine) -> AlarmProblem | None:
     """Report that invitations, password links or notifications cannot be sent."""
-    if error := lasting_failure(engine):
-        return Problem(
+    if error := read_mail_failure(engine):
+        return AlarmProblem(
             f"people wait for invitations or password links: {error}; {_MAIL_TEST_ADVICE}"
         )
-    with translated(), engine.connect() as connection:
-        error = connection.scalar(_SELECT_NOTIFICATION_ERROR, {"age": ALARM_AFTER})
+    with translate_db_errors(), engine.connect() as connection:
+        error = connection.scalar(_SELECT_NOTIFICATION_ERROR, {"age": MAIL_ALARM_DELAY})
     return (
-        Problem(f"people wait for notifications: {error}; {_MAIL_TEST_ADVICE}") if error else None
+        AlarmProblem(f"people wait for notifications: {error}; {_MAIL_TEST_ADVICE}")
+        if error
+        else None
     )
 
 
-def stopped_watches(engine: Engine, every: timedelta | None) -> Problem | None:
+def stopped_watches(engine: Engine, every: timedelta | None) -> AlarmProblem | None:
     """Report watched domains whose ads have not been checked for two intervals (`every`).
 
     A recent pause of the bulk pool excuses the delay, unless the pool is paused indefinitely or the
     alarm is already active.
     """
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         domains, oldest = count_stopped(connection, every, is_for_alarm=True)
         if not domains:
             return None
@@ -62,7 +64,7 @@ def stopped_watches(engine: Engine, every: timedelta | None) -> Problem | None:
     is_indefinite = pause is not None and pause.ends_at is None
     if not (is_alarm_active or is_indefinite) and pauses.was_paused(Pool.BULK, _CATCH_UP_TIME):
         return None
-    return Problem(
+    return AlarmProblem(
         f"watched domains without a check for two intervals: {domains:,}, longest {oldest}; their"
         f" watchers are told why, and ppcfetch explain {oldest} shows its last check"
     )

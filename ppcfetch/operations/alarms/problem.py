@@ -7,7 +7,7 @@ from time import monotonic
 
 
 @dataclass(frozen=True, slots=True)
-class Problem:
+class AlarmProblem:
     """A currently detected fault, which becomes an alarm if it outlasts the grace period."""
 
     message: str
@@ -15,11 +15,11 @@ class Problem:
     """The problem's minimum age when first detected. Counts towards the grace period."""
 
 
-Cause = Callable[[], Problem | None]
+Cause = Callable[[], AlarmProblem | None]
 """A detector that returns the current problem, or None. It raises if it cannot find out."""
 
 
-def hourly_while_well(
+def hourly_while_healthy(
     cause: Cause, is_stored: Callable[[], bool], clock: Callable[[], float] = monotonic
 ) -> Cause:
     """Throttle an expensive cause to once an hour for as long as it finds no problem.
@@ -28,7 +28,7 @@ def hourly_while_well(
     """
     due_at = clock()
 
-    def throttled_cause() -> Problem | None:
+    def throttled_cause() -> AlarmProblem | None:
         nonlocal due_at
         if clock() < due_at and not is_stored():
             return None

@@ -1,9 +1,9 @@
 """Detect problems in the job queue. Each detector returns the current problem, or None.
 
-`alarms.causes` registers the detectors. A job is a PostgreSQL row; once admitted, it also gets a
-message in its pool's Redis stream. A delivery is a message that a worker holds. The worker renews
-it with heartbeats, or loses the job after `lease`. The sweep is the workers' periodic maintenance
-round, which republishes lost messages. See `ppcfetch.queue`.
+`alarms.build_alarm_causes` registers the detectors. A job is a PostgreSQL row; once admitted, it
+also gets a message in its pool's Redis stream. A delivery is a message that a worker holds. The
+worker renews it with heartbeats, or loses the job after `lease`. The sweep is the workers' periodic
+maintenance round, which republishes lost messages. See `ppcfetch.queue`.
 """
 
 from collections.abc import Collection
@@ -12,17 +12,17 @@ from datetime import timedelta
 from redis import Redis
 from sqlalchemy import Engine, text
 
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.alarms.archive import wrong_source
-from ppcfetch.operations.alarms.problem import Problem
+from ppcfetch.operations.alarms.problem import AlarmProblem
 from ppcfetch.operations.crashes import describe_crash_loop
-from ppcfetch.operations.ledger import Kind, Ledger
-from ppcfetch.operations.planned_waiting import waits_as_planned
+from ppcfetch.operations.ledger import DifferenceKind, Ledger
+from ppcfetch.operations.planned_waiting import is_pool_throttled
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.operations.suspects import count_stranded
-from ppcfetch.operations.sweeper import failed_chores, sweeper_turn
+from ppcfetch.operations.sweeper import failed_chores, read_sweeper_lock
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.pauses import PostgresPauses
 from ppcfetch.queue.redis.stream import live_messages
@@ -77,7 +77,7 @@ FROM undecided_jobs WHERE finished_at > statement_timestamp() - interval '1 hour
 
 def pending_deliveries(
     engine: Engine, redis: Redis, pool: Pool, lease: timedelta
-) -> Problem | None:
+) -> AlarmProblem | None:
     """Report deliveries that are repeated too often, or that no worker renews."""
     problem = _find_delivery_problem(engine, redis, pool, lease)
     if problem and (PostgresPauses(engine).was_paused(pool, lease) or wrong_source(engine, lease)):
@@ -87,7 +87,7 @@ def pending_deliveries(
 
 def _find_delivery_problem(
     engine: Engine, redis: Redis, pool: Pool, lease: timedelta
-) -> Problem | None:
+) -> AlarmProblem | None:
     counts = {
         delivery.job_id or 0: delivery.token.deliveries
         for delivery in live_messages(redis, Keys(), pool)
@@ -95,7 +95,7 @@ def _find_delivery_problem(
     redelivered = {job for job, times in counts.items() if times > MAX_DELIVERIES}
     if redelivered := redelivered - _jobs_with_live_lease(engine, redelivered, lease):
         job = min(redelivered)
-        return Problem(
+        return AlarmProblem(
             f"job {job} of the pool {pool} was delivered {counts[job]} times: its workers die, or"
             " take it from each other; ppcfetch status --workers shows who they are"
         )
@@ -106,7 +106,7 @@ def _find_delivery_problem(
             f"deliveries of the pool {pool} that no worker has renewed or recovered for"
             f" {duration(limit)}: {count:,}; ppcfetch status --workers shows who holds them"
         )
-        return Problem(message, lasted=limit)
+        return AlarmProblem(message, lasted=limit)
     return None
 
 
@@ -115,7 +115,7 @@ def _jobs_with_live_lease(
 ) -> frozenset[int]:
     if not jobs:
         return frozenset()
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         return frozenset(
             connection.scalars(_SELECT_LEASED_JOBS, {"ids": list(jobs), "lease": lease})
         )
@@ -123,10 +123,10 @@ def _jobs_with_live_lease(
 
 def stuck_pool(
     engine: Engine, inspector: RedisInspector, pool: Pool, lease: timedelta
-) -> Problem | None:
+) -> AlarmProblem | None:
     """Report a pool that has work but is paused indefinitely, has no worker, or saves nothing."""
     limit = lease * STANDSTILL_LEASES
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         progress = connection.execute(_SELECT_POOL_PROGRESS, {"pool": pool, "limit": limit}).one()
     if not progress.jobs or wrong_source(engine, lease) or is_drill(engine):
         return None
@@ -136,65 +136,69 @@ def stuck_pool(
             f"the pool {pool} has work but is paused {pause.told}; to resume it:"
             f" ppcfetch resume {pool}"
         )
-        return None if pause.ends_at else Problem(message)
+        return None if pause.ends_at else AlarmProblem(message)
     has_heartbeat = progress.last_beat is not None and progress.last_beat <= lease
     if not has_heartbeat and pool not in map(Keys.pool_of, inspector.owners()):
-        return Problem(
+        return AlarmProblem(
             f"the pool {pool} has work but no worker; start one: ppcfetch worker --pool {pool}",
             lasted=progress.silence,
         )
     is_stalled = progress.wait is not None and progress.wait > limit and not progress.has_moved
     if is_stalled and not (
-        pauses.was_paused(pool, limit) or waits_as_planned(engine, inspector, pool)
+        pauses.was_paused(pool, limit) or is_pool_throttled(engine, inspector, pool)
     ):
         message = (
             f"jobs of the pool {pool} wait, but its workers have saved nothing for"
             f" {duration(limit)}; ppcfetch status and ppcfetch explain say more"
         )
-        return Problem(message, lasted=limit)
+        return AlarmProblem(message, lasted=limit)
     return None
 
 
-def differing_ledger(engine: Engine, ledger: Ledger, lease: timedelta) -> Problem | None:
+def differing_ledger(engine: Engine, ledger: Ledger, lease: timedelta) -> AlarmProblem | None:
     """Report a lasting mismatch between the jobs in PostgreSQL and their messages in Redis."""
-    turn = sweeper_turn(engine)
+    turn = read_sweeper_lock(engine)
     # Without sweeps, or while they fail, messages are missing for a reason that has its own alarm.
     sweeps_work = turn is not None and turn.is_current and not failed_chores(engine)
-    ignored_kinds = {Kind.STRAY} if sweeps_work else {Kind.STRAY, Kind.MISSING}
+    ignored_kinds = (
+        {DifferenceKind.STRAY} if sweeps_work else {DifferenceKind.STRAY, DifferenceKind.MISSING}
+    )
     diffs = [diff for diff in ledger.lasting() if diff.kind not in ignored_kinds]
     # If Redis has lost its data, running jobs can still finish without their messages.
-    missing = {diff.job for diff in diffs if diff.job and diff.kind is Kind.MISSING}
+    missing = {diff.job for diff in diffs if diff.job and diff.kind is DifferenceKind.MISSING}
     running = _jobs_with_live_lease(engine, missing, lease)
-    diffs = [diff for diff in diffs if diff.kind is not Kind.MISSING or diff.job not in running]
+    diffs = [
+        diff for diff in diffs if diff.kind is not DifferenceKind.MISSING or diff.job not in running
+    ]
     if not diffs:
         return None
-    return Problem(
+    return AlarmProblem(
         f"jobs and messages do not match, in {len(diffs):,} cases: {diffs[0].kind}, such as job"
         f" {diffs[0].job}; does another program write to our streams? ppcfetch status --ledger"
         " lists them"
     )
 
 
-def failing_chores(engine: Engine) -> Problem | None:
+def failing_chores(engine: Engine) -> AlarmProblem | None:
     """Report the maintenance tasks that failed in the last sweep."""
     failed = failed_chores(engine)
-    return Problem("; ".join(map(str, failed))) if failed else None
+    return AlarmProblem("; ".join(map(str, failed))) if failed else None
 
 
-def dying_jobs(engine: Engine) -> Problem | None:
+def dying_jobs(engine: Engine) -> AlarmProblem | None:
     """Report that too many jobs have failed permanently within the last hour."""
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         dead = connection.execute(_COUNT_RECENT_DEAD_JOBS).one()
     if dead.jobs <= MAX_DEAD_PER_HOUR:
         return None
-    return Problem(
+    return AlarmProblem(
         f"jobs that died within the last hour: {dead.jobs:,}, most of them with: {dead.error};"
         " see ppcfetch dead list"
     )
 
 
-def crash_loop(engine: Engine, lease: timedelta = timedelta(minutes=1)) -> Problem | None:
+def crash_loop(engine: Engine, lease: timedelta = timedelta(minutes=1)) -> AlarmProblem | None:
     """Report workers that keep dying, and the jobs that keep losing their workers."""
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         message = describe_crash_loop(connection, lease)
-    return Problem(message) if message else None
+    return AlarmProblem(message) if message else None

@@ -1,6 +1,6 @@
 """Detect failing backups and a shortage of disk space or Redis memory.
 
-`alarms.causes` registers these detectors. Each returns the current problem, or None.
+`alarms.build_alarm_causes` registers these detectors. Each returns the current problem, or None.
 """
 
 from datetime import timedelta
@@ -11,13 +11,19 @@ from redis import Redis
 from sqlalchemy import Engine, text
 
 from ppcfetch.errors import StreamUnavailable, WaitReason
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.redis.keys import Keys
-from ppcfetch.operations.alarms.problem import Problem
-from ppcfetch.operations.servers import FULL, MAX_MEMORY_USED, REFUSALS, memory_used, require_writes
+from ppcfetch.operations.alarms.problem import AlarmProblem
+from ppcfetch.operations.servers import (
+    ADVICE_BY_REFUSAL,
+    MAX_MEMORY_USED,
+    MEMORY_FULL,
+    memory_used,
+    require_writes,
+)
 from ppcfetch.operations.upkeep import read_backup_problem
 from ppcfetch.pool import Pool
-from ppcfetch.reporting.evidence.kept import marked_for, read_kept_space
+from ppcfetch.reporting.evidence.kept import read_kept_space, read_marked_domain
 
 MIN_FREE_BYTES = 2**30
 
@@ -32,58 +38,60 @@ WHERE state = 'queued' AND wait_reason = :reason LIMIT 1
 """)
 
 
-def failing_backup(engine: Engine, overdue: timedelta, patience: timedelta) -> Problem | None:
+def failing_backup(engine: Engine, overdue: timedelta, patience: timedelta) -> AlarmProblem | None:
     """Report that the last backup failed or is older than `overdue`; zero disables this alarm.
 
     The problem will not fix itself, so it is backdated by `patience`, the alarms' grace period.
     """
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         message = read_backup_problem(connection, overdue) if overdue else None
-    return Problem(message, lasted=patience) if message else None
+    return AlarmProblem(message, lasted=patience) if message else None
 
 
-def refusing_redis(redis: Redis) -> Problem | None:
+def refusing_redis(redis: Redis) -> AlarmProblem | None:
     """Report that Redis refuses writes, or is nearly full."""
     try:
         require_writes(redis, Keys())
     except StreamUnavailable as refusal:
-        return Problem(f"{refusal}, so no check can start; ppcfetch doctor says what to do")
+        return AlarmProblem(f"{refusal}, so no check can start; ppcfetch doctor says what to do")
     used = memory_used(redis)
     if used is None or used <= MAX_MEMORY_USED:
         return None
-    return Problem(
+    return AlarmProblem(
         f"Redis has used {used:.0%} of its memory, and will refuse writes when it is full;"
-        f" {REFUSALS[FULL]}"
+        f" {ADVICE_BY_REFUSAL[MEMORY_FULL]}"
     )
 
 
-def full_disk(engine: Engine, folder: Path | None) -> Problem | None:
+def full_disk(engine: Engine, folder: Path | None) -> AlarmProblem | None:
     """Report that the database's disk is full, or nearly so."""
     if folder is not None and (free := disk_usage(folder).free) < MIN_FREE_BYTES:
         free_mib = free / 2**20
-        return Problem(f"only {free_mib:,.0f} MiB of disk space are left in {folder}; make room")
-    with translated(), engine.begin() as connection:
+        return AlarmProblem(
+            f"only {free_mib:,.0f} MiB of disk space are left in {folder}; make room"
+        )
+    with translate_db_errors(), engine.begin() as connection:
         error: str | None = connection.scalar(
             _SELECT_DISK_FULL_ERROR,
             {"reason": str(WaitReason.DISK_FULL), "pools": list(map(str, Pool))},
         )
-    return Problem(f"{error}; checks continue once there is room") if error else None
+    return AlarmProblem(f"{error}; checks continue once there is room") if error else None
 
 
-def large_evidence(engine: Engine, pictures_mb: int) -> Problem | None:
+def large_evidence(engine: Engine, pictures_mb: int) -> AlarmProblem | None:
     """Report that pictures exempt from pruning (evidence, saved ads) alone exceed `pictures_mb`."""
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         usage = read_kept_space(connection)
         if usage is None or usage.bytes <= pictures_mb * 2**20:
             return None
-        domain = marked_for(connection, usage.largest)
+        domain = read_marked_domain(connection, usage.largest)
     if domain is None:
-        return Problem(
+        return AlarmProblem(
             f"pictures of saved ads and evidence take {usage.bytes / 2**20:,.0f} MiB, the most for"
             f" saved ads of {usage.largest}; raise PPCFETCH_PICTURES_MB if the disk has room, or"
             " have people remove saved ads from their lists"
         )
-    return Problem(
+    return AlarmProblem(
         f"pictures that are kept as evidence take {usage.bytes / 2**20:,.0f} MiB, the most for"
         f" {usage.largest}, marked as somebody else for {domain}; raise PPCFETCH_PICTURES_MB if the"
         f" disk has room, or run `ppcfetch unmark {usage.largest}`"

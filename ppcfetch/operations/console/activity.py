@@ -24,20 +24,20 @@ Counts = Mapping[tuple[str, str, datetime], int]
 
 
 @dataclass(frozen=True, slots=True)
-class Activity:
+class PoolThroughput:
     """Finished jobs and saved pages of ads per minute, ending with the current minute."""
 
     jobs: tuple[int, ...]
     pages: tuple[int, ...]
 
 
-class LastHour:
+class ThroughputReader:
     """Reads throughput and caches past minutes, so that a reload counts only the newest rows."""
 
     def __init__(self) -> None:
         self._cache: tuple[datetime, Counts] | None = None
 
-    def read(self, connection: Connection, now: datetime) -> Mapping[Pool, Activity]:
+    def read(self, connection: Connection, now: datetime) -> Mapping[Pool, PoolThroughput]:
         """Return the throughput of each pool. Safe to call from several threads."""
         current = now.replace(second=0, microsecond=0)
         minutes = [current - MINUTE * age for age in reversed(range(MINUTES))]
@@ -52,4 +52,4 @@ class LastHour:
         def series(metric: str, pool: Pool) -> tuple[int, ...]:
             return tuple(counts.get((metric, pool, minute), 0) for minute in minutes)
 
-        return {pool: Activity(series("jobs", pool), series("pages", pool)) for pool in Pool}
+        return {pool: PoolThroughput(series("jobs", pool), series("pages", pool)) for pool in Pool}

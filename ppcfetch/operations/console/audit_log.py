@@ -13,8 +13,8 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.titles import short_id
 from ppcfetch.verdicts import Verdict
-from ppcfetch.verdicts.words import VERDICTS
-from ppcfetch.words import _, plain
+from ppcfetch.verdicts.words import VERDICT_LABELS
+from ppcfetch.words import _, sanitise_text
 
 _VERDICT_REASON_PATTERN = re.compile(
     r"(AR[0-9]+): (own|partner|other)(, set by user [0-9]+)?(.*)", re.DOTALL
@@ -82,6 +82,6 @@ def _format_entry(row: Row[Any]) -> LogLine:
     advertiser, verdict, set_by, suffix = match.groups()
     if set_by and row.author:
         set_by = _(", set by {}").format(row.author)
-    name = f"{plain(row.name)} ({short_id(advertiser)})" if row.name else advertiser
-    reason = f"{name}: {VERDICTS[Verdict(verdict)]}{set_by or ''}{suffix}"
+    name = f"{sanitise_text(row.name)} ({short_id(advertiser)})" if row.name else advertiser
+    reason = f"{name}: {VERDICT_LABELS[Verdict(verdict)]}{set_by or ''}{suffix}"
     return replace(line, target=domain, reason=reason)

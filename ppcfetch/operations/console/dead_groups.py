@@ -9,7 +9,7 @@ from datetime import datetime
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.operations.status import MAX_COUNTED
+from ppcfetch.operations.status import MAX_COUNTED_JOBS
 
 MAX_EXAMPLES = 3
 
@@ -22,7 +22,7 @@ SELECT md5(kind || ' ' || cause) AS key, kind,
 FROM (
     SELECT id, kind, subject, finished_at, error,
         regexp_replace(replace(coalesce(error, ''), subject, '…'), '[0-9]{{4,}}', '…', 'g') AS cause
-    FROM undecided_jobs ORDER BY id DESC LIMIT {MAX_COUNTED}
+    FROM undecided_jobs ORDER BY id DESC LIMIT {MAX_COUNTED_JOBS}
 ) newest
 GROUP BY kind, cause ORDER BY count(*) DESC, max(id) DESC
 """)  # noqa: S608 -- interpolates only constants

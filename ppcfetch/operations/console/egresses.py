@@ -11,8 +11,8 @@ from datetime import datetime, timedelta
 from sqlalchemy import Connection
 
 from ppcfetch.archive.egress import EgressFacts
-from ppcfetch.archive.pace import Lane, Plan
-from ppcfetch.archive.postgres.blocks import Standing, read_standings
+from ppcfetch.archive.pace import Lane, PaceLimits
+from ppcfetch.archive.postgres.blocks import BlockStatus, read_block_statuses
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,12 +28,14 @@ class EgressPace:
 def read_egresses(
     connection: Connection,
     now: datetime,
-    plan: Plan,
+    plan: PaceLimits,
     backoffs: Mapping[Lane, Sequence[EgressFacts]],
 ) -> Iterator[EgressPace]:
     """Yield the status of each lane of each egress in `plan`. `backoffs` comes from Redis."""
     blocks = {
-        previews: read_standings(connection, now, of_previews=previews) if plan.first_rest else {}
+        previews: read_block_statuses(connection, now, of_previews=previews)
+        if plan.first_rest
+        else {}
         for previews in (False, True)
     }
     backoff_by_route = {
@@ -42,7 +44,7 @@ def read_egresses(
     for name in plan.egresses:
         healthy = EgressFacts(name, timedelta(0), trying=False, rate=1, why="")
         for lane in Lane:
-            block = blocks[lane.is_preview].get(name, Standing())
+            block = blocks[lane.is_preview].get(name, BlockStatus())
             backoff = backoff_by_route.get((name, lane), healthy)
             facts = EgressFacts(
                 name,

@@ -11,29 +11,29 @@ from datetime import UTC, datetime, timedelta
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.archive.pace import Lane, Pace, Plan, read_pace, read_plan
+from ppcfetch.archive.pace import Lane, Pace, PaceLimits, read_pace, read_pace_limits
 from ppcfetch.archive.postgres.request_count import requests_today
 from ppcfetch.catalogue.backlog import Backlog, read_backlog
 from ppcfetch.errors import StreamUnavailable
 from ppcfetch.fetching.permits.forecast import Upcoming, read_upcoming
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.restored import RestoreNotice
 from ppcfetch.operations.alarms import Alarm, Alarms
-from ppcfetch.operations.console.activity import Activity, LastHour
+from ppcfetch.operations.console.activity import PoolThroughput, ThroughputReader
 from ppcfetch.operations.console.egresses import EgressPace, read_egresses
-from ppcfetch.operations.doctor import Condition, condition_of
-from ppcfetch.operations.status import MAX_COUNTED, PoolState, pool_states
+from ppcfetch.operations.doctor import PoolCondition, condition_of
+from ppcfetch.operations.status import MAX_COUNTED_JOBS, PoolState, pool_states
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.operations.verification import Verification, last_verification
 
-MAX_READ = 500
+MAX_JOB_ROWS = 500
 """The maximum number of dead jobs, and of each pool's waiting jobs, whose rows are read."""
 
 _SELECT_TIME_AND_RESTORE_NOTICE = text("""
 SELECT clock_timestamp(), (SELECT value FROM facts WHERE name = 'restore notice')
 """)
 
-# An index-only scan, which can afford a much higher limit than `MAX_READ`.
+# An index-only scan, which can afford a much higher limit than `MAX_JOB_ROWS`.
 _COUNT_ACTIVE_JOBS = text("""
 SELECT count(*) FROM (
     SELECT FROM jobs WHERE pool = :pool AND state IN ('queued', 'running') ORDER BY id LIMIT :most
@@ -46,15 +46,15 @@ class PoolOverview:
     """A worker pool's current state and search rate, and its throughput in the last hour."""
 
     state: PoolState
-    condition: Condition
+    condition: PoolCondition
     pace: Pace
-    activity: Activity
+    activity: PoolThroughput
     waiting: int
     """Queued jobs, up to MAX_COUNTED."""
 
 
 @dataclass(frozen=True, slots=True)
-class Overview:
+class ConsoleOverview:
     """A snapshot of everything that the overview page shows."""
 
     now: datetime
@@ -63,7 +63,7 @@ class Overview:
     pools: Sequence[PoolOverview]
     backlog: Backlog
     """The ads whose text and pictures have yet to be read."""
-    plan: Plan | None
+    plan: PaceLimits | None
     """The workers' configured rate limits; None before any worker has started."""
     egresses: Sequence[EgressPace]
     """The status of each route to the archive, such as a proxy."""
@@ -79,22 +79,22 @@ def read_overview(
     engine: Engine,
     inspectors: Mapping[Lane, RedisInspector],
     alarms: Alarms,
-    hour: LastHour,
+    hour: ThroughputReader,
     *,
     lease: timedelta,
-) -> Overview:
+) -> ConsoleOverview:
     """Return the overview. If Redis is down, wait for its timeout only once.
 
     `inspectors` has a Redis reader for each lane (kind of request with its own rate limit).
     Raises: DatabaseUnavailable.
     """
-    states = pool_states(engine, inspectors[Lane.SEARCHES], most=MAX_READ)
+    states = pool_states(engine, inspectors[Lane.SEARCHES], most=MAX_JOB_ROWS)
     has_redis = all(state.workers is not None for state in states)
     # Stored alarms are up to date even without workers, because the site then detects them.
     active_alarms = alarms.noted()
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         database_now, notice = connection.execute(_SELECT_TIME_AND_RESTORE_NOTICE).one()
-        now, plan = database_now.astimezone(UTC), read_plan(connection)
+        now, plan = database_now.astimezone(UTC), read_pace_limits(connection)
         backoffs = {}
         if plan and has_redis:
             with suppress(StreamUnavailable):
@@ -106,14 +106,14 @@ def read_overview(
         pools = [
             PoolOverview(
                 state,
-                condition_of(state, lease) if has_redis or state.pause else Condition.UNKNOWN,
+                condition_of(state, lease) if has_redis or state.pause else PoolCondition.UNKNOWN,
                 read_pace(connection, Lane.SEARCHES, state.pool),
                 activity[state.pool],
                 _count_queued_jobs(connection, state),
             )
             for state in states
         ]
-        return Overview(
+        return ConsoleOverview(
             now=now,
             has_redis=has_redis,
             alarms=active_alarms,
@@ -129,10 +129,10 @@ def read_overview(
 
 
 def _count_queued_jobs(connection: Connection, state: PoolState) -> int:
-    """Return the number of queued jobs, recounting if `state` may be truncated at `MAX_READ`."""
+    """Return the number of queued jobs, recounting if `state` may be capped at `MAX_JOB_ROWS`."""
     queued = state.due + state.waiting + state.not_yet_due
-    if queued < MAX_READ:
+    if queued < MAX_JOB_ROWS:
         return queued
-    parameters = {"pool": state.pool, "most": MAX_COUNTED + state.running}
+    parameters = {"pool": state.pool, "most": MAX_COUNTED_JOBS + state.running}
     active: int = connection.execute(_COUNT_ACTIVE_JOBS, parameters).scalar_one()
     return max(active - state.running, 0)

@@ -15,12 +15,12 @@ from sqlalchemy import Engine, text
 
 from ppcfetch.archive.postgres.request_count import database_time
 from ppcfetch.errors import StreamUnavailable
-from ppcfetch.infrastructure.database.engine import translated
-from ppcfetch.operations.jobs import VIEW_COLUMNS, JobView, view_of
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.operations.jobs import VIEW_COLUMNS, JobView, job_view_from_row
 from ppcfetch.operations.recoveries import Recovery, read_recent_recoveries
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.operations.worker_liveness import SILENT_AFTER_LEASES, Liveness, read_liveness
-from ppcfetch.queue.postgres.presence import key_of
+from ppcfetch.queue.postgres.presence import process_lock_key
 
 _SELECT_RUNNING_JOBS = text(f"""
 SELECT {VIEW_COLUMNS} FROM jobs WHERE state = 'running' AND admitted ORDER BY taken_at, id
@@ -65,7 +65,7 @@ class Worker:
 
 
 @dataclass(frozen=True, slots=True)
-class Workers:
+class WorkersSnapshot:
     """A snapshot of all workers, and of recent takeovers of jobs from failed workers."""
 
     now: datetime
@@ -77,7 +77,7 @@ class Workers:
     """The newest of those takeovers."""
 
 
-def read_workers(engine: Engine, inspector: RedisInspector) -> Workers:
+def read_workers(engine: Engine, inspector: RedisInspector) -> WorkersSnapshot:
     """Return the workers sorted by name, relying on PostgreSQL where Redis is down or lost data."""
     try:
         consumers, has_redis = inspector.consumers(), True
@@ -88,10 +88,10 @@ def read_workers(engine: Engine, inspector: RedisInspector) -> Workers:
     processes = {consumer.name: consumer.owner for consumer in consumers}
     message_counts = {consumer.name: consumer.held for consumer in consumers}
     jobs = defaultdict(list)
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         rows_by_name = {row.consumer: row for row in connection.execute(_SELECT_WORKERS)}
         for row in connection.execute(_SELECT_RUNNING_JOBS):
-            jobs[row.holder or ""].append(view_of(row))
+            jobs[row.holder or ""].append(job_view_from_row(row))
         now = database_time(connection)
         recovered, recoveries = read_recent_recoveries(connection)
 
@@ -121,7 +121,7 @@ def read_workers(engine: Engine, inspector: RedisInspector) -> Workers:
         )
 
     workers = list(map(build_worker, sorted({*processes, *jobs})))
-    return Workers(now, workers, has_redis, recovered, recoveries)
+    return WorkersSnapshot(now, workers, has_redis, recovered, recoveries)
 
 
 def _process_label(row: Any) -> str:
@@ -131,7 +131,7 @@ def _process_label(row: Any) -> str:
 
 def _with_liveness(worker: Worker, row: Any, liveness: Liveness) -> Worker:
     """Fill in whether a crash is detectable and, if so, whether the worker is dead or cut off."""
-    if row.process_key != key_of(row.process):
+    if row.process_key != process_lock_key(row.process):
         return replace(worker, evidence="release")
     if row.server_started_at is None:
         return replace(worker, evidence="pooler")

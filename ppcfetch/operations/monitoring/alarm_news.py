@@ -1,6 +1,7 @@
 """Notify operators that an alarm has begun or ended, by log, webhook and e-mail.
 
-`Alarms` and `DatabaseAlarm` build a payload (`news`) with `news_of`, and pass it to a `Post`.
+`Alarms` and `DatabaseAlarm` build a payload (`news`) with `build_alarm_payload`, and pass it to a
+`AlarmSender`.
 """
 
 import time
@@ -18,14 +19,14 @@ from ppcfetch.pool import Pool
 from ppcfetch.reporting.messages.chat import ChatMessage, service_of, write_body
 from ppcfetch.reporting.messages.webhook import send_json
 
-Post = Callable[[Mapping[str, object]], bool]
+AlarmSender = Callable[[Mapping[str, object]], bool]
 """A channel that sends an alarm's payload, and returns whether it was accepted."""
 
 POST_DEADLINE = timedelta(seconds=5)
 MAIL_DEADLINE = timedelta(seconds=10)
 
 
-def news_of(
+def build_alarm_payload(
     name: str, state: str, message: str, since: datetime | None = None
 ) -> Mapping[str, object]:
     """Build the JSON payload of a notification. `state` is "began" or "ended"."""
@@ -45,7 +46,7 @@ def log_alarm(name: str, state: str, message: str, **fields: object) -> None:
     write(f"alarm.{state}", alarm=name, pool=pool, message=message, **fields)
 
 
-def by_all(ways: Sequence[Post], url: str | None = None) -> Post:
+def combine_senders(ways: Sequence[AlarmSender], url: str | None = None) -> AlarmSender:
     """Combine several channels into one, adding the operators' console `url` to each payload.
 
     One success is enough: retrying for a broken channel would repeat the notification on the
@@ -60,7 +61,7 @@ def by_all(ways: Sequence[Post], url: str | None = None) -> Post:
     return send_all
 
 
-def mail(server: MailServer, address: str, news: Mapping[str, object]) -> bool:
+def mail_alarm(server: MailServer, address: str, news: Mapping[str, object]) -> bool:
     """E-mail a notification; return whether the server accepted it, and log any failure."""
     text = str(news["text"])
     # A resent notification has the same Message-ID, so that most servers deliver it only once.
@@ -84,7 +85,7 @@ def mail(server: MailServer, address: str, news: Mapping[str, object]) -> bool:
 
 @dataclass(slots=True)
 class AlarmWebhook:
-    """A `Post` to a webhook URL that honours Retry-After. `within` is the request timeout."""
+    """An `AlarmSender` to a webhook that honours Retry-After. `within` is the request timeout."""
 
     address: str = field(repr=False)
     within: timedelta = POST_DEADLINE

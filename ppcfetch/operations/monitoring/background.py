@@ -9,23 +9,23 @@ from sqlalchemy import Engine
 
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.operations.alarms import Alarms
-from ppcfetch.operations.sweeper import sweeper_turn
-from ppcfetch.queue.lease import Holder
-from ppcfetch.queue.postgres.sweep import take_turn
-from ppcfetch.queue.sweep import attempt
+from ppcfetch.operations.sweeper import read_sweeper_lock
+from ppcfetch.queue.lease import LeaseHolder
+from ppcfetch.queue.postgres.sweep import acquire_named_lock
+from ppcfetch.queue.sweep import try_chore
 
-MAX_GOODBYE = timedelta(seconds=5)
+THREAD_JOIN_TIMEOUT = timedelta(seconds=5)
 """How long shutdown waits for a background thread to finish."""
 
 
 @contextmanager
-def repeating(name: str, do: Callable[[], None], every: timedelta) -> Iterator[None]:
+def repeat_in_background(name: str, do: Callable[[], None], every: timedelta) -> Iterator[None]:
     """Call `do` periodically in a thread until the block exits. Errors are logged, not fatal."""
     stop = Event()
 
     def repeat() -> None:
         while not stop.wait(every.total_seconds()):
-            attempt(name, do)
+            try_chore(name, do)
 
     thread = Thread(target=repeat, name=name, daemon=True)
     thread.start()
@@ -33,7 +33,7 @@ def repeating(name: str, do: Callable[[], None], every: timedelta) -> Iterator[N
         yield
     finally:
         stop.set()
-        thread.join(MAX_GOODBYE.total_seconds())
+        thread.join(THREAD_JOIN_TIMEOUT.total_seconds())
 
 
 def watch_without_workers(
@@ -41,7 +41,7 @@ def watch_without_workers(
     alarms: Alarms,
     note_database: Callable[[str | None], None],
     *,
-    holder: Holder,
+    holder: LeaseHolder,
     turn: timedelta,
 ) -> None:
     """Evaluate the alarms from the site, if no worker is doing so in its maintenance sweep.
@@ -50,9 +50,9 @@ def watch_without_workers(
     `note_database` receives the database's error message, or None if the database works.
     """
     try:
-        sweeper = sweeper_turn(engine)
+        sweeper = read_sweeper_lock(engine)
         has_no_sweeper = sweeper is None or not sweeper.is_current
-        if has_no_sweeper and take_turn(engine, "alarms", holder, turn):
+        if has_no_sweeper and acquire_named_lock(engine, "alarms", holder, turn):
             alarms.watch()
     except DatabaseUnavailable as error:
         note_database(str(error))

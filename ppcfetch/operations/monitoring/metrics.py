@@ -28,7 +28,7 @@ from sqlalchemy import Engine
 
 from ppcfetch.errors import PpcFetchError
 from ppcfetch.infrastructure.counts import BUCKETS
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.alarms import Alarms
 from ppcfetch.operations.monitoring.shared_counts import read_counts
@@ -49,7 +49,7 @@ Labelled = Mapping[tuple[str, ...], int]
 """A counter's samples, keyed by their label values."""
 Value = Callable[[PoolState], float | None]
 
-POOLS: Mapping[str, tuple[str, Value]] = {
+POOL_GAUGES: Mapping[str, tuple[str, Value]] = {
     "jobs_waiting": (
         "Jobs that could run now, counted up to 10,000 of those that wait for their turn",
         lambda pool: pool.due + pool.waiting,
@@ -97,7 +97,7 @@ POOLS: Mapping[str, tuple[str, Value]] = {
 """The help text and getter of each per-pool gauge. Values from Redis are omitted while it is
 down."""
 
-ENDS = {"done": "done", "died": "dead", "stopped": "stopped"}
+FINAL_OUTCOME_LABELS = {"done": "done", "died": "dead", "stopped": "stopped"}
 """Maps the final job outcomes that workers count to their exported label values."""
 REQUEUED = ("handed_back", "rested", "retried", "spilled", "waited")
 ARCHIVE_OUTCOMES = (
@@ -153,10 +153,10 @@ class Metrics(Collector):
 
     def _read_pools(self) -> Iterator[Metric]:
         pools = pool_states(self.engine, RedisInspector(self.redis, self.keys))
-        for name, (help_text, get_value) in POOLS.items():
+        for name, (help_text, get_value) in POOL_GAUGES.items():
             values = {str(pool.pool): get_value(pool) for pool in pools}
             yield _gauge(name, help_text, "pool", values)
-        with translated(), self.engine.connect() as connection:
+        with translate_db_errors(), self.engine.connect() as connection:
             recovered: Labelled = {(pool,): n for pool, n in count_recoveries(connection).items()}
         help_text = "Jobs that were taken over from a worker that died or fell silent"
         yield _counter("jobs_recovered", help_text, ("pool",), recovered)
@@ -167,7 +167,7 @@ class Metrics(Collector):
         yield _gauge("alarm", "Whether an alarm is on", "alarm", values)
 
     def _read_watches(self) -> Iterator[Metric]:
-        with translated(), self.engine.connect() as connection:
+        with translate_db_errors(), self.engine.connect() as connection:
             domains, _oldest = count_stopped(connection, self.every)
         help_text = "Watched domains without a check for two intervals."
         yield GaugeMetricFamily("ppcfetch_watches_stopped", help_text, value=domains)
@@ -190,7 +190,9 @@ class Metrics(Collector):
             return {(str(pool),): counts.get(f"jobs:{outcome}:{pool}", 0) for pool in Pool}
 
         finished = {
-            (*pool, ENDS[outcome]): n for outcome in ENDS for pool, n in job_counts(outcome).items()
+            (*pool, FINAL_OUTCOME_LABELS[outcome]): n
+            for outcome in FINAL_OUTCOME_LABELS
+            for pool, n in job_counts(outcome).items()
         }
         help_text = "Jobs that are done, dead or stopped at their ceiling"
         yield _counter("jobs_finished", help_text, ("pool", "outcome"), finished)

@@ -13,11 +13,11 @@ from redis import Redis
 
 from ppcfetch.errors import StreamUnavailable
 from ppcfetch.infrastructure import counts
-from ppcfetch.infrastructure.redis.connections import translated
+from ppcfetch.infrastructure.redis.connections import translate_redis_errors
 from ppcfetch.infrastructure.redis.keys import Keys
-from ppcfetch.operations.monitoring.background import repeating
+from ppcfetch.operations.monitoring.background import repeat_in_background
 
-EVERY = timedelta(seconds=5)
+FLUSH_INTERVAL = timedelta(seconds=5)
 
 
 def share_counts(client: Redis, keys: Keys) -> None:
@@ -29,7 +29,7 @@ def share_counts(client: Redis, keys: Keys) -> None:
     if not increments:
         return
     try:
-        with translated(), client.pipeline(transaction=True) as pipeline:
+        with translate_redis_errors(), client.pipeline(transaction=True) as pipeline:
             for name, number in increments.items():
                 pipeline.hincrby(keys.counts, name, number)
             pipeline.execute()
@@ -39,7 +39,7 @@ def share_counts(client: Redis, keys: Keys) -> None:
 
 def read_counts(client: Redis, keys: Keys) -> Mapping[str, int]:
     """Return each counter's total over all processes. Raises: StreamUnavailable."""
-    with translated():
+    with translate_redis_errors():
         totals = client.hgetall(keys.counts)
     return {_decode(name): int(number) for name, number in totals.items()}
 
@@ -49,7 +49,7 @@ def sharing_counts(client: Redis, keys: Keys) -> Iterator[None]:
     """Flush the counters every few seconds during the block, and once more on exit."""
     flush = partial(share_counts, client, keys)
     try:
-        with repeating("counts", flush, EVERY):
+        with repeat_in_background("counts", flush, FLUSH_INTERVAL):
             yield
     finally:
         flush()

@@ -6,28 +6,28 @@ Reading facts is separate from evaluating them, so that each rule can be tested 
 from collections.abc import Callable
 
 from ppcfetch.errors import PpcFetchError, Unavailable
-from ppcfetch.infrastructure.database.connection import has_no_slot
+from ppcfetch.infrastructure.database.connection import is_server_full
 from ppcfetch.operations.servers.finding import (
     MAX_OFFSET,
     MAX_OFFSET_TO_WORK_WITH,
-    Finding,
-    Verdict,
+    Diagnosis,
+    Severity,
     bad,
     good,
     warn,
 )
-from ppcfetch.operations.servers.postgres import DatabaseFacts, database_facts, findings_of_database
+from ppcfetch.operations.servers.postgres import DatabaseFacts, database_facts, diagnose_database
 from ppcfetch.operations.servers.redis import (
-    FULL,
+    ADVICE_BY_REFUSAL,
     LOADING,
     MAX_MEMORY_USED,
-    NEEDED,
+    MEMORY_FULL,
     OLDEST_REDIS,
+    PERMISSION_PROBES,
     PROBE_MS,
-    REFUSALS,
     REPLICA,
     RedisFacts,
-    findings_of_redis,
+    diagnose_redis,
     memory_used,
     redis_facts,
     refused_write,
@@ -35,25 +35,25 @@ from ppcfetch.operations.servers.redis import (
 )
 
 __all__ = [
-    "FULL",
+    "ADVICE_BY_REFUSAL",
     "LOADING",
     "MAX_MEMORY_USED",
     "MAX_OFFSET",
     "MAX_OFFSET_TO_WORK_WITH",
-    "NEEDED",
+    "MEMORY_FULL",
     "OLDEST_REDIS",
+    "PERMISSION_PROBES",
     "PROBE_MS",
-    "REFUSALS",
     "REPLICA",
     "DatabaseFacts",
-    "Finding",
+    "Diagnosis",
     "RedisFacts",
-    "Verdict",
+    "Severity",
     "bad",
     "database_facts",
+    "diagnose_database",
+    "diagnose_redis",
     "examine_servers",
-    "findings_of_database",
-    "findings_of_redis",
     "good",
     "memory_used",
     "redis_facts",
@@ -67,30 +67,30 @@ def examine_servers(
     database: Callable[[], DatabaseFacts],
     redis: Callable[[], RedisFacts],
     read_epoch: Callable[[], str],
-) -> list[Finding]:
+) -> list[Diagnosis]:
     """Diagnose both servers. An unreachable server yields a diagnosis instead of an exception.
 
     `read_epoch` returns the database's epoch, a token that Redis also holds while the two are in
     sync.
     """
-    diagnoses: list[Finding] = []
+    diagnoses: list[Diagnosis] = []
     epoch = None
     try:
         facts = database()
-        diagnoses.extend(findings_of_database(facts))
+        diagnoses.extend(diagnose_database(facts))
         epoch = read_epoch() if facts.is_fit else None
     except PpcFetchError as error:
         diagnoses.append(_diagnose_failure("database", error, "PPCFETCH_DATABASE_URL"))
     try:
-        diagnoses.extend(findings_of_redis(redis(), epoch=epoch))
+        diagnoses.extend(diagnose_redis(redis(), epoch=epoch))
     except PpcFetchError as error:
         diagnoses.append(_diagnose_failure("redis", error, "PPCFETCH_REDIS_URL"))
     return diagnoses
 
 
-def _diagnose_failure(server: str, error: PpcFetchError, setting: str) -> Finding:
+def _diagnose_failure(server: str, error: PpcFetchError, setting: str) -> Diagnosis:
     advice = f"start it, or correct {setting}"
-    if has_no_slot(error):
+    if is_server_full(error):
         advice = "raise its limit of connections, run fewer processes, or use a pooler"
     elif server == "redis" and "CERTIFICATE_VERIFY_FAILED" in str(error):
         advice = (

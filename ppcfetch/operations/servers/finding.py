@@ -10,7 +10,7 @@ MAX_OFFSET_TO_WORK_WITH = timedelta(minutes=5)
 """A server's clock offset is an error from this size on."""
 
 
-class Verdict(StrEnum):
+class Severity(StrEnum):
     """GOOD works, WARN works with disadvantages, BAD does not work."""
 
     GOOD = "good"
@@ -19,11 +19,11 @@ class Verdict(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class Diagnosis:
     """The result of a health check: its name (`check`), severity (`verdict`) and text (`found`)."""
 
     check: str
-    verdict: Verdict
+    verdict: Severity
     found: str
     advice: str = ""
     """What to do, empty if there is nothing to do."""
@@ -31,22 +31,22 @@ class Finding:
     """Whether a server is unreachable or refuses writes, which may be only temporary."""
 
 
-def good(check: str, found: str) -> Finding:
+def good(check: str, found: str) -> Diagnosis:
     """Return a diagnosis of something that works."""
-    return Finding(check, Verdict.GOOD, found)
+    return Diagnosis(check, Severity.GOOD, found)
 
 
-def warn(check: str, found: str, advice: str) -> Finding:
+def warn(check: str, found: str, advice: str) -> Diagnosis:
     """Return a diagnosis of something that works with disadvantages."""
-    return Finding(check, Verdict.WARN, found, advice)
+    return Diagnosis(check, Severity.WARN, found, advice)
 
 
-def bad(check: str, found: str, advice: str, *, away: bool = False) -> Finding:
+def bad(check: str, found: str, advice: str, *, away: bool = False) -> Diagnosis:
     """Return a diagnosis of something that does not work."""
-    return Finding(check, Verdict.BAD, found, advice, away)
+    return Diagnosis(check, Severity.BAD, found, advice, away)
 
 
-def judge_clock(check: str, offset: timedelta) -> Finding:
+def diagnose_clock(check: str, offset: timedelta) -> Diagnosis:
     """Diagnose a server's clock, given its time minus the local time."""
     distance = abs(offset)
     direction = "ahead of" if offset > timedelta(0) else "behind"

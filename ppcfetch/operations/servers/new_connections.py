@@ -11,9 +11,9 @@ from math import inf
 from redis.exceptions import AuthenticationError, RedisError
 
 from ppcfetch.errors import DatabaseUnavailable, StreamUnavailable
-from ppcfetch.infrastructure.database.connection import has_no_slot
-from ppcfetch.infrastructure.database.engine import maintenance_engine, translated
-from ppcfetch.infrastructure.redis.connections import ANSWER, connect
+from ppcfetch.infrastructure.database.connection import is_server_full
+from ppcfetch.infrastructure.database.engine import maintenance_engine, translate_db_errors
+from ppcfetch.infrastructure.redis.connections import REDIS_TIMEOUT, connect
 
 _SUCCESS_TTL_SECONDS = 20.0
 
@@ -34,17 +34,17 @@ class ConnectionProbe:
         if self._now() - self._last_success_at < _SUCCESS_TTL_SECONDS:
             return
         try:
-            with translated():
+            with translate_db_errors():
                 self._engine.connect().close()
         except DatabaseUnavailable as refusal:
-            if not has_no_slot(refusal):
+            if not is_server_full(refusal):
                 raise
         self._last_success_at = self._now()
 
 
 def check_redis_login(url: str) -> None:
     """Raise StreamUnavailable if Redis refuses the password, but not if Redis is merely down."""
-    with closing(connect(url, block=ANSWER)) as clients, suppress(RedisError):
+    with closing(connect(url, block=REDIS_TIMEOUT)) as clients, suppress(RedisError):
         try:
             clients.rest.ping()
         except AuthenticationError as refusal:

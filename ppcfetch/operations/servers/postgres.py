@@ -1,6 +1,6 @@
 """Diagnose the PostgreSQL server, for `ppcfetch doctor` and health checks.
 
-`database_facts` reads its configuration, privileges and schema revision. `findings_of_database`
+`database_facts` reads its configuration, privileges and schema revision. `diagnose_database`
 turns those facts into diagnoses, each with a topic, a summary and advice.
 """
 
@@ -16,9 +16,9 @@ from ppcfetch.errors import (
     DatabaseUnfit,
 )
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.infrastructure.database.engine import forgotten_settings, translated
+from ppcfetch.infrastructure.database.engine import forgotten_settings, translate_db_errors
 from ppcfetch.infrastructure.database.releases import why_outdated
-from ppcfetch.operations.servers.finding import Finding, bad, good, judge_clock, warn
+from ppcfetch.operations.servers.finding import Diagnosis, bad, diagnose_clock, good, warn
 
 _ENGLISH_LOCALE_PATTERN = re.compile(r"(C|POSIX|en|English)([-_.].*)?", re.IGNORECASE)
 
@@ -95,7 +95,7 @@ class DatabaseFacts:
         return not (self.standby or self.read_only or self.refusal)
 
 
-def findings_of_database(facts: DatabaseFacts) -> Iterator[Finding]:
+def diagnose_database(facts: DatabaseFacts) -> Iterator[Diagnosis]:
     """Yield diagnoses of write access, the schema and the clock, and of any misconfiguration."""
     name = f"PostgreSQL {facts.version}"
     if facts.standby:
@@ -117,7 +117,7 @@ def findings_of_database(facts: DatabaseFacts) -> Iterator[Finding]:
         )
     yield from _diagnose_privileges_and_encoding(facts)
     yield _diagnose_schema(facts)
-    yield judge_clock("database clock", facts.offset)
+    yield diagnose_clock("database clock", facts.offset)
     if not facts.durable:
         yield warn(
             "durability",
@@ -140,7 +140,7 @@ def findings_of_database(facts: DatabaseFacts) -> Iterator[Finding]:
         )
 
 
-def _diagnose_schema(facts: DatabaseFacts) -> Finding:
+def _diagnose_schema(facts: DatabaseFacts) -> Diagnosis:
     if facts.outdated:
         return bad("schema", facts.outdated, "install the newer release here")
     if facts.revision == facts.head:
@@ -152,7 +152,7 @@ def _diagnose_schema(facts: DatabaseFacts) -> Finding:
     return bad("schema", summary, "run: ppcfetch db upgrade")
 
 
-def _diagnose_privileges_and_encoding(facts: DatabaseFacts) -> Iterator[Finding]:
+def _diagnose_privileges_and_encoding(facts: DatabaseFacts) -> Iterator[Diagnosis]:
     if facts.hidden:
         yield bad(
             "privileges",
@@ -183,9 +183,9 @@ def database_facts(engine: Engine, *others: Engine) -> DatabaseFacts:
     """
     lost_settings: list[str] = []
     for probed_engine in (engine, *others):
-        with translated(), probed_engine.connect() as connection:
+        with translate_db_errors(), probed_engine.connect() as connection:
             lost_settings.extend(forgotten_settings(connection))
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         local_now = datetime.now(UTC)
         row = connection.execute(_SELECT_SERVER_FACTS).one()
         reader_role = migrate.has_reader(connection)
@@ -215,7 +215,7 @@ def database_facts(engine: Engine, *others: Engine) -> DatabaseFacts:
 def _probe_write(engine: Engine) -> str:
     """Insert a row and roll back; return the server's error, or an empty string."""
     try:
-        with translated(), engine.connect() as connection:
+        with translate_db_errors(), engine.connect() as connection:
             connection.execute(_INSERT_PROBE_ROW)
             connection.rollback()
     except DatabaseUnfit:

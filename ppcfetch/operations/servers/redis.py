@@ -1,6 +1,6 @@
 """Diagnose the Redis server that carries the job queue, for `doctor`, health checks and alarms.
 
-`redis_facts` reads its configuration and state. `findings_of_redis` turns those facts into
+`redis_facts` reads its configuration and state. `diagnose_redis` turns those facts into
 diagnoses, each with a topic, a summary and advice.
 
 The epoch is a token stored in both PostgreSQL and Redis. A mismatch means that Redis is new or has
@@ -27,10 +27,9 @@ from ppcfetch.errors import (
     ConfigurationError,
     StreamUnavailable,
 )
-from ppcfetch.infrastructure.redis.connections import command
-from ppcfetch.infrastructure.redis.connections import translated as translated_redis
+from ppcfetch.infrastructure.redis.connections import command, translate_redis_errors
 from ppcfetch.infrastructure.redis.keys import Keys
-from ppcfetch.operations.servers.finding import Finding, bad, good, judge_clock, warn
+from ppcfetch.operations.servers.finding import Diagnosis, bad, diagnose_clock, good, warn
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
 
@@ -39,16 +38,16 @@ MAX_MEMORY_USED = 0.9
 PROBE_MS = 1000
 
 REPLICA = "is a replica: what we write is refused or lost"
-FULL = "refuses writes: its memory is full"
+MEMORY_FULL = "refuses writes: its memory is full"
 LOADING = "is still loading its data"
-REFUSALS = {
+ADVICE_BY_REFUSAL = {
     REPLICA: "name the primary in PPCFETCH_REDIS_URL, or promote this one: REPLICAOF NO ONE",
-    FULL: "raise maxmemory, and keep the policy noeviction",
+    MEMORY_FULL: "raise maxmemory, and keep the policy noeviction",
     LOADING: "wait until it has finished",
 }
 """The advice for each known reason why Redis refuses writes."""
 
-NEEDED = (
+PERMISSION_PROBES = (
     "XADD KEY NOMKSTREAM * d 1", "XREADGROUP GROUP g c COUNT 1 STREAMS KEY >", "XPENDING KEY g",
     "XCLAIM KEY g c 0 0-0", "XACK KEY g 0-0", "XDEL KEY 0-0", "XRANGE KEY 0-0 0-0", "XLEN KEY",
     "XGROUP CREATECONSUMER KEY g c", "XINFO STREAM KEY", "HGET KEY d", "HDEL KEY d", "ZCARD KEY",
@@ -76,7 +75,7 @@ class RedisFacts:
     lost: int = 0
     """The number of pending stream messages whose consumer has no live worker."""
     refusal: str = ""
-    """Why Redis refuses writes (a key of `REFUSALS` if recognised); empty if it accepts them."""
+    """Why Redis refuses writes (a key of `ADVICE_BY_REFUSAL` if recognised); otherwise empty."""
     workers: int = 0
     """The number of live workers."""
     denied: tuple[str, ...] = ()
@@ -86,7 +85,7 @@ class RedisFacts:
     is_cluster: bool = False
 
 
-def findings_of_redis(facts: RedisFacts, *, epoch: str | None) -> Iterator[Finding]:
+def diagnose_redis(facts: RedisFacts, *, epoch: str | None) -> Iterator[Diagnosis]:
     """Yield the diagnoses of Redis. `epoch` is the database's epoch, or None if unavailable."""
     yield _diagnose_server(facts)
     if facts.denied:
@@ -101,8 +100,8 @@ def findings_of_redis(facts: RedisFacts, *, epoch: str | None) -> Iterator[Findi
         yield warn("cluster", summary, "use a single server, or Sentinel")
     if not facts.refusal and (facts.memory_used or 0) > MAX_MEMORY_USED:
         summary = f"{facts.memory_used:.0%} of maxmemory is used; a full Redis refuses writes"
-        yield warn("memory", summary, REFUSALS[FULL])
-    yield judge_clock("redis clock", facts.offset)
+        yield warn("memory", summary, ADVICE_BY_REFUSAL[MEMORY_FULL])
+    yield diagnose_clock("redis clock", facts.offset)
     if facts.persistent is False:
         yield warn(
             "persistence",
@@ -119,7 +118,7 @@ def findings_of_redis(facts: RedisFacts, *, epoch: str | None) -> Iterator[Findi
         yield _diagnose_epoch_mismatch(facts)
 
 
-def _diagnose_eviction(policy: str | None) -> Finding:
+def _diagnose_eviction(policy: str | None) -> Diagnosis:
     if policy is None:
         advice = "make sure that maxmemory-policy is noeviction"
         return warn("eviction", "our user may not see the policy of Redis", advice)
@@ -132,7 +131,7 @@ def _diagnose_eviction(policy: str | None) -> Finding:
     return bad("eviction", f"{summary}: Redis may delete the stream", advice)
 
 
-def _diagnose_epoch_mismatch(facts: RedisFacts) -> Finding:
+def _diagnose_epoch_mismatch(facts: RedisFacts) -> Diagnosis:
     if facts.epoch and facts.workers:
         return bad(
             "epoch",
@@ -148,11 +147,11 @@ def _diagnose_epoch_mismatch(facts: RedisFacts) -> Finding:
     )
 
 
-def _diagnose_server(facts: RedisFacts) -> Finding:
+def _diagnose_server(facts: RedisFacts) -> Diagnosis:
     version = facts.version and ".".join(map(str, facts.version))
     name = f"{facts.kind} {version}" if version else facts.kind
     if facts.refusal:
-        advice = REFUSALS.get(facts.refusal, "correct what it names, then run this again")
+        advice = ADVICE_BY_REFUSAL.get(facts.refusal, "correct what it names, then run this again")
         return bad("redis", f"{name} {facts.refusal}", advice, away=True)
     if not facts.version:
         summary = (
@@ -177,7 +176,7 @@ def redis_facts(client: Redis, keys: Keys) -> RedisFacts:
     persistent = (
         None if save_config is None else any(save_config[1:]) or bool(info.get("aof_enabled"))
     )
-    with translated_redis():
+    with translate_redis_errors():
         seconds, microseconds = (int(part) for part in command(client, "TIME"))
     server_now = datetime.fromtimestamp(seconds, UTC) + timedelta(microseconds=microseconds)
     facts = RedisFacts(
@@ -217,13 +216,13 @@ def refused_write(client: Redis, keys: Keys) -> str:
 
     Raises: StreamUnavailable if there is no answer.
     """
-    with translated_redis():
+    with translate_redis_errors():
         try:
             command(client, "SET", keys.probe, "1", "PX", PROBE_MS)
         except ReadOnlyError:
             return REPLICA
         except OutOfMemoryError:
-            return FULL
+            return MEMORY_FULL
         except BusyLoadingError:
             return LOADING
         except (AskError, ClusterDownError):
@@ -241,11 +240,11 @@ def require_writes(client: Redis, keys: Keys) -> None:
 
 def _denied_commands(client: Redis, keys: Keys) -> Iterator[str]:
     """Yield the commands that our user may not send."""
-    for template in NEEDED:
+    for template in PERMISSION_PROBES:
         name, *arguments = template.replace("KEY", keys.absent).split()
         if name == "EVAL":
             arguments = ["return 0", "0"]
-        with translated_redis():
+        with translate_redis_errors():
             try:
                 command(client, name, *arguments)
             except NoPermissionError:
@@ -256,7 +255,7 @@ def _denied_commands(client: Redis, keys: Keys) -> Iterator[str]:
 
 def _run_if_allowed(client: Redis, *arguments: str) -> Any:
     """Return the reply to a command, None if our user may not send it."""
-    with translated_redis():
+    with translate_redis_errors():
         try:
             return command(client, *arguments)
         except ResponseError:

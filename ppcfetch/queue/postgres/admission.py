@@ -17,19 +17,19 @@ from psycopg import ClientCursor
 from psycopg.rows import namedtuple_row
 from sqlalchemy import Engine
 
-from ppcfetch.infrastructure.database.driver import ask, lent
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.driver import borrow_raw, run_prepared
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.pool import Pool
-from ppcfetch.queue.after_commit import or_at_the_next_sweep
+from ppcfetch.queue.after_commit import defer_if_unavailable
 from ppcfetch.queue.postgres.crash_loops import RECENT_RECOVERIES
 
-WINDOW = 8
+ADMISSION_WINDOW = 8
 """The default number of jobs per pool that are ready in the stream but not yet leased."""
 
 _LOCK_KEY = 0x70706366
 """The key of the advisory lock that keeps concurrent admissions from overfilling the window."""
 
-WAITS = b"""
+HAS_WAITING_JOBS = b"""
 SELECT EXISTS (SELECT FROM jobs WHERE state = 'queued' AND NOT admitted AND NOT needs_permit) AS any
 """
 
@@ -73,9 +73,11 @@ def admit(engine: Engine, window: int, again: Collection[int] = ()) -> Sequence[
 
     The result also includes the jobs in `again` that are already admitted, queued and due.
     """
-    with translated(), lent(engine) as raw:
-        rows = ask(raw, _SELECT_READY_JOBS, {"ids": list(again)}).fetchall() if again else []
-        if any(row.any for row in ask(raw, WAITS, {})):
+    with translate_db_errors(), borrow_raw(engine) as raw:
+        rows = (
+            run_prepared(raw, _SELECT_READY_JOBS, {"ids": list(again)}).fetchall() if again else []
+        )
+        if any(row.any for row in run_prepared(raw, HAS_WAITING_JOBS, {})):
             # Lock, update and commit in one round trip, so a frozen client cannot keep the lock.
             cursor = ClientCursor(raw, row_factory=namedtuple_row)
             commit = b"" if raw.autocommit else b"; COMMIT"
@@ -90,6 +92,6 @@ def admit_committed(
 ) -> tuple[tuple[int, Pool], ...]:
     """Admit after the commit of a request; while the database is unavailable, return no jobs."""
     jobs: Sequence[tuple[int, Pool]] = ()
-    with or_at_the_next_sweep():
+    with defer_if_unavailable():
         jobs = admit(engine, window, again)
     return tuple(jobs)

@@ -4,12 +4,12 @@ from sqlalchemy import Engine, text
 from sqlalchemy.exc import IntegrityError
 
 from ppcfetch.errors import NotFound
-from ppcfetch.infrastructure.audit import OperatorAction, job_target, note
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.audit import OperatorAction, job_target, record_audit
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.pool import Pool
 from ppcfetch.queue.ports import RetryResult
 from ppcfetch.queue.postgres.admission import admit_committed
-from ppcfetch.queue.postgres.kinds import Kinds
+from ppcfetch.queue.postgres.kinds import HooksByKind
 
 _REQUEUE_JOB = text("""
 UPDATE jobs SET state = 'queued', starts = 0, attempts = 0, due_at = clock_timestamp(),
@@ -30,7 +30,7 @@ _IS_DEAD = text("SELECT true FROM jobs WHERE id = :id AND state = 'dead'")
 class PostgresDeadJobs:
     """The port `ppcfetch.queue.ports.DeadJobs` on PostgreSQL."""
 
-    def __init__(self, engine: Engine, kinds: Kinds, window: int) -> None:
+    def __init__(self, engine: Engine, kinds: HooksByKind, window: int) -> None:
         self._engine = engine
         self._kinds = kinds
         self._window = window
@@ -48,16 +48,16 @@ class PostgresDeadJobs:
 
     def discard(self, job_id: int, action: OperatorAction) -> bool:
         """Hide a dead job, changing no state or related row; return False if already hidden."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             if connection.execute(_DISCARD_JOB, {"id": job_id}).rowcount:
-                note(connection, action, job_target(job_id))
+                record_audit(connection, action, job_target(job_id))
                 return True
             if connection.scalar(_IS_DEAD, {"id": job_id}) is None:
                 raise NotFound(f"there is no dead job {job_id}")
             return False
 
     def _retry(self, job_id: int, action: OperatorAction | None, *, from_start: bool) -> Pool:
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             parameters = {"id": job_id, "from_start": from_start}
             row = connection.execute(_REQUEUE_JOB, parameters).one_or_none()
             if row is None:
@@ -65,5 +65,5 @@ class PostgresDeadJobs:
             if row.kind in self._kinds:
                 self._kinds[row.kind].reopened(connection, job_id)
             if action is not None:
-                note(connection, action, job_target(job_id))
+                record_audit(connection, action, job_target(job_id))
             return Pool(row.pool)

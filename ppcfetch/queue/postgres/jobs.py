@@ -14,17 +14,23 @@ from typing import Any
 from sqlalchemy import Engine, text
 
 from ppcfetch.errors import WaitReason
-from ppcfetch.infrastructure.database.driver import Raw, array, ask, driver, lent
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.driver import (
+    RawConnection,
+    array,
+    borrow_raw,
+    driver,
+    run_prepared,
+)
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job, JobState
-from ppcfetch.queue.lease import Holder, Lease, LeaseRefusal, Limits, RefusalReason
+from ppcfetch.queue.lease import Lease, LeaseHolder, LeaseLimits, LeaseRefusal, RefusalReason
 from ppcfetch.queue.outcome import Outcome
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.postgres.crash_loops import CRASHES_OFTEN
-from ppcfetch.queue.postgres.kinds import Kinds, tell_ended
+from ppcfetch.queue.postgres.kinds import HooksByKind, run_end_hooks
 from ppcfetch.queue.postgres.outcomes import ends_job, settle_outcomes
-from ppcfetch.queue.postgres.presence import LOCKED_ON, key_of
+from ppcfetch.queue.postgres.presence import SERVER_START_SQL, process_lock_key
 
 JOB_COLUMNS = (
     "id, kind, pool, subject, state, fence, starts, attempts, pages, task, checkpoint, error,"
@@ -94,7 +100,7 @@ WITH asked AS (
         request = found.asked_request,
         process_key = %(process_key)s,
         process_fence = jobs.fence + 1,
-        server_started_at = {LOCKED_ON},
+        server_started_at = {SERVER_START_SQL},
         beat_at = clock_timestamp(),
         taken_at = CASE found.verdict WHEN 'free' THEN clock_timestamp() ELSE jobs.taken_at END,
         finished_at = CASE found.verdict WHEN 'dies' THEN clock_timestamp() END,
@@ -126,12 +132,12 @@ _REFUSALS = {
 
 
 @dataclass(frozen=True, slots=True)
-class Taker:
+class LeaseTaker:
     """The worker that requests leases, and its limits."""
 
-    holder: Holder
+    holder: LeaseHolder
     pool: Pool
-    limits: Limits
+    limits: LeaseLimits
     runs: Collection[str]
     """The kinds of jobs that the worker can run."""
     suspects: bool
@@ -139,7 +145,7 @@ class Taker:
 
 
 @dataclass(frozen=True, slots=True)
-class Answers:
+class LeaseResults:
     """The lease or refusal for each job ID, and the (kind, ID) of each job that became dead."""
 
     by_job: dict[int, Lease | LeaseRefusal]
@@ -147,8 +153,8 @@ class Answers:
 
 
 def take_leases(
-    raw: Raw, takings: Sequence[LeaseRequest], taker: Taker, *, kills: bool = False
-) -> Answers:
+    raw: RawConnection, takings: Sequence[LeaseRequest], taker: LeaseTaker, *, kills: bool = False
+) -> LeaseResults:
     """Grant or refuse each lease request in one statement; see `Jobs.take_lease`.
 
     A job without starts left is always refused, but is marked dead only if `kills` is true. The
@@ -159,7 +165,7 @@ def take_leases(
         "ids": array(requests),
         "requests": array(requests.values()),
         "consumer": taker.holder.consumer,
-        "process_key": key_of(taker.holder.process),
+        "process_key": process_lock_key(taker.holder.process),
         "pool": taker.pool.value,
         "lease": taker.limits.lease,
         "max_starts": taker.limits.max_starts,
@@ -167,17 +173,17 @@ def take_leases(
         "suspects": taker.suspects,
         "written": "{free,dies}" if kills else "{free}",
     }
-    rows = ask(raw, _TAKE_LEASES, parameters).fetchall()
+    rows = run_prepared(raw, _TAKE_LEASES, parameters).fetchall()
     by_job = {row.id: _lease_or_refusal(row, taker.holder, requests[row.id]) for row in rows}
     results = {
         job_id: by_job.get(job_id) or LeaseRefusal(job_id, RefusalReason.UNKNOWN)
         for job_id in requests
     }
     died = [(row.kind, row.id) for row in rows if kills and row.verdict == "dies"]
-    return Answers(results, died)
+    return LeaseResults(results, died)
 
 
-def _lease_or_refusal(row: Any, holder: Holder, request: str) -> Lease | LeaseRefusal:
+def _lease_or_refusal(row: Any, holder: LeaseHolder, request: str) -> Lease | LeaseRefusal:
     if row.verdict in _GRANTED_RESULTS:
         return Lease(job_of(row), row.fence, holder, request, row.recovered_from, row.crashes_often)
     starts = row.starts if row.verdict == "suspect" else 0
@@ -220,7 +226,7 @@ WITH asked AS (
     FOR UPDATE OF jobs SKIP LOCKED
 ), beaten AS (
     UPDATE jobs SET beat_at = clock_timestamp(),
-        server_started_at = {LOCKED_ON}
+        server_started_at = {SERVER_START_SQL}
     FROM free WHERE jobs.id = free.id
 )
 SELECT id FROM held
@@ -251,7 +257,7 @@ class PostgresJobs:
     """The port `ppcfetch.queue.ports.Jobs` on PostgreSQL."""
 
     def __init__(
-        self, engine: Engine, limits: Limits, kinds: Kinds, *, runs: Collection[str]
+        self, engine: Engine, limits: LeaseLimits, kinds: HooksByKind, *, runs: Collection[str]
     ) -> None:
         """`kinds` has the hooks for ended jobs; `runs` names the kinds this worker can run."""
         self._engine = engine
@@ -263,22 +269,22 @@ class PostgresJobs:
         self,
         takings: Sequence[LeaseRequest],
         *,
-        holder: Holder,
+        holder: LeaseHolder,
         pool: Pool,
         suspects: bool = False,
     ) -> Mapping[int, Lease | LeaseRefusal]:
         """Return a lease or refusal for each job ID; jobs with no starts left become dead."""
         if not takings:
             return {}
-        taker = Taker(holder, pool, self._limits, self._runnable_kinds, suspects)
-        with translated(), lent(self._engine) as raw:
+        taker = LeaseTaker(holder, pool, self._limits, self._runnable_kinds, suspects)
+        with translate_db_errors(), borrow_raw(self._engine) as raw:
             results = take_leases(raw, takings, taker).by_job
         exhausted = [request for request in takings if _is_exhausted(results[request.job_id])]
         if exhausted:
-            with translated(), self._engine.begin() as connection:
+            with translate_db_errors(), self._engine.begin() as connection:
                 with driver(connection) as raw:
                     final = take_leases(raw, exhausted, taker, kills=True)
-                tell_ended(connection, final.died, self._kinds)
+                run_end_hooks(connection, final.died, self._kinds)
             results |= final.by_job
         return results
 
@@ -286,14 +292,14 @@ class PostgresJobs:
         """Renew all leases in one statement; return the IDs of the jobs still held."""
         if not leases:
             return frozenset()
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             return frozenset(connection.scalars(_RENEW_LEASES, _lease_parameters(leases)))
 
     def refund_starts(self, leases: Sequence[Lease]) -> None:
         """Refund the start of each lease. Repeated calls refund nothing more."""
         if not leases:
             return
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(_REFUND_STARTS, _lease_parameters(leases))
 
     def settle(self, outcomes: Sequence[tuple[Lease, Outcome]]) -> frozenset[int]:
@@ -301,13 +307,13 @@ class PostgresJobs:
         if not outcomes:
             return frozenset()
         if not any(self._needs_end_hook(*pair) for pair in outcomes):
-            with translated(), lent(self._engine) as raw:
+            with translate_db_errors(), borrow_raw(self._engine) as raw:
                 return frozenset(row.id for row in settle_outcomes(raw, outcomes))
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             with driver(connection) as raw:
                 rows = settle_outcomes(raw, outcomes)
             ended = ((row.kind, row.id) for row in rows if row.has_ended)
-            tell_ended(connection, ended, self._kinds)
+            run_end_hooks(connection, ended, self._kinds)
         return frozenset(row.id for row in rows)
 
     def actively_held(self, job_ids: Collection[int]) -> frozenset[int]:
@@ -315,7 +321,7 @@ class PostgresJobs:
         if not job_ids:
             return frozenset()
         parameters = {"ids": list(job_ids), "lease": self._limits.lease}
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             return frozenset(connection.scalars(_SELECT_LEASED_JOBS, parameters))
 
     def _needs_end_hook(self, lease: Lease, outcome: Outcome) -> bool:

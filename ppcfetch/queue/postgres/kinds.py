@@ -1,7 +1,7 @@
 """The queue's API for code that defines a kind of job: enqueue, promote, cancel, save progress.
 
 A job saves its progress in *steps*, each with a checkpoint to resume from, and only while its
-worker holds the job's lease. A kind can register hooks (`Kind`) that run when its jobs end.
+worker holds the job's lease. A kind can register hooks (`JobKindHooks`) that run when its jobs end.
 
 Job rows change in the same transaction as the rows that the kind owns. To avoid deadlocks, every
 transaction locks jobs first, in ID order, and the kind's rows after them.
@@ -16,11 +16,11 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.errors import LeaseLost
 from ppcfetch.infrastructure.clock import Clock
-from ppcfetch.infrastructure.database.driver import ask, driver
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.driver import driver, run_prepared
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.queue.job import NewJob
 from ppcfetch.queue.lease import Lease
-from ppcfetch.queue.worker_ports import Run, until_answered
+from ppcfetch.queue.worker_ports import JobRun, retry_while_leased
 
 # Inserts jobs from a JSON array. Each requester's jobs get consecutive turns, which are positions
 # in the pool's round-robin order (see `admission`).
@@ -70,7 +70,7 @@ FROM active WHERE jobs.id = active.id
 RETURNING jobs.id, jobs.kind
 """)
 
-STEP = b"""
+SAVE_STEP = b"""
 UPDATE jobs
 SET checkpoint = %(checkpoint)s,
     pages = pages + 1, starts = 0, attempts = 0, error = NULL, wait_reason = NULL,
@@ -79,17 +79,17 @@ SET checkpoint = %(checkpoint)s,
     finished_at = CASE WHEN %(ended)s THEN clock_timestamp() END
 WHERE id = %(job)s AND request = %(request)s AND pages = %(pages)s AND state = 'running'
 """
-"""Stores a checkpoint under a lease; `step` builds the parameters.
+"""Stores a checkpoint under a lease; `step_parameters` builds the parameters.
 
-If no row changes, either an earlier try stored this step and its response was lost (`STORED_BEFORE`
-tests that), or the lease is lost."""
+If no row changes, either an earlier try stored this step and its response was lost
+(`SELECT_SAVED_STEP` tests that), or the lease is lost."""
 
-STORED_BEFORE = b"""
+SELECT_SAVED_STEP = b"""
 SELECT id FROM jobs WHERE id = %(job)s AND request = %(request)s AND pages = %(pages)s + 1
 """
 
 
-class Kind(Protocol):
+class JobKindHooks(Protocol):
     """Hooks that keep a job kind's own rows consistent with the state of its jobs."""
 
     def ended(self, connection: Connection, job_ids: Sequence[int]) -> None:
@@ -101,11 +101,11 @@ class Kind(Protocol):
         ...
 
 
-Kinds = Mapping[str, Kind]
+HooksByKind = Mapping[str, JobKindHooks]
 """Hooks by kind name. A kind that needs no hooks has no entry."""
 
 
-def put(connection: Connection, jobs: Iterable[NewJob]) -> Sequence[int]:
+def enqueue_jobs(connection: Connection, jobs: Iterable[NewJob]) -> Sequence[int]:
     """Enqueue jobs, each behind the other jobs of its requester; return their IDs.
 
     Nothing is published: call `admit` after the commit, or leave it to the next sweep.
@@ -125,14 +125,16 @@ def promote(
     connection.execute(_PROMOTE_JOB, parameters)
 
 
-def cancel(connection: Connection, job_ids: Collection[int], kinds: Kinds) -> bool:
+def cancel(connection: Connection, job_ids: Collection[int], kinds: HooksByKind) -> bool:
     """Cancel the given jobs that are queued or running; return whether there were any."""
     rows = connection.execute(_CANCEL_JOBS, {"ids": list(job_ids)}).all()
-    tell_ended(connection, ((row.kind, row.id) for row in rows), kinds)
+    run_end_hooks(connection, ((row.kind, row.id) for row in rows), kinds)
     return bool(rows)
 
 
-def tell_ended(connection: Connection, ended: Iterable[tuple[str, int]], kinds: Kinds) -> None:
+def run_end_hooks(
+    connection: Connection, ended: Iterable[tuple[str, int]], kinds: HooksByKind
+) -> None:
     """Call each kind's `ended` hook, given the (kind, job ID) pairs that have just ended."""
     by_kind = defaultdict(list)
     for kind, job_id in ended:
@@ -141,8 +143,8 @@ def tell_ended(connection: Connection, ended: Iterable[tuple[str, int]], kinds: 
         kinds[kind].ended(connection, sorted(by_kind[kind]))
 
 
-def step(lease: Lease, checkpoint: Mapping[str, Any], *, ended: bool) -> dict[str, Any]:
-    """Return the SQL parameters for `STEP` and `STORED_BEFORE`."""
+def step_parameters(lease: Lease, checkpoint: Mapping[str, Any], *, ended: bool) -> dict[str, Any]:
+    """Return the SQL parameters for `SAVE_STEP` and `SELECT_SAVED_STEP`."""
     return {
         "job": lease.job.id,
         "request": lease.request,
@@ -152,17 +154,17 @@ def step(lease: Lease, checkpoint: Mapping[str, Any], *, ended: bool) -> dict[st
     }
 
 
-class Steps:
+class JobStepStore:
     """Saves the progress of running jobs, for handlers of any kind."""
 
-    def __init__(self, engine: Engine, clock: Clock, kinds: Kinds) -> None:
+    def __init__(self, engine: Engine, clock: Clock, kinds: HooksByKind) -> None:
         self._engine = engine
         self._clock = clock
         self._kinds = kinds
 
     def save(
         self,
-        run: Run,
+        run: JobRun,
         checkpoint: Mapping[str, Any],
         *,
         write: Callable[[Connection], object] = lambda _connection: None,
@@ -173,7 +175,9 @@ class Steps:
         The step is retried while the database is unavailable, but is never stored twice.
         Raises: LeaseLost if the job was cancelled or another worker has it.
         """
-        until_answered(run, self._clock, lambda: self._save(run.lease, checkpoint, write, ended))
+        retry_while_leased(
+            run, self._clock, lambda: self._save(run.lease, checkpoint, write, ended)
+        )
         run.advanced(run.lease.job.advanced(checkpoint, ended=ended))
 
     def _save(
@@ -183,16 +187,19 @@ class Steps:
         write: Callable[[Connection], object],
         ended: bool,  # noqa: FBT001 -- passed on by `save`
     ) -> None:
-        parameters = step(lease, checkpoint, ended=ended)
-        with translated(), self._engine.begin() as connection:
+        parameters = step_parameters(lease, checkpoint, ended=ended)
+        with translate_db_errors(), self._engine.begin() as connection:
             with driver(connection) as raw:
-                is_stored = ask(raw, STEP, parameters).rowcount == 1
-                if not is_stored and ask(raw, STORED_BEFORE, parameters).fetchone() is None:
+                is_stored = run_prepared(raw, SAVE_STEP, parameters).rowcount == 1
+                if (
+                    not is_stored
+                    and run_prepared(raw, SELECT_SAVED_STEP, parameters).fetchone() is None
+                ):
                     raise LeaseLost(f"job {lease.job.id} has been leased again or cancelled")
             if is_stored:
                 write(connection)
                 if ended:
-                    tell_ended(connection, [(lease.job.kind, lease.job.id)], self._kinds)
+                    run_end_hooks(connection, [(lease.job.kind, lease.job.id)], self._kinds)
 
 
 def _job_columns(job: NewJob) -> dict[str, Any]:

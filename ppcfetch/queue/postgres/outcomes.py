@@ -10,7 +10,7 @@ from datetime import timedelta
 from typing import Any, NamedTuple
 
 from ppcfetch.errors import WaitReason
-from ppcfetch.infrastructure.database.driver import Raw, array, ask
+from ppcfetch.infrastructure.database.driver import RawConnection, array, run_prepared
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Lease
@@ -20,7 +20,7 @@ from ppcfetch.queue.outcome import (
     HandBack,
     Leave,
     Outcome,
-    Rest,
+    Postpone,
     RetryLater,
     Spill,
     Stopped,
@@ -90,7 +90,7 @@ class _RowChange(NamedTuple):
     reason: WaitReason | None = None
 
 
-def settle_outcomes(raw: Raw, outcomes: Sequence[tuple[Lease, Outcome]]) -> Sequence[Any]:
+def settle_outcomes(raw: RawConnection, outcomes: Sequence[tuple[Lease, Outcome]]) -> Sequence[Any]:
     """Write the outcomes in one statement; return a row for each job whose lease matched.
 
     Rows have `id`, `kind` and `has_ended`, which says whether this call ended the job. A requeued
@@ -115,7 +115,7 @@ def settle_outcomes(raw: Raw, outcomes: Sequence[tuple[Lease, Outcome]]) -> Sequ
         ],
     }
     parameters = {name: array(column) for name, column in columns.items()}
-    return ask(raw, _WRITE_OUTCOMES, parameters).fetchall()
+    return run_prepared(raw, _WRITE_OUTCOMES, parameters).fetchall()
 
 
 def ends_job(outcome: Outcome) -> bool:
@@ -129,9 +129,9 @@ def _row_change(outcome: Outcome) -> _RowChange:
             return _RowChange(
                 JobState.QUEUED, delay=delay, attempts=1, error=error, waits=True, reason=reason
             )
-        case Stopped(error) | Rest(error=error, needs_consent=True):
+        case Stopped(error) | Postpone(error=error, needs_consent=True):
             return _RowChange(JobState.CANCELLED, error=error, needs_consent=True)
-        case Rest(delay, error, reason=reason):
+        case Postpone(delay, error, reason=reason):
             return _RowChange(JobState.QUEUED, delay=delay, error=error, waits=True, reason=reason)
         case WaitForPermit(checkpoint):
             return _RowChange(JobState.QUEUED, waits=True, needs_permit=True, checkpoint=checkpoint)

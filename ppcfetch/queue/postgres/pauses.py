@@ -8,8 +8,8 @@ from datetime import timedelta
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.infrastructure.audit import Action, OperatorAction, note, pool_target
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, pool_target, record_audit
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
 
@@ -52,8 +52,10 @@ def read_pause(connection: Connection, pool: Pool) -> Pause | None:
 
 def _end_expired(connection: Connection) -> None:
     for row in connection.execute(_DELETE_EXPIRED).all():
-        action = OperatorAction(row.paused_by, Action.RESUME, "the timed pause ended by itself")
-        note(connection, action, pool_target(Pool(row.pool)))
+        action = OperatorAction(
+            row.paused_by, AuditAction.RESUME, "the timed pause ended by itself"
+        )
+        record_audit(connection, action, pool_target(Pool(row.pool)))
 
 
 class PostgresPauses:
@@ -64,13 +66,13 @@ class PostgresPauses:
 
     def pause_of(self, pool: Pool) -> Pause | None:
         """Return a pool's current pause, or None."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             return read_pause(connection, pool)
 
     def was_paused(self, pool: Pool, within: timedelta) -> bool:
         """Return whether a pool is paused, or was paused or in a drill in the last `within`."""
         parameters = {"pool": str(pool), "target": pool_target(pool), "within": within}
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             return bool(connection.scalar(_WAS_PAUSED, parameters))
 
     def pause(self, pool: Pool, action: OperatorAction, length: timedelta | None = None) -> bool:
@@ -78,7 +80,7 @@ class PostgresPauses:
 
         If the pool is already paused, its pause gets the new end time.
         """
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             _end_expired(connection)
             parameters = {
                 "pool": str(pool),
@@ -88,19 +90,19 @@ class PostgresPauses:
             }
             if not connection.execute(_UPSERT_PAUSE, parameters).rowcount:
                 return False
-            note(connection, action, pool_target(pool))
+            record_audit(connection, action, pool_target(pool))
             return True
 
     def resume(self, pool: Pool, action: OperatorAction) -> bool:
         """End a pool's pause; return False if the pool was not paused."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             _end_expired(connection)
             if not connection.execute(_DELETE_PAUSE, {"pool": str(pool)}).rowcount:
                 return False
-            note(connection, action, pool_target(pool))
+            record_audit(connection, action, pool_target(pool))
             return True
 
     def end_expired(self) -> None:
         """Delete expired pauses, which release 0.9.0 would treat as indefinite."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             _end_expired(connection)

@@ -17,12 +17,18 @@ import psycopg
 from sqlalchemy import Engine, event
 
 from ppcfetch.infrastructure.database.connection import GuardedConnection
-from ppcfetch.infrastructure.database.driver import Raw, array, ask, impatient, lent
-from ppcfetch.infrastructure.database.engine import translated
-from ppcfetch.queue.lease import Absence, Holder, Lease, Limits
+from ppcfetch.infrastructure.database.driver import (
+    RawConnection,
+    array,
+    borrow_raw,
+    run_prepared,
+    short_timeout,
+)
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.queue.lease import Lease, LeaseHolder, LeaseLimits, SessionlessLease
 from ppcfetch.queue.postgres.crash_loops import RECENT_RECOVERIES
 
-LOCKED_ON = (
+SERVER_START_SQL = (
     "CASE current_setting('ppcfetch.present', true) WHEN 'on' THEN pg_postmaster_start_time() END"
 )
 """SQL for the server's start time if this session holds its worker's lock, else NULL."""
@@ -94,21 +100,24 @@ WHERE id = ANY(ARRAY(
 """.encode()  # noqa: S608 -- our own text
 
 
-def key_of(process: str) -> int:
+def process_lock_key(process: str) -> int:
     """Return the key of a process's advisory lock, a positive bigint."""
-    return Holder("", process).key
+    return LeaseHolder("", process).key
 
 
-def show_presence(engine: Engine, process: str, lease: timedelta) -> None:
+def hold_presence_lock(engine: Engine, process: str, lease: timedelta) -> None:
     """Make every connection that the engine opens from now on hold the lock of the process."""
-    parameters = {"key": key_of(process), "lease_ms": round(lease / timedelta(milliseconds=1))}
+    parameters = {
+        "key": process_lock_key(process),
+        "lease_ms": round(lease / timedelta(milliseconds=1)),
+    }
 
     def lock(connection: GuardedConnection, _record: object) -> None:
         if connection.is_pooled:
             return
         connection.autocommit = True
         try:
-            with impatient(connection):
+            with short_timeout(connection):
                 with suppress(psycopg.errors.InsufficientPrivilege):
                     connection.execute(_TAKE_PRESENCE_LOCK, parameters)
                 with suppress(psycopg.errors.InvalidParameterValue):
@@ -122,7 +131,7 @@ def show_presence(engine: Engine, process: str, lease: timedelta) -> None:
 
 
 @dataclass(frozen=True, slots=True)
-class Sessions:
+class DatabaseSessions:
     """A snapshot of the lock keys of the workers that are connected to the database server.
 
     `started_at` is the server's start, and `reset_at` its last statistics reset, a sign of a crash.
@@ -142,35 +151,39 @@ class Sessions:
         return locked_on == self.started_at and not has_crashed and key not in self.keys
 
 
-def read_sessions(raw: Raw) -> Sessions | None:
+def read_sessions(raw: RawConnection) -> DatabaseSessions | None:
     """Return the connected workers, or None if this login may not read the locks.
 
     Read the workers' rows first, or a worker that connects in between would seem to be gone.
     """
     try:
-        (row,) = ask(raw, _SELECT_LOCK_HOLDERS, {}).fetchall()
+        (row,) = run_prepared(raw, _SELECT_LOCK_HOLDERS, {}).fetchall()
     except psycopg.errors.InsufficientPrivilege:
         return None
-    return Sessions(row.started_at, row.reset_at, frozenset(row.keys))
+    return DatabaseSessions(row.started_at, row.reset_at, frozenset(row.keys))
 
 
 class PostgresPresence:
     """The port `ppcfetch.queue.ports.Presence` on PostgreSQL."""
 
-    def __init__(self, engine: Engine, limits: Limits, *, sending: Collection[str] = ()) -> None:
+    def __init__(
+        self, engine: Engine, limits: LeaseLimits, *, sending: Collection[str] = ()
+    ) -> None:
         """`sending` names the job kinds that send mail or webhooks; they never expire early."""
         self._sending = array(sending)
         self._engine = engine
         self._lease_period = limits.lease
 
-    def absences(self, job_ids: Collection[int]) -> Sequence[Absence]:
+    def absences(self, job_ids: Collection[int]) -> Sequence[SessionlessLease]:
         """Return the leases of these jobs whose process has no session now."""
         parameters = {"ids": array(job_ids), "lease": self._lease_period, "sending": self._sending}
-        with translated(), lent(self._engine) as raw, impatient(raw):
-            rows = ask(raw, _SELECT_EXPIRABLE_LEASES, parameters).fetchall()
+        with translate_db_errors(), borrow_raw(self._engine) as raw, short_timeout(raw):
+            rows = run_prepared(raw, _SELECT_EXPIRABLE_LEASES, parameters).fetchall()
             sessions = read_sessions(raw) if rows else None
         return [
-            Absence(row.id, row.holder, row.request, row.beat_at, row.is_expired, row.process_key)
+            SessionlessLease(
+                row.id, row.holder, row.request, row.beat_at, row.is_expired, row.process_key
+            )
             for row in rows
             if sessions
             and sessions.lacks(
@@ -180,7 +193,7 @@ class PostgresPresence:
             )
         ]
 
-    def expire(self, absences: Sequence[Absence]) -> None:
+    def expire(self, absences: Sequence[SessionlessLease]) -> None:
         """Expire the leases by backdating their heartbeats, unless a newer one has arrived."""
         parameters = {
             "ids": array(absence.job_id for absence in absences),
@@ -188,10 +201,10 @@ class PostgresPresence:
             "beats": array(absence.beat_at.isoformat() for absence in absences),
             "lease": self._lease_period,
         }
-        with translated(), lent(self._engine) as raw, impatient(raw):
-            ask(raw, _EXPIRE_LEASES, parameters)
+        with translate_db_errors(), borrow_raw(self._engine) as raw, short_timeout(raw):
+            run_prepared(raw, _EXPIRE_LEASES, parameters)
 
-    def expire_dropped(self, holder: Holder, held: Sequence[Lease]) -> None:
+    def expire_dropped(self, holder: LeaseHolder, held: Sequence[Lease]) -> None:
         """Expire the leases that the database has for `holder`, except those in `held`."""
         parameters = {
             "key": holder.key,
@@ -200,5 +213,5 @@ class PostgresPresence:
             "requests": array(lease.request for lease in held),
             "lease": self._lease_period,
         }
-        with translated(), lent(self._engine) as raw, impatient(raw):
-            ask(raw, _EXPIRE_DROPPED_LEASES, parameters)
+        with translate_db_errors(), borrow_raw(self._engine) as raw, short_timeout(raw):
+            run_prepared(raw, _EXPIRE_DROPPED_LEASES, parameters)

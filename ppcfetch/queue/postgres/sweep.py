@@ -10,12 +10,12 @@ from datetime import timedelta
 from sqlalchemy import Engine, text
 
 from ppcfetch.errors import ConfigurationError
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.releases import why_outdated
 from ppcfetch.pool import Pool
-from ppcfetch.queue.lease import Holder, Limits
-from ppcfetch.queue.postgres.admission import WINDOW, admit
-from ppcfetch.queue.postgres.presence import LOCKED_ON, key_of
+from ppcfetch.queue.lease import LeaseHolder, LeaseLimits
+from ppcfetch.queue.postgres.admission import ADMISSION_WINDOW, admit
+from ppcfetch.queue.postgres.presence import SERVER_START_SQL, process_lock_key
 
 _SWEEPER_TURN = "sweeper"
 _MAX_JOB_ID = 2**63 - 1
@@ -40,7 +40,7 @@ WITH revived AS (
 INSERT INTO workers (consumer, process, expires_at, seen_at, process_key, server_started_at)
 VALUES (
     :holder, :process, clock_timestamp() + CAST(:length AS interval), clock_timestamp(), :key,
-    {LOCKED_ON}
+    {SERVER_START_SQL}
 )
 ON CONFLICT (consumer) DO UPDATE SET process = excluded.process, expires_at = excluded.expires_at,
     seen_at = excluded.seen_at, process_key = excluded.process_key,
@@ -86,29 +86,29 @@ ON CONFLICT (chore) DO UPDATE SET error = excluded.error
 _SELECT_EPOCH = text("SELECT value FROM facts WHERE name = 'epoch'")
 
 
-class PostgresDue:
-    """The port `ppcfetch.queue.ports.Due` on PostgreSQL."""
+class PostgresSweepStore:
+    """The port `ppcfetch.queue.ports.SweepStore` on PostgreSQL."""
 
     def __init__(
         self,
         engine: Engine,
-        limits: Limits,
+        limits: LeaseLimits,
         prune: Callable[[timedelta], int] = lambda _length: 0,
-        window: int = WINDOW,
+        window: int = ADMISSION_WINDOW,
     ) -> None:
         self._engine = engine
         self._window = window
         self._limits = limits
         self._prune = prune
 
-    def take_turn(self, holder: Holder, length: timedelta) -> bool:
+    def take_turn(self, holder: LeaseHolder, length: timedelta) -> bool:
         """Acquire or renew the sweeper's lock for `length`; return whether `holder` has it.
 
         Every worker calls this in each round, so it also records that the worker is alive. A worker
         whose release is too old for the schema never gets the lock.
         """
         parameters = {"name": _SWEEPER_TURN, "length": length, **_holder_parameters(holder)}
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(_MARK_WORKER_ALIVE, parameters)
             if why_outdated(connection):
                 return False
@@ -132,7 +132,7 @@ class PostgresDue:
             "count": count,
             "lease": self._limits.lease,
         }
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             return [
                 (row.id, Pool(row.pool)) for row in connection.execute(_SELECT_DUE_JOBS, parameters)
             ]
@@ -144,7 +144,7 @@ class PostgresDue:
     def note_errors(self, errors: Mapping[str, str]) -> None:
         """Store error messages by chore name, and clear the errors of all other chores."""
         parameters = {"chores": list(errors), "errors": list(errors.values())}
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(_REPLACE_CHORE_ERRORS, parameters)
 
     def epoch(self) -> str:
@@ -152,23 +152,23 @@ class PostgresDue:
         return read_epoch(self._engine)
 
 
-def take_turn(engine: Engine, name: str, holder: Holder, length: timedelta) -> bool:
+def acquire_named_lock(engine: Engine, name: str, holder: LeaseHolder, length: timedelta) -> bool:
     """Acquire or renew the lock called `name` for `length`; return whether `holder` has it."""
     parameters = {"name": name, "length": length, **_holder_parameters(holder)}
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         return connection.scalar(_TAKE_TURN, parameters) is not None
 
 
-def note_worker(
+def register_worker(
     engine: Engine,
-    holder: Holder,
+    holder: LeaseHolder,
     length: timedelta,
     *,
     threads: int | None = None,
     lease: timedelta | None = None,
 ) -> None:
     """Register a worker as alive for `length`, with its thread count and lease period."""
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         connection.execute(_MARK_WORKER_ALIVE, {"length": length, **_holder_parameters(holder)})
         connection.execute(
             _UPDATE_WORKER_SETTINGS,
@@ -176,14 +176,18 @@ def note_worker(
         )
 
 
-def forget_worker(engine: Engine, holder: Holder) -> None:
+def unregister_worker(engine: Engine, holder: LeaseHolder) -> None:
     """Remove a stopped worker from the registry."""
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         connection.execute(_DELETE_WORKER, _holder_parameters(holder))
 
 
-def _holder_parameters(holder: Holder) -> dict[str, str | int]:
-    return {"holder": holder.consumer, "process": holder.process, "key": key_of(holder.process)}
+def _holder_parameters(holder: LeaseHolder) -> dict[str, str | int]:
+    return {
+        "holder": holder.consumer,
+        "process": holder.process,
+        "key": process_lock_key(holder.process),
+    }
 
 
 def read_epoch(engine: Engine) -> str:
@@ -192,7 +196,7 @@ def read_epoch(engine: Engine) -> str:
     Redis stores a copy, whose absence shows that Redis has lost its data.
     Raises: ConfigurationError if the database has no epoch.
     """
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         epoch = connection.scalar(_SELECT_EPOCH)
     if epoch is None:
         raise ConfigurationError("the database has lost its epoch; run: ppcfetch db upgrade")

@@ -10,9 +10,9 @@ from typing import Any
 from sqlalchemy import Engine, text
 
 from ppcfetch.infrastructure.database.driver import driver
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.pool import Pool
-from ppcfetch.queue.postgres.presence import Sessions, key_of, read_sessions
+from ppcfetch.queue.postgres.presence import DatabaseSessions, process_lock_key, read_sessions
 
 _SELECT_OPEN_RUNS = text("""
 SELECT process, server_started_at, seen_at,
@@ -44,32 +44,32 @@ INSERT INTO worker_runs (process, pool) VALUES (:process, :pool)
 _DELETE_RUN = text("DELETE FROM worker_runs WHERE process = :process")
 
 
-def note_deaths(engine: Engine, consumer: str) -> None:
+def mark_dead_workers(engine: Engine, consumer: str) -> None:
     """Mark vanished workers as dead. Call this before a new worker registers as `consumer`."""
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         runs = connection.execute(_SELECT_OPEN_RUNS, {"consumer": consumer}).all()
         with driver(connection) as raw:
             sessions = read_sessions(raw) if runs else None
     if dead_processes := [run.process for run in runs if _is_gone(run, sessions)]:
-        with translated(), engine.begin() as connection:
+        with translate_db_errors(), engine.begin() as connection:
             connection.execute(_MARK_DEAD, {"processes": dead_processes})
 
 
-def _is_gone(run: Any, sessions: Sessions | None) -> bool:
+def _is_gone(run: Any, sessions: DatabaseSessions | None) -> bool:
     if not run.is_current:
         return True
     return sessions is not None and sessions.lacks(
-        key_of(run.process), locked_on=run.server_started_at, heard_at=run.seen_at
+        process_lock_key(run.process), locked_on=run.server_started_at, heard_at=run.seen_at
     )
 
 
 def begin_run(engine: Engine, process: str, pool: Pool) -> None:
     """Store that a worker has started, and delete the deaths that are older than a day."""
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         connection.execute(_INSERT_RUN, {"process": process, "pool": pool})
 
 
 def forget_run(engine: Engine, process: str) -> None:
     """Delete the row of a worker that has stopped cleanly."""
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         connection.execute(_DELETE_RUN, {"process": process})

@@ -21,13 +21,13 @@ from redis.exceptions import ResponseError
 
 from ppcfetch.errors import NameLost
 from ppcfetch.infrastructure.database.releases import THIS_RELEASE
-from ppcfetch.infrastructure.redis.connections import command, translated
-from ppcfetch.infrastructure.redis.keys import GROUP, Keys
-from ppcfetch.infrastructure.redis.scripts import STREAM, Argument, Scripts
+from ppcfetch.infrastructure.redis.connections import command, translate_redis_errors
+from ppcfetch.infrastructure.redis.keys import CONSUMER_GROUP, Keys
+from ppcfetch.infrastructure.redis.scripts import QUEUE_SCRIPTS, Argument, Scripts
 from ppcfetch.pool import Pool
-from ppcfetch.queue.lease import Holder
+from ppcfetch.queue.lease import LeaseHolder
 
-ABSENT = ("NOGROUP", "no such key")
+MISSING_GROUP_ERRORS = ("NOGROUP", "no such key")
 
 
 def ensure_group(client: Redis, stream: str) -> None:
@@ -36,14 +36,14 @@ def ensure_group(client: Redis, stream: str) -> None:
     The group starts at 0, so that no waiting message is skipped. It is never destroyed.
     """
     try:
-        command(client, "XGROUP", "CREATE", stream, GROUP, "0", "MKSTREAM")
+        command(client, "XGROUP", "CREATE", stream, CONSUMER_GROUP, "0", "MKSTREAM")
     except ResponseError as error:
         if not str(error).startswith("BUSYGROUP"):
             raise
 
 
 @dataclass(frozen=True, slots=True)
-class Consumer:
+class StreamConsumer:
     """A consumer in a pool's group. `held` counts its unacknowledged messages."""
 
     pool: Pool
@@ -52,34 +52,34 @@ class Consumer:
     idle: timedelta
 
 
-def consumers_of(client: Redis, keys: Keys, pool: Pool) -> list[Consumer]:
+def consumers_of(client: Redis, keys: Keys, pool: Pool) -> list[StreamConsumer]:
     """Return the consumers of one pool; those that never received anything may be missing.
 
     Before Redis 7.2, `idle` counts from the last read that returned messages; since 7.2, from the
     last attempt to read.
     """
-    with translated():
+    with translate_redis_errors():
         try:
-            rows = command(client, "XINFO", "CONSUMERS", keys.stream(pool), GROUP)
+            rows = command(client, "XINFO", "CONSUMERS", keys.stream(pool), CONSUMER_GROUP)
         except ResponseError as error:
-            if any(marker in str(error) for marker in ABSENT):
+            if any(marker in str(error) for marker in MISSING_GROUP_ERRORS):
                 return []
             raise
     return [_parse_consumer(pool, row) for row in rows]
 
 
-def _parse_consumer(pool: Pool, row: list[Any]) -> Consumer:
+def _parse_consumer(pool: Pool, row: list[Any]) -> StreamConsumer:
     fields = dict(zip(row[::2], row[1::2], strict=True))
     idle = timedelta(milliseconds=fields[b"idle"])
-    return Consumer(pool, fields[b"name"].decode(), fields[b"pending"], idle)
+    return StreamConsumer(pool, fields[b"name"].decode(), fields[b"pending"], idle)
 
 
 class ConsumerName:
     """The lock on a consumer name. The worker's heartbeat thread renews it with `keep`."""
 
-    def __init__(self, client: Redis, keys: Keys, *, holder: Holder, lease: timedelta) -> None:
+    def __init__(self, client: Redis, keys: Keys, *, holder: LeaseHolder, lease: timedelta) -> None:
         self.holder = holder
-        self._scripts = Scripts(client, STREAM)
+        self._scripts = Scripts(client, QUEUE_SCRIPTS)
         self._keys = [keys.consumer(holder.consumer)]
         lease_ms = round(lease / timedelta(milliseconds=1))
         self._arguments: list[Argument] = [lock_value(holder.process), lease_ms]
@@ -126,19 +126,19 @@ def lock_value(process: str) -> str:
     return str(int.from_bytes(process.encode()))
 
 
-def place_of(value: str) -> str:
+def describe_lock_owner(value: str) -> str:
     """Decode a `lock_value` to host, PID and release; return other numbers unchanged."""
     number = int(value)
     text = number.to_bytes((number.bit_length() + 7) // 8).decode(errors="replace")
     return text.rpartition(" ")[0] or value
 
 
-def take_name(
+def lock_consumer_name(
     client: Redis, keys: Keys, *, pool: Pool, process: str, lease: timedelta
 ) -> ConsumerName:
     """Lock the lowest free consumer name of a pool for the duration `lease`."""
     for number in count(1):
-        holder = Holder(f"{pool}.{number}", process)
+        holder = LeaseHolder(f"{pool}.{number}", process)
         name = ConsumerName(client, keys, holder=holder, lease=lease)
         if name.taken():
             return name

@@ -10,11 +10,11 @@ from typing import Any
 
 from redis import Redis
 
-from ppcfetch.infrastructure.redis.connections import command, translated
+from ppcfetch.infrastructure.redis.connections import command, translate_redis_errors
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.pool import Pool
 
-LETTERS_A_STEP = 500
+LETTER_BATCH_SIZE = 500
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
@@ -55,7 +55,7 @@ class RedisDeadLetters:
         letter_ids = [letter.id for letter in self._read_all() if letter.job_id in job_ids]
         if not letter_ids:
             return 0
-        with translated():
+        with translate_redis_errors():
             return int(command(self._client, "XDEL", self._key, *letter_ids))
 
     def _read_all(self) -> Iterator[DeadLetter]:
@@ -66,9 +66,9 @@ class RedisDeadLetters:
             start = f"({entries[-1][0].decode()}"
 
     def _read_batch(self, start: str) -> list[Any]:
-        with translated():
+        with translate_redis_errors():
             return list(
-                command(self._client, "XRANGE", self._key, start, "+", "COUNT", LETTERS_A_STEP)
+                command(self._client, "XRANGE", self._key, start, "+", "COUNT", LETTER_BATCH_SIZE)
             )
 
 

@@ -5,7 +5,7 @@ from datetime import timedelta
 
 from redis import Redis
 
-from ppcfetch.infrastructure.redis.connections import translated
+from ppcfetch.infrastructure.redis.connections import translate_redis_errors
 from ppcfetch.infrastructure.redis.keys import Keys
 
 
@@ -18,12 +18,12 @@ class RedisSignsOfLife:
 
     def leave(self, process_key: int, length: timedelta) -> None:
         """Set a key that marks the process as alive for `length` from now."""
-        with translated():
+        with translate_redis_errors():
             self._client.set(self._keys.alive(process_key), 1, px=length)
 
     def missing(self, process_keys: Collection[int]) -> frozenset[int]:
         """Return the processes whose key is absent."""
-        with translated():
+        with translate_redis_errors():
             # Fail if Redis is full, because live workers could not renew their keys either.
             self._client.set(self._keys.probe, 1, px=1)
             return frozenset(

@@ -16,11 +16,11 @@ from typing import Any
 from redis import Redis
 from redis.exceptions import ResponseError
 
-from ppcfetch.infrastructure.redis.connections import Connections, command, translated
-from ppcfetch.infrastructure.redis.keys import GROUP, Keys
-from ppcfetch.infrastructure.redis.scripts import STREAM, Argument, Scripts
+from ppcfetch.infrastructure.redis.connections import Connections, command, translate_redis_errors
+from ppcfetch.infrastructure.redis.keys import CONSUMER_GROUP, Keys
+from ppcfetch.infrastructure.redis.scripts import QUEUE_SCRIPTS, Argument, Scripts
 from ppcfetch.pool import Pool
-from ppcfetch.queue.lease import Delivery, PendingDelivery, Token
+from ppcfetch.queue.lease import Delivery, DeliveryToken, PendingDelivery
 from ppcfetch.queue.redis.consumers import ensure_group
 
 FIELD = b"d"
@@ -29,7 +29,7 @@ MAX_BYTES = 1024
 MAX_ID = 2**63 - 1
 MAX_BATCH = 500
 """Messages read or added by one run of a script."""
-FIRST = "0-0"
+STREAM_START_ID = "0-0"
 DEAD_LETTERS_KEPT = 10_000
 MAX_REASON_LENGTH = 500
 MAX_RAW_BYTES = 4096
@@ -44,7 +44,7 @@ def encode(job_id: int) -> bytes:
     return json.dumps({"v": VERSION, "job": job_id}, separators=(",", ":")).encode()
 
 
-def decode(pool: Pool, token: Token, fields: Sequence[bytes]) -> Delivery:
+def decode(pool: Pool, token: DeliveryToken, fields: Sequence[bytes]) -> Delivery:
     """Build a delivery from a stream entry's alternating field names and values; never raise."""
     raw = fields[1] if len(fields) == 2 and fields[0] == FIELD else b" ".join(fields)  # noqa: PLR2004
     job_id, version = _parse_payload(raw)
@@ -82,7 +82,7 @@ class RedisPublisher:
     """The Redis implementation of `ppcfetch.queue.ports.Publisher`."""
 
     def __init__(self, client: Redis, keys: Keys) -> None:
-        self._scripts = Scripts(client, STREAM)
+        self._scripts = Scripts(client, QUEUE_SCRIPTS)
         self._keys = keys.live_and_streams
 
     def publish(self, jobs: Sequence[tuple[int, Pool]]) -> int:
@@ -105,14 +105,14 @@ def live_messages(client: Redis, keys: Keys, pool: Pool) -> Iterator[Delivery]:
 
     Raises: StreamUnavailable.
     """
-    scripts, stream, after = Scripts(client, STREAM), keys.stream(pool), FIRST
+    scripts, stream, after = Scripts(client, QUEUE_SCRIPTS), keys.stream(pool), STREAM_START_ID
     while True:
         rows, after = scripts.run("live_messages", [stream], [after, MAX_BATCH])
         for message_id, owner, deliveries, fields in rows:
-            token = Token(message_id.decode(), owner.decode(), deliveries)
+            token = DeliveryToken(message_id.decode(), owner.decode(), deliveries)
             yield decode(pool, token, fields)
         after = after.decode()
-        if after == FIRST:
+        if after == STREAM_START_ID:
             return
 
 
@@ -132,7 +132,7 @@ class RedisDeliveries:
         lease: timedelta,
     ) -> None:
         self._reader = connections.reading
-        self._scripts = Scripts(connections.rest, STREAM)
+        self._scripts = Scripts(connections.rest, QUEUE_SCRIPTS)
         self._pool = pool
         self._consumer = consumer
         self._stream = keys.stream(pool)
@@ -142,7 +142,7 @@ class RedisDeliveries:
         """Wait up to `block` for new messages, and return at most `count` of them."""
         if count < 1:
             return []
-        with translated():
+        with translate_redis_errors():
             try:
                 response = self._read_group(count, _milliseconds(block))
             except ResponseError as error:
@@ -176,14 +176,15 @@ class RedisDeliveries:
         # BLOCK 0 would wait forever.
         block: list[str | int] = ["BLOCK", block_ms] if block_ms > 0 else []
         return command(
-            self._reader, "XREADGROUP", "GROUP", GROUP, self._consumer, "COUNT", count, *block,
+            self._reader, "XREADGROUP", "GROUP", CONSUMER_GROUP, self._consumer,
+            "COUNT", count, *block,
             "STREAMS", self._stream, ">",
         )  # fmt: skip
 
     def _delivery(
         self, message_id: bytes, counter: int, fields: Sequence[bytes], owner: str | None = None
     ) -> Delivery:
-        token = Token(message_id.decode(), owner or self._consumer, counter)
+        token = DeliveryToken(message_id.decode(), owner or self._consumer, counter)
         return decode(self._pool, token, fields)
 
 
@@ -199,11 +200,11 @@ class RedisAcknowledger:
     """
 
     def __init__(self, client: Redis, keys: Keys, pool: Pool) -> None:
-        self._scripts = Scripts(client, STREAM)
+        self._scripts = Scripts(client, QUEUE_SCRIPTS)
         self._keys = keys
         self._stream = keys.stream(pool)
 
-    def renew(self, tokens: Sequence[Token]) -> frozenset[str]:
+    def renew(self, tokens: Sequence[DeliveryToken]) -> frozenset[str]:
         """Reset the deliveries' idle time; return the IDs of the renewed messages."""
         if not tokens:
             return frozenset()

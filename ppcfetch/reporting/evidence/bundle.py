@@ -15,25 +15,25 @@ from tempfile import gettempdir
 import jinja2
 from sqlalchemy import Connection, Engine
 
-from ppcfetch.archive.content import Source
+from ppcfetch.archive.content import WordsOrigin
 from ppcfetch.archive.only_country import country_note
 from ppcfetch.archive.postgres.country import read_only_country
 from ppcfetch.catalogue.views import ContentState
-from ppcfetch.catalogue.words import KINDS, count_ads, describe_first_day
+from ppcfetch.catalogue.words import AD_KIND_LABELS, count_ads, describe_first_day
 from ppcfetch.errors import Unavailable
-from ppcfetch.infrastructure.database.driver import driver, patient
+from ppcfetch.infrastructure.database.driver import driver, extended_timeout
 from ppcfetch.infrastructure.database.snapshot import snapshot
-from ppcfetch.reporting.evidence.record import Origin, Record, picture_file
+from ppcfetch.reporting.evidence.record import AdRecord, DomainAttribution, picture_file
 from ppcfetch.reporting.evidence.stored import (
-    Choice,
-    Subject,
+    BrandAds,
+    EvidenceSubject,
     read_pictures,
     read_records,
     read_subject,
 )
-from ppcfetch.reporting.evidence.tables import Table, ad_row, earlier_row
+from ppcfetch.reporting.evidence.tables import CsvTable, ad_row, earlier_row
 from ppcfetch.reporting.evidence.zip_stream import Member, ZipStream, scratch_file
-from ppcfetch.words import country, day, moment, number, plain, shown_day
+from ppcfetch.words import country, day, format_moment, number, sanitise_text, shown_day
 
 ADS_A_PAGE = 100
 _CONFIGURE_TRANSACTION = b"""
@@ -49,7 +49,7 @@ def write_evidence(
     *,
     archive: str,
     invented: bool,
-    choice: Choice | None = None,
+    choice: BrandAds | None = None,
 ) -> Generator[bytes]:
     """Yield the bytes of the ZIP for an advertiser's ads, in chunks.
 
@@ -59,7 +59,7 @@ def write_evidence(
 
     Raises: NotFound before the first chunk; DatabaseUnavailable, Unavailable.
     """
-    with snapshot(engine) as connection, driver(connection) as raw, patient(raw):
+    with snapshot(engine) as connection, driver(connection) as raw, extended_timeout(raw):
         raw.execute(_CONFIGURE_TRANSACTION, prepare=False)
         subject = read_subject(connection, advertiser_id, creative_id, choice)
         try:
@@ -74,7 +74,12 @@ def write_evidence(
 
 
 def _write_ads(
-    out: ZipStream, connection: Connection, subject: Subject, *, archive: str, invented: bool
+    out: ZipStream,
+    connection: Connection,
+    subject: EvidenceSubject,
+    *,
+    archive: str,
+    invented: bool,
 ) -> Iterator[bytes]:
     """Yield the HTML pages, then the CSV files. Page 1 is rendered last, as it shows totals."""
     render = partial(
@@ -93,15 +98,15 @@ def _write_ads(
         is_verified=subject.is_verified,
     )
     totals: Counter[str] = Counter()
-    first_page: list[Record] = []
+    first_page: list[AdRecord] = []
     with (
         scratch_file() as ads_file,
         scratch_file() as earlier_file,
         closing(read_records(connection, subject, ADS_A_PAGE)) as batches,
     ):
         ads, earlier = (
-            Table(Member("ads.csv", ads_file)),
-            Table(Member("earlier.csv", earlier_file)),
+            CsvTable(Member("ads.csv", ads_file)),
+            CsvTable(Member("earlier.csv", earlier_file)),
         )
         for page, records in enumerate(batches, 1):
             for record in records:
@@ -123,18 +128,18 @@ def _write_ads(
             yield from out.add(earlier.member)
 
 
-def _categories(record: Record) -> list[str]:
+def _categories(record: AdRecord) -> list[str]:
     """Return the categories under which the index page counts this ad."""
     content, is_unread = record.content, record.state is ContentState.WAITING
     conditions = {
-        "exact": content.source is Source.SCRIPT,
-        "transcribed": content.source is Source.PICTURE,
+        "exact": content.source is WordsOrigin.SCRIPT,
+        "transcribed": content.source is WordsOrigin.PICTURE,
         "picture": content.picture,
         "pruned": content.is_pruned,
         "unread": is_unread,
         "empty": not (is_unread or content.has_words or content.picture or content.is_pruned),
         "countries": record.countries,
-        "named": record.origin is Origin.AD,
+        "named": record.origin is DomainAttribution.AD,
         "earlier": record.earlier,
     }
     return [name for name, applies in conditions.items() if applies]
@@ -158,12 +163,12 @@ def _page_template() -> jinja2.Template:
         country=country,
         day=day,
         first_day=describe_first_day,
-        kinds=KINDS,
-        moment=moment,
+        kinds=AD_KIND_LABELS,
+        moment=format_moment,
         number=number,
         path=_page_path,
         release=version("ppcfetch"),
         shown_day=shown_day,
-        visible=lambda words: plain(" ".join(words.split()), 100_000),
+        visible=lambda words: sanitise_text(" ".join(words.split()), 100_000),
     )
     return environment.get_template("page.html")

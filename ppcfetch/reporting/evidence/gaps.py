@@ -11,10 +11,10 @@ from dataclasses import dataclass
 from sqlalchemy import Connection, text
 
 from ppcfetch.content.request import (
-    ADS_AT_ONCE,
-    ASKED_IN_VAIN,
-    BEING_ASKED_ABOUT,
-    DETAILS_AT_ONCE,
+    FAILED_DETAILS_SQL,
+    MAX_DETAILS_ADS,
+    MAX_OPENED_ADS,
+    PENDING_DETAILS_SQL,
     ContentRequests,
 )
 from ppcfetch.domains.domain_name import DomainName
@@ -24,7 +24,7 @@ _SELECT_MAX_AD_COUNT = text(
     "SELECT max(ads) FROM domain_advertisers WHERE advertiser_id = :advertiser"
 )
 
-# One row, with the fields of `Gaps` that follow `advertiser_id`, in the same order.
+# One row, with the fields of `EvidenceGaps` that follow `advertiser_id`, in the same order.
 _SELECT_GAPS = text(f"""
 WITH each AS MATERIALIZED (
     SELECT creative_id, min(domain) AS domain, max(last_shown) AS last_shown,
@@ -32,8 +32,8 @@ WITH each AS MATERIALIZED (
         creative_id NOT IN (
             SELECT creative_id FROM ad_details WHERE advertiser_id = :advertiser
         ) AS lacks_countries,
-        creative_id IN ({BEING_ASKED_ABOUT}) AS has_job,
-        creative_id IN ({ASKED_IN_VAIN}) AS has_failed
+        creative_id IN ({PENDING_DETAILS_SQL}) AS has_job,
+        creative_id IN ({FAILED_DETAILS_SQL}) AS has_failed
     FROM ads LEFT JOIN LATERAL (
         SELECT asked_at, state = 'waiting'
             OR state = 'read' AND picture IS NULL AND look IS NOT NULL AS is_unread
@@ -49,11 +49,11 @@ SELECT count(*) FILTER (WHERE is_unread), count(*) FILTER (WHERE lacks_countries
     count(*) FILTER (WHERE is_asked OR (has_job AND lacks_countries)),
     ARRAY(
         SELECT ARRAY[domain, creative_id] FROM each WHERE is_unread AND NOT is_asked
-        ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {DETAILS_AT_ONCE}
+        ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {MAX_DETAILS_ADS}
     ),
     ARRAY(
         SELECT creative_id FROM each WHERE lacks_countries AND NOT has_job AND NOT has_failed
-        ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {DETAILS_AT_ONCE}
+        ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {MAX_DETAILS_ADS}
     ),
     count(*) FILTER (WHERE lacks_countries AND has_failed)
 FROM each
@@ -61,7 +61,7 @@ FROM each
 
 
 @dataclass(frozen=True, slots=True)
-class Gaps:
+class EvidenceGaps:
     """Counts of an advertiser's ads with missing data, and the next batches to request."""
 
     advertiser_id: str
@@ -78,7 +78,7 @@ class Gaps:
     """The number of ads whose request for countries failed in the last hour. Batches skip them."""
 
 
-def count_at_least(connection: Connection, advertiser_id: str) -> int:
+def min_ad_count(connection: Connection, advertiser_id: str) -> int:
     """Return a lower bound for an advertiser's number of ads, without scanning the ads."""
     return (
         connection.scalar(_SELECT_MAX_AD_COUNT, {"advertiser": advertiser_id.replace("\0", "")})
@@ -86,13 +86,15 @@ def count_at_least(connection: Connection, advertiser_id: str) -> int:
     )
 
 
-def read_gaps(connection: Connection, advertiser_id: str, ads: Sequence[str] | None = None) -> Gaps:
+def read_gaps(
+    connection: Connection, advertiser_id: str, ads: Sequence[str] | None = None
+) -> EvidenceGaps:
     """Return the gaps in all of an advertiser's ads, or only in the creative IDs `ads`."""
     parameters = {"advertiser": advertiser_id, "chosen": None if ads is None else list(ads)}
-    return Gaps(advertiser_id, *connection.execute(_SELECT_GAPS, parameters).one())
+    return EvidenceGaps(advertiser_id, *connection.execute(_SELECT_GAPS, parameters).one())
 
 
-def request_unread(gaps: Gaps, content: ContentRequests, person: int) -> None:
+def request_unread(gaps: EvidenceGaps, content: ContentRequests, person: int) -> None:
     """Request the content of the next batch of unread ads, for the user with the ID `person`.
 
     Raises: NotAllowedNow if the first target's ads are refused. A later refusal ends the batch.
@@ -102,8 +104,8 @@ def request_unread(gaps: Gaps, content: ContentRequests, person: int) -> None:
         ads_by_target[target].append((gaps.advertiser_id, creative_id))
     for targets_done, (target, ads) in enumerate(ads_by_target.items()):
         try:
-            for start in range(0, len(ads), ADS_AT_ONCE):
-                content.request_ads(DomainName(target), ads[start : start + ADS_AT_ONCE], person)
+            for start in range(0, len(ads), MAX_OPENED_ADS):
+                content.request_ads(DomainName(target), ads[start : start + MAX_OPENED_ADS], person)
         except NotAllowedNow:
             if targets_done:
                 return
@@ -111,7 +113,7 @@ def request_unread(gaps: Gaps, content: ContentRequests, person: int) -> None:
 
 
 def request_countries(
-    gaps: Gaps, content: ContentRequests, person: int, pages_per_day: int | None = None
+    gaps: EvidenceGaps, content: ContentRequests, person: int, pages_per_day: int | None = None
 ) -> None:
     """Request the next batch's countries. Raises: NotAllowedNow if no ad can be queued."""
     content.request_many_details(

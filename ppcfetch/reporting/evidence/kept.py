@@ -1,6 +1,6 @@
 """Decide which ad pictures are *kept*, that is, exempt from pruning when storage is full.
 
-A user pins pictures in these ways, which use up their quota of `MAX_KEPT` in this order:
+A user pins pictures in these ways, which use up their quota of `MAX_KEPT_PICTURES` in this order:
 
 1. Marking an advertiser as "somebody else" (not a domain's owner or partner). This lasts as long as
    the mark, even if the user is disabled or deleted. Marking a look-alike domain pins the pictures
@@ -17,13 +17,13 @@ from enum import StrEnum
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.tracking.brands.findings import MARKED_PAYERS
+from ppcfetch.tracking.brands.findings import LOOK_ALIKE_ADVERTISERS_SQL
 from ppcfetch.tracking.lists.people import LIST_OWNERS
 from ppcfetch.verdicts.store import MARKED_OTHER
 
-MAX_KEPT = 10_000
+MAX_KEPT_PICTURES = 10_000
 """The quota of pictures per user. Earlier marks have priority, and within a mark older pictures."""
-_MARKS_SQL = f"{MARKED_OTHER} UNION ALL {MARKED_PAYERS}"
+_MARKS_SQL = f"{MARKED_OTHER} UNION ALL {LOOK_ALIKE_ADVERTISERS_SQL}"
 
 # Ads saved by a deleted user count towards the quota of the list's owner.
 _SAVED = f"""
@@ -75,7 +75,7 @@ def _pins_sql(user_filter: str) -> str:
     SELECT set_by, by_operator, advertiser_id, saved_id, picture, by_operator OR row_number() OVER (
         PARTITION BY set_by, by_operator
         ORDER BY saved_id IS NOT NULL, set_at, advertiser_id, stored_at, picture
-    ) <= {MAX_KEPT} AS is_kept
+    ) <= {MAX_KEPT_PICTURES} AS is_kept
     FROM claimed JOIN pictures ON hash = picture
     """
 
@@ -113,7 +113,7 @@ SELECT min(domain) FROM ({_MARKS_SQL}) marked WHERE advertiser_id = :advertiser
 """)
 
 
-class Keeping(StrEnum):
+class PictureRetention(StrEnum):
     """Whether a user can rely on an advertiser's pictures being kept."""
 
     UNMARKED = "unmarked"
@@ -136,14 +136,16 @@ def read_kept_space(connection: Connection) -> KeptSpace | None:
     return None if row is None else KeptSpace(*row)
 
 
-def read_keeping(connection: Connection, advertiser_id: str, user_id: int) -> Keeping:
+def read_picture_retention(
+    connection: Connection, advertiser_id: str, user_id: int
+) -> PictureRetention:
     """Return whether the user's or an operator's mark protects an advertiser's pictures."""
     row = connection.execute(
         _SELECT_ADVERTISER_OVER_LIMIT, {"advertiser": advertiser_id, "user": user_id}
     ).first()
     if row is None:
-        return Keeping.UNMARKED
-    return Keeping.OVER_LIMIT if row.is_over_limit else Keeping.KEPT
+        return PictureRetention.UNMARKED
+    return PictureRetention.OVER_LIMIT if row.is_over_limit else PictureRetention.KEPT
 
 
 def is_over_limit(
@@ -154,7 +156,7 @@ def is_over_limit(
     return bool(connection.scalar(_SELECT_AD_OVER_LIMIT, parameters))
 
 
-def marked_for(connection: Connection, advertiser_id: str) -> str | None:
+def read_marked_domain(connection: Connection, advertiser_id: str) -> str | None:
     """Return a domain for which an advertiser is marked "somebody else", if there is one."""
     domain: str | None = connection.scalar(_SELECT_MARKED_DOMAIN, {"advertiser": advertiser_id})
     return domain

@@ -1,7 +1,7 @@
 """Merge the database rows of one ad into a single record for the evidence export.
 
 An ad is stored once per *target* (a checked domain or advertiser) under which Google's ad archive
-listed it. `stored` reads those rows and calls `merge`.
+listed it. `stored` reads those rows and calls `merge_ad_rows`.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -14,9 +14,9 @@ from urllib.parse import quote
 from sqlalchemy import Row
 
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.archive.ad_codes import FORMATS
-from ppcfetch.archive.content import Source, Words
-from ppcfetch.archive.details import AdDetails, Exposure, Summary
+from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
+from ppcfetch.archive.content import Words, WordsOrigin
+from ppcfetch.archive.details import AdDetails, DetailsSummary, Exposure
 from ppcfetch.catalogue.views import ContentState
 from ppcfetch.domains.domain_name import DomainName
 
@@ -24,7 +24,7 @@ _MIN_TIME = datetime.min.replace(tzinfo=UTC)
 _TEXT_FIELDS = [field.name for field in fields(Words)]
 
 
-class Origin(StrEnum):
+class DomainAttribution(StrEnum):
     """How we know which domain an ad leads to."""
 
     ARCHIVE = "archive"
@@ -33,11 +33,11 @@ class Origin(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Version:
+class AdSnapshot:
     """The text and picture that an ad showed at one time."""
 
     words: Words = Words()  # noqa: RUF009 - frozen
-    source: Source | None = None
+    source: WordsOrigin | None = None
     picture_text: str | None = None
     picture: bytes | None = None
     """The picture's hash."""
@@ -59,7 +59,7 @@ class Version:
 
 
 @dataclass(frozen=True, slots=True)
-class Record:
+class AdRecord:
     """Everything stored about one ad. Unknown values are None."""
 
     advertiser_id: str
@@ -71,19 +71,19 @@ class Record:
     first_found_at: datetime | None
     last_found_at: datetime | None
     domains: Sequence[str]
-    origin: Origin | None
+    origin: DomainAttribution | None
     state: ContentState
     """The result of the last download of the ad's content. A failure leaves `content` as it was."""
     tried_at: datetime | None
-    content: Version
-    earlier: Sequence[Version]
+    content: AdSnapshot
+    earlier: Sequence[AdSnapshot]
     countries: Mapping[str, Exposure]
     countries_at: datetime | None
     """When the full list of the ad's countries was last requested from the archive."""
     payer: str | None
     """The name of the ad's funder, according to the archive."""
     platforms: Sequence[str] = ()
-    summary: Summary = Summary()  # noqa: RUF009 - frozen
+    summary: DetailsSummary = DetailsSummary()  # noqa: RUF009 - frozen
 
     def link(self, archive: str) -> str:
         """Return the URL of the ad's page in the archive, whose base URL is `archive`."""
@@ -96,12 +96,12 @@ def picture_file(digest: bytes) -> str:
     return f"pictures/{digest.hex()}.webp"
 
 
-def merge(
+def merge_ad_rows(
     rows: Sequence[Row[Any]],
-    replaced: Iterable[Version],
+    replaced: Iterable[AdSnapshot],
     *,
     is_hidden: bool = False,  # noqa: ARG001 - unused; kept for backward compatibility
-) -> Record:
+) -> AdRecord:
     """Merge an ad's rows (one per target) and its `replaced` pictures into one record."""
     oldest = min(rows, key=lambda row: row.first_found_at or _MIN_TIME)
     latest = max(rows, key=lambda row: row.last_fetch_id)
@@ -110,10 +110,10 @@ def merge(
     domains, origin = _landing_domains(rows, content)
     details = AdDetails.from_json(latest.details or {})
     searched_countries = {code: Exposure() for code in latest.countries or ()}
-    return Record(
+    return AdRecord(
         advertiser_id=latest.advertiser_id,
         creative_id=latest.creative_id,
-        format=FORMATS.get(latest.format, AdFormat.UNKNOWN),
+        format=FORMATS_BY_CODE.get(latest.format, AdFormat.UNKNOWN),
         first_shown=min(filter(None, (row.first_shown for row in rows)), default=None),
         last_shown=max(filter(None, (row.last_shown for row in rows)), default=None),
         days_shown=latest.days_shown,
@@ -139,10 +139,14 @@ def _parse_words(values: Mapping[str, Any]) -> Words:
     return Words(**text_fields)
 
 
-def _current_version(row: Row[Any]) -> Version:
-    return Version(
+def _current_version(row: Row[Any]) -> AdSnapshot:
+    return AdSnapshot(
         words=_parse_words(row._asdict()),
-        source=Source(row.source) if row.source else Source.PICTURE if row.picture_text else None,
+        source=WordsOrigin(row.source)
+        if row.source
+        else WordsOrigin.PICTURE
+        if row.picture_text
+        else None,
         picture_text=row.picture_text or None,
         picture=row.picture,
         is_pruned=row.picture is None and row.look is not None,
@@ -150,7 +154,7 @@ def _current_version(row: Row[Any]) -> Version:
     )
 
 
-def _earlier_versions(row: Row[Any], replaced: Iterable[Version]) -> list[Version]:
+def _earlier_versions(row: Row[Any], replaced: Iterable[AdSnapshot]) -> list[AdSnapshot]:
     """Return past versions, newest first, pairing texts and pictures replaced at the same time."""
     pictures = {version.until: version for version in replaced}
     versions = []
@@ -158,9 +162,9 @@ def _earlier_versions(row: Row[Any], replaced: Iterable[Version]) -> list[Versio
         until, captured = datetime.fromisoformat(entry["until"]), entry.get("captured_at")
         versions.append(
             replace(
-                pictures.pop(until, Version(until=until)),
+                pictures.pop(until, AdSnapshot(until=until)),
                 words=_parse_words(entry),
-                source=entry.get("words_from") and Source(entry["words_from"]),
+                source=entry.get("words_from") and WordsOrigin(entry["words_from"]),
                 captured_at=captured and datetime.fromisoformat(captured),
             )
         )
@@ -171,7 +175,7 @@ def _earlier_versions(row: Row[Any], replaced: Iterable[Version]) -> list[Versio
     )
 
 
-def _distinct_versions(versions: Sequence[Version]) -> Iterator[Version]:
+def _distinct_versions(versions: Sequence[AdSnapshot]) -> Iterator[AdSnapshot]:
     """Yield the first version, and each further version whose text or picture is not a repeat."""
     # A missing picture and an empty text never count as new.
     seen: set[object] = {None, (Words(), None)}
@@ -182,9 +186,11 @@ def _distinct_versions(versions: Sequence[Version]) -> Iterator[Version]:
         seen |= parts
 
 
-def _landing_domains(rows: Sequence[Row[Any]], content: Version) -> tuple[list[str], Origin | None]:
+def _landing_domains(
+    rows: Sequence[Row[Any]], content: AdSnapshot
+) -> tuple[list[str], DomainAttribution | None]:
     """Return the domains under which the archive lists the ad, or else the domain the ad names."""
     if listed := [row.domain for row in rows if not DomainName(row.domain).advertiser_id]:
-        return listed, Origin.ARCHIVE
+        return listed, DomainAttribution.ARCHIVE
     domain_in_ad = content.words.domain
-    return ([domain_in_ad.name], Origin.AD) if domain_in_ad else ([], None)
+    return ([domain_in_ad.name], DomainAttribution.AD) if domain_in_ad else ([], None)

@@ -12,9 +12,9 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.content.store import CAPTURED_AT
 from ppcfetch.errors import NotFound
-from ppcfetch.reporting.evidence.record import Record, Version, merge
+from ppcfetch.reporting.evidence.record import AdRecord, AdSnapshot, merge_ad_rows
 
-PICTURES_AT_ONCE = 20
+PICTURE_BATCH_SIZE = 20
 
 _AD_FILTER_SQL = """
 advertiser_id = :advertiser AND (CAST(:creative AS text) IS NULL OR creative_id = :creative)
@@ -79,7 +79,7 @@ SELECT hash, body FROM pictures WHERE hash IN (
 
 
 @dataclass(frozen=True, slots=True)
-class Choice:
+class BrandAds:
     """Limits an export to the `ads` (creative IDs) that use a brand's `words`."""
 
     ads: Sequence[str]
@@ -89,7 +89,7 @@ class Choice:
 
 
 @dataclass(frozen=True, slots=True)
-class Subject:
+class EvidenceSubject:
     """What an export covers: all ads of an advertiser, one `creative_id`, or a `choice` of ads."""
 
     advertiser_id: str
@@ -106,15 +106,15 @@ class Subject:
     is_political: bool = False
     profile_at: datetime | None = None
     """When `legal_name`, `is_verified` and `is_political` were last requested from the archive."""
-    choice: Choice | None = None
+    choice: BrandAds | None = None
 
 
 def read_subject(
     connection: Connection,
     advertiser_id: str,
     creative_id: str | None,
-    choice: Choice | None = None,
-) -> Subject:
+    choice: BrandAds | None = None,
+) -> EvidenceSubject:
     """Return the advertiser's profile and ad count. Raises: NotFound if no stored ad matches."""
     parameters = _parameters(advertiser_id, creative_id, choice)
     is_storable = f"{advertiser_id}{creative_id}".isprintable()
@@ -124,10 +124,12 @@ def read_subject(
         raise NotFound(
             f"{what} of {advertiser_id} is stored; `ppcfetch fetch {advertiser_id}` reads its ads"
         )
-    return replace(Subject(advertiser_id, creative_id, *row), choice=choice)
+    return replace(EvidenceSubject(advertiser_id, creative_id, *row), choice=choice)
 
 
-def read_records(connection: Connection, subject: Subject, count: int) -> Generator[list[Record]]:
+def read_records(
+    connection: Connection, subject: EvidenceSubject, count: int
+) -> Generator[list[AdRecord]]:
     """Yield each ad once, in batches of `count`, the most recently shown first."""
     options = {"yield_per": count}
     with connection.execute(
@@ -137,9 +139,11 @@ def read_records(connection: Connection, subject: Subject, count: int) -> Genera
             yield _read_batch(connection, subject, creatives)
 
 
-def read_pictures(connection: Connection, subject: Subject) -> Generator[tuple[bytes, bytes]]:
+def read_pictures(
+    connection: Connection, subject: EvidenceSubject
+) -> Generator[tuple[bytes, bytes]]:
     """Yield the hash and the body of each picture once."""
-    options = {"yield_per": PICTURES_AT_ONCE}
+    options = {"yield_per": PICTURE_BATCH_SIZE}
     with connection.execute(
         _SELECT_PICTURES, _subject_parameters(subject), execution_options=options
     ) as result:
@@ -147,20 +151,26 @@ def read_pictures(connection: Connection, subject: Subject) -> Generator[tuple[b
             yield row.hash, row.body
 
 
-def _subject_parameters(subject: Subject) -> dict[str, object]:
+def _subject_parameters(subject: EvidenceSubject) -> dict[str, object]:
     return _parameters(subject.advertiser_id, subject.creative_id, subject.choice)
 
 
-def _parameters(advertiser: str, creative: str | None, choice: Choice | None) -> dict[str, object]:
+def _parameters(
+    advertiser: str, creative: str | None, choice: BrandAds | None
+) -> dict[str, object]:
     return {"advertiser": advertiser, "creative": creative, "chosen": choice and list(choice.ads)}
 
 
-def _read_batch(connection: Connection, subject: Subject, creatives: Sequence[str]) -> list[Record]:
+def _read_batch(
+    connection: Connection, subject: EvidenceSubject, creatives: Sequence[str]
+) -> list[AdRecord]:
     parameters = {"advertiser": subject.advertiser_id, "creatives": list(creatives)}
     rows, replaced = defaultdict(list), defaultdict(list)
     for row in connection.execute(_SELECT_AD_ROWS, parameters):
         rows[row.creative_id].append(row)
     for row in connection.execute(_SELECT_REPLACED_PICTURES, parameters):
-        version = Version(picture=row.picture, captured_at=row.captured_at, until=row.replaced_at)
+        version = AdSnapshot(
+            picture=row.picture, captured_at=row.captured_at, until=row.replaced_at
+        )
         replaced[row.creative_id].append(version)
-    return [merge(rows[creative_id], replaced[creative_id]) for creative_id in creatives]
+    return [merge_ad_rows(rows[creative_id], replaced[creative_id]) for creative_id in creatives]

@@ -7,13 +7,13 @@ import csv
 from collections.abc import Mapping
 from datetime import UTC, datetime
 
-from ppcfetch.catalogue.export import harmless
+from ppcfetch.catalogue.export import escape_csv_cell
 from ppcfetch.days import archive_day
-from ppcfetch.reporting.evidence.record import Record, Version
+from ppcfetch.reporting.evidence.record import AdRecord, AdSnapshot
 from ppcfetch.reporting.evidence.zip_stream import Member
 
 
-class Table:
+class CsvTable:
     """A CSV file inside the ZIP. Cells are escaped so that spreadsheets run no formulas."""
 
     def __init__(self, member: Member) -> None:
@@ -29,7 +29,7 @@ class Table:
 
 
 def ad_row(
-    record: Record,
+    record: AdRecord,
     *,
     name: str | None,
     archive: str,
@@ -69,7 +69,7 @@ def ad_row(
     }
 
 
-def earlier_row(record: Record, version: Version) -> dict[str, object]:
+def earlier_row(record: AdRecord, version: AdSnapshot) -> dict[str, object]:
     """Return a row of earlier.csv."""
     return {
         "advertiser_id": record.advertiser_id,
@@ -79,7 +79,7 @@ def earlier_row(record: Record, version: Version) -> dict[str, object]:
     }
 
 
-def _content_columns(version: Version) -> dict[str, object]:
+def _content_columns(version: AdSnapshot) -> dict[str, object]:
     words = version.words
     return {
         "headline": words.headline,
@@ -102,4 +102,4 @@ def _content_columns(version: Version) -> dict[str, object]:
 def _format_cell(value: object) -> object:
     if isinstance(value, datetime):
         return f"{value.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}"
-    return harmless(value)
+    return escape_csv_cell(value)

@@ -11,8 +11,8 @@ from sqlalchemy import Engine, text
 
 from ppcfetch.errors import NotFound
 from ppcfetch.infrastructure.audit import OperatorAction
-from ppcfetch.infrastructure.database.engine import translated
-from ppcfetch.tracking.brands.findings import MARKED_PAYERS
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.tracking.brands.findings import LOOK_ALIKE_ADVERTISERS_SQL
 from ppcfetch.verdicts.store import note_removed_mark, remove_marks
 
 _UNMARK_LOOK_ALIKES = text(f"""
@@ -21,7 +21,8 @@ FROM brand_alerts owner
 WHERE owner.id = finding.alert_id AND finding.review = 'other'
     AND finding.target IN (SELECT domain FROM domain_advertisers WHERE advertiser_id = :advertiser)
     AND (owner.domain, owner.user_id) IN (
-        SELECT domain, set_by FROM ({MARKED_PAYERS}) keeping WHERE advertiser_id = :advertiser
+        SELECT domain, set_by FROM ({LOOK_ALIKE_ADVERTISERS_SQL}) keeping
+        WHERE advertiser_id = :advertiser
     )
 RETURNING owner.domain, finding.target, owner.user_id
 """)
@@ -42,7 +43,7 @@ def release_pictures(engine: Engine, advertiser_id: str, action: OperatorAction)
 
     Raises: NotFound if there are no such marks.
     """
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         # Remove verdicts first: a domain's mark only applies to advertisers without a verdict.
         verdicts = remove_marks(connection, advertiser_id, action)
         rows = connection.execute(_UNMARK_LOOK_ALIKES, {"advertiser": advertiser_id}).all()

@@ -7,7 +7,7 @@ from sqlalchemy import Connection
 
 from ppcfetch.activity.busiest import read_busiest
 from ppcfetch.catalogue.progress import read_revisions
-from ppcfetch.verdicts.store import read_said
+from ppcfetch.verdicts.store import read_user_verdicts
 
 
 def read_busiest_with_version(
@@ -18,5 +18,5 @@ def read_busiest_with_version(
     if not busiest:
         return (), None
     # Hashed, because there may be thousands of verdicts.
-    verdicts = hash(frozenset(read_said(connection, busiest, viewer).items()))
+    verdicts = hash(frozenset(read_user_verdicts(connection, busiest, viewer).items()))
     return busiest, (today, read_revisions(connection, busiest), verdicts)

@@ -11,20 +11,20 @@ from dataclasses import dataclass, replace
 
 from sqlalchemy import Connection
 
-from ppcfetch.catalogue.ads import AD, CONTENT, WITH_CONTENT, stored_ad
-from ppcfetch.catalogue.payers import Payer, other_domains_sql
+from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, STORED_AD_COLUMNS, stored_ad
+from ppcfetch.catalogue.payers import PayingAdvertiser, other_domains_sql
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.brands.companies import Suspect
-from ppcfetch.tracking.brands.findings import Finding, Review, read_chosen
-from ppcfetch.verdicts.rule import Verdict, suggest
+from ppcfetch.tracking.brands.findings import Finding, Review, read_findings_by_target
+from ppcfetch.verdicts.rule import Verdict, suggest_verdict
 
-PAGE = 25
+REVIEW_PAGE_SIZE = 25
 """The number of rows on a page."""
 MAX_QUESTIONS = 30
 """The maximum number of domains in a row. Further domains appear once these are decided."""
-LOOKED_AT = 20
+AD_CANDIDATES = 20
 """The number of candidates from which a row's example ad is chosen."""
 
 _SELECT_ADVERTISED_DOMAINS = planned_once(f"""
@@ -35,19 +35,19 @@ FROM (SELECT unnest(CAST(:ids AS text[])) AS advertiser_id, '' AS domain) asked
 # One ad per (domain, advertiser, creative ID); `place` is the input's index, from 1. Prefers the
 # given creative, then the advertiser's ads for the domain: with text, with a picture, or any.
 _SELECT_EXAMPLE_ADS = planned_once(f"""
-SELECT asked.place, {AD}, advertisers.name, {CONTENT}
+SELECT asked.place, {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS}
 FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[]), CAST(:creatives AS text[]))
     WITH ORDINALITY AS asked (domain, id, creative, place)
 CROSS JOIN LATERAL (
     SELECT one.* FROM (
         (
             SELECT domain, creative_id, 0 AS choice FROM ad_content
-            WHERE advertiser_id = asked.id AND creative_id = asked.creative LIMIT {LOOKED_AT}
+            WHERE advertiser_id = asked.id AND creative_id = asked.creative LIMIT {AD_CANDIDATES}
         ) UNION ALL (
             SELECT domain, creative_id, CASE WHEN wording IS NULL THEN 2 ELSE 1 END FROM ad_content
             WHERE domain = asked.domain AND advertiser_id = asked.id
                 AND (wording IS NOT NULL OR picture IS NOT NULL)
-            LIMIT {LOOKED_AT}
+            LIMIT {AD_CANDIDATES}
         ) UNION ALL (
             SELECT domain, creative_id, 3 FROM ads
             WHERE domain = asked.domain AND advertiser_id = asked.id LIMIT 1
@@ -62,16 +62,16 @@ CROSS JOIN LATERAL (
     ORDER BY choice, last_shown DESC NULLS LAST, one.creative_id LIMIT 1
 ) kept
 LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
-{WITH_CONTENT}
+{JOIN_CONTENT_SQL}
 """)
 
 
 @dataclass(frozen=True, slots=True)
-class Question:
+class ReviewQuestion:
     """A company to classify for one domain, whose site it advertises or whose brand it uses."""
 
     domain: DomainName
-    payer: Payer | None = None
+    payer: PayingAdvertiser | None = None
     """The company's advertiser account, if it is under review for advertising the domain."""
     findings: Sequence[Finding] = ()
     """The finding about the advertiser first, then those about its look-alike domains."""
@@ -87,7 +87,7 @@ class Question:
         if first.review is not Review.UNKNOWN:
             return None
         if first.account.verdict or first.account.record.share:
-            return Review(first.account.verdict or suggest(first.account.record, 0))
+            return Review(first.account.verdict or suggest_verdict(first.account.record, 0))
         if self.is_namesake:
             return Review.UNRELATED
         return (
@@ -103,7 +103,7 @@ class Decision:
 
     company: DomainName
     """An advertiser's ID, or a look-alike domain."""
-    questions: Sequence[Question]
+    questions: Sequence[ReviewQuestion]
     more: int = 0
     """The number of further unreviewed domains, beyond `MAX_QUESTIONS`."""
     elsewhere: Sequence[DomainName] = ()
@@ -130,11 +130,13 @@ class Decision:
         return None if others else first
 
 
-def group_payers(payers: Iterable[tuple[DomainName, Payer]]) -> Sequence[Decision]:
+def group_by_advertiser(
+    payers: Iterable[tuple[DomainName, PayingAdvertiser]],
+) -> Sequence[Decision]:
     """Group (domain, advertiser) pairs into one row per advertiser, the most urgent first."""
     by_advertiser = defaultdict(list)
     for domain, advertiser in payers:
-        by_advertiser[advertiser.advertiser_id].append(Question(domain, advertiser))
+        by_advertiser[advertiser.advertiser_id].append(ReviewQuestion(domain, advertiser))
     rows = (
         Decision(DomainName(key), questions[:MAX_QUESTIONS], more=len(questions[MAX_QUESTIONS:]))
         for key, questions in by_advertiser.items()
@@ -153,12 +155,12 @@ def read_suspects(
     findings = {
         (alert_id, finding.target.name): finding
         for alert_id, targets in targets_by_alert.items()
-        for finding in read_chosen(connection, alert_id, targets)
+        for finding in read_findings_by_target(connection, alert_id, targets)
     }
     return [_suspect_row(company[:MAX_QUESTIONS], findings) for company in companies]
 
 
-def merge(suspects: Sequence[Decision], payers: Sequence[Decision]) -> Sequence[Decision]:
+def merge_decisions(suspects: Sequence[Decision], payers: Sequence[Decision]) -> Sequence[Decision]:
     """Return the suspects' rows, then the advertisers'. A company in both gets one combined row."""
     rows = {row.company: row for row in suspects}
     for row in payers:
@@ -171,7 +173,7 @@ def merge(suspects: Sequence[Decision], payers: Sequence[Decision]) -> Sequence[
     return list(rows.values())
 
 
-def illustrate(connection: Connection, rows: Sequence[Decision]) -> Sequence[Decision]:
+def with_example_ads(connection: Connection, rows: Sequence[Decision]) -> Sequence[Decision]:
     """Return the rows with an example ad and the company's other domains filled in."""
     if not rows:
         return rows
@@ -190,7 +192,7 @@ def illustrate(connection: Connection, rows: Sequence[Decision]) -> Sequence[Dec
     ]
 
 
-def _urgency_rank(question: Question) -> int:
+def _urgency_rank(question: ReviewQuestion) -> int:
     """Rank disputed verdicts first, then advertisers that are probably somebody else."""
     if question.payer and question.payer.verdict:
         return 0
@@ -204,7 +206,7 @@ def _suspect_row(
     for suspect in sorted(company, key=lambda suspect: suspect.target != suspect.company):
         by_brand[suspect.brand].append(suspect)
     questions = [
-        Question(
+        ReviewQuestion(
             DomainName(brand),
             findings=[findings[suspect.alert_id, suspect.target] for suspect in suspects],
             is_namesake=suspects[0].is_namesake,

@@ -12,22 +12,22 @@ from sqlalchemy import Connection
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.tracking.scope import followed_by
+from ppcfetch.tracking.scope import followed_domains_sql
 from ppcfetch.tracking.watches.news import MAY_BE_FAILING
 
-FAILURES = 10
+MAX_FAILED_NAMES = 10
 """The maximum number of failing domains that the inbox lists by name."""
-UNCHECKED = 20
+MAX_UNCHECKED_NAMES = 20
 """The maximum number of outdated domains that the inbox lists by name."""
 _MAX_STALEST = 100
 
-# One row with the fields of `Scope`. A domain counts as failed if it has an incomplete check that
-# is newer than its last complete check.
+# One row with the fields of `FollowedDomains`. A domain counts as failed if it has an incomplete
+# check that is newer than its last complete check.
 _SELECT_CHECK_STATUS = planned_once(f"""
 WITH followed AS MATERIALIZED (
     SELECT domain, coalesce(checked_at, partly_read_at) AS checked_at, partly_read_at, early_count,
         {MAY_BE_FAILING} AS may_be_failing
-    FROM ({followed_by(":viewer")}) own LEFT JOIN domains USING (domain)
+    FROM ({followed_domains_sql(":viewer")}) own LEFT JOIN domains USING (domain)
 ), whole AS MATERIALIZED (
     SELECT coalesce(string_agg(domain, ' '), '') AS domains,
         min(coalesce(checked_at, 'epoch')) AS oldest,
@@ -53,18 +53,18 @@ SELECT domains, checked, partly_read, now() - oldest AS longest_unchecked,
         UNION SELECT domain FROM followed JOIN fetches USING (domain) WHERE state = 'active'
     ) AS soonest,
     coalesce(cardinality(unchecked), 0) AS unchecked,
-    ARRAY(SELECT unnest(unchecked) ORDER BY 1 LIMIT {UNCHECKED}) AS unchecked_names,
+    ARRAY(SELECT unnest(unchecked) ORDER BY 1 LIMIT {MAX_UNCHECKED_NAMES}) AS unchecked_names,
     (SELECT count(*) FROM failed) AS failed,
     ARRAY(
         SELECT jsonb_build_array(domain, id, finished_at, error) FROM failed
-        ORDER BY finished_at DESC, domain LIMIT {FAILURES}
+        ORDER BY finished_at DESC, domain LIMIT {MAX_FAILED_NAMES}
     ) AS failures
 FROM whole
 """)
 
 _SELECT_DOMAINS = planned_once(f"""
 SELECT coalesce(string_agg(domain, ' '), '')
-FROM ({followed_by(":viewer", "CAST(:list AS bigint)")}) followed
+FROM ({followed_domains_sql(":viewer", "CAST(:list AS bigint)")}) followed
 """)
 
 
@@ -79,12 +79,12 @@ class Failure:
 
 
 @dataclass(frozen=True, slots=True)
-class Scope:
+class FollowedDomains:
     """The domains that a user follows, with a summary of their checks."""
 
     domains: Sequence[str]
     checked: int
-    """The number of domains checked after the `since` passed to `read_scope`."""
+    """The number of domains checked after the `since` passed to `read_followed_domains`."""
     unchecked: int
     """The number of other domains that are outdated or were never checked."""
     unchecked_names: Sequence[DomainName]
@@ -103,16 +103,16 @@ class Scope:
         return len(self.domains)
 
 
-def read_scope(
+def read_followed_domains(
     connection: Connection, user_id: int, since: datetime, outdated: datetime | None = None
-) -> Scope:
+) -> FollowedDomains:
     """Return the user's followed domains, and count how many were checked after `since`.
 
     A domain checked after `outdated` is too fresh to check again, so it never counts as unchecked.
     """
     parameters = {"viewer": user_id, "since": since, "outdated": min(since, outdated or since)}
     row = connection.execute(_SELECT_CHECK_STATUS, parameters).one()
-    return Scope(
+    return FollowedDomains(
         domains=row.domains.split(),
         checked=row.checked,
         unchecked=row.unchecked,

@@ -11,7 +11,7 @@ from datetime import UTC, datetime, timedelta
 
 from sqlalchemy import Connection
 
-from ppcfetch.days import RECENT, archive_day
+from ppcfetch.days import RECENT_PERIOD, archive_day
 from ppcfetch.reporting.inbox.followed import read_domains
 from ppcfetch.tracking.brands.news import read_brand_events
 from ppcfetch.tracking.lists.grouping import read_lists_of
@@ -19,12 +19,12 @@ from ppcfetch.tracking.lists.roles import with_roles
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.ranked_news import AllEvents, read_ranked_news
 from ppcfetch.tracking.news.reading.selection import (
-    Span,
-    leaves_out_more,
+    EventFilter,
     read_last_position,
+    skips_more_than,
 )
 from ppcfetch.tracking.news.rows.ranking import (
-    group,
+    group_events,
     is_minor,
     is_routine,
     is_update,
@@ -78,10 +78,10 @@ class InboxNews:
 
 
 @dataclass(frozen=True, slots=True)
-class Selection:
+class NewsSelection:
     """The news that a user requests: a range of events, optionally one list, and a page number."""
 
-    span: Span
+    span: EventFilter
     list_id: int | None = None
     page: int = 1
 
@@ -90,10 +90,10 @@ def bound_unread(
     connection: Connection,
     user_id: int,
     followed: Sequence[str],
-    selection: Selection,
+    selection: NewsSelection,
     *,
     since: datetime,
-) -> Selection:
+) -> NewsSelection:
     """Narrow a selection of unread news if it would be slow to load after a long absence.
 
     `since` is when the user last read the news. If that is over `_LONG_ABSENCE` ago, the new ads of
@@ -104,13 +104,13 @@ def bound_unread(
         return selection
     list_id = selection.list_id
     domains = read_domains(connection, user_id, list_id) if list_id else followed
-    span = replace(selection.span, counted_from=archive_day(now) - RECENT)
-    is_slow = leaves_out_more(connection, domains, span, user_id, most=_MAX_OLD_EVENTS)
+    span = replace(selection.span, counted_from=archive_day(now) - RECENT_PERIOD)
+    is_slow = skips_more_than(connection, domains, span, user_id, most=_MAX_OLD_EVENTS)
     return replace(selection, span=span) if is_slow else selection
 
 
 def read_inbox_news(
-    connection: Connection, user_id: int, followed: Sequence[str], selection: Selection
+    connection: Connection, user_id: int, followed: Sequence[str], selection: NewsSelection
 ) -> InboxNews:
     """Return a page of news about the `followed` domains and the user's brand alerts."""
     span, list_id = selection.span, selection.list_id
@@ -136,7 +136,8 @@ def read_inbox_news(
     findings = read_brand_events(connection, user_id, span)
     news = read_ranked_news(connection, query, user_id, beside=findings, adapt=filter_and_add_roles)
     lists = [
-        _build_list_news(*entry) for entry in group(news.rows, read_list_lookup(news.rows)).items()
+        _build_list_news(*entry)
+        for entry in group_events(news.rows, read_list_lookup(news.rows)).items()
     ]
     shown, later, pages = _paginate(lists, selection.page)
     detailed = news.detailed(*(section.events for section in shown))

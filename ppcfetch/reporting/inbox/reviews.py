@@ -9,15 +9,15 @@ from dataclasses import dataclass, replace
 from sqlalchemy import Connection
 
 from ppcfetch.reporting.inbox.decisions import (
-    PAGE,
+    REVIEW_PAGE_SIZE,
     Decision,
-    group_payers,
-    illustrate,
+    group_by_advertiser,
     read_suspects,
+    with_example_ads,
 )
 from ppcfetch.tracking.brands.companies import read_companies
 from ppcfetch.tracking.brands.findings import Review
-from ppcfetch.tracking.lists.strangers import read_chosen_payers, read_unreviewed
+from ppcfetch.tracking.lists.strangers import read_advertisers_by_key, read_unreviewed
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,7 +37,7 @@ def read_review(
     """Return a page of the companies found by a brand alert whose status is `review`."""
     by_review = {status: read_companies(connection, user_id, status, alert_id) for status in Review}
     page_slice, page, pages = _paginate(len(by_review[review]), page)
-    rows = illustrate(connection, read_suspects(connection, by_review[review][page_slice]))
+    rows = with_example_ads(connection, read_suspects(connection, by_review[review][page_slice]))
     return Page(
         rows, page, pages, {status: len(companies) for status, companies in by_review.items()}
     )
@@ -47,12 +47,12 @@ def read_list_review(
     connection: Connection, user_id: int, list_id: int, part: str, *, page: int
 ) -> Page:
     """Return a page of a list's advertisers to review. `part` filters by domain or name."""
-    rows = group_payers(read_unreviewed(connection, list_id, user_id, part, count_ads=False))
+    rows = group_by_advertiser(read_unreviewed(connection, list_id, user_id, part, count_ads=False))
     page_slice, page, pages = _paginate(len(rows), page)
     unknown = sum(any(question.suggested for question in row.questions) for row in rows)
     counts = {Review.UNKNOWN: unknown, Review.OWN: len(rows) - unknown}
     shown = _with_active_ads(connection, rows[page_slice], user_id)
-    return Page(illustrate(connection, shown), page, pages, counts)
+    return Page(with_example_ads(connection, shown), page, pages, counts)
 
 
 def _with_active_ads(
@@ -62,7 +62,7 @@ def _with_active_ads(
     keys = [(question.domain.name, row.company.name) for row in rows for question in row.questions]
     advertisers = {
         (domain, advertiser.advertiser_id): advertiser
-        for domain, advertiser in read_chosen_payers(connection, keys, viewer)
+        for domain, advertiser in read_advertisers_by_key(connection, keys, viewer)
     }
     return [
         replace(
@@ -81,6 +81,6 @@ def _with_active_ads(
 
 def _paginate(count: int, requested_page: int) -> tuple[slice, int, int]:
     """Return (the slice of rows, the page number clamped to a valid page, the number of pages)."""
-    pages = max(1, -(-count // PAGE))
+    pages = max(1, -(-count // REVIEW_PAGE_SIZE))
     page = min(max(1, requested_page), pages)
-    return slice((page - 1) * PAGE, page * PAGE), page, pages
+    return slice((page - 1) * REVIEW_PAGE_SIZE, page * REVIEW_PAGE_SIZE), page, pages

@@ -15,14 +15,19 @@ from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.reporting.inbox.decisions import (
     MAX_QUESTIONS,
     Decision,
-    group_payers,
-    illustrate,
-    merge,
+    group_by_advertiser,
+    merge_decisions,
     read_suspects,
+    with_example_ads,
 )
 from ppcfetch.tracking.brands.companies import Suspect, read_companies, without_listed_rivals
-from ppcfetch.tracking.lists.strangers import read_chosen_payers
-from ppcfetch.tracking.lists.summary import IS_MISSING, PER_ROUND, WITH_SUMMARY, summarise
+from ppcfetch.tracking.lists.strangers import read_advertisers_by_key
+from ppcfetch.tracking.lists.summary import (
+    LACKS_SUMMARY_SQL,
+    SUMMARY_BATCH_SIZE,
+    WITH_SUMMARY,
+    summarise,
+)
 from ppcfetch.tracking.scope import clients_of
 from ppcfetch.verdicts.store import has_verdict_sql
 
@@ -34,10 +39,10 @@ from ppcfetch.verdicts.store import has_verdict_sql
 _SELECT_UNREVIEWED = planned_once(f"""
 WITH summed AS MATERIALIZED (
     SELECT DISTINCT domains.domain, domains.ads, strangers, partly_read_at,
-        {IS_MISSING} OR partly_read_at IS NOT NULL AS is_missing
+        {LACKS_SUMMARY_SQL} OR partly_read_at IS NOT NULL AS is_missing
     FROM ({clients_of(":viewer")}) own JOIN domains USING (domain) {WITH_SUMMARY}
     WHERE {is_domain_sql("domains.domain")}
-        AND (strangers <> '{{}}' OR {IS_MISSING} OR partly_read_at IS NOT NULL)
+        AND (strangers <> '{{}}' OR {LACKS_SUMMARY_SQL} OR partly_read_at IS NOT NULL)
 ), unreviewed AS (
     SELECT domain, ads, unnest(strangers) AS advertiser_id FROM summed WHERE NOT is_missing
     UNION ALL
@@ -53,7 +58,7 @@ WITH summed AS MATERIALIZED (
     GROUP BY advertiser_id
 )
 SELECT ARRAY(
-        (SELECT domain FROM summed WHERE is_missing ORDER BY 1 LIMIT {PER_ROUND})
+        (SELECT domain FROM summed WHERE is_missing ORDER BY 1 LIMIT {SUMMARY_BATCH_SIZE})
         UNION SELECT domain FROM summed WHERE partly_read_at IS NOT NULL
     ) AS missing,
     (SELECT count(*) FROM companies WHERE NOT is_suspect) AS others,
@@ -66,7 +71,7 @@ SELECT ARRAY(
 
 
 @dataclass(frozen=True, slots=True)
-class Waiting:
+class PendingDecisions:
     """The companies that a user has not reviewed yet."""
 
     count: int
@@ -76,7 +81,7 @@ class Waiting:
     """The review rows of the most urgent companies."""
 
 
-def read_waiting(connection: Connection, user_id: int, rows: int = 0) -> Waiting:
+def read_pending_decisions(connection: Connection, user_id: int, rows: int = 0) -> PendingDecisions:
     """Count the companies that await the user's review, and load up to `rows` of them."""
     companies = without_listed_rivals(connection, user_id, read_companies(connection, user_id))
     unreviewed = _read_unreviewed(connection, user_id, companies, rows)
@@ -88,11 +93,11 @@ def read_waiting(connection: Connection, user_id: int, rows: int = 0) -> Waiting
     ]
     advertiser_rows = [
         replace(row, more=len(domains[row.company.name][MAX_QUESTIONS:]))
-        for row in group_payers(read_chosen_payers(connection, keys, user_id))
+        for row in group_by_advertiser(read_advertisers_by_key(connection, keys, user_id))
     ]
-    shown = merge(read_suspects(connection, companies[:rows]), advertiser_rows)[:rows]
-    return Waiting(
-        len(companies) + unreviewed.others, len(companies), illustrate(connection, shown)
+    shown = merge_decisions(read_suspects(connection, companies[:rows]), advertiser_rows)[:rows]
+    return PendingDecisions(
+        len(companies) + unreviewed.others, len(companies), with_example_ads(connection, shown)
     )
 
 

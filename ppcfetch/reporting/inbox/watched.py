@@ -13,19 +13,19 @@ from sqlalchemy import Connection
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.inbox.followed import read_domains
-from ppcfetch.reporting.inbox.news import Selection
+from ppcfetch.reporting.inbox.news import NewsSelection
 from ppcfetch.tracking.brands.news import read_brand_events, read_brand_feed, read_mention_events
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.lists.roles import with_roles
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.selection import (
-    Span,
+    EventFilter,
     read_events,
     read_last_position,
     read_tracking_began,
     with_details,
 )
-from ppcfetch.tracking.news.rows.ranking import group, merge, rank
+from ppcfetch.tracking.news.rows.ranking import group_events, merge, rank
 from ppcfetch.tracking.watches.news import DomainStatus, read_domain_statuses, read_now
 
 _MAX_DOMAIN_EVENTS = 50
@@ -35,7 +35,7 @@ _MICROSECOND = timedelta(microseconds=1)
 
 
 @dataclass(frozen=True, slots=True)
-class Watched:
+class WatchedDomainNews:
     """A followed domain with its news."""
 
     status: DomainStatus
@@ -56,7 +56,7 @@ class NewsPage:
     since: datetime
     position: int
     """The position to continue after. No news up to this position was missed."""
-    domains: Sequence[Watched]
+    domains: Sequence[WatchedDomainNews]
     """The domains, ordered by their most important event. Domains without events come last."""
     events: Sequence[Event]
     """This page's events: ranked and with details, but not merged."""
@@ -73,7 +73,7 @@ class NewsPage:
 def read_news_page(
     connection: Connection,
     user_id: int,
-    selection: Selection,
+    selection: NewsSelection,
     since: datetime,
     *,
     also_since: date | None = None,
@@ -87,7 +87,7 @@ def read_news_page(
     domains = read_domains(connection, user_id, list_id)
     events = read_events(connection, domains, span, user_id)
     if also_since and span.after is None:
-        past = read_events(connection, domains, Span(first_day=also_since), user_id)
+        past = read_events(connection, domains, EventFilter(first_day=also_since), user_id)
         events += [event for event in past if event.position is None]
     listed = frozenset(domains)
     findings = read_brand_events(connection, user_id, span)
@@ -112,7 +112,7 @@ def read_news_page(
 
 def read_feed_events(connection: Connection, user_id: int, age: timedelta) -> Sequence[Event]:
     """Return the user's news no older than `age`. A brand finding repeats each time it is found."""
-    span = Span(known_after=read_now(connection) - age)
+    span = EventFilter(known_after=read_now(connection) - age)
     findings = [
         Event(
             Kind.BRAND,
@@ -133,18 +133,18 @@ def read_feed_events(connection: Connection, user_id: int, age: timedelta) -> Se
 
 def _read_by_domain(
     connection: Connection, domains: Sequence[str], events: Sequence[Event], since: datetime
-) -> Sequence[Watched]:
+) -> Sequence[WatchedDomainNews]:
     """Group events by domain, most important first; then failing domains, then quiet ones."""
     statuses = read_domain_statuses(connection, list(map(DomainName, domains)), since)
     began = read_tracking_began(connection, domains)
-    merged = group(merge(events, folds_moves=False), lambda event: event.domain)
+    merged = group_events(merge(events, folds_moves=False), lambda event: event.domain)
     detailed = with_details(
         connection, [event for rows in merged.values() for event in rows[:_MAX_DOMAIN_EVENTS]]
     )
-    shown = group(detailed, lambda event: event.domain)
+    shown = group_events(detailed, lambda event: event.domain)
     ranks = {domain: index for index, domain in enumerate(merged)}
     return [
-        Watched(
+        WatchedDomainNews(
             replace(status, new=sum(event.new_ads for event in merged.get(status.domain, ()))),
             shown.get(status.domain, ()),
             sum(event.count for event in merged.get(status.domain, ())[_MAX_DOMAIN_EVENTS:]),

@@ -15,9 +15,9 @@ from itertools import groupby
 from typing import Any
 from urllib.parse import urlsplit
 
-from ppcfetch.words import plain, plural, shorten
+from ppcfetch.words import plural, sanitise_text, shorten
 
-TEAMS = (
+TEAMS_HOSTS = (
     ".logic.azure.com",
     ".api.powerplatform.com",
     ".logic.azure.us",
@@ -26,7 +26,7 @@ TEAMS = (
 )
 """Host suffixes of Teams workflows, including the US government's. Workflows show only cards."""
 _TEAMS_CONNECTORS = (".webhook.office.com", ".webhook.office365.us")
-MENTIONS = str.maketrans("<>", "\u2039\u203a")
+SAFE_BRACKETS = str.maketrans("<>", "\u2039\u203a")
 """Replaces angle brackets, so that an untrusted name such as <!channel> cannot ping everybody."""
 
 MAX_LEAD_LENGTH, MAX_LINE_LENGTH = 450, 1400
@@ -68,7 +68,7 @@ class Service(StrEnum):
 
 _URL_PATTERNS = {
     Service.SLACK: r"hooks\.slack(-gov)?\.com/(services/.*)?|.*/services/T\w+/B\w+/\w+",
-    Service.TEAMS: rf"[^/]*({'|'.join(map(re.escape, TEAMS + _TEAMS_CONNECTORS))})/.*",
+    Service.TEAMS: rf"[^/]*({'|'.join(map(re.escape, TEAMS_HOSTS + _TEAMS_CONNECTORS))})/.*",
     Service.DISCORD: (
         r"(\w+\.)?discord(app)?\.com/(?!.*/slack\Z).*|.*/api/(v\d+/)?webhooks/\d{17,}/[\w-]+"
     ),
@@ -144,14 +144,14 @@ def write_body(service: Service, message: ChatMessage, data: Mapping[str, object
     return _encode_json(payload)
 
 
-def inert(text: str) -> str:
+def neutralise(text: str) -> str:
     """Return similar-looking text in which chat mentions and link markup have no effect."""
     return _neutralise_cached(text)
 
 
 @lru_cache(_CACHE_SIZE)
 def _neutralise_cached(text: str) -> str:
-    return _MENTION_OR_LINK_PATTERN.sub(_ZERO_WIDTH_SPACE, text.translate(MENTIONS))
+    return _MENTION_OR_LINK_PATTERN.sub(_ZERO_WIDTH_SPACE, text.translate(SAFE_BRACKETS))
 
 
 def _shorter_versions(message: ChatMessage) -> Iterator[ChatMessage]:
@@ -185,19 +185,20 @@ def _drop_least_important(message: ChatMessage) -> ChatMessage:
 
 def _clean_line(text: str, max_length: int = MAX_LINE_LENGTH) -> str:
     """Return one truncated line without control characters, except Unicode bidi isolates."""
-    visible = _SYMBOL_PATTERN.sub(lambda match: plain(match[0]), " ".join(text.split()))
+    visible = _SYMBOL_PATTERN.sub(lambda match: sanitise_text(match[0]), " ".join(text.split()))
     return shorten(visible, max_length) or "…"
 
 
 def _slack_payload(message: ChatMessage) -> tuple[_Json, bool]:
     texts: list[_Json] = [
-        {"type": "plain_text", "text": inert(line), "emoji": False} for line in message.paragraphs
+        {"type": "plain_text", "text": neutralise(line), "emoji": False}
+        for line in message.paragraphs
     ]
     if message.links:
         links = (f"<{escape(url)}|{escape(label, quote=False)}>" for label, url in message.links)
         texts.append({"type": "mrkdwn", "text": " · ".join(links), "verbatim": True})
     payload = {
-        "text": escape(inert(message.lead), quote=False),
+        "text": escape(neutralise(message.lead), quote=False),
         "mrkdwn": False,
         "unfurl_links": False,
         "blocks": [{"type": "section", "text": text} for text in texts],
@@ -211,7 +212,7 @@ def _teams_payload(message: ChatMessage) -> tuple[_Json, bool]:
         "type": "AdaptiveCard",
         "version": "1.4",
         "body": [
-            {"type": "RichTextBlock", "inlines": [{"type": "TextRun", "text": inert(line)}]}
+            {"type": "RichTextBlock", "inlines": [{"type": "TextRun", "text": neutralise(line)}]}
             for line in message.paragraphs
         ],
         "actions": [
@@ -236,18 +237,18 @@ def _mattermost_payload(message: ChatMessage) -> tuple[_Json, bool]:
 
 def _google_chat_payload(message: ChatMessage) -> tuple[_Json, bool]:
     lines = map(_escape_google_chat, message.paragraphs)
-    text = "\n".join([*lines, *(f"<{url}|{inert(label)}>" for label, url in message.links)])
+    text = "\n".join([*lines, *(f"<{url}|{neutralise(label)}>" for label, url in message.links)])
     return {"text": text}, len(text) <= GOOGLE_CHAT_CHARACTERS
 
 
 @lru_cache(_CACHE_SIZE)
 def _escape_google_chat(text: str) -> str:
-    return inert(text).translate(_LOOKALIKES)
+    return neutralise(text).translate(_LOOKALIKES)
 
 
 @lru_cache(_CACHE_SIZE)
 def _escape_markdown(text: str) -> str:
-    return _MARKDOWN_PATTERN.sub(r"\\\g<0>", inert(text))
+    return _MARKDOWN_PATTERN.sub(r"\\\g<0>", neutralise(text))
 
 
 def _render_markdown(message: ChatMessage) -> str:

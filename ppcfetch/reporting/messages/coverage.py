@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, tzinfo
 
-from ppcfetch.reporting.messages.notice import MAX_NAMES, Notice, isolate
+from ppcfetch.reporting.messages.notice import MAX_NAMES, Notice, isolate_bidi
 from ppcfetch.reporting.messages.rhythm import Rhythm
 from ppcfetch.tracking.news.words.descriptions import name_day
 from ppcfetch.words import _, number, plural, with_one_full_stop
@@ -21,7 +21,7 @@ _SUBJECTS = {
 
 
 @dataclass(frozen=True, slots=True)
-class Coverage:
+class SubscriptionCoverage:
     """The checks since a subscription's last notification. Watched advertisers count as domains."""
 
     since: datetime
@@ -79,7 +79,7 @@ class Coverage:
         """Return a notification that only reports checks. It never claims that nothing happened."""
         lead = self._describe_checks()
         if self.newly_failing:
-            lead = _("{} cannot be checked.").format(isolate(self.newly_failing[0]))
+            lead = _("{} cannot be checked.").format(isolate_bidi(self.newly_failing[0]))
         elif self.has_checks:
             return Notice(self.neutral_subject, lead, notes=self.notes())
         return Notice(lead.removesuffix("."), lead, notes=self.notes())
@@ -88,7 +88,7 @@ class Coverage:
         if self.unchecked:
             yield with_one_full_stop(self._describe_unchecked())
         if self.unread:
-            names = _join_names([isolate(name) for name in self.unread])
+            names = _join_names([isolate_bidi(name) for name in self.unread])
             yield with_one_full_stop(
                 _("Not all ads are read, so news may be missing: {}.").format(names)
             )
@@ -96,7 +96,7 @@ class Coverage:
             newest_first = sorted(self.failing.items(), key=lambda item: item[1], reverse=True)
             names = _join_names(
                 [
-                    _("{} since {}").format(isolate(name), self._format_day(at))
+                    _("{} since {}").format(isolate_bidi(name), self._format_day(at))
                     for name, at in newest_first
                 ]
             )
@@ -105,7 +105,7 @@ class Coverage:
     def _describe_unchecked(self) -> str:
         """List the unchecked domains, giving the day of their last check once if it is the same."""
         times = {name: self.last_checks.get(name, self.since) for name in self.unchecked}
-        days = {isolate(name): at and self._format_day(at) for name, at in times.items()}
+        days = {isolate_bidi(name): at and self._format_day(at) for name, at in times.items()}
         if len(set(days.values())) > 1:
             entries = [
                 _("{} since {}").format(name, day) if day else name for name, day in days.items()

@@ -16,11 +16,11 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.accounts.mail_blame import is_recipients_fault
 from ppcfetch.errors import MessageNotSent, MessageRefused, NotAllowedNow
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.mail import Mail, MailServer, send
 from ppcfetch.queue.outcome import ATTEMPTS_IN_OUTAGE
-from ppcfetch.queue.postgres.kinds import Steps
-from ppcfetch.queue.worker_ports import Run
+from ppcfetch.queue.postgres.kinds import JobStepStore
+from ppcfetch.queue.worker_ports import JobRun
 from ppcfetch.reporting.messages import finding
 from ppcfetch.reporting.messages.chat import service_of
 from ppcfetch.reporting.messages.held_events import store_held_events
@@ -31,8 +31,8 @@ from ppcfetch.reporting.messages.subscriptions import (
     read_subscription,
 )
 from ppcfetch.reporting.messages.webhook import Network, Webhook, post
-from ppcfetch.reporting.messages.writing import Places, write_html, write_json, write_text
-from ppcfetch.words import _, moment
+from ppcfetch.reporting.messages.writing import NoticeUrls, write_html, write_json, write_text
+from ppcfetch.words import _, format_moment
 
 FIRST_DELAY = timedelta(minutes=1)
 MAX_DELAY = timedelta(hours=1)
@@ -87,7 +87,7 @@ WHERE jobs.id = :job
 
 
 @dataclass(frozen=True, slots=True)
-class Outlet:
+class NotificationSender:
     """Sends notifications using this installation's mail and webhook settings."""
 
     site: str
@@ -98,7 +98,7 @@ class Outlet:
 
     def deliver(self, subscription: Subscription, notice: Notice, message_id: str) -> None:
         """Render and send a notice. Raises: MessageRefused, MessageNotSent."""
-        urls = Places(self.site, f"{self.site}/messages/stop/{subscription.stop_token}")
+        urls = NoticeUrls(self.site, f"{self.site}/messages/stop/{subscription.stop_token}")
         if subscription.choice.list_id:
             urls = replace(urls, overview=f"/lists/{subscription.choice.list_id}")
         if subscription.channel is Channel.WEBHOOK:
@@ -122,15 +122,17 @@ class Outlet:
         send(self.mail, mail)
 
 
-def send_message(run: Run, *, database: Engine, steps: Steps, outlet: Outlet) -> Iterator[None]:
+def send_message(
+    run: JobRun, *, database: Engine, steps: JobStepStore, outlet: NotificationSender
+) -> Iterator[None]:
     """Prepare and save a notification, yield to the worker, then send it.
 
     The job ends early if there is nothing to report, or the subscription is paused or deleted.
 
-    Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
+    Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.
     """
     task = run.lease.job.task
-    with translated(), database.connect() as connection:
+    with translate_db_errors(), database.connect() as connection:
         subscription = read_subscription(connection, task["subscription"])
     if subscription is None or (subscription.next_at is None and not task["test"]):
         steps.save(run, {}, ended=True)
@@ -151,7 +153,12 @@ def send_message(run: Run, *, database: Engine, steps: Steps, outlet: Outlet) ->
 
 
 def _send_saved_notice(
-    run: Run, subscription: Subscription, *, database: Engine, steps: Steps, outlet: Outlet
+    run: JobRun,
+    subscription: Subscription,
+    *,
+    database: Engine,
+    steps: JobStepStore,
+    outlet: NotificationSender,
 ) -> None:
     """Send the checkpoint's notice. On failure, record the problem or raise to be retried."""
     job = run.lease.job
@@ -159,14 +166,16 @@ def _send_saved_notice(
     until = None if is_test else datetime.fromisoformat(checkpoint["until"])
     notice = Notice.from_json(checkpoint["notice"])
     if since := subscription.mail_failing_since:
-        note = _("This site could not send you e-mail from {} until now.").format(moment(since))
+        note = _("This site could not send you e-mail from {} until now.").format(
+            format_moment(since)
+        )
         notice = replace(notice, notes=(note, *notice.notes))
     try:
         outlet.deliver(subscription, notice, checkpoint["id"])
     except (MessageNotSent, MessageRefused) as error:
         is_our_fault = False
         if subscription.channel is Channel.MAIL and not is_test:
-            with translated(), database.begin() as connection:
+            with translate_db_errors(), database.begin() as connection:
                 queued_at = connection.execute(_SELECT_QUEUED_AT, {"job": job.id}).one().created_at
                 is_our_fault = not is_recipients_fault(connection, error, queued_at)
                 connection.execute(
@@ -224,7 +233,7 @@ def _record_reported(
 
 
 class MessageJobs:
-    """The queue's hooks for notification jobs (`ppcfetch.queue.postgres.kinds.Kind`)."""
+    """The queue's hooks for notification jobs (`ppcfetch.queue.postgres.kinds.JobKindHooks`)."""
 
     def ended(self, connection: Connection, job_ids: Sequence[int]) -> None:
         """Copy the errors of dead jobs to their subscriptions, where users can see them."""

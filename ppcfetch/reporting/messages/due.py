@@ -11,15 +11,15 @@ from typing import Any
 
 from sqlalchemy import Connection, Engine, Row, text
 
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import NewJob
-from ppcfetch.queue.postgres.kinds import promote, put
-from ppcfetch.reporting.messages.due_facts import read_candidates, read_news
-from ppcfetch.reporting.messages.due_rule import Candidate, Step, decide, is_quiet
-from ppcfetch.reporting.messages.rhythm import PAUSE, Rhythm, next_time
-from ppcfetch.tracking.lateness.late_reasons import note_reasons
-from ppcfetch.tracking.lateness.lateness import note_late_watches
+from ppcfetch.queue.postgres.kinds import enqueue_jobs, promote
+from ppcfetch.reporting.messages.due_facts import read_candidates, read_due_facts
+from ppcfetch.reporting.messages.due_rule import Candidate, DueAction, decide, is_quiet
+from ppcfetch.reporting.messages.rhythm import BATCHING_DELAY, Rhythm, next_time
+from ppcfetch.tracking.lateness.late_reasons import record_late_reasons
+from ppcfetch.tracking.lateness.lateness import record_late_watches
 from ppcfetch.tracking.lateness.stoppages import why_checks_stopped
 
 MESSAGE = "message"
@@ -86,13 +86,13 @@ def queue_due(engine: Engine, every: timedelta | None = None) -> int:
 
     Raises: DatabaseUnavailable.
     """
-    with translated(), engine.begin() as connection:
-        note_late_watches(connection, every)
-    with translated(), engine.begin() as connection:
-        note_reasons(connection)
+    with translate_db_errors(), engine.begin() as connection:
+        record_late_watches(connection, every)
+    with translate_db_errors(), engine.begin() as connection:
+        record_late_reasons(connection)
         _correct_times(connection)
         candidates = read_candidates(connection)
-        facts = read_news(connection, [sub.id for sub in candidates])
+        facts = read_due_facts(connection, [sub.id for sub in candidates])
         # Skip subscriptions deleted since the previous query.
         candidates = [sub for sub in candidates if sub.id in facts]
         is_any_at_once = any(sub.rhythm == Rhythm.AT_ONCE for sub in candidates)
@@ -101,24 +101,24 @@ def queue_due(engine: Engine, every: timedelta | None = None) -> int:
             sub.id: decide(sub, facts[sub.id], has_stopped=has_stopped) for sub in candidates
         }
         locked = _lock_unchanged(
-            connection, [sub for sub in candidates if actions[sub.id] is not Step.NOTHING]
+            connection, [sub for sub in candidates if actions[sub.id] is not DueAction.NOTHING]
         )
         _skip_quiet_days(connection, [sub for sub in candidates if is_quiet(sub, facts[sub.id])])
         for row in locked:
-            if actions[row.id] is Step.BEGIN_WAITING:
+            if actions[row.id] is DueAction.BEGIN_WAITING:
                 connection.execute(_BEGIN_WAITING, {"id": row.id, "now": row.now})
             else:
                 _schedule_next(connection, row)
-                put_message(connection, row.id, row.user_id)
-    with translated(), engine.begin() as connection:
+                queue_notification(connection, row.id, row.user_id)
+    with translate_db_errors(), engine.begin() as connection:
         for job in connection.execute(_SELECT_STRANDED_JOBS).all():
             promote(connection, job.id, job.requester)
-    return sum(actions[row.id] is Step.SEND for row in locked)
+    return sum(actions[row.id] is DueAction.SEND for row in locked)
 
 
 def _correct_times(connection: Connection) -> None:
     """Repair subscription times after the system clock was set back."""
-    if ahead := connection.execute(_LOCK_AHEAD_OF_CLOCK, {"pause": PAUSE}).all():
+    if ahead := connection.execute(_LOCK_AHEAD_OF_CLOCK, {"pause": BATCHING_DELAY}).all():
         connection.execute(_CORRECT_TIMES)
     for row in ahead:
         if row.is_planned_too_late:
@@ -144,7 +144,7 @@ def _schedule_next(connection: Connection, row: Row[Any]) -> None:
     connection.execute(_SET_NEXT_TIME, {"id": row.id, "next": next_at})
 
 
-def put_message(
+def queue_notification(
     connection: Connection, subscription: int, user: int, *, is_test: bool = False
 ) -> int:
     """Queue a notification job and return its ID. A test has priority, as its user is waiting."""
@@ -155,4 +155,4 @@ def put_message(
         requester=f"{MESSAGE}:{user}",
         pool=Pool.INTERACTIVE if is_test else Pool.BULK,
     )
-    return put(connection, [job])[0]
+    return enqueue_jobs(connection, [job])[0]

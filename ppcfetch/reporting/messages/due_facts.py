@@ -1,16 +1,21 @@
 """Read the facts from which `due_rule` decides whether a subscription's notification is due.
 
-Result columns match the fields of `Candidate` and `News`, in order, and are documented there. In
-the SQL, "told" means already reported to the subscriber, and a `position` is an event's serial
-number. The `rhythm` is 'daily', 'weekly' or 'at once' (after each update of a domain's ads).
+Result columns match the fields of `Candidate` and `SubscriptionFacts`, in order, and are documented
+there. In the SQL, "told" means already reported to the subscriber, and a `position` is an event's
+serial number. The `rhythm` is 'daily', 'weekly' or 'at once' (after each update of a domain's ads).
 """
 
 from collections.abc import Mapping, Sequence
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.reporting.messages.due_rule import QUIET_AFTER, Candidate, News
-from ppcfetch.tracking.scope import alerts_of, entry_of, followed_by, listed_for
+from ppcfetch.reporting.messages.due_rule import QUIET_AFTER, Candidate, SubscriptionFacts
+from ppcfetch.tracking.scope import (
+    followed_domains_sql,
+    list_entry_sql,
+    listed_domains_sql,
+    user_alerts_sql,
+)
 
 # One row per subscription that has reached `next_at` and has no notification job in progress.
 # Disabled users are sent nothing; they are included only so that days without news are skipped.
@@ -25,7 +30,8 @@ SELECT sub.id, sub.id || '/' || sub.xmin AS version, now, (SELECT last_position(
             AND (kind <> 'cost' OR since > sub.created_at)
             AND (ended_at < sub.created_at) IS NOT true
             AND (sub.list_id IS NULL OR domain IN (
-                SELECT domain FROM ({listed_for("sub.user_id")}) listed WHERE list_id = sub.list_id
+                SELECT domain FROM ({listed_domains_sql("sub.user_id")}) listed
+                WHERE list_id = sub.list_id
             ))
     ) AS has_notices
 FROM subscriptions sub JOIN users ON users.id = user_id, clock_timestamp() AS now
@@ -53,12 +59,12 @@ SELECT sub.id, count(domain) > 0 AS has_domains,
     max(attempted_at) FILTER (WHERE is_untold) AS last_check_at,
     rhythm = 'at once' AND EXISTS (
         SELECT FROM brand_alerts alert
-        LEFT JOIN LATERAL ({entry_of("sub.list_id", "alert.domain")}) listed ON true,
+        LEFT JOIN LATERAL ({list_entry_sql("sub.list_id", "alert.domain")}) listed ON true,
         LATERAL (
             SELECT CASE WHEN greatest(chosen_at, added_at) >= told_until THEN 0
                 ELSE told_position END AS after
         ) told
-        WHERE alert.id = ANY(ARRAY({alerts_of("sub.user_id")}))
+        WHERE alert.id = ANY(ARRAY({user_alerts_sql("sub.user_id")}))
             AND (sub.list_id IS NULL OR list_id IS NOT NULL AND count(followed.domain) > 0)
             AND (EXISTS (SELECT FROM brand_ads WHERE alert_id = alert.id AND position > after)
             OR EXISTS (SELECT FROM brand_findings WHERE alert_id = alert.id AND position > after))
@@ -75,7 +81,7 @@ SELECT sub.id, count(domain) > 0 AS has_domains,
         UNION ALL SELECT FROM events WHERE id = ANY(held_events) AND domain = followed.domain
     )) > 0 AS awaits_new_rules
 FROM subscriptions sub
-LEFT JOIN LATERAL ({followed_by("sub.user_id", "sub.list_id")}) followed ON true
+LEFT JOIN LATERAL ({followed_domains_sql("sub.user_id", "sub.list_id")}) followed ON true
 LEFT JOIN LATERAL (
     SELECT checked_at, attempted_at, rhythm = 'at once' AND (
         EXISTS (SELECT FROM events WHERE domain = domains.domain AND position > told_position)
@@ -119,7 +125,7 @@ def read_candidates(connection: Connection) -> Sequence[Candidate]:
     ]
 
 
-def read_news(connection: Connection, ids: Sequence[int]) -> Mapping[int, News]:
+def read_due_facts(connection: Connection, ids: Sequence[int]) -> Mapping[int, SubscriptionFacts]:
     """Return the facts by subscription ID. Facts irrelevant to its rhythm stay false or None."""
     rows = connection.execute(_SELECT_FACTS, {"ids": ids}).all() if ids else ()
-    return {row.id: News(*row[1:]) for row in rows}
+    return {row.id: SubscriptionFacts(*row[1:]) for row in rows}

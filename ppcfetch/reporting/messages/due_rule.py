@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 from enum import Enum, auto
 from typing import NamedTuple
 
-from ppcfetch.reporting.messages.rhythm import PAUSE, Rhythm
+from ppcfetch.reporting.messages.rhythm import BATCHING_DELAY, Rhythm
 
 MAX_WAIT = timedelta(hours=1)
 """How long a daily or weekly notification waits for checks in progress."""
@@ -26,7 +26,7 @@ class Candidate(NamedTuple):
     """The row's version, to detect concurrent changes."""
     now: datetime
     last_position: int
-    """The serial number of the site's newest event, taken before `News` was loaded."""
+    """The serial number of the site's newest event, taken before `SubscriptionFacts` was loaded."""
     rhythm: str
     next_at: datetime
     told_until: datetime
@@ -38,7 +38,7 @@ class Candidate(NamedTuple):
     """Whether a watch has an unreported change of status, such as that its checks have stopped."""
 
 
-class News(NamedTuple):
+class SubscriptionFacts(NamedTuple):
     """The state of a subscription's domains and brand alerts."""
 
     has_domains: bool = False
@@ -63,7 +63,7 @@ class News(NamedTuple):
         return self.has_untold or self.has_findings
 
 
-class Step(Enum):
+class DueAction(Enum):
     """What to do about a candidate in this round."""
 
     NOTHING = auto()
@@ -71,31 +71,32 @@ class Step(Enum):
     SEND = auto()
 
 
-def decide(one: Candidate, news: News, *, has_stopped: bool) -> Step:
+def decide(one: Candidate, news: SubscriptionFacts, *, has_stopped: bool) -> DueAction:
     """Return the action for the candidate `one`. `has_stopped` means that no checks can run."""
     if one.is_disabled or news.awaits_new_rules:
-        return Step.NOTHING
+        return DueAction.NOTHING
     if one.rhythm != Rhythm.AT_ONCE:
         return _decide_digest(one, news)
     was_reminded = one.sent_at is not None and one.sent_at > one.now - REMIND_EVERY
     needs_reminder = has_stopped and news.has_domains and not was_reminded
     is_due = one.has_notices or needs_reminder or _is_ready(news, one.now)
-    return Step.SEND if is_due else Step.NOTHING
+    return DueAction.SEND if is_due else DueAction.NOTHING
 
 
-def _is_ready(facts: News, now: datetime) -> bool:
+def _is_ready(facts: SubscriptionFacts, now: datetime) -> bool:
     """Return whether an "at once" subscription has news that should be sent now.
 
-    Wait until the new ads are read and can be quoted, but at most `PAUSE`; text that is read later
-    is reported later. A check time in the future (the clock was set back) also ends the wait.
+    Wait until the new ads are read and can be quoted, but at most `BATCHING_DELAY`; text that is
+    read later is reported later. A check time in the future (the clock was set back) also ends the
+    wait.
     """
     if not facts.is_being_read:
         return facts.is_owed
     check_times = filter(None, (facts.first_check_at, facts.last_check_at))
-    return any(not now - PAUSE <= checked_at <= now for checked_at in check_times)
+    return any(not now - BATCHING_DELAY <= checked_at <= now for checked_at in check_times)
 
 
-def _decide_digest(candidate: Candidate, facts: News) -> Step:
+def _decide_digest(candidate: Candidate, facts: SubscriptionFacts) -> DueAction:
     """Decide whether a daily or weekly notification is sent now or waits for running checks.
 
     With many domains, some check is always running. So wait only if a domain would be reported as
@@ -104,15 +105,15 @@ def _decide_digest(candidate: Candidate, facts: News) -> Step:
     since = candidate.waiting_since
     if since and not candidate.next_at <= since <= candidate.now:
         since = None  # Left over from another notification.
-    is_late = (since or candidate.now) > candidate.next_at + PAUSE
+    is_late = (since or candidate.now) > candidate.next_at + BATCHING_DELAY
     if not (facts.has_checks if is_late else facts.has_missed_checks):
-        return Step.SEND
+        return DueAction.SEND
     if since is None:
-        return Step.BEGIN_WAITING
-    return Step.SEND if candidate.now - since >= MAX_WAIT else Step.NOTHING
+        return DueAction.BEGIN_WAITING
+    return DueAction.SEND if candidate.now - since >= MAX_WAIT else DueAction.NOTHING
 
 
-def is_quiet(one: Candidate, news: News) -> bool:
+def is_quiet(one: Candidate, news: SubscriptionFacts) -> bool:
     """Return whether to advance an idle candidate's `told_until` without sending any news.
 
     Otherwise, a domain added after months without news would bring the news of all those months.

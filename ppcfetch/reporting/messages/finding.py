@@ -22,7 +22,7 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.archive.only_country import country_note
 from ppcfetch.archive.postgres.country import read_only_country
-from ppcfetch.catalogue.payers import Payer
+from ppcfetch.catalogue.payers import PayingAdvertiser
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.catalogue.words import count_followed
 from ppcfetch.days import archive_day
@@ -30,7 +30,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.infrastructure.database.snapshot import snapshot
 from ppcfetch.reporting.messages.chat import Service, service_of
-from ppcfetch.reporting.messages.coverage import Coverage
+from ppcfetch.reporting.messages.coverage import SubscriptionCoverage
 from ppcfetch.reporting.messages.due_rule import REMIND_EVERY
 from ppcfetch.reporting.messages.held_events import (
     read_held_events,
@@ -38,42 +38,47 @@ from ppcfetch.reporting.messages.held_events import (
     select_held_events,
 )
 from ppcfetch.reporting.messages.layout import (
-    Item,
-    choose,
+    NotificationItem,
     describe_left_out,
-    describe_lesser,
+    describe_minor_news,
     has_lead,
+    introduction_event,
     lay_out,
-    standing_event,
-    worded,
+    select_items,
+    with_item_text,
 )
-from ppcfetch.reporting.messages.notice import MAX_DOMAINS, MAX_FINDINGS, Notice, isolate
+from ppcfetch.reporting.messages.notice import MAX_DOMAINS, MAX_FINDINGS, Notice, isolate_bidi
 from ppcfetch.reporting.messages.rhythm import Rhythm, is_time_zone
 from ppcfetch.reporting.messages.running_ads import with_running_ads
-from ppcfetch.reporting.messages.scope import ALERTS, DOMAINS, HAS_EVENTS, IS_UNTOLD
+from ppcfetch.reporting.messages.scope import (
+    COVERED_ALERTS,
+    COVERED_DOMAINS,
+    HAS_EVENTS,
+    IS_NEWLY_COVERED,
+)
 from ppcfetch.reporting.messages.subscriptions import Channel, Subscription, describe_rhythm
 from ppcfetch.reporting.messages.watch_notes import read_watch_notes
 from ppcfetch.reporting.messages.webhook_data import finding_data, read_domains_data
-from ppcfetch.tracking.brands.alerts import IS_FULL
+from ppcfetch.tracking.brands.alerts import IS_ALERT_FULL_SQL
 from ppcfetch.tracking.brands.news import BrandNews, read_alert_events, read_mention_events
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.lateness.stoppages import read_stoppages
 from ppcfetch.tracking.lists.grouping import read_lists_of
 from ppcfetch.tracking.lists.roles import read_rivals, with_roles
-from ppcfetch.tracking.lists.strangers import read_strangers
+from ppcfetch.tracking.lists.strangers import read_third_parties
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.ranked_news import AllEvents, RankedNews, read_ranked_news
 from ppcfetch.tracking.news.reading.selection import (
-    REPORTED,
-    Span,
+    REPORTED_KINDS,
+    EventFilter,
     read_last_position,
 )
 from ppcfetch.tracking.news.rows.ranking import is_routine, is_update, is_warning, rank
 from ppcfetch.tracking.watches.news import MAY_BE_FAILING, read_domain_statuses, read_now
 from ppcfetch.verdicts.names import Likeness
-from ppcfetch.words import _, plain, plural
+from ppcfetch.words import _, plural, sanitise_text
 
-TESTED = timedelta(days=7)
+TEST_PERIOD = timedelta(days=7)
 """How far back a test notification looks."""
 
 # The domains with ads whose text is not read yet. Without OCR, pictures stay unread permanently;
@@ -100,14 +105,14 @@ _SELECT_DOMAIN_SUMMARY = text(f"""
 WITH followed AS MATERIALIZED (
     SELECT wanted.domain, coalesce(checked_at, partly_read_at) AS checked_at,
         checked_at IS NULL AS is_partly_read,
-        {IS_UNTOLD} AS is_added,
+        {IS_NEWLY_COVERED} AS is_added,
         {MAY_BE_FAILING} AND wanted.domain NOT IN (
             SELECT domain FROM watch_agreements WHERE user_id = :user AND fetch_id IS NOT NULL
             UNION ALL
             SELECT domain FROM watch_notices
             WHERE user_id = :user AND kind = 'asking' AND reason IS NOT NULL
         ) AS is_doubtful
-    FROM subscriptions CROSS JOIN LATERAL ({DOMAINS}) AS wanted
+    FROM subscriptions CROSS JOIN LATERAL ({COVERED_DOMAINS}) AS wanted
     LEFT JOIN domains ON domains.domain = wanted.domain
     WHERE subscriptions.id = :id
 )
@@ -131,8 +136,9 @@ WHERE id = :id AND told_until < skipped_until AND (chosen_at > skipped_until) IS
 """)
 
 _SELECT_ALERTS = text(f"""
-SELECT own.id, own.told_position, domain, {IS_FULL} AS is_full
-FROM subscriptions CROSS JOIN LATERAL ({ALERTS}) own JOIN brand_alerts ON brand_alerts.id = own.id
+SELECT own.id, own.told_position, domain, {IS_ALERT_FULL_SQL} AS is_full
+FROM subscriptions CROSS JOIN LATERAL ({COVERED_ALERTS}) own
+JOIN brand_alerts ON brand_alerts.id = own.id
 WHERE subscriptions.id = :id ORDER BY own.id
 """)  # noqa: S608 -- our own text
 
@@ -159,7 +165,7 @@ def prepare_and_hold(
         return Prepared(draft.notice(), draft.now, draft.position), draft.held_back()
 
 
-def _looks_like_owner(advertiser: Payer) -> bool:
+def _looks_like_owner(advertiser: PayingAdvertiser) -> bool:
     """Return whether an unreviewed advertiser is named like the domain and long ran most ads."""
     record = advertiser.account.record
     is_main = record.has_most_ads and record.is_established and not record.is_newcomer
@@ -175,9 +181,9 @@ class _Draft:
         self._connection, self._subscription, self._is_test = connection, subscription, is_test
         self._viewer = subscription.user_id
         self.now, self.position = read_now(connection), read_last_position(connection)
-        self._since = self.now - TESTED if is_test else subscription.told_until
+        self._since = self.now - TEST_PERIOD if is_test else subscription.told_until
         after = 0 if is_test else subscription.told_position
-        self._span = Span(known_after=self._since) if is_test else Span(after=after)
+        self._span = EventFilter(known_after=self._since) if is_test else EventFilter(after=after)
         params = {"id": subscription.id, "since": self._since, "after": after, "is_test": is_test}
         self._domains = connection.execute(
             _SELECT_DOMAIN_SUMMARY, {**params, "user": self._viewer}
@@ -196,7 +202,7 @@ class _Draft:
         """Return the unreported news, without the backlog of domains added by an upgrade."""
         connection, viewer, span = self._connection, self._viewer, self._span
         spans = {
-            alert.id: Span(after=None if self._is_test else alert.told_position)
+            alert.id: EventFilter(after=None if self._is_test else alert.told_position)
             for alert in self._alerts
         }
         extra_events = [
@@ -217,7 +223,7 @@ class _Draft:
             with_news = {
                 event.domain
                 for event in events
-                if event.kind in REPORTED and not event.is_explained
+                if event.kind in REPORTED_KINDS and not event.is_explained
             }
             events = [
                 event if event.domain in with_news else replace(event, is_explained=False)
@@ -298,7 +304,7 @@ class _Draft:
         return read_stoppages(self._connection, self._viewer, with_mail=by_webhook)
 
     @cached_property
-    def _items(self) -> Sequence[Item]:
+    def _items(self) -> Sequence[NotificationItem]:
         """Everything to report: ranked news, then introductions. Items that share a row go last."""
         news = [
             replace(row, is_known=True, parts=()) if row.id in self._deferred_arrivals else row
@@ -310,7 +316,7 @@ class _Draft:
             if is_update(event) and not event.act
         }
         introductions = rank(
-            standing_event(domain, advertiser, self.now)
+            introduction_event(domain, advertiser, self.now)
             for domain, advertisers in self._introduced.items()
             for advertiser in advertisers
             if (domain, advertiser.advertiser_id) not in in_news
@@ -320,7 +326,9 @@ class _Draft:
         introductions.sort(key=lambda event: (not is_warning(event), -event.day.toordinal()))
         lists = self._list_names({event.domain.name for event in (*news, *introductions)})
         items = [
-            Item(event, lists.get(event.domain.name, ""), is_standing=events is introductions)
+            NotificationItem(
+                event, lists.get(event.domain.name, ""), is_standing=events is introductions
+            )
             for events in (news, introductions)
             for event in events
         ]
@@ -344,7 +352,7 @@ class _Draft:
         )
 
     @cached_property
-    def _introduced(self) -> Mapping[DomainName, Sequence[Payer]]:
+    def _introduced(self) -> Mapping[DomainName, Sequence[PayingAdvertiser]]:
         """The existing third-party advertisers of each domain that is new to the subscription."""
         connection, began = self._connection, self._news.began
         added = (name for name in self._domains.added if name not in self._skipped)
@@ -356,7 +364,7 @@ class _Draft:
         if not new_domains:
             return {}
         rivals, by_domain = read_rivals(connection, self._viewer, [*new_domains]), defaultdict(list)
-        for domain, advertiser in read_strangers(connection, [*new_domains], self._viewer):
+        for domain, advertiser in read_third_parties(connection, [*new_domains], self._viewer):
             if advertiser.verdict or domain not in rivals:  # Nobody reviews a rival's advertisers.
                 by_domain[domain].append(advertiser)
         return dict(by_domain)
@@ -383,17 +391,17 @@ class _Draft:
 
     def _list_names(self, domains: set[str]) -> Mapping[str, str]:
         if self._subscription.list_name or not domains:
-            return dict.fromkeys(domains, plain(self._subscription.list_name))
+            return dict.fromkeys(domains, sanitise_text(self._subscription.list_name))
         lists = read_lists_of(self._connection, self._viewer, domains)
-        return {domain: plain(name) for domain, (_id, name) in lists.items()}
+        return {domain: sanitise_text(name) for domain, (_id, name) in lists.items()}
 
-    def _lay_out_news(self, coverage: Coverage) -> Notice:
+    def _lay_out_news(self, coverage: SubscriptionCoverage) -> Notice:
         """Return a notice with the items that fit, and notes that count the omitted items."""
-        chosen = choose(self._items)
+        chosen = select_items(self._items)
         [events] = self._news.detailed([item.event for item in chosen])
         rivals = read_rivals(self._connection, self._viewer, [event.domain for event in events])
         shown = [
-            worded(replace(item, event=event, is_rival=event.domain in rivals), self.now)
+            with_item_text(replace(item, event=event, is_rival=event.domain in rivals), self.now)
             for item, event in zip(chosen, events, strict=True)
         ]
         shown_ids = set(map(id, chosen))
@@ -411,10 +419,10 @@ class _Draft:
             notice = replace(notice, more=notice.more + suffix)
         has_updates = any(map(is_update, events))
         to_count = [item.event for item in omitted if not (has_updates and is_routine(item.event))]
-        notes = (*notice.notes, *describe_left_out(omitted), describe_lesser(to_count))
+        notes = (*notice.notes, *describe_left_out(omitted), describe_minor_news(to_count))
         return replace(notice, notes=(*filter(None, notes), *coverage.notes()))
 
-    def _coverage(self) -> Coverage:
+    def _coverage(self) -> SubscriptionCoverage:
         """Summarise which domains were checked since the previous notification."""
         domains, zone = self._domains, self._subscription.time_zone
         mentioned = {*self._reported_domains, *self._failing, *self._watches.late}
@@ -423,7 +431,7 @@ class _Draft:
         titles = read_titles(self._connection, unchecked.union(unread, self._failing))
         not_quiet = mentioned | unchecked | unread
         advertisers = domains.advertisers - sum(1 for target in not_quiet if target.advertiser_id)
-        coverage = Coverage(
+        coverage = SubscriptionCoverage(
             self._since,
             self.now,
             ZoneInfo(zone if is_time_zone(zone) else "UTC"),
@@ -454,7 +462,7 @@ class _Draft:
         ranked = (item.event.domain for item in self._items if item.event.kind is not Kind.BRAND)
         return list(dict.fromkeys([*ranked, *self._introduced]))
 
-    def _with_webhook_data(self, notice: Notice, coverage: Coverage) -> Notice:
+    def _with_webhook_data(self, notice: Notice, coverage: SubscriptionCoverage) -> Notice:
         """Add the structured data for webhooks, with counts of what exceeds the limits."""
         failed = (domain for domain, began in self._failing.items() if coverage.is_recent(began))
         domains = list(dict.fromkeys([*self._reported_domains, *failed]))
@@ -481,7 +489,7 @@ class _Draft:
         )
 
     def _with_list_name(self, notice: Notice) -> Notice:
-        if not (name := isolate(plain(self._subscription.list_name))):
+        if not (name := isolate_bidi(sanitise_text(self._subscription.list_name))):
             return notice
         return replace(notice, subject=f"[{name}] {notice.subject}", list_name=name)
 
@@ -494,7 +502,7 @@ class _Draft:
         if not count:
             cause = _("you have brand alerts")
         if name := self._subscription.list_name:
-            cause = _("you chose the list “{}”").format(isolate(plain(name)))
+            cause = _("you chose the list “{}”").format(isolate_bidi(sanitise_text(name)))
         choice = self._subscription.choice
         why = _("You get this {} because {}.").format(describe_rhythm(choice), cause)
         return (

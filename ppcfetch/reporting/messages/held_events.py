@@ -17,12 +17,12 @@ from dataclasses import replace
 from sqlalchemy import Connection, text
 
 from ppcfetch.activity.store import read_activity
-from ppcfetch.activity.thresholds import FEW_ADS, LATE
-from ppcfetch.reporting.messages.scope import DOMAINS
-from ppcfetch.tracking.events.kinds import ACTS, Kind
+from ppcfetch.activity.thresholds import LOOKBACK_DAYS, MIN_CHANGE_ADS
+from ppcfetch.reporting.messages.scope import COVERED_DOMAINS
+from ppcfetch.tracking.events.kinds import ACT_KINDS, Kind
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.reading.selection import Span, read_events, read_events_by_id
-from ppcfetch.tracking.news.rows.act_rows import window_of
+from ppcfetch.tracking.news.reading.selection import EventFilter, read_events, read_events_by_id
+from ppcfetch.tracking.news.rows.act_rows import act_window
 from ppcfetch.tracking.news.rows.ranking import is_update, is_warning
 
 # One row per deferred event that still applies. An ended offer that is shown again had only paused,
@@ -36,8 +36,8 @@ SELECT events.id, away_since IS NOT NULL AND (
 ) AS is_unread
 FROM subscriptions JOIN events ON events.id = ANY(held_events)
 WHERE subscriptions.id = :id AND NOT is_withdrawn
-    AND known_at > told_until - interval '{LATE} days'
-    AND events.domain IN (SELECT domain FROM ({DOMAINS}) followed)
+    AND known_at > told_until - interval '{LOOKBACK_DAYS} days'
+    AND events.domain IN (SELECT domain FROM ({COVERED_DOMAINS}) followed)
     AND NOT EXISTS (
         SELECT FROM offer_runs
         WHERE domain = events.domain AND topic = CAST(events.move ->> 'topic' AS integer)
@@ -70,9 +70,9 @@ def select_held_events(connection: Connection, events: Sequence[Event], viewer: 
     moves = [event for event in deferrable if event.move and not event.move.is_minor]
     if not moves:
         return []
-    domains, kinds = {event.domain for event in moves}, {*ACTS, Kind.TAKEN_DOWN}
-    acts = read_events(connection, domains, Span(), viewer, kinds=kinds)
-    windows = [(event.domain, window) for event in acts if (window := window_of(event))]
+    domains, kinds = {event.domain for event in moves}, {*ACT_KINDS, Kind.TAKEN_DOWN}
+    acts = read_events(connection, domains, EventFilter(), viewer, kinds=kinds)
+    windows = [(event.domain, window) for event in acts if (window := act_window(event))]
     return [
         move.id
         for move in moves
@@ -87,7 +87,7 @@ def select_held_arrivals(connection: Connection, rows: Sequence[Event]) -> list[
         row
         for row in rows
         if row.kind is Kind.ADVERTISER_ACTIVE and row.is_at_rival and row.domain not in launching
-        if row.ads >= FEW_ADS and is_update(row) and not (is_warning(row) or row.away_since)
+        if row.ads >= MIN_CHANGE_ADS and is_update(row) and not (is_warning(row) or row.away_since)
     ]
     activities = read_activity(connection, {row.domain for row in arrivals}) if arrivals else {}
     return [

@@ -1,9 +1,9 @@
 """Arrange ranked events as a notification: its subject, opening sentence, links and sections.
 
-`finding` calls `choose`, `worded` and `lay_out`, in that order. The *lead* is the item that the
-notification opens with. An event is an *update* unless it is minor or *routine* (merely new ads).
-It may carry a *move* (a changed phrase or offer), an *act* (a launch, stop or similar change in the
-number of ads) or a *finding* (a use of the user's brand).
+`finding` calls `select_items`, `with_item_text` and `lay_out`, in that order. The *lead* is the
+item that the notification opens with. An event is an *update* unless it is minor or *routine*
+(merely new ads). It may carry a *move* (a changed phrase or offer), an *act* (a launch, stop or
+similar change in the number of ads) or a *finding* (a use of the user's brand).
 """
 
 import re
@@ -12,45 +12,45 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from ppcfetch.activity.acts import FALLS
-from ppcfetch.catalogue.payers import Payer
+from ppcfetch.activity.acts import FALL_KINDS
+from ppcfetch.catalogue.payers import PayingAdvertiser
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.catalogue.wordings import Change, changes, landing_page
+from ppcfetch.catalogue.wordings import DiffSegment, diff_words, landing_page
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import MoveKind
 from ppcfetch.reporting.messages.notice import (
+    MAX_AD_TEXT_LENGTH,
     MAX_DOMAINS,
     MAX_NAMES,
-    MAX_WORDS,
     AdText,
-    Link,
-    News,
     Notice,
-    Section,
+    NoticeEntry,
+    NoticeLink,
+    NoticeSection,
     SharedRow,
-    isolate,
+    isolate_bidi,
 )
 from ppcfetch.tracking.brands.findings import Review
 from ppcfetch.tracking.brands.news import BrandNews
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.rows.act_rows import is_of_others
+from ppcfetch.tracking.news.rows.act_rows import is_third_party_act
 from ppcfetch.tracking.news.rows.ranking import (
-    is_feed,
     is_minor,
+    is_price_feed,
     is_routine,
     is_update,
     is_warning,
     split_biggest,
 )
-from ppcfetch.tracking.news.words.act_words import biggest_under
-from ppcfetch.tracking.news.words.descriptions import Line, path_of, still_shows
+from ppcfetch.tracking.news.words.act_words import quoted_launch_move
+from ppcfetch.tracking.news.words.descriptions import EventText, path_of, still_shows
 from ppcfetch.tracking.news.words.line import DOUBT_MARK, DOUBT_NOTE
 from ppcfetch.tracking.news.words.sentences import count_rows, describe_row
 from ppcfetch.verdicts import Verdict
-from ppcfetch.words import _, number, plain, plural, shorten, with_one_full_stop
+from ppcfetch.words import _, number, plural, sanitise_text, shorten, with_one_full_stop
 
 _MAX_SUBJECT = 100
 """The length limit of a subject, excluding the list's name and the count of further updates."""
@@ -64,7 +64,7 @@ _KEYWORD_PATTERN = re.compile(r"\{keyword:([^{}]*)\}", re.IGNORECASE)
 
 
 @dataclass(frozen=True, slots=True)
-class Item:
+class NotificationItem:
     """An event in a notification."""
 
     event: Event
@@ -72,8 +72,8 @@ class Item:
     """Empty for a domain in none of the user's watched lists."""
     is_standing: bool = False
     """Whether the item introduces an existing advertiser of a domain new to the subscription."""
-    line: Line = Line("")  # noqa: RUF009 - it is frozen
-    """The event's text, which `worded` fills in only for the items that are shown."""
+    line: EventText = EventText("")  # noqa: RUF009 - it is frozen
+    """The event's text, which `with_item_text` fills in only for the items that are shown."""
     is_rival: bool = False
     """Whether the user follows the domain only as a rival, whose advertisers need no review."""
 
@@ -85,7 +85,7 @@ class Item:
         return _("New ads") if is_routine(self.event) else ""
 
 
-def standing_event(domain: DomainName, payer: Payer, now: datetime) -> Event:
+def introduction_event(domain: DomainName, payer: PayingAdvertiser, now: datetime) -> Event:
     """Return a synthetic "became active" event that introduces an existing advertiser."""
     return Event(
         Kind.ADVERTISER_ACTIVE,
@@ -99,18 +99,18 @@ def standing_event(domain: DomainName, payer: Payer, now: datetime) -> Event:
     )
 
 
-def worded(item: Item, now: datetime) -> Item:
+def with_item_text(item: NotificationItem, now: datetime) -> NotificationItem:
     """Return the item with its `line` of text filled in. The event's details must be loaded."""
     line = describe_row(item.event, now)
     if item.is_standing and (label := item.shared_label):
         suffix = _(" runs {} for {}, and is not reviewed yet").format(
-            count_ads(item.event.ads), isolate(item.event.title)
+            count_ads(item.event.ads), isolate_bidi(item.event.title)
         )
         line = replace(line, event="", rest=suffix, label=label)
     return replace(item, line=line)
 
 
-def choose(ranked: Iterable[Item]) -> list[Item]:
+def select_items(ranked: Iterable[NotificationItem]) -> list[NotificationItem]:
     """Select the items that fit into a notification, taking only each domain's biggest updates.
 
     Minor changes get no row, and ordinary new ads get one only if there is no update.
@@ -146,13 +146,13 @@ def _without_lesser_offers(ranked: Iterable[Event]) -> Iterator[Event]:
             with_offer.add(row.domain)
 
 
-def describe_lesser(left_out: Sequence[Event]) -> str:
+def describe_minor_news(left_out: Sequence[Event]) -> str:
     """Return a sentence that counts the omitted minor changes and new ads, or "" if none."""
     counts = count_rows([event for event in left_out if not is_update(event)])
     return _("Your inbox also has {}.").format(counts) if counts else ""
 
 
-def describe_left_out(items: Sequence[Item]) -> Iterator[str]:
+def describe_left_out(items: Sequence[NotificationItem]) -> Iterator[str]:
     """Yield sentences that count the omitted `items`: introductions, and updates per list."""
     updates = [item for item in items if is_update(item.event) and not item.is_standing]
     if warnings := sum(item.is_standing and is_warning(item.event) for item in items):
@@ -165,19 +165,21 @@ def describe_left_out(items: Sequence[Item]) -> Iterator[str]:
         )
     lists = Counter(item.list_name or _("Not in a list") for item in updates)
     if len(lists) > 1:
-        names = [f"{isolate(name)} ({number(count)})" for name, count in lists.items()]
+        names = [f"{isolate_bidi(name)} ({number(count)})" for name, count in lists.items()]
         if more := len(names[MAX_DOMAINS:]):
             names[MAX_DOMAINS:] = [plural(more, "{} more list", "{} more lists")]
         yield _("Updates that are only in your inbox: {}.").format("; ".join(names))
 
 
-def has_lead(items: Sequence[Item], *, is_digest: bool) -> bool:
+def has_lead(items: Sequence[NotificationItem], *, is_digest: bool) -> bool:
     """Return whether any item can be the lead. Routine items lead no daily or weekly digest."""
     events = [item.event for item in items]
     return not (all(map(is_minor, events)) or (is_digest and all(map(is_routine, events))))
 
 
-def lay_out(items: Sequence[Item], left_out: int = 0, *, is_digest: bool = False) -> Notice:
+def lay_out(
+    items: Sequence[NotificationItem], left_out: int = 0, *, is_digest: bool = False
+) -> Notice:
     """Build a notice from ranked items with their text. `left_out` counts the omitted updates.
 
     The first item is the lead. If it repeats an earlier warning, the first newly reported third
@@ -206,11 +208,13 @@ def lay_out(items: Sequence[Item], left_out: int = 0, *, is_digest: bool = False
         ad=_lead_ad(first),
         evidence=_supporting_text(first),
         links=_lead_links(first, items),
-        list_name=isolate(first.list_name),
+        list_name=isolate_bidi(first.list_name),
     )
 
 
-def _base_notice(items: Sequence[Item], leads: Sequence[Item], left_out: int) -> Notice:
+def _base_notice(
+    items: Sequence[NotificationItem], leads: Sequence[NotificationItem], left_out: int
+) -> Notice:
     """Return a notice with the items' sections, and a generic subject and opening sentence."""
     names = (name for item in items for name in (item.event.advertiser_id, item.event.domain.name))
     return Notice(
@@ -223,11 +227,11 @@ def _base_notice(items: Sequence[Item], leads: Sequence[Item], left_out: int) ->
     )
 
 
-def _is_repeated_warning(item: Item) -> bool:
+def _is_repeated_warning(item: NotificationItem) -> bool:
     return is_warning(item.event) and not _is_first_report(item)
 
 
-def _is_first_report(item: Item) -> bool:
+def _is_first_report(item: NotificationItem) -> bool:
     """Return whether an item reports a third party or a takedown of ads for the first time."""
     event = item.event
     if isinstance(event.finding, BrandNews):
@@ -236,10 +240,10 @@ def _is_first_report(item: Item) -> bool:
     return (is_stranger or event.kind is Kind.TAKEN_DOWN) and not item.is_standing
 
 
-def _subject_line(item: Item) -> str:
+def _subject_line(item: NotificationItem) -> str:
     entry = _entry(item)
     subject = _with_domain(item, replace(entry, rest=_subject_suffix(item)))
-    subject = f"[{isolate(item.list_name)}] {subject}" if item.list_name else subject
+    subject = f"[{isolate_bidi(item.list_name)}] {subject}" if item.list_name else subject
     max_length = len(item.list_name) + (
         _MAX_STOP_SUBJECT if item.event.kind is Kind.ADS_STOPPED else _MAX_SUBJECT
     )
@@ -262,13 +266,15 @@ def _cut(text: str, length: int) -> str:
     )
 
 
-def _subject_suffix(item: Item) -> str:
+def _subject_suffix(item: NotificationItem) -> str:
     """Return the part of a sentence's ending that the subject needs in order to be accurate."""
     event = item.event
-    if biggest := biggest_under(event):
-        return _(", with “{}”").format(isolate(biggest.phrase))
-    if is_of_others(event) and event.kind not in FALLS:  # The advertiser is named already.
-        return _(" for {}").format(isolate(event.title))
+    if biggest := quoted_launch_move(event):
+        return _(", with “{}”").format(isolate_bidi(biggest.phrase))
+    if (
+        is_third_party_act(event) and event.kind not in FALL_KINDS
+    ):  # The advertiser is named already.
+        return _(" for {}").format(isolate_bidi(event.title))
     is_one_kind = event.parts and all(part.row is event.row for part in event.parts)
     if event.old_phrase and is_one_kind and event.ads > 1 and not event.steps:
         return _(" ({})").format(count_ads(event.ads))
@@ -276,13 +282,13 @@ def _subject_suffix(item: Item) -> str:
     return "" if is_complete else item.line.rest
 
 
-def _lead_sentence(item: Item, *, in_other_list: bool) -> str:
+def _lead_sentence(item: NotificationItem, *, in_other_list: bool) -> str:
     text = with_one_full_stop(f"{_with_domain(item, replace(_entry(item), rest=item.line.rest))}.")
     text += DOUBT_MARK if item.line.is_doubted else ""
-    return f"[{isolate(item.list_name)}] {text}" if in_other_list and item.list_name else text
+    return f"[{isolate_bidi(item.list_name)}] {text}" if in_other_list and item.list_name else text
 
 
-def _with_domain(item: Item, entry: News) -> str:
+def _with_domain(item: NotificationItem, entry: NoticeEntry) -> str:
     """Return an entry's text, adding the domain unless the text already names the company."""
     if is_routine(item.event):
         template = _("{} by {}") if item.event.domain.advertiser_id else _("{} for {}")
@@ -291,20 +297,22 @@ def _with_domain(item: Item, entry: News) -> str:
     return str(entry) if names_domain else f"{entry} ({entry.place})"
 
 
-def _supporting_text(item: Item) -> str:
+def _supporting_text(item: NotificationItem) -> str:
     """Return the line below a sentence: quoted ad text, related events, ad count and domain."""
     event, line = item.event, item.line
     folded = "" if event.move else line.folded_label
-    domain = "" if event.title in line.sentence else isolate(event.title)
+    domain = "" if event.title in line.sentence else isolate_bidi(event.title)
     parts = line.evidence, folded, count_ads(event.ads) if line.note else "", domain
     return " · ".join(filter(None, parts)) if line.is_sentence else ""
 
 
-def _lead_links(lead: Item, items: Sequence[Item]) -> tuple[Link, ...]:
+def _lead_links(
+    lead: NotificationItem, items: Sequence[NotificationItem]
+) -> tuple[NoticeLink, ...]:
     event = lead.event
     if isinstance(event.finding, BrandNews):
         if event.finding.rival:
-            return (Link(_("See the ad"), event.finding.path),)
+            return (NoticeLink(_("See the ad"), event.finding.path),)
         same_domain = [item.event.finding for item in items if item.event.domain == event.domain]
         unreviewed = (
             finding
@@ -313,24 +321,30 @@ def _lead_links(lead: Item, items: Sequence[Item]) -> tuple[Link, ...]:
             and finding.review is Review.UNKNOWN
             and not finding.rival
         )
-        return (Link(_("Review the findings"), _findings_path(next(unreviewed, event.finding))),)
+        return (
+            NoticeLink(_("Review the findings"), _findings_path(next(unreviewed, event.finding))),
+        )
     entry = _entry(lead)
     if lead.line.advertiser_id and event.ads:
         label = _("See the {}").format(count_ads(event.ads + event.later_ads))
     elif event.act:
         label = _("See the ads")
-    elif event.shown and not is_routine(event) and not is_feed(event):
+    elif event.shown and not is_routine(event) and not is_price_feed(event):
         label = _("See the ad")
     else:
         label = _("See the advertiser") if event.domain.advertiser_id else _("See the domain")
     findings = (part.finding for part in event.parts if isinstance(part.finding, BrandNews))
-    reviews = (Link(_("Review the findings"), _findings_path(finding)) for finding in findings)
-    return (Link(label, entry.path), *filter(None, [entry.action]), *reviews)
+    reviews = (
+        NoticeLink(_("Review the findings"), _findings_path(finding)) for finding in findings
+    )
+    return (NoticeLink(label, entry.path), *filter(None, [entry.action]), *reviews)
 
 
-def _sections(items: Sequence[Item], leads: Sequence[Item]) -> tuple[Section, ...]:
+def _sections(
+    items: Sequence[NotificationItem], leads: Sequence[NotificationItem]
+) -> tuple[NoticeSection, ...]:
     """Group the items into a section per domain list, ordered by each list's top item."""
-    lists: dict[str, list[tuple[int, Item]]] = {}
+    lists: dict[str, list[tuple[int, NotificationItem]]] = {}
     for rank, item in enumerate(items):
         lists.setdefault(item.list_name, []).append((rank, item))
     unlisted = _("Not in a list") if len(lists) > 1 else _("What is new")
@@ -344,36 +358,40 @@ def _sections(items: Sequence[Item], leads: Sequence[Item]) -> tuple[Section, ..
                 shared[label] = replace(row, links=(*row.links, _shared_link(item)))
             else:
                 news.append(replace(_entry(item), rank=rank, is_lead=is_lead))
-        sections.append(Section(isolate(name) or unlisted, tuple(news), tuple(shared.values())))
+        sections.append(
+            NoticeSection(isolate_bidi(name) or unlisted, tuple(news), tuple(shared.values()))
+        )
     return tuple(sections)
 
 
-def _shared_link(item: Item) -> Link:
-    event, domain = item.event, isolate(item.event.title)
+def _shared_link(item: NotificationItem) -> NoticeLink:
+    event, domain = item.event, isolate_bidi(item.event.title)
     if item.is_standing:
-        return Link(f"{isolate(event.advertiser)} ({domain})", item.line.path)
-    return Link(f"{domain} +{number(event.ads)}{item.line.rest}", item.line.path)
+        return NoticeLink(f"{isolate_bidi(event.advertiser)} ({domain})", item.line.path)
+    return NoticeLink(f"{domain} +{number(event.ads)}{item.line.rest}", item.line.path)
 
 
-def _entry(item: Item) -> News:
+def _entry(item: NotificationItem) -> NoticeEntry:
     event, line = item.event, item.line
     subject, suffix, path, action = line.subject, line.rest, line.path or path_of(event), None
     if isinstance(finding := event.finding, BrandNews):
         subject, suffix, path = _defang(subject), f" {finding.claim}", _findings_path(finding)
-        suffix += f": “{isolate(_defang(finding.quote.text))}”" if finding.quote else ""
+        suffix += f": “{isolate_bidi(_defang(finding.quote.text))}”" if finding.quote else ""
     elif event.kind is Kind.ADVERTISER_ACTIVE and event.verdict is None and not item.is_rival:
         verdicts = f"{path_of(event)}/verdicts/{event.advertiser_id}"
-        action = None if event.domain.advertiser_id else Link(_("Whose account is it?"), verdicts)
-    unchanged = [Change(subject, was=True, now=True)] if subject else []
-    return News(
+        action = (
+            None if event.domain.advertiser_id else NoticeLink(_("Whose account is it?"), verdicts)
+        )
+    unchanged = [DiffSegment(subject, was=True, now=True)] if subject else []
+    return NoticeEntry(
         line.event,
-        tuple(changes(line.was, subject) if line.was else unchanged),
+        tuple(diff_words(line.was, subject) if line.was else unchanged),
         suffix + (DOUBT_MARK if line.is_doubted else ""),
         is_sentence=line.is_sentence,
         evidence=_supporting_text(item),
         label=line.label,
         path=path,
-        place=isolate(event.title),
+        place=isolate_bidi(event.title),
         action=action,
         is_warning=line.is_warning,
     )
@@ -388,10 +406,10 @@ def _defang(text: str) -> str:
     return re.sub(r"(?<=\w)\.(?=[^\W\d]{2})", "[.]", text)
 
 
-def _lead_ad(lead: Item) -> AdText | None:
+def _lead_ad(lead: NotificationItem) -> AdText | None:
     """Return an example ad to show below the lead, or None if the lead already quotes the ads."""
     event = lead.event
-    if event.move or biggest_under(event) or lead.line.evidence:
+    if event.move or quoted_launch_move(event) or lead.line.evidence:
         return None
     return None if event.finding and event.finding.quotation else _quoted_ad(event)
 
@@ -419,7 +437,7 @@ def _ad_text(stored: StoredAd) -> AdText:
     domain = stored.leads_to.unicode if stored.leads_to else ""
     return AdText(
         place=f"{domain}{page}" if page.startswith("/") else page or domain,
-        headline=_KEYWORD_PATTERN.sub(r"\1", plain(words.headline, MAX_WORDS)),
-        description=plain(words.description, MAX_WORDS),
+        headline=_KEYWORD_PATTERN.sub(r"\1", sanitise_text(words.headline, MAX_AD_TEXT_LENGTH)),
+        description=sanitise_text(words.description, MAX_AD_TEXT_LENGTH),
         path=f"/ads/{stored.ad.advertiser_id}/{stored.ad.creative_id}",
     )

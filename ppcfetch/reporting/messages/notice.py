@@ -11,9 +11,9 @@ from typing import Any, Self
 
 import msgspec
 
-from ppcfetch.catalogue.wordings import Change
+from ppcfetch.catalogue.wordings import DiffSegment
 from ppcfetch.words import _, number
-from ppcfetch.words import isolate as isolate  # noqa: PLC0414 - offered here too
+from ppcfetch.words import isolate_bidi as isolate_bidi  # noqa: PLC0414 - offered here too
 
 MAX_DOMAINS = 50
 """The maximum number of domains in a webhook's data, and of rows in a notification."""
@@ -21,12 +21,12 @@ MAX_FINDINGS = 20
 """The maximum number of brand alert findings in a webhook's data."""
 MAX_NAMES = 10
 """The maximum number of names listed in one sentence or row."""
-MAX_WORDS = 300
+MAX_AD_TEXT_LENGTH = 300
 """The length limit of a quoted headline or description, in characters."""
 
 
 @dataclass(frozen=True, slots=True)
-class Link:
+class NoticeLink:
     """A link to a page of the site, with `words` as its label."""
 
     words: str
@@ -44,11 +44,11 @@ class AdText:
 
 
 @dataclass(frozen=True, slots=True)
-class News:
+class NoticeEntry:
     """One news entry about a domain. Its text is `event`, then `pieces`, then the suffix `rest`."""
 
     event: str
-    pieces: tuple[Change, ...] = ()
+    pieces: tuple[DiffSegment, ...] = ()
     """The name or ad text that the entry is about, as a diff against any text it replaced."""
     rest: str = ""
     label: str = ""
@@ -56,7 +56,7 @@ class News:
     path: str = ""
     place: str = ""
     """The domain's display name."""
-    action: Link | None = None
+    action: NoticeLink | None = None
     is_warning: bool = False
     is_lead: bool = False
     """Whether the notification's opening sentences already report this entry."""
@@ -69,8 +69,8 @@ class News:
     def __str__(self) -> str:
         new_text = "".join(piece.text for piece in self.pieces if piece.now).strip()
         old_text = "".join(piece.text for piece in self.pieces if piece.was).strip()
-        previously = _(" (was: {})").format(isolate(old_text)) if old_text != new_text else ""
-        return f"{self.event} {isolate(new_text)}{previously}{self.rest}".strip()
+        previously = _(" (was: {})").format(isolate_bidi(old_text)) if old_text != new_text else ""
+        return f"{self.event} {isolate_bidi(new_text)}{previously}{self.rest}".strip()
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,32 +78,32 @@ class SharedRow:
     """Routine news of several domains in one line."""
 
     label: str
-    links: tuple[Link, ...]
+    links: tuple[NoticeLink, ...]
     rank: int = 0
 
 
 @dataclass(frozen=True, slots=True)
-class Section:
+class NoticeSection:
     """The news of one of the user's domain lists, the most important first."""
 
     title: str
-    news: tuple[News, ...] = ()
+    news: tuple[NoticeEntry, ...] = ()
     shared: tuple[SharedRow, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
-class Row:
+class NoticeRow:
     """A domain's further news, in a notice that has no sections."""
 
-    domain: Link
-    news: tuple[News, ...]
+    domain: NoticeLink
+    news: tuple[NoticeEntry, ...]
 
 
 @dataclass(frozen=True, slots=True)
-class RunningAds:
+class RunningAdsRow:
     """One domain's row in the weekly e-mail's table of running ads."""
 
-    domain: Link
+    domain: NoticeLink
     ads: int
     change: str
     """Text after the count: its date if it is old, the earlier average, and any remark."""
@@ -128,9 +128,9 @@ class Notice:
     """The emphasised end of the opening sentence."""
     is_warning: bool = False
     ad: AdText | None = None
-    links: tuple[Link, ...] = ()
+    links: tuple[NoticeLink, ...] = ()
     heading: str = ""
-    rows: tuple[Row, ...] = ()
+    rows: tuple[NoticeRow, ...] = ()
     notes: tuple[str, ...] = ()
     reason: str = ""
     """The footer that explains why the user receives this notification."""
@@ -142,7 +142,7 @@ class Notice:
     """The domain list that the opening sentence is about."""
     subscribed_list: Mapping[str, Any] = field(default_factory=dict, hash=False)
     """For webhooks: the list's ID and name, if the subscription covers only one list."""
-    sections: tuple[Section, ...] = ()
+    sections: tuple[NoticeSection, ...] = ()
     path: str = ""
     """The path of the inbox page that shows this news in full."""
     more: str = ""
@@ -157,7 +157,7 @@ class Notice:
     """The serial number of the last `watch_notices` row covered, such as a late check."""
     evidence: str = ""
     """The ad text that supports the opening sentence, and its domain."""
-    running: tuple[RunningAds, ...] = ()
+    running: tuple[RunningAdsRow, ...] = ()
     """The domains with the most running ads. Only the weekly e-mail has any."""
     more_running: str = ""
     """The footnote to `running`: how many domains are omitted, and why a count may rise."""

@@ -6,7 +6,7 @@ from enum import StrEnum
 from functools import cache
 from zoneinfo import ZoneInfo, available_timezones
 
-PAUSE = timedelta(minutes=10)
+BATCHING_DELAY = timedelta(minutes=10)
 """The minimum gap between "at once" notifications, as many domains are often checked together."""
 WEEK_DAYS = 7
 
@@ -33,7 +33,7 @@ def next_time(
         time_zone: an IANA name; UTC is used for one that this system does not know.
     """
     if rhythm is Rhythm.AT_ONCE:
-        return after + PAUSE
+        return after + BATCHING_DELAY
     zone = ZoneInfo(time_zone if is_time_zone(time_zone) else "UTC")
     today = after.astimezone(zone).date()
     for days in range(WEEK_DAYS + 1):

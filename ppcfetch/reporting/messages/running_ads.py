@@ -13,7 +13,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.activity.busiest import read_busiest
 from ppcfetch.activity.change_words import (
     LATE_ADS_NOTE,
-    date_count,
+    count_date_suffix,
     describe_before,
     describe_formats,
     remark_on,
@@ -21,19 +21,19 @@ from ppcfetch.activity.change_words import (
 from ppcfetch.activity.comparison import Comparison, compare, measure_difference
 from ppcfetch.activity.levels import Activity
 from ppcfetch.activity.store import read_activity, read_each_activity
-from ppcfetch.catalogue.figures import ACTIVE
+from ppcfetch.catalogue.figures import ACTIVE_PERIOD
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.messages.notice import Link, Notice, RunningAds, isolate
-from ppcfetch.reporting.messages.scope import DOMAINS
+from ppcfetch.reporting.messages.notice import Notice, NoticeLink, RunningAdsRow, isolate_bidi
+from ppcfetch.reporting.messages.scope import COVERED_DOMAINS
 from ppcfetch.tracking.lists.grouping import read_every_list_of
-from ppcfetch.words import _, plain, plural
+from ppcfetch.words import _, plural, sanitise_text
 
 _TOP_COUNT = 10
 _MAX_LISTS_PER_DOMAIN = 5
 
 _SELECT_DOMAINS = text(f"""
-SELECT wanted.domain FROM subscriptions CROSS JOIN LATERAL ({DOMAINS}) AS wanted
+SELECT wanted.domain FROM subscriptions CROSS JOIN LATERAL ({COVERED_DOMAINS}) AS wanted
 WHERE subscriptions.id = :id
 """)  # noqa: S608 -- our own text
 _SELECT_USER_IF_ALL_LISTS = text(
@@ -56,9 +56,9 @@ def with_running_ads(
     domains = [*busiest, *(DomainName(name) for _size, name in changed[:_TOP_COUNT])]
     activities, titles = read_activity(connection, domains), read_titles(connection, domains)
     lists = _read_headings(connection, subscription_id, domains, names_list=bool(notice.list_name))
-    by_list: dict[tuple[int, str], list[RunningAds]] = {}
+    by_list: dict[tuple[int, str], list[RunningAdsRow]] = {}
     for domain in domains:
-        link = Link(isolate(titles[domain]), f"/domains/{domain.name}")
+        link = NoticeLink(isolate_bidi(titles[domain]), f"/domains/{domain.name}")
         activity, headings = activities[domain.name], lists[domain][:_MAX_LISTS_PER_DOMAIN]
         comparison = _compare_last_30_days(activity, today)
         change = _describe_change(activity, comparison, today)
@@ -66,7 +66,9 @@ def with_running_ads(
             also = plural(omitted_lists, "also in {} more list", "also in {} more lists")
             change = "; ".join(filter(None, (change, also)))
         for list_id, heading in headings:
-            row = RunningAds(link, activity.running_ads, change, heading, comparison.is_lower_bound)
+            row = RunningAdsRow(
+                link, activity.running_ads, change, heading, comparison.is_lower_bound
+            )
             by_list.setdefault((list_id, heading), []).append(row)
     table = tuple(row for rows in by_list.values() for row in rows)
     lower_bound_note = LATE_ADS_NOTE if any(row.is_lower_bound for row in table) else ""
@@ -117,19 +119,22 @@ def _read_headings(
     lists = read_every_list_of(connection, user_id, list(map(str, domains))) if user_id else {}
     unlisted = [(0, _("Not in a list") if lists or (user_id and names_list) else "")]
     return {
-        domain: [(list_id, isolate(plain(name))) for list_id, name in lists.get(domain.name, ())]
+        domain: [
+            (list_id, isolate_bidi(sanitise_text(name)))
+            for list_id, name in lists.get(domain.name, ())
+        ]
         or unlisted
         for domain in domains
     }
 
 
 def _compare_last_30_days(activity: Activity, today: date) -> Comparison:
-    return compare(activity, today - ACTIVE + timedelta(days=1), today)
+    return compare(activity, today - ACTIVE_PERIOD + timedelta(days=1), today)
 
 
 def _describe_change(activity: Activity, comparison: Comparison, today: date) -> str:
     """Return the text after a count: its date if it is old, the earlier average, and a remark."""
-    count_date = date_count(activity, comparison.first, today, today).strip(", ")
+    count_date = count_date_suffix(activity, comparison.first, today, today).strip(", ")
     baseline = ", ".join(filter(None, (count_date, describe_before(comparison))))
     remark = str(remark_on(activity, comparison, today)) or describe_formats(activity, comparison)
     return "; ".join(filter(None, (baseline, remark)))

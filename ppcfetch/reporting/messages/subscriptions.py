@@ -15,23 +15,23 @@ from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.infrastructure.database.engine import translated
-from ppcfetch.infrastructure.database.places import count_alone
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.places import lock_user_limits
 from ppcfetch.queue.after_commit import publish_committed
 from ppcfetch.queue.ports import Publisher
 from ppcfetch.queue.postgres.admission import admit_committed
-from ppcfetch.reporting.messages.due import put_message
-from ppcfetch.reporting.messages.due_facts import read_news
+from ppcfetch.reporting.messages.due import queue_notification
+from ppcfetch.reporting.messages.due_facts import read_due_facts
 from ppcfetch.reporting.messages.rhythm import Rhythm, is_time_zone, next_time
-from ppcfetch.reporting.messages.scope import DOMAINS, covers_brand
+from ppcfetch.reporting.messages.scope import COVERED_DOMAINS, covers_brand
 from ppcfetch.reporting.messages.webhook import Network, Webhook, is_webhook, new_secret
-from ppcfetch.tracking.scope import WANTED, visible_to
+from ppcfetch.tracking.scope import WANTED_DOMAINS_SQL, visible_lists_sql
 from ppcfetch.words import _, number
 
 MAX_SUBSCRIPTIONS = 20
 """The limit per user."""
 TOKEN_BYTES = 24
-DAYS = (
+WEEKDAY_NAMES = (
     _("Monday"),
     _("Tuesday"),
     _("Wednesday"),
@@ -50,7 +50,7 @@ class Channel(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Choice:
+class SubscriptionOptions:
     """The settings of a subscription that its user can edit."""
 
     list_id: int | None = None
@@ -69,7 +69,7 @@ class Subscription:
 
     id: int
     user_id: int
-    choice: Choice
+    choice: SubscriptionOptions
     channel: Channel
     address: str = field(repr=False)
     secret: str | None = field(repr=False)
@@ -103,7 +103,7 @@ SELECT subscriptions.id, subscriptions.user_id, subscriptions.list_id, channel, 
     coalesce(trying.error, problem) AS problem, chosen.name AS list_name,
     trying.id IS NOT NULL AS is_active, rhythm = 'at once' AND next_at IS NOT NULL AS is_listening
 FROM subscriptions JOIN users ON users.id = subscriptions.user_id
-LEFT JOIN LATERAL ({visible_to("users.id")}) chosen ON chosen.id = subscriptions.list_id
+LEFT JOIN LATERAL ({visible_lists_sql("users.id")}) chosen ON chosen.id = subscriptions.list_id
 LEFT JOIN LATERAL (
     SELECT id, error FROM jobs WHERE kind = 'message' AND subject = 'message ' || subscriptions.id
         AND state IN ('queued', 'running') AND kind <> 'walk'
@@ -118,17 +118,17 @@ _SELECT_BY_USER = text(
 )
 
 _SELECT_LISTS = text(f"""
-SELECT id, name FROM ({visible_to(":user")}) seen
+SELECT id, name FROM ({visible_lists_sql(":user")}) seen
 ORDER BY user_id = :user DESC, lower(name), id LIMIT 500
 """)  # noqa: S608 -- our own text
-_SELECT_IS_VISIBLE = text(f"SELECT true FROM ({visible_to(':user')}) seen WHERE id = :list")  # noqa: S608 -- our own text
+_SELECT_IS_VISIBLE = text(f"SELECT true FROM ({visible_lists_sql(':user')}) seen WHERE id = :list")  # noqa: S608 -- our own text
 _SELECT_ZONE = text("SELECT time_zone, clock_timestamp() AS now FROM users WHERE id = :user")
 
 _SELECT_UNSCHEDULED = text(f"""
 SELECT id FROM subscriptions WHERE user_id = :user AND EXISTS (
-    SELECT FROM ({DOMAINS}) AS wanted
+    SELECT FROM ({COVERED_DOMAINS}) AS wanted
     WHERE NOT EXISTS (
-        SELECT FROM ({WANTED}) scheduled
+        SELECT FROM ({WANTED_DOMAINS_SQL}) scheduled
         WHERE scheduled.domain = wanted.domain AND (:watched OR every IS NOT NULL)
     )
 )
@@ -200,7 +200,7 @@ class Subscriptions:
 
     def of(self, user: int) -> Sequence[Subscription]:
         """Return the user's subscriptions, oldest first."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             return _from_rows(connection, connection.execute(_SELECT_BY_USER, {"user": user}).all())
 
     def unscheduled(self, user: int, *, watched: bool) -> Collection[int]:
@@ -208,28 +208,28 @@ class Subscriptions:
 
         `watched` says whether this site checks watched domains automatically.
         """
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             return set(connection.scalars(_SELECT_UNSCHEDULED, {"user": user, "watched": watched}))
 
     def cover_brand(self, user: int, domain: DomainName) -> bool:
         """Return whether an unpaused subscription covers the user's brand alert for a domain."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             return bool(
                 connection.scalar(_SELECT_COVERS_BRAND, {"user": user, "domain": domain.name})
             )
 
     def lists_of(self, user: int) -> Sequence[tuple[int, str]]:
         """Return the (ID, name) of the lists that the user can subscribe to."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             return [(row.id, row.name) for row in connection.execute(_SELECT_LISTS, {"user": user})]
 
     def time_zone_of(self, user: int) -> str:
         """Return the name of the user's time zone."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             zone: str = connection.execute(_SELECT_ZONE, {"user": user}).one().time_zone
         return zone
 
-    def add(self, user: int, choice: Choice, webhook: str | None = None) -> str | None:
+    def add(self, user: int, choice: SubscriptionOptions, webhook: str | None = None) -> str | None:
         """Subscribe by e-mail or to a `webhook` URL. Return the webhook's signing secret, if any.
 
         Raises: NotAllowedNow with the reason.
@@ -245,8 +245,8 @@ class Subscriptions:
                 )
             )
         secret = None if webhook is None else new_secret()
-        with translated(), self._engine.begin() as connection:
-            count_alone(connection, user)
+        with translate_db_errors(), self._engine.begin() as connection:
+            lock_user_limits(connection, user)
             parameters = {
                 **self._parameters(connection, user, choice),
                 "channel": Channel.MAIL if webhook is None else Channel.WEBHOOK,
@@ -260,9 +260,9 @@ class Subscriptions:
                 raise NotAllowedNow(sentence.format(number(MAX_SUBSCRIPTIONS)))
         return secret
 
-    def change(self, user: int, subscription_id: int, choice: Choice) -> None:
+    def change(self, user: int, subscription_id: int, choice: SubscriptionOptions) -> None:
         """Change what is sent, and when. Raises: NotAllowedNow with the reason."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             parameters = {**self._parameters(connection, user, choice), "id": subscription_id}
             _require_found(connection.scalar(_UPDATE_OPTIONS, parameters))
 
@@ -273,27 +273,27 @@ class Subscriptions:
     def resume(self, user: int, subscription_id: int) -> None:
         """Resume a paused subscription at its next regular time."""
         subscription = self._require_owned(user, subscription_id)
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             next_at = self._parameters(connection, user, subscription.choice)["next"]
         self._set_next(user, subscription_id, next_at)
 
     def delete(self, user: int, subscription_id: int) -> None:
         """Delete a subscription."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             _require_found(connection.scalar(_DELETE, {"id": subscription_id, "user": user}))
 
     def test(self, user: int, subscription_id: int) -> None:
         """Queue a test notification with the last week's news."""
         self._require_owned(user, subscription_id)
-        with translated(), self._engine.begin() as connection:
-            job = put_message(connection, subscription_id, user, is_test=True)
+        with translate_db_errors(), self._engine.begin() as connection:
+            job = queue_notification(connection, subscription_id, user, is_test=True)
         publish_committed(self._publisher, admit_committed(self._engine, self._window, [job]))
 
     def set_time_zone(self, user: int, zone: str) -> None:
         """Set the user's time zone and reschedule their notifications. Raises: NotAllowedNow."""
         if not is_time_zone(zone):
             raise NotAllowedNow(_("That is not a time zone such as Europe/Berlin."))
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(_SET_ZONE, {"user": user, "zone": zone})
             for row in connection.execute(_SELECT_BY_USER, {"user": user}).all():
                 next_at = _next_time(connection, user, _from_row(row).choice)
@@ -301,7 +301,7 @@ class Subscriptions:
 
     def is_stopped(self, token: str) -> bool:
         """Return whether an unsubscribe token's subscription is paused. Raises: NotFound."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             is_stopped: bool | None = connection.scalar(
                 _SELECT_IS_STOPPED, _token_parameters(token)
             )
@@ -310,7 +310,7 @@ class Subscriptions:
 
     def stop(self, token: str) -> None:
         """Pause the subscription that has this unsubscribe token. Raises: NotFound."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             _require_found(connection.scalar(_STOP_BY_TOKEN, _token_parameters(token)))
 
     def _require_owned(self, user: int, subscription_id: int) -> Subscription:
@@ -321,10 +321,12 @@ class Subscriptions:
 
     def _set_next(self, user: int, subscription_id: int, next_at: datetime | None) -> None:
         parameters = {"id": subscription_id, "user": user, "next": next_at}
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             _require_found(connection.scalar(_SET_NEXT, parameters))
 
-    def _parameters(self, connection: Connection, user: int, choice: Choice) -> dict[str, Any]:
+    def _parameters(
+        self, connection: Connection, user: int, choice: SubscriptionOptions
+    ) -> dict[str, Any]:
         """Return SQL parameters for `choice`. Raises: NotAllowedNow if its list is not visible."""
         list_key = {"user": user, "list": choice.list_id}
         if choice.list_id is not None and not connection.scalar(_SELECT_IS_VISIBLE, list_key):
@@ -340,7 +342,7 @@ class Subscriptions:
         }
 
 
-def _next_time(connection: Connection, user: int, choice: Choice) -> datetime:
+def _next_time(connection: Connection, user: int, choice: SubscriptionOptions) -> datetime:
     zone, now = connection.execute(_SELECT_ZONE, {"user": user}).one()
     return next_time(choice.rhythm, now, weekday=choice.weekday, hour=choice.hour, time_zone=zone)
 
@@ -349,13 +351,13 @@ def _token_parameters(token: str) -> dict[str, str | None]:
     return {"token": None if "\0" in token else token}  # PostgreSQL refuses NUL
 
 
-def describe_rhythm(choice: Choice) -> str:
+def describe_rhythm(choice: SubscriptionOptions) -> str:
     """Describe when notifications are sent, such as "every Monday at 8:00"."""
     if choice.rhythm is Rhythm.AT_ONCE:
         return _("soon after a check has found something new")
     if choice.rhythm is Rhythm.DAILY:
         return _("every day at {}:00").format(choice.hour)
-    return _("every {} at {}:00").format(DAYS[choice.weekday - 1], choice.hour)
+    return _("every {} at {}:00").format(WEEKDAY_NAMES[choice.weekday - 1], choice.hour)
 
 
 def _require_found(result: object) -> None:
@@ -364,7 +366,7 @@ def _require_found(result: object) -> None:
 
 
 def _from_rows(connection: Connection, rows: Sequence[Row[Any]]) -> Sequence[Subscription]:
-    facts = read_news(connection, [row.id for row in rows if row.is_listening])
+    facts = read_due_facts(connection, [row.id for row in rows if row.is_listening])
     return [_from_row(row, is_pending=row.id in facts and facts[row.id].is_owed) for row in rows]
 
 
@@ -372,7 +374,9 @@ def _from_row(row: Row[Any], *, is_pending: bool = False) -> Subscription:
     return Subscription(
         id=row.id,
         user_id=row.user_id,
-        choice=Choice(row.list_id, Rhythm(row.rhythm), row.weekday, row.hour, row.even_if_nothing),
+        choice=SubscriptionOptions(
+            row.list_id, Rhythm(row.rhythm), row.weekday, row.hour, row.even_if_nothing
+        ),
         channel=Channel(row.channel),
         address=row.address,
         secret=row.secret,

@@ -13,10 +13,10 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.messages.notice import MAX_NAMES, isolate
+from ppcfetch.reporting.messages.notice import MAX_NAMES, isolate_bidi
 from ppcfetch.reporting.messages.scope import covers_brand
 from ppcfetch.tracking.lateness.late_reasons import explain_late
-from ppcfetch.tracking.lateness.lateness import Concern, WatchNotice
+from ppcfetch.tracking.lateness.lateness import WatchConcern, WatchNotice
 from ppcfetch.tracking.shares.consent import FirstCheck, describe_searches, read_first_checks
 from ppcfetch.tracking.shares.watch_cost import describe_growth
 from ppcfetch.words import _, number, plural
@@ -59,7 +59,7 @@ def read_watch_notes(connection: Connection, subscription_id: int, user_id: int)
     notices = [
         WatchNotice(
             DomainName(row.domain),
-            Concern(row.kind),
+            WatchConcern(row.kind),
             row.payer,
             row.since,
             row.reason,
@@ -67,25 +67,25 @@ def read_watch_notes(connection: Connection, subscription_id: int, user_id: int)
         )
         for row in rows
     ]
-    late = {notice.domain: notice for notice in notices if notice.kind is Concern.SLOWED}
-    late |= {notice.domain: notice for notice in notices if notice.kind is Concern.STOPPED}
-    resumed = [notice for notice in notices if notice.kind is Concern.RESUMED]
+    late = {notice.domain: notice for notice in notices if notice.kind is WatchConcern.SLOWED}
+    late |= {notice.domain: notice for notice in notices if notice.kind is WatchConcern.STOPPED}
+    resumed = [notice for notice in notices if notice.kind is WatchConcern.RESUMED]
     is_covered = partial(_is_covered, connection, subscription_id)
     lags = explain_late(connection, user_id, [*late.values(), *resumed], is_covered)
     sentences = [
-        f"{lag.opening} {', '.join(map(isolate, lag.titles.values()))}{lag.more}. {lag.reason}"
+        f"{lag.opening} {', '.join(map(isolate_bidi, lag.titles.values()))}{lag.more}. {lag.reason}"
         for lag in lags
     ]
     cost_note = describe_growth(
-        connection, [notice.domain for notice in notices if notice.kind is Concern.COST]
+        connection, [notice.domain for notice in notices if notice.kind is WatchConcern.COST]
     )
-    postponed = [notice.domain for notice in notices if notice.kind is Concern.POSTPONED]
+    postponed = [notice.domain for notice in notices if notice.kind is WatchConcern.POSTPONED]
     # Keep only first checks: release 0.12.0 also recorded postponed monthly checks.
     postponed = [check.domain for check in read_first_checks(connection, postponed)]
     # Each later assignment overrides the subject with a more important topic.
     subject = _("Watching has become dearer") if cost_note else _("A full check is postponed")
     need_consent = read_first_checks(
-        connection, [notice.domain for notice in notices if notice.kind is Concern.ASKING]
+        connection, [notice.domain for notice in notices if notice.kind is WatchConcern.ASKING]
     )
     subject = _("Checks have resumed") if resumed else subject
     subject = _("A large domain needs your agreement") if need_consent else subject
@@ -96,7 +96,7 @@ def read_watch_notes(connection: Connection, subscription_id: int, user_id: int)
         )
     elif slowed:
         subject = plural(slowed, "{} watch has a new interval", "{} watches have a new interval")
-    failed = [notice for notice in notices if notice.kind is Concern.ASKING and notice.reason]
+    failed = [notice for notice in notices if notice.kind is WatchConcern.ASKING and notice.reason]
     sentences += [
         f"{_join_titles(connection, [notice.domain])}: {notice.reason}"
         for notice in failed[:MAX_NAMES]
@@ -146,7 +146,7 @@ def _describe_postponed(connection: Connection, domains: Sequence[DomainName]) -
 
 
 def _join_titles(connection: Connection, domains: Sequence[DomainName]) -> str:
-    names = ", ".join(map(isolate, read_titles(connection, domains[:MAX_NAMES]).values()))
+    names = ", ".join(map(isolate_bidi, read_titles(connection, domains[:MAX_NAMES]).values()))
     if more := len(domains[MAX_NAMES:]):
         names += _(" and {} more").format(number(more))
     return names

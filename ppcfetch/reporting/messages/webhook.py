@@ -23,7 +23,7 @@ from ppcfetch.archive.wire.refusal import retry_after
 from ppcfetch.errors import MessageNotSent, MessageRefused
 from ppcfetch.infrastructure import http
 from ppcfetch.reporting.messages.chat import Service, service_of
-from ppcfetch.words import plain
+from ppcfetch.words import sanitise_text
 
 DEADLINE = timedelta(seconds=15)
 """The total time allowed for DNS resolution, connecting, sending and reading the response."""
@@ -107,7 +107,7 @@ def is_webhook(url: str) -> bool:
     )
 
 
-def masked(url: str) -> str:
+def mask_webhook_url(url: str) -> str:
     """Return the URL for display, with `***` for its login, long path segments and query values."""
     parts = urlsplit(url)
     _, at, host = parts.netloc.rpartition("@")
@@ -171,7 +171,7 @@ def send_json(
     if service_of(url) is Service.DISCORD and "wait=" not in parts.query:
         # Otherwise Discord reports success for a message that it has not saved.
         parts = parts._replace(query=f"{parts.query}&wait=true".lstrip("&"))
-    request = http.Request(
+    request = http.HttpRequest(
         parts._replace(fragment="").geturl(),
         {"content-type": "application/json", **(headers or {})},
         body,
@@ -235,4 +235,4 @@ def _redact(reason: str, url: str) -> str:
     }
     for piece in sorted(sensitive | {*map(unquote, sensitive)}, key=len, reverse=True):
         reason = reason.replace(piece, "…")
-    return plain(" ".join(reason.split()), MAX_REASON_LENGTH)
+    return sanitise_text(" ".join(reason.split()), MAX_REASON_LENGTH)

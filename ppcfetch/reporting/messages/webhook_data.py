@@ -12,24 +12,24 @@ from typing import Any
 
 from sqlalchemy import Connection
 
-from ppcfetch.catalogue.payers import Payer
+from ppcfetch.catalogue.payers import PayingAdvertiser
 from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.days import RECORDS_BEGIN
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import NEWS, MoveKind
-from ppcfetch.reporting.messages.layout import standing_event
+from ppcfetch.reporting.messages.layout import introduction_event
 from ppcfetch.reporting.messages.notice import MAX_NAMES
 from ppcfetch.tracking.brands.news import BrandNews
-from ppcfetch.tracking.events.kinds import SHOWN, Kind
-from ppcfetch.tracking.lists.strangers import read_chosen_payers
+from ppcfetch.tracking.events.kinds import MAX_AD_IDS, Kind
+from ppcfetch.tracking.lists.strangers import read_advertisers_by_key
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.selection import with_details
-from ppcfetch.tracking.news.rows.act_rows import is_of_others
-from ppcfetch.tracking.news.rows.ranking import group, is_warning, rank
+from ppcfetch.tracking.news.rows.act_rows import is_third_party_act
+from ppcfetch.tracking.news.rows.ranking import group_events, is_warning, rank
 from ppcfetch.tracking.news.words.act_words import act_data
 from ppcfetch.tracking.news.words.descriptions import describe, quote
 from ppcfetch.tracking.watches.news import DomainStatus
-from ppcfetch.words import plain
+from ppcfetch.words import sanitise_text
 
 _WORDINGS_FIELD = "new_wordings"
 _CUSTOM_FIELDS = frozenset(
@@ -45,7 +45,7 @@ def read_domains_data(
     events: Iterable[Event],
     viewer: int,
     *,
-    standing: Mapping[DomainName, Sequence[Payer]],
+    standing: Mapping[DomainName, Sequence[PayingAdvertiser]],
 ) -> tuple[Mapping[str, Any], ...]:
     """Return a JSON object for each domain in `statuses`, built from its unmerged events.
 
@@ -61,13 +61,13 @@ def read_domains_data(
     }
     advertisers = {
         (domain, advertiser.advertiser_id): advertiser
-        for domain, advertiser in read_chosen_payers(
+        for domain, advertiser in read_advertisers_by_key(
             connection, list(advertiser_keys), viewer, with_quiet=True
         )
     }
     wordings, by_domain = (
         _read_wordings(connection, ranked),
-        group(ranked, lambda event: event.domain),
+        group_events(ranked, lambda event: event.domain),
     )
     event_fields = _read_event_fields(connection, ranked, domains)
     return tuple(
@@ -88,10 +88,10 @@ def read_domains_data(
 def _domain_data(
     status: DomainStatus,
     events: Sequence[Event],
-    accounts: Mapping[tuple[DomainName, str], Payer],
+    accounts: Mapping[tuple[DomainName, str], PayingAdvertiser],
     wordings: Sequence[Mapping[str, Any]],
     *,
-    standing: Sequence[Payer],
+    standing: Sequence[PayingAdvertiser],
 ) -> Mapping[str, Any]:
     def of_kind(kind: Kind) -> Sequence[Event]:
         return [event for event in events if event.kind is kind]
@@ -104,7 +104,7 @@ def _domain_data(
     other_new_ads = (
         event for event in of_kind(Kind.NEW_ADS) if event.advertiser_id not in arrivals
     )
-    introduced = (standing_event(status.domain, account, RECORDS_BEGIN) for account in standing)
+    introduced = (introduction_event(status.domain, account, RECORDS_BEGIN) for account in standing)
     return {
         "domain": status.domain.name,
         "advertiser_id": status.domain.advertiser_id,
@@ -132,7 +132,7 @@ def _read_event_fields(
 ) -> Mapping[DomainName, Mapping[str, Any]]:
     """Return each domain's generic event arrays, with their `more_*` counts."""
     fields = sorted({row.webhook_field for row in NEWS.values()} - _CUSTOM_FIELDS - {""})
-    grouped = group(events, lambda event: (event.domain, event.row.webhook_field))
+    grouped = group_events(events, lambda event: (event.domain, event.row.webhook_field))
     by_field = {
         (domain, field): grouped.get((domain, field), []) for domain in domains for field in fields
     }
@@ -149,7 +149,7 @@ def _read_event_fields(
 def _event_data(event: Event) -> Mapping[str, Any]:
     return {
         **(act_data(event, event.act) if event.act else {}),
-        **({"paid_by": event.advertiser_id} if is_of_others(event) else {}),
+        **({"paid_by": event.advertiser_id} if is_third_party_act(event) else {}),
         "day": event.day.isoformat(),
         "ads": event.ads,
         "text": event.phrase or quote(next(iter(event.shown), None)) or None,
@@ -163,9 +163,13 @@ def _read_wordings(
 ) -> Mapping[str, Sequence[Mapping[str, Any]]]:
     """Return the new and changed wordings of each domain, with what they have replaced."""
     detailed = with_details(
-        connection, [event for event in events if event.row.webhook_field == _WORDINGS_FIELD], SHOWN
+        connection,
+        [event for event in events if event.row.webhook_field == _WORDINGS_FIELD],
+        MAX_AD_IDS,
     )
-    by_domain = group((event for event in detailed if event.shown), lambda event: event.domain.name)
+    by_domain = group_events(
+        (event for event in detailed if event.shown), lambda event: event.domain.name
+    )
     return {
         name: [
             {
@@ -207,12 +211,12 @@ def finding_data(news: BrandNews) -> Mapping[str, Any]:
     }
 
 
-def advertisers_data(found: Sequence[Payer]) -> list[dict[str, Any]]:
+def advertisers_data(found: Sequence[PayingAdvertiser]) -> list[dict[str, Any]]:
     """Return a JSON object per advertiser. `account` is its relation to the domain's owner."""
     return [
         {
             "id": advertiser.advertiser_id,
-            "name": plain(advertiser.name) or None,
+            "name": sanitise_text(advertiser.name) or None,
             "account": advertiser.verdict or "unknown",
             "active_ads": advertiser.figures.active,
         }

@@ -13,7 +13,14 @@ from typing import Any
 
 from ppcfetch.infrastructure.mail import render
 from ppcfetch.reporting.messages import chat
-from ppcfetch.reporting.messages.notice import Link, Notice, Row, RunningAds, Section, SharedRow
+from ppcfetch.reporting.messages.notice import (
+    Notice,
+    NoticeLink,
+    NoticeRow,
+    NoticeSection,
+    RunningAdsRow,
+    SharedRow,
+)
 from ppcfetch.words import _, number
 
 WIDTH = 72
@@ -21,7 +28,7 @@ _WRAP_OPTIONS: dict[str, Any] = {"break_long_words": False, "break_on_hyphens": 
 
 
 @dataclass(frozen=True, slots=True)
-class Places:
+class NoticeUrls:
     """The URLs that a notification links to."""
 
     site: str
@@ -37,7 +44,7 @@ class Places:
         return f"{self.site}/messages"
 
 
-def write_text(notice: Notice, places: Places) -> str:
+def write_text(notice: Notice, places: NoticeUrls) -> str:
     """Return the plain-text body of the e-mail."""
     parts = [_wrap(_lead_sentence(notice)) + _quote_block(notice.evidence)]
     if notice.ad:
@@ -55,7 +62,7 @@ def write_text(notice: Notice, places: Places) -> str:
     return "\n\n".join(filter(None, parts)) + "\n"
 
 
-def write_html(notice: Notice, places: Places) -> str:
+def write_html(notice: Notice, places: NoticeUrls) -> str:
     """Return the HTML body of the e-mail."""
     return render(
         "notice.html",
@@ -74,7 +81,7 @@ def write_html(notice: Notice, places: Places) -> str:
 
 
 def write_json(
-    notice: Notice, places: Places, host: str, service: chat.Service | None = None
+    notice: Notice, places: NoticeUrls, host: str, service: chat.Service | None = None
 ) -> bytes:
     """Return a webhook's body: a chat service's own format, or else text plus structured data.
 
@@ -86,7 +93,7 @@ def write_json(
     message = chat.ChatMessage(
         _lead_sentence(notice), (), notice.notes, links, more_url, _body_lines(notice)
     )
-    text = [*map(chat.inert, message.paragraphs), *(f"{label}: {url}" for label, url in links)]
+    text = [*map(chat.neutralise, message.paragraphs), *(f"{label}: {url}" for label, url in links)]
     data: dict[str, object] = {
         "text": "\n".join(text),
         "links": [{"text": label, "url": url} for label, url in links],
@@ -122,7 +129,7 @@ def _running_ads_as_text(notice: Notice) -> str:
     title = _("Running ads, and their average 30 to 59 days ago")
     count_width = max(len(row.figure) for row in notice.running)
 
-    def format_row(row: RunningAds) -> str:
+    def format_row(row: RunningAdsRow) -> str:
         return fill(
             f"{row.domain.words}: {row.change}" if row.change else row.domain.words,
             WIDTH,
@@ -144,17 +151,17 @@ def _quote_block(evidence: str) -> str:
     return "\n" + indent(_wrap(evidence, WIDTH - 4), "  | ") if evidence else ""
 
 
-def _closing_links(notice: Notice) -> Sequence[Link]:
+def _closing_links(notice: Notice) -> Sequence[NoticeLink]:
     """Return the link to the inbox, if any. Its label counts the omitted updates."""
-    return [Link(notice.more or _("Open your inbox"), notice.path)] if notice.path else []
+    return [NoticeLink(notice.more or _("Open your inbox"), notice.path)] if notice.path else []
 
 
-def _links_as_text(links: Sequence[Link], places: Places) -> str:
+def _links_as_text(links: Sequence[NoticeLink], places: NoticeUrls) -> str:
     lines = (f"{link.words}:\n{places.site}{link.path}" for link in links)
     return "\n".join(lines).replace("?:\n", "?\n")
 
 
-def _sections(notice: Notice) -> Sequence[Section]:
+def _sections(notice: Notice) -> Sequence[NoticeSection]:
     """Return the notice's sections, converting any ungrouped `rows` into a first section."""
     if not notice.rows:
         return notice.sections
@@ -163,10 +170,10 @@ def _sections(notice: Notice) -> Sequence[Section]:
         for row in notice.rows
         for entry in row.news
     )
-    return [Section(notice.heading, tuple(news)), *notice.sections]
+    return [NoticeSection(notice.heading, tuple(news)), *notice.sections]
 
 
-def _without_lead(section: Section) -> Section:
+def _without_lead(section: NoticeSection) -> NoticeSection:
     """Remove the top entry (rank 0) if the lead and its links already cover it."""
     return replace(
         section, news=tuple(entry for entry in section.news if entry.rank or not entry.is_lead)
@@ -194,7 +201,7 @@ def _body_lines(notice: Notice) -> Sequence[chat.RankedLine]:
     return lines
 
 
-def _row_as_text(row: Row) -> str:
+def _row_as_text(row: NoticeRow) -> str:
     return f"{row.domain.words}: {'; '.join(map(str, row.news))}"
 
 

@@ -11,18 +11,18 @@ from datetime import date
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.catalogue.figures import SUMS
-from ppcfetch.catalogue.titles import read_twins
+from ppcfetch.catalogue.figures import RECENT_COUNTS_SQL
+from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.days import archive_day_sql, start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.report import Brief
-from ppcfetch.tracking.brands.findings import FINDINGS, SUSPECT, Review, name_in
+from ppcfetch.tracking.brands.findings import FINDINGS, UNCLEARED_SQL, Review, finding_name
 from ppcfetch.tracking.events.kinds import Kind
-from ppcfetch.tracking.scope import alerts_of
+from ppcfetch.tracking.scope import user_alerts_sql
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_accounts
 from ppcfetch.verdicts.store import MARKED_OTHER
-from ppcfetch.words import plain
+from ppcfetch.words import sanitise_text
 
 # One row per alert and suspect, with the suspect's matching ads in the period. `said` is an example
 # [brand word, quotation]; `named` is the brand word in the suspect's name.
@@ -44,7 +44,8 @@ CROSS JOIN LATERAL (
     WHERE alert_id = brand.id AND advertiser_id = finding.target
         AND last_shown >= :start AND (first_shown >= :after) IS NOT true
 ) used
-WHERE brand.domain = :client AND brand.id IN ({alerts_of(":user")}) AND review IN {SUSPECT}
+WHERE brand.domain = :client AND brand.id IN ({user_alerts_sql(":user")})
+    AND review IN {UNCLEARED_SQL}
     AND (used.ads > 0 OR named IS NOT NULL AND finding.found_at < :after)
 ORDER BY used.ads, review = 'other'
 """)
@@ -70,7 +71,7 @@ SELECT advertiser_id AS target, name, {archive_day_sql("first_shown")} AS since,
     ) AS headline
 FROM domain_advertisers paying LEFT JOIN advertisers USING (advertiser_id)
 CROSS JOIN LATERAL (
-    SELECT {SUMS} FROM ad_days
+    SELECT {RECENT_COUNTS_SQL} FROM ad_days
     WHERE domain = :client AND advertiser_id = paying.advertiser_id AND day > :quiet
 ) counted
 WHERE domain = :client AND advertiser_id = ANY(CAST(:advertisers AS text[])) AND counted.active > 0
@@ -134,7 +135,7 @@ def read_brand_uses(
     for row in connection.execute(
         _SELECT_CLIENT_ADVERTISERS, parameters | {"advertisers": third_parties}
     ):
-        use = uses.get(row.target) or BrandUse(row.target, name_in(row), is_other=False)
+        use = uses.get(row.target) or BrandUse(row.target, finding_name(row), is_other=False)
         uses[row.target] = replace(
             use,
             is_other=use.is_other or verdicts[row.target] is Verdict.OTHER,
@@ -142,9 +143,9 @@ def read_brand_uses(
             new=row.new,
             since=row.since,
             to_client=True,
-            quote=use.quote or plain(row.headline),
+            quote=use.quote or sanitise_text(row.headline),
         )
-    unique_names = read_twins(connection, set(uses))
+    unique_names = read_disambiguated_names(connection, set(uses))
     named_uses = [
         replace(use, name=unique_names.get(use.target, use.name)) for use in uses.values()
     ]
@@ -157,12 +158,12 @@ def _read_findings(connection: Connection, parameters: Mapping[str, object]) -> 
         word, quote = row.said or (row.named, "")
         yield BrandUse(
             target=row.target,
-            name=name_in(row),
+            name=finding_name(row),
             is_other=row.review == Review.OTHER,
             ads=row.ads,
             new=row.new,
             since=row.since,
             to_client=bool(row.to_client),
-            quote=plain(quote),
+            quote=sanitise_text(quote),
             word=word,
         )

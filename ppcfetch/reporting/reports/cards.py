@@ -15,13 +15,13 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.catalogue.read_ads import format_codes
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.catalogue.wordings import fold_ads, headline_key
-from ppcfetch.days import LAG, start_of
+from ppcfetch.catalogue.wordings import group_into_cards, headline_key
+from ppcfetch.days import ARCHIVE_LAG, start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.rows import as_named_tuples
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.tracking.news.reading.selection import read_ads_by_key
-from ppcfetch.tracking.news.reading.shown_payers import read_payers_of_period
+from ppcfetch.tracking.news.reading.shown_payers import read_period_advertisers
 
 _MAX_CARDS = 3
 """A domain gets up to this many cards. A report adds its longest-running ad."""
@@ -113,7 +113,7 @@ class Candidates:
 def read_candidates(
     connection: Connection,
     domains: Sequence[DomainName],
-    period: Period,
+    period: ReportPeriod,
     viewer: int | None,
     *,
     clients: Collection[DomainName] | None,
@@ -141,7 +141,7 @@ def read_candidates(
         {(row[0], row[1]) for row in (*by_start, *by_duration)},
         (period.first, period.last),
     )
-    advertisers = read_payers_of_period(connection, accounts, days, viewer, clients=clients)
+    advertisers = read_period_advertisers(connection, accounts, days, viewer, clients=clients)
     by_duration = [row for row in by_duration if (row[0], row[1]) in advertisers]
     longest_ids = {row[0]: row.creative_id if row.is_early else "" for row in reversed(by_duration)}
     by_start = [row for row in by_start if (row[0], row[1]) in advertisers]
@@ -175,7 +175,7 @@ def choose_cards(
 
     Newest ads that ended before `day` may show an old price, so are used only if none still runs.
     """
-    since = start_of(day - LAG)
+    since = start_of(day - ARCHIVE_LAG)
     running = [stored for stored in newest if (stored.ad.last_shown or since) >= since]
     latest = _distinct(running or newest)
     # Featured ads come first, but leave one slot for the newest ad.
@@ -189,12 +189,14 @@ def choose_cards(
         return cards
     # The longest-running ad replaces any card that duplicates it, except a featured ad.
     duplicates = [
-        card for card in cards if has_face(card) and len(_distinct([card, lasting[0]])) == 1
+        card
+        for card in cards
+        if has_visible_content(card) and len(_distinct([card, lasting[0]])) == 1
     ]
     return [*(card for card in cards if card in featured or card not in duplicates), lasting[0]]
 
 
-def has_face(stored: StoredAd) -> bool:
+def has_visible_content(stored: StoredAd) -> bool:
     """Return whether an ad has a picture or words to show."""
     words = stored.content.words
     return bool(stored.content.picture or words.headline or words.description)
@@ -207,7 +209,7 @@ def _distinct(ads: Sequence[StoredAd]) -> Sequence[StoredAd]:
     """
     ranked: dict[object, tuple[bool, bool, StoredAd]] = {}
     openings = set()
-    for stored in (group.ads[0] for group in fold_ads(ads)):
+    for stored in (group.ads[0] for group in group_into_cards(ads)):
         headline = stored.content.words.headline or stored.ad.creative_id
         opening = re.split(" [-–|] ", headline)[0]
         ranked.setdefault(headline_key(headline), ("{" in headline, opening in openings, stored))

@@ -21,22 +21,33 @@ from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import NEWS
 from ppcfetch.reporting.reports.offers import Offer
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.reporting.reports.tense import in_tense_of
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.ranked_news import BiggestEvents, read_ranked_news
 from ppcfetch.tracking.news.reading.takedowns import read_takedowns
 from ppcfetch.tracking.news.rows.move_rows import fold_wordings, without_doubted_parts
-from ppcfetch.tracking.news.rows.ranking import BIGGEST, group, is_feed, is_minor, rank
+from ppcfetch.tracking.news.rows.ranking import (
+    MAX_RIVAL_ROWS,
+    group_events,
+    is_minor,
+    is_price_feed,
+    rank,
+)
 from ppcfetch.tracking.news.rows.reach import reach_of
 from ppcfetch.tracking.news.words.clause import Clause, grounds_of
-from ppcfetch.tracking.news.words.line import Line
-from ppcfetch.tracking.news.words.move_words import describe_move, quote_move, size_of, tell_move
+from ppcfetch.tracking.news.words.line import EventText
+from ppcfetch.tracking.news.words.move_words import (
+    describe_move,
+    format_price_change,
+    move_sentence,
+    quote_move,
+)
 from ppcfetch.tracking.news.words.sentences import describe_row
-from ppcfetch.tracking.phrases.keys import key_of
+from ppcfetch.tracking.phrases.keys import ocr_key
 from ppcfetch.verdicts import Verdict
-from ppcfetch.words import LOCALE, _, isolate, number, plain
+from ppcfetch.words import LOCALE, _, isolate_bidi, number, sanitise_text
 
 _MAX_SHORT_ROWS = 2
 """A rival that is not shown in detail gets at most this many rows."""
@@ -88,7 +99,7 @@ _CHANGE_KINDS: Mapping[str, ChangeKind] = {
 
 
 @dataclass(frozen=True, slots=True)
-class Change:
+class RivalChange:
     """One row of a report: something that a rival did."""
 
     kind: ChangeKind
@@ -112,11 +123,11 @@ class Change:
     """The row's rank among the changes of all rivals; lower is more important."""
     former_keys: Collection[str] = ()
     """Keys that the row may have had before phrases were regrouped or rows were merged."""
-    line: Line = Line("")  # noqa: RUF009 - it is frozen
+    line: EventText = EventText("")  # noqa: RUF009 - it is frozen
     """The words that the client reads."""
     topics: Collection[int] = ()
     """The topics of all offers that the row reports."""
-    under: Sequence["Change"] = ()
+    under: Sequence["RivalChange"] = ()
     """Nested rows, ticked or not: a launch's first offers and ad messages, or a stop's endings."""
     reach: float = 0
     """The size of the change times the fraction of ads affected."""
@@ -129,16 +140,16 @@ class Change:
 
 
 @dataclass(frozen=True, slots=True)
-class Changes:
+class RivalChanges:
     """The report rows about one rival."""
 
     domain: DomainName
-    listed: Sequence[Change]
+    listed: Sequence[RivalChange]
     counts: Mapping[ChangeKind, int]
     """The number of major changes of each kind, listed or not."""
     more: int
     """How many changes are not in `listed`."""
-    further: Sequence[Change] = ()
+    further: Sequence[RivalChange] = ()
     """The first of the unlisted changes, for the expandable section."""
 
     @property
@@ -150,18 +161,18 @@ class Changes:
 def read_changes(  # noqa: PLR0913 - its released arguments stay
     connection: Connection,
     rivals: Sequence[DomainName],
-    period: Period,
+    period: ReportPeriod,
     author: int,
     *,
     names: Mapping[str, str] | None = None,
     in_detail: Collection[DomainName],
     with_acts: bool = True,
-    listed: int = BIGGEST,
+    listed: int = MAX_RIVAL_ROWS,
     with_feeds: bool = True,
     unticked: Collection[str] = (),
     with_payers: bool = True,
     is_over: bool = False,
-) -> Sequence[Changes]:
+) -> Sequence[RivalChanges]:
     """Return the changes of each rival that has any, the rival with the biggest news first.
 
     A rival `in_detail` gets `listed` main rows. An earlier takedown that still lasts is included,
@@ -187,7 +198,7 @@ def read_changes(  # noqa: PLR0913 - its released arguments stay
     for (name, kind), count in news.further.items():
         unloaded[name][_CHANGE_KINDS.get(kind, ChangeKind.OTHER)] += count
     ranked = _rank_major_rows(news.rows, with_feeds=with_feeds and with_acts)
-    events_by_rival = group(ranked, lambda row: row.domain)
+    events_by_rival = group_events(ranked, lambda row: row.domain)
     # Only the rows that are listed in detail get an ad beside them.
     detailed = [events for domain, events in events_by_rival.items() if domain in in_detail]
     short_rows = (
@@ -212,7 +223,7 @@ def read_changes(  # noqa: PLR0913 - its released arguments stay
     ranks = {row.id: index for index, row in enumerate(ranked)}
     rows = {
         domain: [replace(_build_row(row, period, unticked), place=ranks[row.id]) for row in events]
-        for domain, events in group(shown_rows, lambda row: row.domain).items()
+        for domain, events in group_events(shown_rows, lambda row: row.domain).items()
     }
     return [
         _build_rival_changes(events, rows[domain], unloaded[domain.name], listed)
@@ -220,10 +231,10 @@ def read_changes(  # noqa: PLR0913 - its released arguments stay
     ]
 
 
-def with_unticked_keys(changes: Changes, unticked: Collection[str]) -> Changes:
+def with_unticked_keys(changes: RivalChanges, unticked: Collection[str]) -> RivalChanges:
     """Give each row that was unticked under a former key that key again, so it stays unticked."""
 
-    def rekey(row: Change) -> Change:
+    def rekey(row: RivalChange) -> RivalChange:
         key = next((former for former in row.former_keys if former in unticked), row.key)
         return replace(row, key=key, under=tuple(map(rekey, row.under)))
 
@@ -231,22 +242,22 @@ def with_unticked_keys(changes: Changes, unticked: Collection[str]) -> Changes:
     return replace(changes, listed=listed, further=further)
 
 
-def without_unticked(changes: Changes, unticked: Collection[str]) -> Changes:
+def without_unticked(changes: RivalChanges, unticked: Collection[str]) -> RivalChanges:
     """Remove a rival's unticked rows, without moving up rows that the author has not seen."""
     changes = with_unticked_keys(changes, unticked)
     listed = [row for row in changes.listed if row.key not in unticked]
     further = [row for row in changes.further if row.key not in unticked]
     counts = Counter(changes.counts)
     if changes.key_of_further in unticked:
-        return Changes(changes.domain, listed, counts & Counter(row.kind for row in listed), 0)
+        return RivalChanges(changes.domain, listed, counts & Counter(row.kind for row in listed), 0)
     counts -= Counter(
         row.kind for row in (*changes.listed, *changes.further) if row.key in unticked
     )
     more = changes.more - len(changes.further) + len(further)
-    return Changes(changes.domain, listed, counts, more, further)
+    return RivalChanges(changes.domain, listed, counts, more, further)
 
 
-def keys_of_offers(every: Iterable[Changes], unticked: Collection[str]) -> set[str]:
+def keys_of_offers(every: Iterable[RivalChanges], unticked: Collection[str]) -> set[str]:
     """Return the offer-table keys of the offers that unticked rows report."""
     return {
         f"{rival.domain.name}/running{topic}"
@@ -258,7 +269,7 @@ def keys_of_offers(every: Iterable[Changes], unticked: Collection[str]) -> set[s
     }
 
 
-def unconfirmed_keys(every: Iterable[Changes]) -> set[str]:
+def unconfirmed_keys(every: Iterable[RivalChanges]) -> set[str]:
     """Return the keys of the rows that a report has only if its author ticks them."""
     return {row.key for rival in every for row in (*rival.listed, *rival.further) if row.is_doubted}
 
@@ -292,7 +303,7 @@ def _legacy_rows(merged: Iterable[Event]) -> Iterator[Event]:
     """Yield rows as old shared links show them: one per price change or ending, however small."""
     for row in merged:
         singles = row.parts if row.move and row.away_since else ()
-        for event in fold_wordings(row.parts) if is_feed(row) else singles or (row,):
+        for event in fold_wordings(row.parts) if is_price_feed(row) else singles or (row,):
             move = event.move
             was_listed = move and event.is_owners and not (move.is_minor or move.is_small)
             if was_listed or not is_minor(event):
@@ -300,11 +311,11 @@ def _legacy_rows(merged: Iterable[Event]) -> Iterator[Event]:
 
 
 def _build_rival_changes(
-    events: Sequence[Event], rows: Sequence[Change], unloaded: Counter[ChangeKind], listed: int
-) -> Changes:
+    events: Sequence[Event], rows: Sequence[RivalChange], unloaded: Counter[ChangeKind], listed: int
+) -> RivalChanges:
     counts = Counter(_change_kind(event) for event in events if event.verdict is not Verdict.OTHER)
     more = len(events) - len(rows[:listed]) + unloaded.total()
-    return Changes(events[0].domain, rows[:listed], counts + unloaded, more, rows[listed:])
+    return RivalChanges(events[0].domain, rows[:listed], counts + unloaded, more, rows[listed:])
 
 
 def _is_reportable(event: Event) -> bool:
@@ -337,7 +348,7 @@ def _change_kind(event: Event) -> ChangeKind:
 def _row_key(event: Event) -> str:
     if event.move is None:
         return f"{event.domain.name}/event{event.id}"
-    if is_feed(event):
+    if is_price_feed(event):
         return f"{event.domain.name}/prices"
     return f"{event.domain.name}/{event.kind}{event.move.family or event.move.topic}"
 
@@ -359,10 +370,10 @@ def _can_feature(event: Event, ad: StoredAd) -> bool:
     """Return whether a small card of an ad shows an event's phrase, and no raw placeholder."""
     headline = ad.content.words.headline or ""
     parts = event.phrase.split(" - ")
-    return "{" not in headline and all(key_of(part) in key_of(headline) for part in parts)
+    return "{" not in headline and all(ocr_key(part) in ocr_key(headline) for part in parts)
 
 
-def _build_row(row: Event, period: Period, unticked: Collection[str]) -> Change:
+def _build_row(row: Event, period: ReportPeriod, unticked: Collection[str]) -> RivalChange:
     """Build a row with its nested rows. Its text omits the unconfirmed and unticked ones."""
     members = row.opened if row.under else ()
     children = [
@@ -377,7 +388,9 @@ def _build_row(row: Event, period: Period, unticked: Collection[str]) -> Change:
                 row, under=[*included, *unopened], opened=included, shown=(), shared_words=""
             )
     change = replace(_build_change(row, period), under=children)
-    if is_feed(row):  # Unticking hides only this month's summary, not the offers that it counts.
+    if is_price_feed(
+        row
+    ):  # Unticking hides only this month's summary, not the offers that it counts.
         key = f"{change.key}{period.last:%Y%m}"
         return replace(change, key=key, former_keys=[key, *change.former_keys], topics=())
     return change
@@ -395,13 +408,13 @@ def _topics(row: Event) -> set[int]:
     return {event.move.topic for part in (row, *row.under) for event in part.members if event.move}
 
 
-def _with_stop_first(line: Line, takedown: Event, period: Period) -> Line:
+def _with_stop_first(line: EventText, takedown: Event, period: ReportPeriod) -> EventText:
     """Reword a takedown to lead with the stop that preceded it, if there was one."""
     stop = takedown.members[-1]
     if stop.act is None or not stop.act.before:
         return line
     words = _("{} appears to have stopped advertising on {};").format(
-        isolate(takedown.title),
+        isolate_bidi(takedown.title),
         format_date(stop.day, "d MMMM" + " y" * (stop.day.year != period.last.year), LOCALE),
     )
     removal = _("Later, {} of its past ads left Google’s archive, which gives no reason.")
@@ -415,7 +428,7 @@ def _with_stop_first(line: Line, takedown: Event, period: Period) -> Line:
     )
 
 
-def _build_change(event: Event, period: Period) -> Change:
+def _build_change(event: Event, period: ReportPeriod) -> RivalChange:
     # The author's verdicts are not for the client.
     line = (
         describe_move(event, period.last)
@@ -428,7 +441,7 @@ def _build_change(event: Event, period: Period) -> Change:
     last = event.latest
     is_current = event.has_current_ad and not (event.move and event.away_since)
     ad = next((stored for stored in last.shown if is_current and _can_feature(last, stored)), None)
-    return Change(
+    return RivalChange(
         _change_kind(event),
         quote_move(event) or line.subject,
         event.away_since if event.move and event.away_since else event.day,
@@ -437,15 +450,15 @@ def _build_change(event: Event, period: Period) -> Change:
         ad_key=(ad.domain.name, ad.ad.advertiser_id, ad.ad.creative_id) if ad else None,
         key=_row_key(event),
         label=event.row.label,
-        note=size_of(event),
-        sentence=tell_move(event),
+        note=format_price_change(event),
+        sentence=move_sentence(event),
         former_keys=_keys_of_members(event),
         line=line,
         topics=_topics(event),
         reach=reach_of(event),
         is_only_listed=event.is_only_listed,
         phrases={
-            grounds_of(move)[0]: plain(move.phrases[0].text)
+            grounds_of(move)[0]: sanitise_text(move.phrases[0].text)
             for move in (event, *event.steps, *event.opened)
             if move.phrases and not move.away_since
         },

@@ -11,25 +11,25 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.archive.ad_codes import FORMATS
-from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
-from ppcfetch.catalogue.figures import SUMS
-from ppcfetch.catalogue.titles import read_twins
+from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
+from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, stored_ad
+from ppcfetch.catalogue.figures import RECENT_COUNTS_SQL
+from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.catalogue.wordings import fold_ads
+from ppcfetch.catalogue.wordings import group_into_cards
 from ppcfetch.days import end_of, start_of
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.tracking.events.kinds import Kind
-from ppcfetch.tracking.news.reading.selection import Span, read_events
+from ppcfetch.tracking.news.reading.selection import EventFilter, read_events
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_accounts
 
-PAYERS = 100
+REPORT_ADVERTISERS = 100
 """A chapter covers this many of the largest advertisers, plus as many of the newest."""
-LOOKED_AT = 5_000
+SAMPLE_PER_FORMAT = 5_000
 """Up to this many ads per format are sampled, to pick examples and count the ads with text."""
-EXAMPLES = 24
+MAX_EXAMPLE_ADS = 24
 
 _IN_PERIOD = "last_shown >= :start AND (first_shown > :end) IS NOT TRUE"
 
@@ -42,12 +42,13 @@ SELECT advertiser_id, name, first_shown, counted.active, counted.new,
             AND day = '-infinity' AND started > 0
     ) AS undated
 FROM (
-    (SELECT * FROM held ORDER BY ads DESC, advertiser_id LIMIT {PAYERS})
-    UNION (SELECT * FROM held ORDER BY first_shown DESC NULLS LAST, advertiser_id LIMIT {PAYERS})
+    (SELECT * FROM held ORDER BY ads DESC, advertiser_id LIMIT {REPORT_ADVERTISERS})
+    UNION (SELECT * FROM held ORDER BY first_shown DESC NULLS LAST, advertiser_id
+        LIMIT {REPORT_ADVERTISERS})
 ) listed
 LEFT JOIN advertisers USING (advertiser_id)
 CROSS JOIN LATERAL (
-    SELECT {SUMS} FROM ad_days
+    SELECT {RECENT_COUNTS_SQL} FROM ad_days
     WHERE domain = :domain AND advertiser_id = listed.advertiser_id AND day > :quiet
 ) counted
 WHERE counted.active > 0 ORDER BY counted.active DESC, advertiser_id
@@ -61,7 +62,7 @@ WITH latest AS MATERIALIZED (
     SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
     CROSS JOIN LATERAL (
         SELECT * FROM ads WHERE domain = :domain AND format = wanted.format AND last_shown >= :start
-        ORDER BY last_shown DESC NULLS LAST LIMIT {LOOKED_AT}
+        ORDER BY last_shown DESC NULLS LAST LIMIT {SAMPLE_PER_FORMAT}
     ) found
 ), shown AS MATERIALIZED (
     SELECT latest.*, said.*, coalesce(first_shown >= :start, false) AS is_new,
@@ -92,18 +93,18 @@ WITH latest AS MATERIALIZED (
         ORDER BY age DESC NULLS LAST, turn, first_shown DESC NULLS LAST, creative_id
     ) AS place FROM by_advertiser
 )
-SELECT kept.*, advertisers.name, {CONTENT}, totals.* FROM (
+SELECT kept.*, advertisers.name, {CONTENT_COLUMNS}, totals.* FROM (
     SELECT count(*) AS looked_at, count(*) FILTER (WHERE has_words) AS with_words FROM shown
 ) totals
-LEFT JOIN kept ON place <= {EXAMPLES}
+LEFT JOIN kept ON place <= {MAX_EXAMPLE_ADS}
 LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
-{WITH_CONTENT}
+{JOIN_CONTENT_SQL}
 ORDER BY place
 """)
 
 
 @dataclass(frozen=True, slots=True)
-class PeriodPayer:
+class PeriodAdvertiser:
     """An advertiser with ads to the domain in the period."""
 
     name: str
@@ -121,7 +122,7 @@ class PeriodPayer:
 class Chapter:
     """A domain's advertisers and example ads in a period."""
 
-    payers: Sequence[PeriodPayer]
+    payers: Sequence[PeriodAdvertiser]
     """The advertisers: those classed as somebody else first, then newcomers, then by ad count."""
     new: Sequence[StoredAd]
     """Distinct ads that began in the period and whose content is known."""
@@ -135,12 +136,12 @@ class Chapter:
 
 
 def read_chapter(
-    connection: Connection, domain: DomainName, period: Period, author: int
+    connection: Connection, domain: DomainName, period: ReportPeriod, author: int
 ) -> Chapter:
     """Return a domain's advertisers as the author sees them, and examples of its ads."""
     parameters = {
         "domain": domain.name,
-        "formats": sorted(FORMATS),
+        "formats": sorted(FORMATS_BY_CODE),
         "start": start_of(period.first),
         "end": end_of(period.last),
         **period.values,
@@ -151,10 +152,10 @@ def read_chapter(
     }
     rows = connection.execute(_SELECT_EXAMPLE_ADS, parameters).all()
     accounts = read_accounts(connection, advertiser_rows, author)
-    unique_names = read_twins(
+    unique_names = read_disambiguated_names(
         connection, {row.advertiser_id for row in (*advertiser_rows.values(), *rows)} - {None}
     )
-    span = Span(first_day=period.first, last_day=period.last)
+    span = EventFilter(first_day=period.first, last_day=period.last)
     arrivals = read_events(connection, [domain], span, author, kinds={Kind.ADVERTISER_ACTIVE})
     newcomers = {event.advertiser_id for event in arrivals if event.away_since is None}
     advertisers = [
@@ -162,7 +163,10 @@ def read_chapter(
         for key, row in advertiser_rows.items()
     ]
     new, continuing = (
-        [group.face for group in fold_ads(stored_ad(row) for row in rows if row.is_new is is_new)]
+        [
+            group.face
+            for group in group_into_cards(stored_ad(row) for row in rows if row.is_new is is_new)
+        ]
         for is_new in (True, False)
     )
     advertisers.sort(key=lambda entry: (entry.verdict is not Verdict.OTHER, not entry.is_new))
@@ -176,8 +180,8 @@ def _build_advertiser(
     verdict: Verdict | None,
     unique_names: Mapping[str, str],
     newcomers: Collection[str | None],
-) -> PeriodPayer:
-    return PeriodPayer(
+) -> PeriodAdvertiser:
+    return PeriodAdvertiser(
         name=unique_names.get(row.advertiser_id) or row.name or row.advertiser_id,
         verdict=verdict,
         ads=row.active,

@@ -12,8 +12,8 @@ import msgspec
 from sqlalchemy import Engine, text
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.engine import translated
-from ppcfetch.reporting.reports.drafts import Draft, is_preset, joined
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.reporting.reports.drafts import ReportDraft, is_preset, join_keys
 from ppcfetch.reporting.reports.edits import Edits, without_hidden_names
 from ppcfetch.reporting.reports.report import Brief
 from ppcfetch.reporting.reports.saved_form import (
@@ -25,14 +25,14 @@ from ppcfetch.reporting.reports.saved_form import (
     save_form,
     write_presets,
 )
-from ppcfetch.tracking.scope import listed_for
+from ppcfetch.tracking.scope import listed_domains_sql
 from ppcfetch.verdicts.names import Likeness, brand_name, likeness
-from ppcfetch.words import plain
+from ppcfetch.words import sanitise_text
 
 # One row per client: the user's choices and most recently edited draft.
 _SELECT_CHOICES = text(f"""
 SELECT client, client_name, title, sender, unticked, ARRAY(
-    SELECT domain FROM ({listed_for(":user")}) listed
+    SELECT domain FROM ({listed_domains_sql(":user")}) listed
     WHERE list_id = :list AND domain = ANY(rivals) ORDER BY domain
 ) AS rivals, (
     SELECT draft FROM report_drafts
@@ -66,7 +66,7 @@ class Choices:
     unticked: Collection[str]
     """The keys of the brand findings, news rows and saved ads that the user has left out."""
     client_name: str = ""
-    draft: Draft | None = None
+    draft: ReportDraft | None = None
 
 
 class ReportChoices:
@@ -77,7 +77,7 @@ class ReportChoices:
 
     def of_list(self, list_id: int, user_id: int) -> Sequence[Choices]:
         """Return a user's choices for each client of a list, the latest first."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             rows = connection.execute(_SELECT_CHOICES, {"list": list_id, "user": user_id}).all()
         return [
             Choices(
@@ -87,31 +87,33 @@ class ReportChoices:
                 row.sender,
                 frozenset(row.unticked),
                 row.client_name,
-                row.draft and msgspec.convert(row.draft, Draft),
+                row.draft and msgspec.convert(row.draft, ReportDraft),
             )
             for row in rows
         ]
 
     def latest_sender(self, user_id: int) -> str:
         """Return the sender of a user's latest report to any client."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             return connection.scalar(_SELECT_LATEST_SENDER, {"user": user_id}) or ""
 
     def suggest_name(self, client: DomainName) -> str:
         """Return a business name from the client's ads that matches its domain, if there is one."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             names = connection.scalars(_SELECT_BUSINESS_NAMES, {"domain": client.name}).all()
-        name = next((plain(name) for name in names if likeness(name, client) is Likeness.SAME), "")
+        name = next(
+            (sanitise_text(name) for name in names if likeness(name, client) is Likeness.SAME), ""
+        )
         return name and (brand_name(name, client) or name)
 
     def read_form(self, key: FormKey) -> SavedForm:
         """Return the saved state of a report form."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             return read_form(connection, key)
 
     def save_form(self, key: FormKey, edit: FormEdit) -> None:
         """Save the changes of one form submission. Raises: NotAllowedNow."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             save_form(connection, key, edit)
 
     def remember(self, brief: Brief, unticked: Collection[str]) -> None:
@@ -119,27 +121,29 @@ class ReportChoices:
         key = FormKey(brief.user_id, brief.list_id, brief.client, brief.period)
         saved = self.read_form(key)
         fields = {
-            field: value for field, value in Draft.of(brief).fields.items() if not is_preset(field)
+            field: value
+            for field, value in ReportDraft.of(brief).fields.items()
+            if not is_preset(field)
         }
         fields |= {field: value for field, value in saved.fields.items() if is_preset(field)}
         fields |= {"title": brief.title, "sender": brief.sender, "client_name": brief.client_name}
-        fields["rival"] = joined(rival.name for rival in brief.rivals or ())
+        fields["rival"] = join_keys(rival.name for rival in brief.rivals or ())
         self.save_form(key, FormEdit(saved.fields, fields, unticked, saved.unticked))
 
     def presets(self, list_id: int, user_id: int) -> Edits:
         """Return a list's display names and pinned offers, if the user can see the list."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             return read_presets(connection, list_id, user_id)
 
     def change_presets(self, brief: Brief, before: Edits) -> None:
         """Store the names and pins that differ from `before`, if the author may edit the list."""
         key = FormKey(brief.user_id, brief.list_id, brief.client, brief.period)
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             write_presets(connection, key, before, brief.edits)
 
     def without_hidden_names(self, list_id: int, edits: Edits) -> Edits:
         """Redact hidden advertiser names from the author's edits, as a shared link does."""
         if not (edits.names or edits.wordings):
             return edits
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             return without_hidden_names(connection, list_id, edits)

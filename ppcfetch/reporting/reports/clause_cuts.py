@@ -8,9 +8,9 @@ from collections.abc import Mapping, Sequence
 
 from lxml.html import HtmlElement
 
-from ppcfetch.reporting.reports.repeats import cut_repeated_phrase, says
-from ppcfetch.reporting.reports.stored_page import grounds_of_part, parts_resting_on
-from ppcfetch.reporting.reports.withdrawals import ToldClaim
+from ppcfetch.reporting.reports.repeats import contains_phrase, cut_repeated_phrase
+from ppcfetch.reporting.reports.stored_page import dependent_elements, element_grounds
+from ppcfetch.reporting.reports.withdrawals import ReportedClaim
 
 _LEADING_SEPARATORS_XPATH = ".//*[@class='series']/*[1]/*[@class='joint']"
 _ROW_QUOTATIONS_XPATH = "ancestor-or-self::li[1]//*[@class='quotation']"
@@ -21,18 +21,18 @@ def has_clauses(body: HtmlElement) -> bool:
     return body.find(".//*[@data-clauses]") is not None
 
 
-def cut_clauses(body: HtmlElement, claims: Mapping[str, ToldClaim]) -> None:
+def cut_clauses(body: HtmlElement, claims: Mapping[str, ReportedClaim]) -> None:
     """Remove the elements that depend on withdrawn claims. `claims` is keyed by ground."""
     withdrawn = {ground for ground, claim in claims.items() if claim.withdrawn_on}
     for part in body.findall(".//*[@data-rests-on]"):
-        grounds = claims.keys() & grounds_of_part(part)
+        grounds = claims.keys() & element_grounds(part)
         # A `data-shared` element stays until all its claims are withdrawn.
         if grounds & withdrawn and (grounds <= withdrawn or "data-shared" not in part.attrib):
             part.drop_tree()
     for separator in body.xpath(_LEADING_SEPARATORS_XPATH):
         separator.drop_tree()
     for ground in withdrawn:
-        for part in parts_resting_on(body, claims[ground].domain):
+        for part in dependent_elements(body, claims[ground].domain):
             cut_repeated_phrase(part, claims[ground], claims)
 
 
@@ -40,5 +40,7 @@ def find_quotation_in(parts: Sequence[HtmlElement], phrase: str) -> str:
     """Return the shortest quotation among a claim's elements, or in their row with `phrase`."""
     direct = [part for part in parts if part.get("class") == "quotation"]
     in_row = (quote for part in parts for quote in part.xpath(_ROW_QUOTATIONS_XPATH))
-    quotations = direct or [quote for quote in in_row if says(quote.text_content(), phrase)]
+    quotations = direct or [
+        quote for quote in in_row if contains_phrase(quote.text_content(), phrase)
+    ]
     return str(min((quote.text_content() for quote in quotations), key=len, default=""))

@@ -16,15 +16,15 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.days import LAG, archive_day
+from ppcfetch.days import ARCHIVE_LAG, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.early_count import EarlyCount
 from ppcfetch.fetching.refresh.postgres.early_counts import read_early_counts
 from ppcfetch.reporting.reports.brand_use import BrandUse, read_brand_uses
 from ppcfetch.reporting.reports.changes import (
-    Change,
     ChangeKind,
-    Changes,
+    RivalChange,
+    RivalChanges,
     keys_of_offers,
     read_changes,
     unconfirmed_keys,
@@ -34,21 +34,21 @@ from ppcfetch.reporting.reports.changes import (
 from ppcfetch.reporting.reports.current_offers import Shop, read_shops_of_report
 from ppcfetch.reporting.reports.facts import Facts, read_facts, with_newest_ads
 from ppcfetch.reporting.reports.mention_rows import MentionRows, read_mention_rows, with_mentions
-from ppcfetch.reporting.reports.period import DAY, Period
+from ppcfetch.reporting.reports.period import DAY, ReportPeriod
 from ppcfetch.reporting.reports.report import (
-    RIVALS,
+    MAX_DETAILED_RIVALS,
     Brief,
     Report,
-    read_shown_saved,
-    read_standings,
+    read_base_report,
+    read_ticked_ads,
 )
 from ppcfetch.reporting.reports.trends import Trend, read_trends
 from ppcfetch.reporting.reports.unticked import Unticked, read_repeats
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.reading.act_reading import without_payers
+from ppcfetch.tracking.news.reading.act_reading import without_third_parties
 from ppcfetch.tracking.news.reading.history import is_unfinished
 from ppcfetch.tracking.news.reading.selection import read_ads_by_key
-from ppcfetch.tracking.news.rows.ranking import BIGGEST
+from ppcfetch.tracking.news.rows.ranking import MAX_RIVAL_ROWS
 
 # Events found after a link was created, except replacements for superseded events about the same
 # ads: newer rules report a headline change, which the author has read, again as a phrase change.
@@ -63,7 +63,7 @@ WHERE id = ANY(CAST(:ids AS bigint[])) AND known_at > :listed_by AND NOT EXISTS 
 
 
 @dataclass(frozen=True, slots=True)
-class Compared:
+class ComparedDomain:
     """One domain's entry in the comparison of active ads."""
 
     domain: DomainName
@@ -80,7 +80,7 @@ class Example:
 
     ad: StoredAd
     note: str = ""
-    change: Change | None = None
+    change: RivalChange | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,11 +89,11 @@ class CompetitorReport:
 
     brief: Brief
     made_at: datetime
-    changes: Sequence[Changes]
+    changes: Sequence[RivalChanges]
     faces: Mapping[DomainName, StoredAd]
     """The first ad that is shown of each rival."""
     brand_uses: Sequence[BrandUse]
-    compared: Mapping[DomainName, Compared]
+    compared: Mapping[DomainName, ComparedDomain]
     """The checked domains, by descending number of active ads."""
     unchecked: int
     """How many domains have had no complete check since the period began."""
@@ -101,7 +101,7 @@ class CompetitorReport:
     examples: Sequence[Example]
     is_unfinished: bool
     """Whether the domains' ads are still being read, or their history is being backfilled."""
-    choices: Sequence[Changes] = ()
+    choices: Sequence[RivalChanges] = ()
     """Each rival's changes including the unticked rows, for the author to choose from."""
     names: Mapping[str, str] = field(default_factory=dict)
     """Each domain's display name."""
@@ -120,7 +120,7 @@ class CompetitorReport:
     """Provisional ad counts of the partly checked domains, which have no `facts`."""
 
     @property
-    def offered_rows(self) -> Sequence[Change]:
+    def offered_rows(self) -> Sequence[RivalChange]:
         """The rows that the author can tick and reword."""
         changes = (row for rival in self.choices for row in (*rival.listed, *rival.further))
         return [*(row for rival in self.mentions for row in rival.rows), *changes]
@@ -138,7 +138,7 @@ def read_competitor_report(
 
     `is_over` says whether the period has ended in the reader's time zone (default: the archive's).
     """
-    base = read_standings(connection, brief)
+    base = read_base_report(connection, brief)
     if is_over is None:
         is_over = brief.period.last < archive_day(base.made_at)
     domains = [entry.domain for entry in base.standings]
@@ -153,10 +153,10 @@ def read_competitor_report(
         brief.period,
         brief.user_id,
         names=names,
-        in_detail=rivals[:RIVALS],
+        in_detail=rivals[:MAX_DETAILED_RIVALS],
         with_acts=brief.with_acts,
         unticked=brief.unticked,
-        listed=BIGGEST if brief.is_concise else 2 * BIGGEST,
+        listed=MAX_RIVAL_ROWS if brief.is_concise else 2 * MAX_RIVAL_ROWS,
         with_feeds=brief.is_concise,
         with_payers=brief.listed_by is None,
         is_over=is_over,
@@ -170,7 +170,7 @@ def read_competitor_report(
     ticked = (without_unticked(rival, left_out) for rival in all_changes)
     reported = [rival for rival in ticked if rival.listed or rival.more]
     changes = with_mentions(reported, mentions, brief.ticked or ())
-    saved = read_shown_saved(connection, brief)
+    saved = read_ticked_ads(connection, brief)
     ads = read_ads_by_key(connection, {ad.key for ad in saved})
     choices = [with_unticked_keys(rival, brief.unticked) for rival in all_changes]
     left_out |= keys_of_offers(all_changes, brief.unticked)
@@ -212,11 +212,13 @@ def _read_early_counts(connection: Connection, base: Report) -> Mapping[DomainNa
     if brief.listed_by or not base.unchecked:
         return {}
     counts = read_early_counts(connection, [brief.client, *(brief.rivals or base.unchecked_names)])
-    latest = brief.period.last + LAG
+    latest = brief.period.last + ARCHIVE_LAG
     return {domain: count for domain, count in counts.items() if count.day <= latest}
 
 
-def _read_unseen_keys(connection: Connection, brief: Brief, changes: Sequence[Changes]) -> set[str]:
+def _read_unseen_keys(
+    connection: Connection, brief: Brief, changes: Sequence[RivalChanges]
+) -> set[str]:
     """Return the keys of the rows that were found only after a link had been created."""
     if brief.listed_by is None:
         return set()
@@ -230,7 +232,7 @@ def _read_unseen_keys(connection: Connection, brief: Brief, changes: Sequence[Ch
     return {row.key for row in rows if later_ids.issuperset(row.event_ids)}
 
 
-def _split_off_unconfirmed(changes: Changes) -> Changes:
+def _split_off_unconfirmed(changes: RivalChanges) -> RivalChanges:
     """Give each unconfirmed offer nested under an act its own row, so that it can be ticked."""
     rows = (*changes.listed, *changes.further)
     doubted = [
@@ -239,7 +241,9 @@ def _split_off_unconfirmed(changes: Changes) -> Changes:
     return replace(changes, further=[*changes.further, *doubted], more=changes.more + len(doubted))
 
 
-def _read_ads_of_rows(connection: Connection, changes: Sequence[Changes]) -> Sequence[StoredAd]:
+def _read_ads_of_rows(
+    connection: Connection, changes: Sequence[RivalChanges]
+) -> Sequence[StoredAd]:
     """Return the example ad of each listed launch, offer change and mention that has one."""
     keys = [row.ad_key for rival in changes for row in rival.listed if row.sentence and row.ad_key]
     ads = read_ads_by_key(connection, set(keys))
@@ -249,7 +253,7 @@ def _read_ads_of_rows(connection: Connection, changes: Sequence[Changes]) -> Seq
 def _read_facts(
     connection: Connection,
     base: Report,
-    changes: Sequence[Changes],
+    changes: Sequence[RivalChanges],
     left_out: Collection[str],
     *,
     featured: Sequence[StoredAd],
@@ -267,7 +271,7 @@ def _read_facts(
         return {domain: replace(by_domain[domain], acts=()) for domain in ranked}
     if brief.listed_by:  # No legacy link showed the acts of accounts other than a rival's own.
         by_domain = {
-            domain: replace(entry, acts=without_payers(entry.acts))
+            domain: replace(entry, acts=without_third_parties(entry.acts))
             for domain, entry in by_domain.items()
         }
     unticked = Unticked(
@@ -296,16 +300,18 @@ def _read_facts(
     )
 
 
-def _read_comparison(connection: Connection, base: Report) -> Mapping[DomainName, Compared]:
+def _read_comparison(connection: Connection, base: Report) -> Mapping[DomainName, ComparedDomain]:
     period, domains = base.brief.period, [entry.domain for entry in base.standings]
     trends = read_trends(connection, domains, period)
-    before = read_trends(connection, domains, Period(period.first - DAY, period.first - DAY))
+    before = read_trends(connection, domains, ReportPeriod(period.first - DAY, period.first - DAY))
     compared = []
     for entry in base.standings:
         trend, checked_on = trends[entry.domain], archive_day(entry.checked_at)
         growth = None if entry.before is None else trend.active - before[entry.domain].active
         compared.append(
-            Compared(entry.domain, trend, growth, checked_on if checked_on < period.last else None)
+            ComparedDomain(
+                entry.domain, trend, growth, checked_on if checked_on < period.last else None
+            )
         )
     compared.sort(key=lambda entry: (-entry.trend.active, entry.domain.name))
     return {entry.domain: entry for entry in compared}

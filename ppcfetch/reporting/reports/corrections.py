@@ -14,15 +14,20 @@ from typing import NamedTuple
 
 from lxml.html import HtmlElement
 
-from ppcfetch.activity.acts import FALLS
+from ppcfetch.activity.acts import FALL_KINDS
 from ppcfetch.news_kinds import Kind, MoveKind
 from ppcfetch.reporting.reports.clause_cuts import cut_clauses, find_quotation_in, has_clauses
 from ppcfetch.reporting.reports.grounds import FALL, IDLE
 from ppcfetch.reporting.reports.page_cuts import cut_claims, find_quoted
-from ppcfetch.reporting.reports.stored_page import StoredPage, drop_fallen, parts_resting_on
-from ppcfetch.reporting.reports.withdrawals import BRAND_USE, MENTION, Losses, ToldClaim
+from ppcfetch.reporting.reports.stored_page import StoredPage, dependent_elements, drop_invalidated
+from ppcfetch.reporting.reports.withdrawals import (
+    BRAND_USE,
+    MENTION,
+    InvalidatedParts,
+    ReportedClaim,
+)
 from ppcfetch.tracking.phrases.moves import ENDINGS
-from ppcfetch.words import _, isolate
+from ppcfetch.words import _, isolate_bidi
 
 _NOUN_BY_KIND: Mapping[str, str] = {
     Kind.ADS_LAUNCHED: _("launch"),
@@ -46,19 +51,23 @@ class Correction(NamedTuple):
     words: str
 
 
-def correct_page(page: StoredPage, losses: Losses) -> tuple[StoredPage, Sequence[Correction]]:
+def correct_page(
+    page: StoredPage, losses: InvalidatedParts
+) -> tuple[StoredPage, Sequence[Correction]]:
     """Return a page without its withdrawn claims, and their corrections, the oldest first."""
     if not any(claim.withdrawn_on for claim in losses.claims.values()):
         return page, ()
     body = page.read_body()
-    drop_fallen(body, losses.removed)
+    drop_invalidated(body, losses.removed)
     described = [
         (claim, Correction(claim.withdrawn_on, sentence))
         for ground, claim in losses.claims.items()
         if claim.withdrawn_on and (sentence := _describe_claim(body, ground, claim))
     ]
     # The correction of a stop or cutback already covers that domain's figures (FALL, IDLE).
-    domains_with_fall = {claim.domain for claim, _correction in described if claim.kind in FALLS}
+    domains_with_fall = {
+        claim.domain for claim, _correction in described if claim.kind in FALL_KINDS
+    }
     corrections = {
         correction
         for claim, correction in described
@@ -68,13 +77,16 @@ def correct_page(page: StoredPage, losses: Losses) -> tuple[StoredPage, Sequence
     return page.with_body(body), sorted(corrections)
 
 
-def _describe_claim(body: HtmlElement, ground: str, claim: ToldClaim) -> str:
+def _describe_claim(body: HtmlElement, ground: str, claim: ReportedClaim) -> str:
     """Return the sentence that corrects a claim, or "" if the page does not make that claim."""
-    elements, domain_elements = parts_resting_on(body, ground), parts_resting_on(body, claim.domain)
+    elements, domain_elements = (
+        dependent_elements(body, ground),
+        dependent_elements(body, claim.domain),
+    )
     name = _find_name(elements if claim.kind == BRAND_USE else domain_elements) or _("a rival")
-    if claim.kind in {*FALLS, FALL, IDLE}:
+    if claim.kind in {*FALL_KINDS, FALL, IDLE}:
         has_figures = any(element.find_class("tally") for element in domain_elements)
-        has_row = bool(elements) and claim.kind in FALLS
+        has_row = bool(elements) and claim.kind in FALL_KINDS
         return _describe_fall(claim, has_row=has_row, has_figures=has_figures).format(name)
     if not elements:
         return ""
@@ -82,12 +94,12 @@ def _describe_claim(body: HtmlElement, ground: str, claim: ToldClaim) -> str:
         return _("{} had not used your brand in its ads. We had misread a picture.").format(name)
     if claim.kind == MENTION:
         sentence = _("{} had not said “{}”. We had misread the picture of its ad.")
-        return sentence.format(name, isolate(claim.phrase))
+        return sentence.format(name, isolate_bidi(claim.phrase))
     quotation = (find_quotation_in if has_clauses(body) else find_quoted)(elements, claim.phrase)
     return _describe_event(claim, elements, name, quotation)
 
 
-def _describe_fall(claim: ToldClaim, *, has_row: bool, has_figures: bool) -> str:
+def _describe_fall(claim: ReportedClaim, *, has_row: bool, has_figures: bool) -> str:
     """Return a template with `{}` for the rival. Without a row, only figures are corrected."""
     if not has_row:
         sentence = _("Google listed more ads of {} later, so its figures here are too low.")
@@ -103,7 +115,7 @@ def _describe_fall(claim: ToldClaim, *, has_row: bool, has_figures: bool) -> str
 
 
 def _describe_event(
-    claim: ToldClaim, elements: Sequence[HtmlElement], name: str, quotation: str
+    claim: ReportedClaim, elements: Sequence[HtmlElement], name: str, quotation: str
 ) -> str:
     """Return the correction of an event, such as a launch or a price cut.
 
@@ -114,7 +126,7 @@ def _describe_event(
     if is_only_in_table and claim.kind in ENDINGS:
         return ""
     if is_only_in_table:
-        quotation = f"“{isolate(elements[0].xpath('string(.//bdi)'))}”"
+        quotation = f"“{isolate_bidi(elements[0].xpath('string(.//bdi)'))}”"
     if claim.is_backdated and quotation:
         sentence = _(
             "{who} had advertised {what} before this period. We found its older ads later."
@@ -135,4 +147,4 @@ def _describe_event(
 def _find_name(elements: Sequence[HtmlElement]) -> str:
     """Return the first name in a heading or table header of the elements, or ""."""
     names = (element.xpath("string(.//h3/bdi | th//bdi)") for element in elements)
-    return isolate(next(filter(None, names), ""))
+    return isolate_bidi(next(filter(None, names), ""))

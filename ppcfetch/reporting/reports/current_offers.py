@@ -15,14 +15,14 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.titles import read_brand_names
-from ppcfetch.days import LAG, archive_day
+from ppcfetch.days import ARCHIVE_LAG, archive_day
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.reports.edits import domain_in
+from ppcfetch.reporting.reports.edits import key_domain
 from ppcfetch.reporting.reports.offer_selection import OfferSelection
-from ppcfetch.reporting.reports.offers import Offer, quote_offers
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.offers import Offer, offers_from_rows
+from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.reporting.reports.pins import select_pinned
-from ppcfetch.reporting.reports.report import RIVALS, Brief, Report
+from ppcfetch.reporting.reports.report import MAX_DETAILED_RIVALS, Brief, Report
 from ppcfetch.text.prices.benefits import Benefit as Benefit  # noqa: PLC0414 - offered here too
 from ppcfetch.text.prices.benefits import measure_terms
 from ppcfetch.tracking.news.reading.selection import read_tracking_began
@@ -127,7 +127,7 @@ def read_main_offers(
 def _build_shops(
     selection: OfferSelection, domains: Sequence[DomainName], rows: Sequence[Row[Any]]
 ) -> Sequence[Shop]:
-    offers = quote_offers(selection, [row for row in rows if not row.is_doubted], rows)
+    offers = offers_from_rows(selection, [row for row in rows if not row.is_doubted], rows)
     shops = fill_shops(selection.connection, domains, selection.period, current=rows, offers=offers)
     with_others = selection.with_other_offers(domains)
     return [replace(shop, has_other_offers=shop.domain.name in with_others) for shop in shops]
@@ -137,11 +137,11 @@ def read_shops_of_report(connection: Connection, basis: Report) -> Sequence[Shop
     """Return the client, the rivals with the most ads, and any other with a pinned offer."""
     brief, checked = basis.brief, (entry.domain for entry in basis.standings)
     all_domains = [*dict.fromkeys([brief.client, *checked, *basis.unchecked_names])]
-    with_pins = set(map(domain_in, brief.edits.pins))
+    with_pins = set(map(key_domain, brief.edits.pins))
     domains = [
         domain
         for index, domain in enumerate(all_domains)
-        if index <= RIVALS or domain.name in with_pins
+        if index <= MAX_DETAILED_RIVALS or domain.name in with_pins
     ]
     selection = OfferSelection(
         connection, domains, brief.period, brief.user_id, clients=[brief.client]
@@ -200,7 +200,7 @@ def find_offers(
 def fill_shops(
     connection: Connection,
     domains: Sequence[DomainName],
-    period: Period,
+    period: ReportPeriod,
     *,
     current: Iterable[Row[Any]] = (),
     offers: Iterable[Offer] = (),
@@ -248,7 +248,7 @@ def _with_offers(
             is_inferred = (since or date.min) < (shop.tracked_since or date.max)
             benefit = Benefit(row.benefit)
             entry = CurrentOffer(offer, benefit, *measure, since, is_inferred, row.rank)
-            has_paused = offer.last_day < min(day, shop.checked_on or day) - LAG
+            has_paused = offer.last_day < min(day, shop.checked_on or day) - ARCHIVE_LAG
             current.append(replace(entry, last_seen=offer.last_day) if has_paused else entry)
     return replace(
         shop,

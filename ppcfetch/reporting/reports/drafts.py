@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from datetime import date, timedelta
 
 from ppcfetch.reporting.reports.edits import Edits
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.reporting.reports.report import Brief
 
 MAX_DRAFTS = 50
@@ -28,21 +28,21 @@ CLIENT_FIELDS = ("title", "sender", "client_name", "rival")
 
 
 @dataclass(frozen=True, slots=True)
-class Draft:
+class ReportDraft:
     """The author's input that applies only to the report for one period."""
 
-    period: Period
+    period: ReportPeriod
     comment: str
     ticked: frozenset[str]
     edits: Edits
 
     @classmethod
-    def of(cls, brief: Brief) -> "Draft":
+    def of(cls, brief: Brief) -> "ReportDraft":
         """Extract the draft from a report's parameters."""
         return cls(brief.period, brief.comment, frozenset(brief.ticked or ()), brief.edits)
 
     @classmethod
-    def of_fields(cls, period: Period, fields: Fields) -> "Draft":
+    def of_fields(cls, period: ReportPeriod, fields: Fields) -> "ReportDraft":
         """Build a draft from form fields; the inverse of `fields`."""
         edits = Edits(
             names=_with_prefix(fields, "name:"),
@@ -56,7 +56,7 @@ class Draft:
     @property
     def fields(self) -> Fields:
         """The draft as the fields of a form."""
-        basic_fields = {"comment": self.comment, "confirmed": joined(self.ticked)}
+        basic_fields = {"comment": self.comment, "confirmed": join_keys(self.ticked)}
         return without_empty(basic_fields) | edit_fields(self.edits)
 
 
@@ -64,10 +64,10 @@ class Draft:
 class SavedDraft:
     """A draft, and the date of its last edit in the ad archive's time zone."""
 
-    draft: Draft
+    draft: ReportDraft
     edited_on: date
 
-    def carries_over_to(self, later: Period) -> bool:
+    def carries_over_to(self, later: ReportPeriod) -> bool:
         """Return whether `later` is this draft's rolling period, moved on by a few days.
 
         A draft for "this month" written on 10 May (1 to 10 May) still applies to 1 to 12 May.
@@ -78,12 +78,12 @@ class SavedDraft:
         )
         return (
             is_same_kind
-            and is_moving(period, self.edited_on)
+            and is_rolling(period, self.edited_on)
             and period.last < later.last <= self.edited_on + _MAX_CARRY_OVER_AGE
         )
 
 
-def is_moving(period: Period, today: date) -> bool:
+def is_rolling(period: ReportPeriod, today: date) -> bool:
     """Return whether a period is rolling: "the last 30 days" or "this month" as of a recent day."""
     is_past_month = _is_whole_month(period) and period.last < today
     return (
@@ -93,17 +93,17 @@ def is_moving(period: Period, today: date) -> bool:
     )
 
 
-def draft_for(period: Period, saved: Sequence[SavedDraft], today: date) -> Draft | None:
+def draft_for(period: ReportPeriod, saved: Sequence[SavedDraft], today: date) -> ReportDraft | None:
     """Return a period's own draft, or else the latest one that carries over to the period."""
     matches = [entry for entry in saved if entry.draft.period == period]
-    if not matches and is_moving(period, today):
+    if not matches and is_rolling(period, today):
         matches = [entry for entry in saved if entry.carries_over_to(period)]
     return max(
         (entry.draft for entry in matches), key=lambda draft: draft.period.last, default=None
     )
 
 
-def first_to_go(saved: Sequence[SavedDraft]) -> Draft:
+def draft_to_evict(saved: Sequence[SavedDraft]) -> ReportDraft:
     """Return the draft to evict for a new one. `saved` is sorted by last edit, newest first.
 
     Prefer a draft that is empty or was carried over to a later period; otherwise take the oldest.
@@ -116,7 +116,7 @@ def first_to_go(saved: Sequence[SavedDraft]) -> Draft:
     return next(filter(is_redundant, reversed(saved)), saved[-1]).draft
 
 
-def merge(saved: Fields, was: Fields, now: Fields) -> tuple[Fields, Fields]:
+def merge_fields(saved: Fields, was: Fields, now: Fields) -> tuple[Fields, Fields]:
     """Three-way merge: apply the changes between `was` and `now` to the `saved` fields.
 
     Return the merged fields, and the saved texts that were overwritten without having been shown.
@@ -126,7 +126,7 @@ def merge(saved: Fields, was: Fields, now: Fields) -> tuple[Fields, Fields]:
         theirs, before, ours = (version.get(field, "") for version in (saved, was, now))
         if field in SET_FIELDS:
             old, new = set(before.split()), set(ours.split())
-            merged[field] = joined(set(theirs.split()) - (old - new) | (new - old))
+            merged[field] = join_keys(set(theirs.split()) - (old - new) | (new - old))
         elif ours != before:
             merged[field] = ours
             if is_text(field) and theirs != before and theirs not in ours:
@@ -147,13 +147,13 @@ def is_preset(field: str) -> bool:
 def edit_fields(edits: Edits) -> dict[str, str]:
     """Return edits as the fields of a form."""
     return without_empty(
-        {"lead": edits.lead, "pinned": joined(edits.pins)}
+        {"lead": edits.lead, "pinned": join_keys(edits.pins)}
         | {f"name:{domain}": name for domain, name in edits.names.items()}
         | {f"words:{key}": words for key, words in edits.wordings.items()}
     )
 
 
-def joined(keys: Iterable[str]) -> str:
+def join_keys(keys: Iterable[str]) -> str:
     """Encode checkbox keys as the value of a field in `SET_FIELDS`."""
     return " ".join(sorted(set(keys)))
 
@@ -171,13 +171,13 @@ def _with_prefix(fields: Fields, prefix: str) -> Fields:
     }
 
 
-def _is_30_days(period: Period) -> bool:
-    return period == Period.until(period.last)
+def _is_30_days(period: ReportPeriod) -> bool:
+    return period == ReportPeriod.until(period.last)
 
 
-def _is_month_so_far(period: Period) -> bool:
-    return period == Period.month_until(period.last)
+def _is_month_so_far(period: ReportPeriod) -> bool:
+    return period == ReportPeriod.month_until(period.last)
 
 
-def _is_whole_month(period: Period) -> bool:
+def _is_whole_month(period: ReportPeriod) -> bool:
     return _is_month_so_far(period) and period.after.day == 1

@@ -13,9 +13,9 @@ from dataclasses import dataclass, field, replace
 from sqlalchemy import Connection, text
 
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.reporting.reports.changes import Change, Changes
+from ppcfetch.reporting.reports.changes import RivalChange, RivalChanges
 from ppcfetch.reporting.reports.typed import parse_line
-from ppcfetch.tracking.scope import entry_of
+from ppcfetch.tracking.scope import list_entry_sql
 from ppcfetch.words import _
 
 MAX_NAME, MAX_WORDING = 60, 400
@@ -36,7 +36,7 @@ FROM unnest(CAST(:texts AS text[])) AS typed, (
     FROM (SELECT DISTINCT advertiser_id FROM hidden_names) hidden
     WHERE EXISTS (
         SELECT FROM unnest(domains_naming(advertiser_id)) naming (domain)
-        WHERE EXISTS ({entry_of(":list", "naming.domain")})
+        WHERE EXISTS ({list_entry_sql(":list", "naming.domain")})
     )
 ) hidden
 WHERE pattern IS NOT NULL
@@ -56,15 +56,15 @@ class Edits:
     wordings: Mapping[str, str] = field(default_factory=dict, hash=False)
     """The author's sentence for a row, by the row's key."""
 
-    def key_of(self, row: Change) -> str:
+    def key_of(self, row: RivalChange) -> str:
         """Return the key under which a row was reworded, or else its present key."""
         return next((key for key in (row.key, *row.former_keys) if key in self.wordings), row.key)
 
-    def wording_of(self, row: Change) -> str:
+    def wording_of(self, row: RivalChange) -> str:
         """Return the author's sentence for a row, if there is one."""
         return self.wordings.get(self.key_of(row), "")
 
-    def is_lead(self, row: Change) -> bool:
+    def is_lead(self, row: RivalChange) -> bool:
         """Return whether the author has chosen a row to open the report."""
         return bool(self.lead) and self.lead in (row.key, *row.former_keys)
 
@@ -72,12 +72,12 @@ class Edits:
         """Return the edits without the names, pins and rewordings of any other domains."""
         return Edits(
             {domain: name for domain, name in self.names.items() if domain in domains},
-            frozenset(key for key in self.pins if domain_in(key) in domains),
+            frozenset(key for key in self.pins if key_domain(key) in domains),
             self.lead,
-            {key: words for key, words in self.wordings.items() if domain_in(key) in domains},
+            {key: words for key, words in self.wordings.items() if key_domain(key) in domains},
         )
 
-    def promote(self, changes: Changes) -> Changes:
+    def promote(self, changes: RivalChanges) -> RivalChanges:
         """Add a rival's collapsed or nested rows to its main rows if reworded or chosen as lead."""
         if not (self.lead or self.wordings):
             return changes
@@ -95,11 +95,11 @@ class Edits:
             more=changes.more - len(promoted),
         )
 
-    def _is_edited(self, row: Change) -> bool:
+    def _is_edited(self, row: RivalChange) -> bool:
         return self.is_lead(row) or bool(self.wording_of(row))
 
 
-def domain_in(key: str) -> str:
+def key_domain(key: str) -> str:
     """Return the domain of a row or offer key: `oak.example/running7` gives `oak.example`."""
     return key.partition("/")[0]
 
@@ -117,19 +117,19 @@ def parse_edits(typed: Edits) -> Edits:
 
 def require_few_pins(pins: Collection[str], refusal: str) -> None:
     """Raise NotAllowedNow with `refusal.format(limit, domain)` if a domain has too many pins."""
-    for domain, count in Counter(map(domain_in, pins)).items():
+    for domain, count in Counter(map(key_domain, pins)).items():
         if count > MAX_PINS:
             raise NotAllowedNow(refusal.format(MAX_PINS, domain))
 
 
-def await_hiding(connection: Connection) -> None:
+def lock_hidden_names(connection: Connection) -> None:
     """Block the hiding of names during this transaction, so that no new text escapes redaction."""
     connection.execute(_LOCK_HIDDEN_NAMES)
 
 
 def without_hidden_names(connection: Connection, list_id: int, edits: Edits) -> Edits:
     """Return edits without the hidden name of anybody who advertises for a domain of the list."""
-    redacted = read_shown(connection, list_id, [*edits.names.values(), *edits.wordings.values()])
+    redacted = redact_texts(connection, list_id, [*edits.names.values(), *edits.wordings.values()])
     return replace(
         edits,
         names={key: name for key, name in edits.names.items() if redacted[name] == name},
@@ -137,7 +137,7 @@ def without_hidden_names(connection: Connection, list_id: int, edits: Edits) -> 
     )
 
 
-def read_shown(connection: Connection, list_id: int, typed: Collection[str]) -> Mapping[str, str]:
+def redact_texts(connection: Connection, list_id: int, typed: Collection[str]) -> Mapping[str, str]:
     """Map each text to a copy with the hidden names of the list's advertisers redacted."""
     parameters = {"texts": list(typed), "list": list_id}
     rows = connection.execute(_REDACT_HIDDEN_NAMES, parameters) if any(typed) else ()
@@ -148,5 +148,5 @@ def _parse_texts(texts: Mapping[str, str], max_length: int, error: str) -> dict[
     return {
         key: line
         for key, words in texts.items()
-        if (line := parse_line(words, max_length, error.format(domain_in(key))))
+        if (line := parse_line(words, max_length, error.format(key_domain(key))))
     }

@@ -13,24 +13,24 @@ from functools import cached_property
 from sqlalchemy import Connection, text
 
 from ppcfetch.activity.busiest import read_busiest
-from ppcfetch.activity.comparison import Comparison, compare, days_before, rounded
-from ppcfetch.activity.levels import Activity, Change
+from ppcfetch.activity.comparison import Comparison, baseline_period, compare, rounded
+from ppcfetch.activity.levels import Activity, LevelChange
 from ppcfetch.activity.store import read_activity, read_each_activity
 from ppcfetch.activity.thresholds import HORIZON
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.reports.cards import choose_cards, has_face, read_candidates
-from ppcfetch.reporting.reports.period import Period
-from ppcfetch.tracking.events.kinds import ACTS
+from ppcfetch.reporting.reports.cards import choose_cards, has_visible_content, read_candidates
+from ppcfetch.reporting.reports.period import ReportPeriod
+from ppcfetch.tracking.events.kinds import ACT_KINDS
 from ppcfetch.tracking.lists.roles import Roles
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.selection import (
-    Span,
+    EventFilter,
     read_events,
     with_details,
 )
 from ppcfetch.tracking.news.reading.takedowns import read_takedowns
-from ppcfetch.tracking.news.rows.ranking import group, is_minor
+from ppcfetch.tracking.news.rows.ranking import group_events, is_minor
 
 _PAGE_SIZE = 10
 
@@ -44,7 +44,7 @@ class Facts:
     """A domain's running ads in a period."""
 
     activity: Activity
-    period: Period
+    period: ReportPeriod
     acts: Sequence[Event] = ()
     """Its launches, cutbacks, stops and returns in the year up to the period's end."""
     is_taken_down: bool = False
@@ -80,7 +80,7 @@ class Facts:
         return self.numbers.is_outdated
 
     @property
-    def change(self) -> Change | None:
+    def change(self) -> LevelChange | None:
         """The change in the daily ad count over the period, if known. Pages show `numbers`."""
         if self.is_outdated or self.is_taken_down:
             return None
@@ -102,7 +102,7 @@ class _FactsPage:
 def read_facts_page(
     connection: Connection,
     roles: Roles,
-    period: Period,
+    period: ReportPeriod,
     viewer: int,
     *,
     page: int,
@@ -124,7 +124,12 @@ def read_facts_page(
 
 
 def read_facts_of_busiest(
-    connection: Connection, domains: Sequence[str], period: Period, viewer: int | None, *, most: int
+    connection: Connection,
+    domains: Sequence[str],
+    period: ReportPeriod,
+    viewer: int | None,
+    *,
+    most: int,
 ) -> Mapping[DomainName, Facts]:
     """Return the facts and newest ads of the domains with the most running ads, in that order."""
     busiest = read_busiest(connection, domains, period.last, most)
@@ -133,7 +138,7 @@ def read_facts_of_busiest(
 
 
 def _read_ad_counts(
-    connection: Connection, domains: Sequence[DomainName], period: Period, *, is_over: bool
+    connection: Connection, domains: Sequence[DomainName], period: ReportPeriod, *, is_over: bool
 ) -> Mapping[str, float]:
     """Return each domain's ad count. Only a past period needs the whole year's daily series."""
     if not is_over:
@@ -147,10 +152,13 @@ def _read_ad_counts(
 
 
 def read_averages(
-    connection: Connection, domains: Sequence[DomainName], period: Period, *, is_over: bool
+    connection: Connection, domains: Sequence[DomainName], period: ReportPeriod, *, is_over: bool
 ) -> Mapping[str, Sequence[int | None]]:
     """Return each counted domain's rounded average of a period, and of the period before."""
-    periods = (period.first, period.last), days_before(period.first, period.last, is_over=is_over)
+    periods = (
+        (period.first, period.last),
+        baseline_period(period.first, period.last, is_over=is_over),
+    )
     return {
         domain: [
             None if (ads := activity.average(*days)) is None else rounded(ads) for days in periods
@@ -162,14 +170,16 @@ def read_averages(
 def read_facts(
     connection: Connection,
     domains: Sequence[DomainName],
-    period: Period,
+    period: ReportPeriod,
     viewer: int | None,
     *,
     is_over: bool = False,
 ) -> Mapping[DomainName, Facts]:
     """Return the facts of those domains whose ads have been counted, in the given order."""
     activity = read_activity(connection, domains)
-    acts = group(read_marks(connection, domains, period.last, viewer), lambda act: act.domain)
+    acts = group_events(
+        read_chart_events(connection, domains, period.last, viewer), lambda act: act.domain
+    )
     taken_down = {
         event.domain for event in read_takedowns(connection, domains) if event.day <= period.last
     }
@@ -186,12 +196,12 @@ def read_facts(
     }
 
 
-def read_marks(
+def read_chart_events(
     connection: Connection, domains: Sequence[DomainName], last: date, viewer: int | None
 ) -> Sequence[Event]:
     """Return the major acts in the year up to `last`, which charts show as markers."""
-    span = Span(first_day=last - timedelta(days=HORIZON), last_day=last)
-    events = read_events(connection, domains, span, viewer, kinds=ACTS)
+    span = EventFilter(first_day=last - timedelta(days=HORIZON), last_day=last)
+    events = read_events(connection, domains, span, viewer, kinds=ACT_KINDS)
     acts = [event for event in events if not is_minor(event)]
     return acts and with_details(connection, acts, ads=0)
 
@@ -235,8 +245,8 @@ def with_newest_ads(  # noqa: PLR0913 - its released arguments stay
         cards = choose_cards(featured_ads, newest, lasting, facts[domain].day)
         result[domain] = replace(
             facts[domain],
-            ads=list(filter(has_face, cards)),
-            unread_ads=[card for card in cards if not has_face(card)],
+            ads=list(filter(has_visible_content, cards)),
+            unread_ads=[card for card in cards if not has_visible_content(card)],
             payers=pool.payers,
             longest_id=pool.longest_id,
         )

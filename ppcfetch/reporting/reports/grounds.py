@@ -21,10 +21,10 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.brand_use import read_brand_uses
-from ppcfetch.reporting.reports.changes import Change
+from ppcfetch.reporting.reports.changes import RivalChange
 from ppcfetch.reporting.reports.mention_rows import is_mention, read_mention_rows
-from ppcfetch.reporting.reports.report import Brief, read_named
-from ppcfetch.tracking.phrases.moves import SETTLED, Move, MoveKind
+from ppcfetch.reporting.reports.report import Brief, read_report_domains
+from ppcfetch.tracking.phrases.moves import CONFIRMED_KINDS, Move, MoveKind
 
 FALL, IDLE = "fall", "idle"
 """The prefixes of the grounds for "ads have dropped" and "no ads since"."""
@@ -37,23 +37,23 @@ WHERE id = ANY(CAST(:ids AS bigint[]))
 """)
 
 
-def grounds_of_row(domain: DomainName, row: Change) -> list[str]:
+def grounds_of_row(domain: DomainName, row: RivalChange) -> list[str]:
     """Return the grounds that a row about a rival depends on."""
     mentions = [f"mention:{row.key}"] if is_mention(row) else []
     return [domain.name, *mentions, *(f"event:{event_id}" for event_id in row.event_ids)]
 
 
-def read_told_moves(connection: Connection, grounds: Collection[str]) -> Mapping[str, str]:
+def read_move_kinds(connection: Connection, grounds: Collection[str]) -> Mapping[str, str]:
     """Return the kind of each confirmed move among the grounds, by event ID, for a new link."""
     rows = _read_events(connection, grounds)
     return {str(row.id): row.move for row in rows if row.move and not row.is_doubted}
 
 
-def read_fallen(
+def read_invalid_grounds(
     connection: Connection, brief: Brief, grounds: Collection[str], told_moves: Mapping[str, str]
 ) -> set[str]:
-    """Return a link's invalidated grounds. `told_moves` was stored from `read_told_moves`."""
-    domains = read_named(connection, brief)
+    """Return a link's invalidated grounds. `told_moves` was stored from `read_move_kinds`."""
+    domains = read_report_domains(connection, brief)
     valid = set(domains)
     if uses := keys_of_kind("use", grounds):
         valid |= {f"use:{use.target}" for use in read_brand_uses(connection, brief, uses)}
@@ -64,7 +64,7 @@ def read_fallen(
     withdrawn = {
         f"event:{event.id}"
         for event in events
-        if not event_holds(event, told_moves.get(str(event.id)))
+        if not supports_claim(event, told_moves.get(str(event.id)))
     }
     prefixes = ("event:", f"{FALL}:", f"{IDLE}:")  # No user can remove these kinds of ground.
     return withdrawn | {ground for ground in grounds if not ground.startswith(prefixes)} - valid
@@ -81,7 +81,7 @@ def _read_events(connection: Connection, grounds: Collection[str]) -> list[Row[A
     )
 
 
-def event_holds(event: Row[Any], told: str | None) -> bool:
+def supports_claim(event: Row[Any], told: str | None) -> bool:
     """Return whether an event still supports the kind of move that a page reported (`told`).
 
     A new offer that proves to be a cut, or is merged with another as its variant, was still new.
@@ -94,6 +94,6 @@ def event_holds(event: Row[Any], told: str | None) -> bool:
     # Only moves of claim level 1 state a direction, such as a cut or a rise.
     keeps_direction = reported.level != 1 or current.kind in {
         reported.kind,
-        SETTLED.get(reported.kind),
+        CONFIRMED_KINDS.get(reported.kind),
     }
     return keeps_direction and not (event.is_doubted or current.is_minor)

@@ -21,24 +21,29 @@ from sqlalchemy import Connection, Engine, Row, text
 from ppcfetch.accounts.tokens import token_hash
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.infrastructure.database.engine import translated
-from ppcfetch.infrastructure.database.places import count_alone
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.places import lock_user_limits
 from ppcfetch.reporting.reports.corrections import Correction, correct_page
-from ppcfetch.reporting.reports.edits import Edits, await_hiding, read_shown, without_hidden_names
-from ppcfetch.reporting.reports.grounds import read_told_moves
-from ppcfetch.reporting.reports.period import Period
-from ppcfetch.reporting.reports.report import Brief, not_listed, require_rivals
+from ppcfetch.reporting.reports.edits import (
+    Edits,
+    lock_hidden_names,
+    redact_texts,
+    without_hidden_names,
+)
+from ppcfetch.reporting.reports.grounds import read_move_kinds
+from ppcfetch.reporting.reports.period import ReportPeriod
+from ppcfetch.reporting.reports.report import Brief, not_in_list_error, require_rivals
 from ppcfetch.reporting.reports.saved_ads import SavedAd, read_saved
 from ppcfetch.reporting.reports.stored_page import StoredPage
 from ppcfetch.reporting.reports.withdrawals import read_losses
-from ppcfetch.tracking.scope import listed_for, visible_to
+from ppcfetch.tracking.scope import listed_domains_sql, visible_lists_sql
 from ppcfetch.words import _
 
 MAX_LINKS = 200
 """A user can have this many links per domain list."""
 
 _LOCK_CLIENT_ENTRY = text(f"""
-SELECT true FROM ({listed_for(":user")}) listed
+SELECT true FROM ({listed_domains_sql(":user")}) listed
 WHERE list_id = :list AND domain = :client FOR SHARE
 """)
 
@@ -109,14 +114,14 @@ WHERE user_id = :user AND list_id = :list AND (EXISTS (
 _SELECT_BY_HASH = text(f"""
 SELECT reports.* FROM reports JOIN users ON users.id = user_id AND disabled_at IS NULL
 WHERE sha256(decode(secret, 'escape')) = :hash
-    AND list_id IN (SELECT id FROM ({visible_to("reports.user_id")}) seen)
+    AND list_id IN (SELECT id FROM ({visible_lists_sql("reports.user_id")}) seen)
 """)
 
 _DELETE_LINK = text("DELETE FROM reports WHERE id = :id AND user_id = :user AND list_id = :list")
 
 
 @dataclass(frozen=True, slots=True)
-class Link:
+class ReportLink:
     """A report that anybody with the secret can read."""
 
     id: int
@@ -168,11 +173,11 @@ class ReportLinks:
             "first": brief.period.first,
             "last": brief.period.last,
         }
-        with translated(), self._engine.begin() as connection:
-            await_hiding(connection)
-            count_alone(connection, brief.user_id)
+        with translate_db_errors(), self._engine.begin() as connection:
+            lock_hidden_names(connection)
+            lock_user_limits(connection, brief.user_id)
             if not connection.scalar(_LOCK_CLIENT_ENTRY, parameters):
-                raise not_listed(brief.client)
+                raise not_in_list_error(brief.client)
             require_rivals(connection, brief)
             link_id = connection.scalar(_INSERT_LINK, parameters)
             if link_id is None:
@@ -186,8 +191,8 @@ class ReportLinks:
         """Redact hidden advertiser names from a brief's texts, as storing a link would."""
         texts = [brief.title, brief.comment, brief.sender, brief.client_name]
         texts += [ad.note for ad in brief.saved]
-        with translated(), self._engine.connect() as connection:
-            redacted = read_shown(connection, brief.list_id, texts)
+        with translate_db_errors(), self._engine.connect() as connection:
+            redacted = redact_texts(connection, brief.list_id, texts)
         return replace(
             brief,
             title=redacted[brief.title],
@@ -197,15 +202,15 @@ class ReportLinks:
             saved=[replace(ad, note=redacted[ad.note]) for ad in brief.saved],
         )
 
-    def of_list(self, list_id: int, user_id: int) -> Sequence[Link]:
+    def of_list(self, list_id: int, user_id: int) -> Sequence[ReportLink]:
         """Return a user's links for a list, newest first, without their saved ads."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             rows = connection.execute(_SELECT_USER_LINKS, {"list": list_id, "user": user_id})
-            return [Link(row.id, _brief_from_row(row), row.secret) for row in rows]
+            return [ReportLink(row.id, _brief_from_row(row), row.secret) for row in rows]
 
     def find(self, secret: str) -> Brief | None:
         """Return a link's brief; None if the link is unknown or its author has lost access."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             row = connection.execute(_SELECT_BY_HASH, {"hash": token_hash(secret)}).one_or_none()
             if row is None:
                 return None
@@ -216,13 +221,13 @@ class ReportLinks:
 
     def open(self, secret: str) -> _OpenedLink | None:
         """Return a link's corrected page; None for a legacy link, or where `find` returns None."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             row = connection.execute(_SELECT_BY_HASH, {"hash": token_hash(secret)}).one_or_none()
             return _open_link(connection, row) if row else None
 
     def corrections_in(self, list_id: int, user_id: int) -> Mapping[int, Sequence[Correction]]:
         """Return the corrections in a user's links for a list, by link ID, where there are any."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             rows = connection.execute(
                 _SELECT_AFFECTED_LINKS, {"list": list_id, "user": user_id}
             ).all()
@@ -231,13 +236,13 @@ class ReportLinks:
 
     def find_style(self, digest: bytes) -> str | None:
         """Return the stylesheet of stored pages that has this hash."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             css: str | None = connection.scalar(_SELECT_STYLE, {"hash": digest})
             return css
 
     def revoke(self, list_id: int, user_id: int, link_id: int) -> bool:
         """Delete one of a user's links; return whether it existed."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             parameters = {"id": link_id, "list": list_id, "user": user_id}
             return bool(connection.execute(_DELETE_LINK, parameters).rowcount)
 
@@ -263,7 +268,7 @@ def _add_page(
         "css": css,
         "markup": page.markup,
         "texts": list(page.texts),
-        "moves": json.dumps(read_told_moves(connection, page.grounds)),
+        "moves": json.dumps(read_move_kinds(connection, page.grounds)),
         "pictures": list(page.pictures),
     }
     for statement in (_ADD_STYLE, _ADD_PAGE, _ADD_PICTURES):
@@ -275,7 +280,7 @@ def _brief_from_row(row: Row[Any], saved: Sequence[SavedAd] = ()) -> Brief:
         user_id=row.user_id,
         list_id=row.list_id,
         client=DomainName(row.client),
-        period=Period(row.first_day, row.last_day),
+        period=ReportPeriod(row.first_day, row.last_day),
         listed_by=row.created_at,
         rivals=None if row.rivals is None else tuple(map(DomainName, row.rivals)),
         sender=row.sender,

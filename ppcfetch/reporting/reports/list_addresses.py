@@ -9,9 +9,9 @@ from typing import Any, NamedTuple
 
 from sqlalchemy import Engine, Row, text
 
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.tracking.lists.editing import log_edit, require_owner
-from ppcfetch.tracking.scope import editable_by
+from ppcfetch.tracking.scope import editable_lists_sql
 
 _PAGE_SIZE = 30
 
@@ -23,7 +23,8 @@ SELECT kind, key, email AS author, made.created_at, client FROM (
     UNION ALL
     SELECT 'csv', user_id, user_id, created_at, NULL FROM offer_links WHERE list_id = :list
 ) made JOIN users ON users.id = made.user_id
-WHERE EXISTS (SELECT FROM ({editable_by(":owner")}) own WHERE id = :list AND user_id = :owner)
+WHERE EXISTS (SELECT FROM ({editable_lists_sql(":owner")}) own
+    WHERE id = :list AND user_id = :owner)
 ORDER BY made.created_at DESC NULLS LAST, kind, key
 """)
 
@@ -60,7 +61,7 @@ class ListAddresses:
 
     def page(self, list_id: int, user_id: int, number: int) -> _Page:
         """Return a page of a list's URLs, newest first. Only the list's owner gets any."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             rows = connection.execute(_SELECT_LINKS, {"list": list_id, "owner": user_id}).all()
         pages = -(-len(rows) // _PAGE_SIZE)
         number = max(min(number, pages), 1)
@@ -71,7 +72,7 @@ class ListAddresses:
 
         Raises: NotFound, NotAllowedNow.
         """
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             require_owner(connection, list_id, user_id)
             author = connection.scalar(_DELETE_BY_KIND[kind], {"list": list_id, "key": key})
             if author is not None:

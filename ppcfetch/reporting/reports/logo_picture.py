@@ -12,7 +12,7 @@ from threading import Lock
 
 from PIL import Image, ImageChops, ImageCms, ImageFilter, ImageOps
 
-from ppcfetch.archive.preview.picture import LONGEST_SIDE, open_picture, save_picture
+from ppcfetch.archive.preview.picture import LONGEST_SIDE, open_picture, reencode_picture
 from ppcfetch.errors import PreviewUnreadable
 from ppcfetch.words import _
 
@@ -60,7 +60,7 @@ def make_logo(file: bytes) -> LogoPicture:
     logo, buffer = on_white.crop(box), BytesIO()
     logo.thumbnail((LONGEST_SIDE, LONGEST_SIDE), Image.Resampling.LANCZOS)
     logo.save(buffer, "PNG", compress_level=0)
-    body = save_picture(buffer.getvalue(), has_text=True).body
+    body = reencode_picture(buffer.getvalue(), has_text=True).body
     advice = _(
         "Parts of your logo are white, and cannot be seen on white paper."
         " If you have a version for light backgrounds, upload that."

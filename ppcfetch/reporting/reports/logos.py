@@ -5,7 +5,7 @@ from uuid import UUID
 from sqlalchemy import Engine, text
 
 from ppcfetch.errors import NotAllowedNow, PreviewUnreadable
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.reporting.reports.logo_picture import (
     MAX_LOGO_PIXELS,
     MAX_WEBP_PIXELS,
@@ -40,24 +40,24 @@ class Logos:
     def replace(self, user_id: int, file: bytes) -> str | None:
         """Store an upload as the user's logo; return any warning. Raises: NotAllowedNow."""
         logo = _encode(file)
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(_UPSERT_LOGO, {"user": user_id, "body": logo.body})
         return logo.advice or None
 
     def remove(self, user_id: int) -> None:
         """Delete a user's logo, if they have one."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(_DELETE_LOGO, {"user": user_id})
 
     def secret_of(self, user_id: int) -> UUID | None:
         """Return the secret in the URL of a user's logo, if they have one."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             secret: UUID | None = connection.scalar(_SELECT_SECRET, {"user": user_id})
         return secret
 
     def find(self, secret: UUID) -> bytes | None:
         """Return a logo as WebP; None if it is gone, or while its account is disabled."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             body: bytes | None = connection.scalar(_SELECT_LOGO, {"secret": secret})
         return body
 

@@ -14,12 +14,12 @@ from sqlalchemy import Connection
 
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.reports.changes import Change, ChangeKind, Changes
+from ppcfetch.reporting.reports.changes import ChangeKind, RivalChange, RivalChanges
 from ppcfetch.reporting.reports.report import Brief
 from ppcfetch.tracking.brands.mentions import Mention, read_mentions
-from ppcfetch.tracking.news.reading.selection import Span
-from ppcfetch.tracking.news.words.line import fill_in
-from ppcfetch.words import _, isolate, plain
+from ppcfetch.tracking.news.reading.selection import EventFilter
+from ppcfetch.tracking.news.words.line import fill_template
+from ppcfetch.words import _, isolate_bidi, sanitise_text
 
 _MENTION_RANK = -1
 """Mentions sort before all other rows, and are recognised by this rank."""
@@ -32,13 +32,13 @@ class MentionRows:
     """One rival's quotations, by descending ad count. `more` counts the omitted ones."""
 
     domain: DomainName
-    rows: Sequence[Change]
+    rows: Sequence[RivalChange]
     more: int
 
 
 def read_mentions_of_client(connection: Connection, brief: Brief) -> Sequence[Mention]:
     """Return each quotation in which any rival of the list named the client in the period."""
-    span = Span(first_day=brief.period.first, last_day=brief.period.last)
+    span = EventFilter(first_day=brief.period.first, last_day=brief.period.last)
     mentions = read_mentions(connection, brief.user_id, span, brief.list_id, by_quote=True)
     return sorted(
         (mention for mention in mentions if mention.client == brief.client),
@@ -64,25 +64,25 @@ def read_mention_rows(
 
 
 def with_mentions(
-    changes: Sequence[Changes], mentions: Sequence[MentionRows], ticked: Collection[str]
-) -> Sequence[Changes]:
+    changes: Sequence[RivalChanges], mentions: Sequence[MentionRows], ticked: Collection[str]
+) -> Sequence[RivalChanges]:
     """Return the rivals' changes with the ticked mentions before all other rows."""
     others, mentioning = {rival.domain: rival for rival in changes}, []
     for rival in mentions:
         if rows := [row for row in rival.rows if row.key in ticked]:
-            rival_changes = others.pop(rival.domain, Changes(rival.domain, (), {}, 0))
+            rival_changes = others.pop(rival.domain, RivalChanges(rival.domain, (), {}, 0))
             mentioning.append(replace(rival_changes, listed=[*rows, *rival_changes.listed]))
     return [*mentioning, *others.values()]
 
 
-def is_mention(row: Change) -> bool:
+def is_mention(row: RivalChange) -> bool:
     """Return whether a row quotes an ad that names the client."""
     return row.place == _MENTION_RANK
 
 
 def find_quotation(key: str, texts: Sequence[str]) -> str:
     """Return the quotation in a stored page's `texts` whose checksum matches a row key, or ""."""
-    quoted = (plain(words[1:-1], len(words)) for words in texts if words.startswith("“"))
+    quoted = (sanitise_text(words[1:-1], len(words)) for words in texts if words.startswith("“"))
     return next((quote for quote in quoted if _row_key(key.partition("/")[0], quote) == key), "")
 
 
@@ -90,11 +90,11 @@ def _row_key(rival: str, quote: str) -> str:
     return f"{rival}/mention{crc32(quote.encode())}"
 
 
-def _build_row(mention: Mention, name: str) -> Change:
+def _build_row(mention: Mention, name: str) -> RivalChange:
     quote = mention.quote.text
     sentence = _("{who} named you in {ads}: {what}")
-    line = fill_in(sentence, f"“{isolate(quote)}”", who=name, ads=count_ads(mention.ads))
-    return Change(
+    line = fill_template(sentence, f"“{isolate_bidi(quote)}”", who=name, ads=count_ads(mention.ads))
+    return RivalChange(
         ChangeKind.OTHER,
         quote,
         mention.since,

@@ -16,13 +16,13 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, TextClause
 
-from ppcfetch.days import ACTIVE, archive_day_sql
+from ppcfetch.days import ACTIVE_PERIOD, archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.infrastructure.database.rows import as_named_tuples
-from ppcfetch.reporting.reports.period import DAY, Period
-from ppcfetch.tracking.news.reading.shown_payers import read_payers_of_period
-from ppcfetch.verdicts.store import read_said
+from ppcfetch.reporting.reports.period import DAY, ReportPeriod
+from ppcfetch.tracking.news.reading.shown_payers import read_period_advertisers
+from ppcfetch.verdicts.store import read_user_verdicts
 
 # The advertisers that may belong to each domain's owner. A marketplace has thousands, so those that
 # its summary already lists as third parties (`strangers`) are not evaluated again.
@@ -294,7 +294,7 @@ CROSS JOIN LATERAL (
         FROM offer_runs
         WHERE domain = name AND topic = number AND advertiser_id = payer AND first_day <= :last
     ) runs
-    WHERE (first_day <= paused_on + {ACTIVE.days}) IS NOT true
+    WHERE (first_day <= paused_on + {ACTIVE_PERIOD.days}) IS NOT true
 ) began
 CROSS JOIN LATERAL (
     SELECT array_agg(phrase_id) AS phrase_ids, array_agg(creative_id) AS creative_ids,
@@ -331,7 +331,7 @@ class OfferSelection:
         self,
         connection: Connection,
         domains: Sequence[DomainName],
-        period: Period,
+        period: ReportPeriod,
         viewer: int | None,
         *,
         clients: Collection[DomainName] | None = None,
@@ -340,10 +340,10 @@ class OfferSelection:
         self._domains, self._days = domains, {"first": period.first, "last": period.last}
         names = list(map(str, domains))
         candidates = connection.execute(_SELECT_OWNER_CANDIDATES, {"domains": names, **self._days})
-        keys = {*map(tuple, candidates), *read_said(connection, names, viewer)}
+        keys = {*map(tuple, candidates), *read_user_verdicts(connection, names, viewer)}
         self._owners = defaultdict[str, list[str]](list)
         days = period.first, period.last
-        self.payers = read_payers_of_period(connection, keys, days, viewer, clients=clients)
+        self.payers = read_period_advertisers(connection, keys, days, viewer, clients=clients)
         for domain, advertiser_id in self.payers:
             self._owners[domain].append(advertiser_id)
 

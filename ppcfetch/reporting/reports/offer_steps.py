@@ -15,7 +15,7 @@ from sqlalchemy import Connection, Row
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.days import archive_day_sql
 from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.reporting.reports.period import DAY, Period
+from ppcfetch.reporting.reports.period import DAY, ReportPeriod
 from ppcfetch.text.prices.amounts import Amount
 from ppcfetch.text.prices.terms import AmountRole
 from ppcfetch.tracking.news.event import Event
@@ -104,7 +104,7 @@ class OfferInAd(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class OfferStep:
     """A price or discount, and the days on which it applied."""
 
     amount: Amount
@@ -118,13 +118,13 @@ class Step:
 
 
 @dataclass(frozen=True, slots=True)
-class Steps:
+class OfferSteps:
     """An offer's amounts over time."""
 
     quote: str
     """The ad text of the latest step."""
     advertiser_id: str
-    shown: Sequence[Step]
+    shown: Sequence[OfferStep]
     """The steps to draw, oldest first; never empty."""
     earlier: int
     """How many older steps in the period are omitted."""
@@ -133,8 +133,8 @@ class Steps:
 
 
 def read_steps(
-    connection: Connection, offers: Mapping[OfferInAd, date | None], period: Period
-) -> Mapping[OfferInAd, Steps]:
+    connection: Connection, offers: Mapping[OfferInAd, date | None], period: ReportPeriod
+) -> Mapping[OfferInAd, OfferSteps]:
     """Return the chart of each offer that has exactly one price or one discount.
 
     `offers` maps each offer to its first day, if known, which is used if the amount never changed.
@@ -160,18 +160,22 @@ def read_steps(
         if amount := _single_amount(phrase):
             since, until = offers[offer], min(row.last_day, period.last)
             days = since or row.first_day or period.first, until
-            last_step = Step(amount, *days, row.creative, is_doubted=False, has_start=bool(since))
+            last_step = OfferStep(
+                amount, *days, row.creative, is_doubted=False, has_start=bool(since)
+            )
             steps = list(_steps_backwards(last_step, stories.get(offer, ()), phrases, period))
             fields = (
                 steps[:_MAX_STEPS][::-1],
                 len(steps[_MAX_STEPS:]),
                 tracked.get(offer.domain, date.max),
             )
-            charts[offer] = Steps(phrase.excerpt, offer.advertiser_id, *fields)
+            charts[offer] = OfferSteps(phrase.excerpt, offer.advertiser_id, *fields)
     return charts
 
 
-def read_steps_of_ad(connection: Connection, stored: StoredAd, period: Period) -> Sequence[Steps]:
+def read_steps_of_ad(
+    connection: Connection, stored: StoredAd, period: ReportPeriod
+) -> Sequence[OfferSteps]:
     """Return the steps of those offers of an ad whose amount has changed in a period."""
     key = stored.domain.name, stored.ad.advertiser_id, stored.ad.creative_id
     parameters = dict(zip(("domain", "advertiser", "creative"), key, strict=True))
@@ -181,7 +185,7 @@ def read_steps_of_ad(connection: Connection, stored: StoredAd, period: Period) -
 
 
 def _read_sightings(
-    connection: Connection, offers: Sequence[OfferInAd], period: Period
+    connection: Connection, offers: Sequence[OfferInAd], period: ReportPeriod
 ) -> dict[OfferInAd, Row[Any]]:
     rows = (
         connection.execute(_SELECT_SIGHTINGS, _query_parameters(offers, period)) if offers else ()
@@ -190,7 +194,7 @@ def _read_sightings(
 
 
 def _read_stories(
-    connection: Connection, sightings: Mapping[OfferInAd, Row[Any]], period: Period
+    connection: Connection, sightings: Mapping[OfferInAd, Row[Any]], period: ReportPeriod
 ) -> Mapping[OfferInAd, Sequence[Event]]:
     """Return the changes before and after each offer, the oldest first, if it has any."""
     if not sightings:
@@ -209,7 +213,7 @@ def _read_stories(
     return {OfferInAd(*row[:4]): chains[row.id] for row in rows if row.id in chains}
 
 
-def _query_parameters(offers: Sequence[OfferInAd], period: Period) -> dict[str, object]:
+def _query_parameters(offers: Sequence[OfferInAd], period: ReportPeriod) -> dict[str, object]:
     columns = map(list, zip(*offers, strict=True))
     names = "domains", "advertisers", "creatives", "topics"
     return {"first": period.first, "last": period.last, **dict(zip(names, columns, strict=True))}
@@ -222,19 +226,19 @@ def _offer_after(change: Event) -> OfferInAd:
 
 
 def _steps_backwards(
-    step: Step, story: Sequence[Event], phrases: _Phrases, period: Period
-) -> Iterator[Step]:
+    step: OfferStep, story: Sequence[Event], phrases: _Phrases, period: ReportPeriod
+) -> Iterator[OfferStep]:
     """Yield steps from the latest back, until an amount is missing or in another currency."""
     for change, move in ((event, event.move) for event in reversed(story) if event.move):
         days = change.day, max(change.day, step.last_day)
-        yield Step(step.amount, *days, step.creative_id, change.is_doubted, has_start=True)
+        yield OfferStep(step.amount, *days, step.creative_id, change.is_doubted, has_start=True)
         amount = _single_amount(phrases.get((change.domain.name, move.old_phrase_id or 0)))
         if amount is None or amount.currency != step.amount.currency:
             return
         began = None if move.old_first_day == date.min else move.old_first_day
         last = min(move.old_last_day or date.max, change.day - DAY)
         days, ad = (min(last, began or period.first), last), change.old_creative_id or ""
-        step = Step(amount, *days, ad, is_doubted=False, has_start=bool(began))
+        step = OfferStep(amount, *days, ad, is_doubted=False, has_start=bool(began))
     yield step
 
 

@@ -20,14 +20,14 @@ from ppcfetch.catalogue.titles import read_advertiser_names
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.offer_selection import OfferSelection
 from ppcfetch.text.prices.amounts import Amount
-from ppcfetch.text.prices.terms import AmountRole, Term, Terms, changed_terms, read_terms
+from ppcfetch.text.prices.terms import AmountRole, OfferTerm, Terms, changed_terms, read_terms
 from ppcfetch.tracking.phrases.moves import Move
 from ppcfetch.tracking.phrases.phrase import Phrase
 from ppcfetch.tracking.phrases.postgres.phrase_store import read_phrases_by_key
-from ppcfetch.tracking.phrases.splitting import Place, is_cut
+from ppcfetch.tracking.phrases.splitting import Place, ends_in_ellipsis
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import read_given_verdicts
-from ppcfetch.words import plain
+from ppcfetch.words import sanitise_text
 
 _MOVE_DECODER = msgspec.json.Decoder(Move)
 _Phrases = Mapping[tuple[str, int], Phrase]
@@ -42,7 +42,7 @@ class OfferState(StrEnum):
     ENDED = "ended"
 
 
-class Run(NamedTuple):
+class LatestOfferRun(NamedTuple):
     """The latest range of days in which a domain's owner has made an offer."""
 
     since: date | None
@@ -91,7 +91,7 @@ class Offer:
     """The text of other ads with this offer, for example for other towns."""
     former_topics: Collection[int] = ()
     """The topics that its phrases had under earlier grouping rules."""
-    run: Run | None = None
+    run: LatestOfferRun | None = None
     """None if the owner does not make the offer at the period's end, even if others do."""
     phrase: str = ""
     """The part of `headline` that makes the offer, since one headline may make several."""
@@ -110,7 +110,7 @@ class Offer:
         now = self._main_terms()[1]
         return now.role if now else None
 
-    def _main_terms(self) -> tuple[Term | None, Term | None]:
+    def _main_terms(self) -> tuple[OfferTerm | None, OfferTerm | None]:
         """Return the (old, new) term that changed, or else the offer's only main amount as new."""
         # `terms` is missing only if external code constructed the offer.
         new = self.terms or read_terms(self.headline)
@@ -122,15 +122,15 @@ class Offer:
         now = new.amounts[0]
         # Without an older phrase, use the former price that the ad itself states.
         is_cut_by_ad = self.state is OfferState.CHANGED and not old
-        return Term(now.role, new.former) if is_cut_by_ad and new.former else None, now
+        return OfferTerm(now.role, new.former) if is_cut_by_ad and new.former else None, now
 
 
 def read_all_offers(selection: OfferSelection, current: Sequence[Row[Any]]) -> list[Offer]:
     """Return all offers of a selection: by state, then the latest to begin or end first."""
-    return sorted(quote_offers(selection, selection.every(), current), key=_sort_key)
+    return sorted(offers_from_rows(selection, selection.every(), current), key=_sort_key)
 
 
-def quote_offers(
+def offers_from_rows(
     selection: OfferSelection, rows: Sequence[Row[Any]], current: Sequence[Row[Any]] = ()
 ) -> Iterator[Offer]:
     """Yield an `Offer` for each selected row. Offers that are also in `current` get a `run`."""
@@ -166,7 +166,9 @@ def quote_offers(
             move_phrase = phrases.get((row.domain, move.phrase_id)) if move else None
             is_dated = move_phrase and move_phrase.excerpt == offer.headline
             since = detail.day if is_dated else _first_day(ranked[0], row.domain, detail, phrases)
-            offer = replace(offer, run=Run(since, detail.last_day, detail.last_day, is_doubted))
+            offer = replace(
+                offer, run=LatestOfferRun(since, detail.last_day, detail.last_day, is_doubted)
+            )
         yield offer
 
 
@@ -202,7 +204,7 @@ def _rank_phrases(domain: str, details: Row[Any], phrases: _Phrases) -> list[Phr
     return sorted(
         (phrases[domain, phrase_id] for phrase_id in ad_counts if (domain, phrase_id) in phrases),
         key=lambda phrase: (
-            is_cut(phrase.text),
+            ends_in_ellipsis(phrase.text),
             -ad_counts[phrase.id],
             phrase.place is not Place.HEADLINE,
             phrase.id,
@@ -224,7 +226,7 @@ def _build_offer(row: Row[Any], details: Row[Any], wordings: Sequence[Phrase]) -
         advertiser_id=row.advertiser_id,
         creative_id=details.creative_ids[details.phrase_ids.index(phrase.id)],
         topic=row.topic,
-        phrase=plain(phrase.text),
+        phrase=sanitise_text(phrase.text),
         place=phrase.place,
         terms=phrase.terms,
         variants=variants,
@@ -251,7 +253,7 @@ def _with_move(offer: Offer, event: Row[Any], move: Move, phrases: _Phrases) -> 
         was=old.excerpt if old else "",
         was_since=move.old_first_day if old else None,
         is_doubted=event.is_doubted,
-        phrase=plain(phrase.text),
+        phrase=sanitise_text(phrase.text),
         place=phrase.place,
         terms=phrase.terms,
         old_terms=old.terms if old else None,

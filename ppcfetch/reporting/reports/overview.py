@@ -14,10 +14,10 @@ from sqlalchemy import Connection, text
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.current_offers import Shop, fill_shops, read_main_offers
 from ppcfetch.reporting.reports.offer_selection import OfferSelection
-from ppcfetch.reporting.reports.offer_steps import OfferInAd, Steps, read_steps
-from ppcfetch.reporting.reports.offers import Offer, OfferState, quote_offers, read_all_offers
-from ppcfetch.reporting.reports.period import Period
-from ppcfetch.reporting.reports.report import COMPARED
+from ppcfetch.reporting.reports.offer_steps import OfferInAd, OfferSteps, read_steps
+from ppcfetch.reporting.reports.offers import Offer, OfferState, offers_from_rows, read_all_offers
+from ppcfetch.reporting.reports.period import ReportPeriod
+from ppcfetch.reporting.reports.report import MAX_COMPARED
 from ppcfetch.reporting.reports.tense import in_tense_of
 from ppcfetch.reporting.reports.trends import Trend, read_trends
 from ppcfetch.tracking.brands.news import read_brand_events
@@ -26,10 +26,10 @@ from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.history import is_unfinished
 from ppcfetch.tracking.news.reading.ranked_news import BiggestEvents, read_ranked_news
 from ppcfetch.tracking.news.reading.selection import (
-    Span,
+    EventFilter,
 )
 from ppcfetch.tracking.news.rows.ranking import (
-    BIGGEST,
+    MAX_RIVAL_ROWS,
     is_minor,
     is_warning,
     split_biggest,
@@ -53,7 +53,7 @@ class ListOffers:
     roles: Roles
     offers: Sequence[Offer]
     left_out: int
-    """How many domains were skipped because the list has more than `COMPARED`."""
+    """How many domains were skipped because the list has more than `MAX_COMPARED`."""
     shops: Sequence[Shop] = ()
     """The domains' offers at the period's end, clients first; up to `_MAX_CHARTS` in overviews."""
     is_incomplete: bool = False
@@ -66,15 +66,15 @@ class ListOffers:
     """How many further offers could be listed, not counting those replaced by a later offer."""
     of_rivals: Mapping[OfferState, int] = field(default_factory=dict)
     """How many of the rivals' offers had a major move, by state."""
-    steps: Mapping[tuple[str, int], Steps] = field(default_factory=dict)
+    steps: Mapping[tuple[str, int], OfferSteps] = field(default_factory=dict)
     """The charts of prices and discounts, by domain and topic."""
 
 
 @dataclass(frozen=True, slots=True)
-class Overview:
+class ListOverview:
     """What the page of a list with rivals shows."""
 
-    period: Period
+    period: ReportPeriod
     listed: ListOffers
     trends: Mapping[DomainName, Trend | None]
     """The charted domains' trends, clients first; None if unchecked since the period began."""
@@ -93,7 +93,7 @@ class Overview:
 
 
 def read_list_offers(
-    connection: Connection, list_id: int, period: Period, viewer: int
+    connection: Connection, list_id: int, period: ReportPeriod, viewer: int
 ) -> ListOffers:
     """Return all offers of a list in a period."""
     roles = read_roles(connection, list_id)
@@ -110,13 +110,13 @@ def read_list_offers(
 def read_overview(
     connection: Connection,
     list_id: int,
-    period: Period,
+    period: ReportPeriod,
     viewer: int,
     *,
     page: int = 1,
     offers: int | None = None,
     is_over: bool = False,
-) -> Overview:
+) -> ListOverview:
     """Return a list's overview, with one page of its news.
 
     `offers` limits how many offers are loaded, the biggest moves first; the others are counted.
@@ -133,10 +133,10 @@ def read_overview(
         _compared_domains(roles),
         set(roles.rivals),
     )
-    span = Span(first_day=period.first, last_day=period.last)
+    span = EventFilter(first_day=period.first, last_day=period.last)
     news = read_ranked_news(
         connection,
-        BiggestEvents(dict.fromkeys(domains, BIGGEST), period.first, period.last),
+        BiggestEvents(dict.fromkeys(domains, MAX_RIVAL_ROWS), period.first, period.last),
         viewer,
         beside=[
             event
@@ -159,7 +159,7 @@ def read_overview(
     opening = news.opening(row for row in ranked if row.domain in rivals)
     if opening is None and (leading := [row for row in ranked if not row.is_only_listed]):
         [[opening]] = news.detailed(leading[:1])
-    return Overview(
+    return ListOverview(
         period=period,
         listed=list_offers,
         trends={domain: trends.get(domain) for domain in compared[:_MAX_CHARTS]},
@@ -174,12 +174,12 @@ def read_overview(
 
 
 def is_list_unfinished(connection: Connection, list_id: int) -> bool:
-    """Return `Overview.is_unfinished` alone, which is quick enough to be polled."""
+    """Return `ListOverview.is_unfinished` alone, which is quick enough to be polled."""
     return is_unfinished(connection, _compared_domains(read_roles(connection, list_id)))
 
 
 def _read_top_offers(
-    connection: Connection, list_id: int, period: Period, viewer: int, *, limit: int
+    connection: Connection, list_id: int, period: ReportPeriod, viewer: int, *, limit: int
 ) -> ListOffers:
     """Return the top-ranked offers with their price charts, and counts of the other offers."""
     roles = read_roles(connection, list_id)
@@ -191,7 +191,7 @@ def _read_top_offers(
     )
     if not (rows := selection.stories(limit, roles.rivals)):
         return list_offers
-    offers = list(quote_offers(selection, [row for row in rows if row.is_story]))
+    offers = list(offers_from_rows(selection, [row for row in rows if row.is_story]))
     first_days = {
         OfferInAd(
             offer.domain.name, offer.advertiser_id, offer.creative_id, offer.topic
@@ -210,4 +210,4 @@ def _read_top_offers(
 
 
 def _compared_domains(roles: Roles) -> Sequence[DomainName]:
-    return [*roles.clients, *roles.rivals][:COMPARED]
+    return [*roles.clients, *roles.rivals][:MAX_COMPARED]

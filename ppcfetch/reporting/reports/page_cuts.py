@@ -15,11 +15,11 @@ from typing import NamedTuple
 
 from lxml.html import HtmlElement
 
-from ppcfetch.activity.acts import FALLS
+from ppcfetch.activity.acts import FALL_KINDS
 from ppcfetch.news_kinds import Kind
-from ppcfetch.reporting.reports.repeats import ADS_AND_OFFERS, cut_repeated_phrase, says
-from ppcfetch.reporting.reports.stored_page import grounds_of_part, parts_resting_on
-from ppcfetch.reporting.reports.withdrawals import ToldClaim
+from ppcfetch.reporting.reports.repeats import EXAMPLES_XPATH, contains_phrase, cut_repeated_phrase
+from ppcfetch.reporting.reports.stored_page import dependent_elements, element_grounds
+from ppcfetch.reporting.reports.withdrawals import ReportedClaim
 from ppcfetch.tracking.phrases.moves import ENDINGS
 from ppcfetch.words import _, number
 
@@ -48,16 +48,16 @@ class _Cut(NamedTuple):
     """The end of the row's sentence, if it reports a later change that was withdrawn."""
 
     def is_in(self, words: str) -> bool:
-        return any(says(words, phrase) for phrase in self.phrases)
+        return any(contains_phrase(words, phrase) for phrase in self.phrases)
 
 
-def cut_claims(body: HtmlElement, claims: Mapping[str, ToldClaim]) -> None:
+def cut_claims(body: HtmlElement, claims: Mapping[str, ReportedClaim]) -> None:
     """Remove the withdrawn claims from a page's body, in place. `claims` is keyed by ground."""
     withdrawn = {ground: claim for ground, claim in claims.items() if claim.withdrawn_on}
     # Decide which rows survive. A row is identified by its set of grounds.
     surviving, dropped = {}, []
     for row in body.xpath(_ROWS_XPATH):
-        grounds = grounds_of_part(row)
+        grounds = element_grounds(row)
         row_claims = [claims[ground] for ground in grounds & claims.keys()]
         if _row_survives(row, row_claims):
             surviving[grounds] = _plan_cut(
@@ -66,9 +66,9 @@ def cut_claims(body: HtmlElement, claims: Mapping[str, ToldClaim]) -> None:
         else:
             dropped.append(grounds)
     # Then shorten or drop each element that depends on a withdrawn claim.
-    examples = set(body.xpath(ADS_AND_OFFERS))
+    examples = set(body.xpath(EXAMPLES_XPATH))
     for part in body.findall(".//*[@data-rests-on]"):
-        grounds = grounds_of_part(part)
+        grounds = element_grounds(part)
         lost = [withdrawn[ground] for ground in sorted(grounds & withdrawn.keys())]
         surviving_grounds = {ground for row in surviving if row <= grounds for ground in row}
         if not lost or (part in examples and all(claim.kind in ENDINGS for claim in lost)):
@@ -80,14 +80,16 @@ def cut_claims(body: HtmlElement, claims: Mapping[str, ToldClaim]) -> None:
         elif not is_covered or any(row <= grounds for row in dropped if grounds not in surviving):
             part.drop_tree()
     for claim in withdrawn.values():
-        for part in parts_resting_on(body, claim.domain):
+        for part in dependent_elements(body, claim.domain):
             _cut_repeats(part, claim, claims)
 
 
 def find_quoted(parts: Iterable[HtmlElement], phrase: str) -> str:
     """Return the shortest quotation in the elements that contains `phrase`, with quote marks."""
     quotations = (quote for part in parts for quote in _QUOTE_PATTERN.findall(part.text_content()))
-    return str(min((quote for quote in quotations if says(quote, phrase)), key=len, default=""))
+    return str(
+        min((quote for quote in quotations if contains_phrase(quote, phrase)), key=len, default="")
+    )
 
 
 def _split_at_subject(row: HtmlElement) -> tuple[str, str]:
@@ -96,12 +98,12 @@ def _split_at_subject(row: HtmlElement) -> tuple[str, str]:
     return (quotes[0].text_content(), (quotes[0].tail or "").rstrip()) if quotes else ("", "")
 
 
-def _row_survives(row: HtmlElement, claims: Sequence[ToldClaim]) -> bool:
+def _row_survives(row: HtmlElement, claims: Sequence[ReportedClaim]) -> bool:
     """Return whether the claim that opens a row is still valid."""
     if not any(claim.withdrawn_on for claim in claims):
         return True
     if subject := _split_at_subject(row)[0]:
-        quoted = [claim for claim in claims if says(subject, claim.phrase)]
+        quoted = [claim for claim in claims if contains_phrase(subject, claim.phrase)]
         opening = [claim for claim in quoted if claim.kind not in ENDINGS] or quoted
         return bool(opening) and not any(claim.withdrawn_on for claim in opening)
     if acts := [claim for claim in claims if not claim.phrase]:
@@ -109,14 +111,15 @@ def _row_survives(row: HtmlElement, claims: Sequence[ToldClaim]) -> bool:
     return not all(claim.withdrawn_on for claim in claims)  # The row counts many price changes.
 
 
-def _plan_cut(row: HtmlElement, withdrawn: Sequence[ToldClaim]) -> _Cut:
+def _plan_cut(row: HtmlElement, withdrawn: Sequence[ReportedClaim]) -> _Cut:
     """Return the text to cut from a surviving row. An unquoted claim must be a later change."""
     subject, suffix = _split_at_subject(row)
     suffix = suffix.partition(_PAID_FOR)[0]
-    phrases = [claim.phrase for claim in withdrawn if not says(subject, claim.phrase)]
+    phrases = [claim.phrase for claim in withdrawn if not contains_phrase(subject, claim.phrase)]
     other_text = " ".join((suffix.partition(";")[2], *row.xpath("details//text()")))
     has_step = any(
-        claim.kind in ENDINGS or not says(other_text, claim.phrase) for claim in withdrawn
+        claim.kind in ENDINGS or not contains_phrase(other_text, claim.phrase)
+        for claim in withdrawn
     )
     return _Cut(phrases, _FIRST_STEP_PATTERN.sub("", suffix, count=1) if has_step else "")
 
@@ -149,9 +152,11 @@ def _shorten(part: HtmlElement, cut: _Cut) -> None:
             members.drop_tree()
 
 
-def _cut_repeats(part: HtmlElement, claim: ToldClaim, claims: Mapping[str, ToldClaim]) -> None:
+def _cut_repeats(
+    part: HtmlElement, claim: ReportedClaim, claims: Mapping[str, ReportedClaim]
+) -> None:
     """Remove content that repeats a withdrawn claim without listing it as a ground."""
-    if claim.kind in FALLS:
+    if claim.kind in FALL_KINDS:
         _cut_fall(part, is_stop=claim.kind == Kind.ADS_STOPPED)
     else:
         cut_repeated_phrase(part, claim, claims)

@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 
-from ppcfetch.catalogue.figures import ACTIVE
+from ppcfetch.catalogue.figures import ACTIVE_PERIOD
 from ppcfetch.days import RECORDS_BEGIN, archive_day, start_of
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.words import _, day
@@ -14,29 +14,29 @@ _MIN_CHART_SPAN = timedelta(weeks=13)
 
 
 @dataclass(frozen=True, slots=True)
-class Period:
+class ReportPeriod:
     """A range of days, both ends included."""
 
     first: date
     last: date
 
     @classmethod
-    def until(cls, last: date) -> "Period":
+    def until(cls, last: date) -> "ReportPeriod":
         """Return the 30 days ending on `last`: an ad shown in them counts as active on that day."""
-        return cls(last - ACTIVE + DAY, last)
+        return cls(last - ACTIVE_PERIOD + DAY, last)
 
     @classmethod
-    def month_until(cls, last: date) -> "Period":
+    def month_until(cls, last: date) -> "ReportPeriod":
         """Return the period from the first of the month to `last`."""
         return cls(last.replace(day=1), last)
 
     @classmethod
-    def month_before(cls, today: date) -> "Period":
+    def month_before(cls, today: date) -> "ReportPeriod":
         """Return the last whole month before a day."""
         return cls.month_until(today.replace(day=1) - DAY)
 
     @classmethod
-    def parse(cls, first: str, last: str, today: date) -> "Period":
+    def parse(cls, first: str, last: str, today: date) -> "ReportPeriod":
         """Return the period between two ISO dates. Raises: NotAllowedNow, which says why not.
 
         The day after `today` is already today for readers further east, and is read as `today`.
@@ -85,18 +85,18 @@ class Period:
         return self.last + DAY
 
     @property
-    def charted(self) -> "Period":
+    def charted(self) -> "ReportPeriod":
         """The days that its charts show: at least the 13 weeks up to its end."""
-        return Period(min(self.first, self.last - _MIN_CHART_SPAN), self.last)
+        return ReportPeriod(min(self.first, self.last - _MIN_CHART_SPAN), self.last)
 
     @property
-    def before(self) -> "Period":
+    def before(self) -> "ReportPeriod":
         """The period of the same length that ends where this one begins."""
-        return Period(self.first - self.days * DAY, self.first - DAY)
+        return ReportPeriod(self.first - self.days * DAY, self.first - DAY)
 
     @property
     def values(self) -> dict[str, date]:
-        """The SQL parameters with which `SUMS` counts the ads that ran or began in the period."""
+        """Parameters for `RECENT_COUNTS_SQL` to count the ads that ran or began in the period."""
         return {"until": self.last} | dict.fromkeys(
             ("recent", "quiet", "quieter"), self.first - DAY
         )

@@ -15,7 +15,7 @@ from ppcfetch.news_kinds import MoveKind
 from ppcfetch.reporting.reports.offer_selection import OfferSelection
 from ppcfetch.tracking.phrases.postgres.phrase_store import read_phrases_by_key
 
-PIN = re.compile(r"([\w.-]{1,253})/running([1-9]\d{0,8}|0)", re.ASCII)
+PIN_PATTERN = re.compile(r"([\w.-]{1,253})/running([1-9]\d{0,8}|0)", re.ASCII)
 """Matches a pin such as `oak.example/running7`, and captures its domain and topic."""
 
 # One row per pinned topic and topic that it became: the pinned topic itself first, then the newest.
@@ -61,4 +61,6 @@ def quote_pins(connection: Connection, pins: Collection[str]) -> Mapping[str, st
 
 
 def _parse_pins(pins: Collection[str]) -> dict[tuple[str, int], str]:
-    return {(match[1], int(match[2])): match[0] for match in map(PIN.fullmatch, pins) if match}
+    return {
+        (match[1], int(match[2])): match[0] for match in map(PIN_PATTERN.fullmatch, pins) if match
+    }

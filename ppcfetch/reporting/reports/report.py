@@ -11,39 +11,41 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.catalogue.figures import SUMS
+from ppcfetch.catalogue.figures import RECENT_COUNTS_SQL
 from ppcfetch.days import start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.reporting.reports.chapter import Chapter, read_chapter
 from ppcfetch.reporting.reports.edits import Edits
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.reporting.reports.saved_ads import SavedAd
 from ppcfetch.reporting.reports.typed import parse_line, parse_lines
-from ppcfetch.tracking.scope import followed_by, listed_for
+from ppcfetch.tracking.scope import followed_domains_sql, listed_domains_sql
 from ppcfetch.words import _
 
-COMPARED = 200
+MAX_COMPARED = 200
 """Ads are counted for this many domains: the client, and the rivals with the most stored ads."""
-RIVALS = 8
+MAX_DETAILED_RIVALS = 8
 """This many rivals, those with the most ads in the period, are shown in detail."""
-NAMED = 20
+MAX_UNCHECKED_SHOWN = 20
 """A report names at most this many unchecked domains."""
 MAX_TITLE, MAX_SENDER, MAX_COMMENT = 100, 100, 2_000
 """Length limits, in characters."""
-ARCHIVED = timedelta(days=365)
+ARCHIVE_RETENTION = timedelta(days=365)
 """How long the archive keeps an ad after it was last shown."""
 
 _REPORT_DOMAINS_SQL = f"""
 SELECT domain, ads, created_at, checked_at, coalesce(checked_at >= :start, false) AS is_known
-FROM ({followed_by(":user", "CAST(:list AS bigint)")}) listed LEFT JOIN domains USING (domain)
+FROM ({followed_domains_sql(":user", "CAST(:list AS bigint)")}) listed
+LEFT JOIN domains USING (domain)
 WHERE since <= coalesce(CAST(:listed_by AS timestamptz), 'infinity')
     AND (domain = :client OR coalesce(domain = ANY(CAST(:rivals AS text[])), true))
 """
 
 _COUNT_DOMAINS = text(f"""
 SELECT count(*) AS listed, count(*) FILTER (WHERE NOT is_known) AS unchecked,
-    (array_agg(domain ORDER BY domain) FILTER (WHERE NOT is_known))[1 : {NAMED}] AS names,
+    (array_agg(domain ORDER BY domain) FILTER (WHERE NOT is_known))[1 : {MAX_UNCHECKED_SHOWN}]
+        AS names,
     bool_or(domain = :client) AS has_client, now() AS made_at
 FROM ({_REPORT_DOMAINS_SQL}) listed
 """)
@@ -51,10 +53,10 @@ FROM ({_REPORT_DOMAINS_SQL}) listed
 _COUNT_ADS = text(f"""
 SELECT domain, created_at, checked_at, counted.active, counted.new FROM (
     SELECT * FROM ({_REPORT_DOMAINS_SQL}) listed WHERE is_known
-    ORDER BY domain = :client DESC, ads DESC, domain LIMIT {COMPARED}
+    ORDER BY domain = :client DESC, ads DESC, domain LIMIT {MAX_COMPARED}
 ) compared
 CROSS JOIN LATERAL (
-    SELECT {SUMS} FROM ad_days
+    SELECT {RECENT_COUNTS_SQL} FROM ad_days
     WHERE domain = compared.domain AND advertiser_id = '' AND day > :quiet
 ) counted
 ORDER BY counted.active DESC, domain
@@ -63,7 +65,8 @@ ORDER BY counted.active DESC, domain
 _COUNT_EARLIER_ADS = text(f"""
 SELECT domain, counted.active FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 CROSS JOIN LATERAL (
-    SELECT {SUMS} FROM ad_days WHERE domain = asked.domain AND advertiser_id = '' AND day > :quiet
+    SELECT {RECENT_COUNTS_SQL} FROM ad_days
+    WHERE domain = asked.domain AND advertiser_id = '' AND day > :quiet
 ) counted
 """)
 
@@ -71,7 +74,7 @@ _SELECT_DOMAINS = text(f"SELECT domain FROM ({_REPORT_DOMAINS_SQL}) listed")
 
 _SELECT_UNLISTED_RIVALS = text(f"""
 SELECT unnest(CAST(:rivals AS text[]))
-EXCEPT SELECT domain FROM ({listed_for(":user")}) listed WHERE list_id = :list
+EXCEPT SELECT domain FROM ({listed_domains_sql(":user")}) listed WHERE list_id = :list
 """)
 
 
@@ -83,7 +86,7 @@ class Brief:
     """The author, whose verdicts (own account, partner, somebody else) apply to advertisers."""
     list_id: int
     client: DomainName
-    period: Period
+    period: ReportPeriod
     listed_by: datetime | None = None
     """When the report's link was created, if any. Domains added to the list later are left out."""
     rivals: Sequence[DomainName] | None = None
@@ -125,7 +128,7 @@ class Brief:
 
 
 @dataclass(frozen=True, slots=True)
-class Standing:
+class DomainInPeriod:
     """How many ads a domain ran in the period, and how many of them were new."""
 
     domain: DomainName
@@ -143,7 +146,7 @@ class Report:
 
     brief: Brief
     made_at: datetime
-    standings: Sequence[Standing]
+    standings: Sequence[DomainInPeriod]
     """One entry per compared domain, by descending ad count."""
     listed: int
     """The number of domains that the report covers, checked or not."""
@@ -152,15 +155,17 @@ class Report:
     unchecked_names: Sequence[DomainName]
 
     @property
-    def client(self) -> Standing | None:
+    def client(self) -> DomainInPeriod | None:
         """The client's ad counts, or None if the client is unchecked."""
         return next((entry for entry in self.standings if entry.domain == self.brief.client), None)
 
 
 def read_report(connection: Connection, brief: Brief) -> Report:
     """Return a report with chapters. Raises: NotAllowedNow if a domain is not in the list."""
-    report = read_standings(connection, brief)
-    rivals = [entry.domain for entry in report.standings if entry.domain != brief.client][:RIVALS]
+    report = read_base_report(connection, brief)
+    rivals = [entry.domain for entry in report.standings if entry.domain != brief.client][
+        :MAX_DETAILED_RIVALS
+    ]
     standings = [
         replace(entry, chapter=read_chapter(connection, entry.domain, brief.period, brief.user_id))
         if entry.domain in {brief.client, *rivals}
@@ -170,7 +175,7 @@ def read_report(connection: Connection, brief: Brief) -> Report:
     return replace(report, standings=standings)
 
 
-def read_standings(connection: Connection, brief: Brief) -> Report:
+def read_base_report(connection: Connection, brief: Brief) -> Report:
     """Return a report with only the ad counts, and no chapters. Raises: NotAllowedNow."""
     parameters = {
         **brief.values,
@@ -180,18 +185,18 @@ def read_standings(connection: Connection, brief: Brief) -> Report:
     }
     summary = connection.execute(_COUNT_DOMAINS, parameters).one()
     if not summary.has_client:
-        raise not_listed(brief.client)
+        raise not_in_list_error(brief.client)
     if brief.listed_by is None:
         require_rivals(connection, brief)
     rows = connection.execute(_COUNT_ADS, parameters).all()
     earlier = brief.period.before
     comparable = [
-        row.domain for row in rows if row.created_at - ARCHIVED <= start_of(earlier.first)
+        row.domain for row in rows if row.created_at - ARCHIVE_RETENTION <= start_of(earlier.first)
     ]
     earlier_rows = connection.execute(_COUNT_EARLIER_ADS, {"domains": comparable, **earlier.values})
     earlier_counts = {row.domain: row.active for row in earlier_rows}
     standings = [
-        Standing(
+        DomainInPeriod(
             DomainName(row.domain),
             row.checked_at,
             row.active,
@@ -205,13 +210,13 @@ def read_standings(connection: Connection, brief: Brief) -> Report:
     return Report(brief, summary.made_at, standings, summary.listed, summary.unchecked, names)
 
 
-def read_shown_saved(connection: Connection, brief: Brief) -> Sequence[SavedAd]:
+def read_ticked_ads(connection: Connection, brief: Brief) -> Sequence[SavedAd]:
     """Return the ticked saved ads, except those of a rival that has left the list."""
-    domains = read_named(connection, brief) if brief.saved else set()
+    domains = read_report_domains(connection, brief) if brief.saved else set()
     return [ad for ad in brief.saved if ad.domain.name in domains]
 
 
-def read_named(connection: Connection, brief: Brief) -> set[str]:
+def read_report_domains(connection: Connection, brief: Brief) -> set[str]:
     """Return the client and those rivals of a report that have not left the list."""
     parameters = brief.values | {"listed_by": brief.listed_by, "start": brief.period.start}
     return set(connection.scalars(_SELECT_DOMAINS, parameters))
@@ -219,10 +224,10 @@ def read_named(connection: Connection, brief: Brief) -> set[str]:
 
 def require_rivals(connection: Connection, brief: Brief) -> None:
     """Make sure that the rivals are in the list, and not too many. Raises: NotAllowedNow."""
-    if len(brief.rivals or ()) >= COMPARED:
-        raise NotAllowedNow(_("Choose at most {} rivals.").format(COMPARED - 1))
+    if len(brief.rivals or ()) >= MAX_COMPARED:
+        raise NotAllowedNow(_("Choose at most {} rivals.").format(MAX_COMPARED - 1))
     if missing := connection.scalar(_SELECT_UNLISTED_RIVALS, brief.values):
-        raise not_listed(DomainName(missing))
+        raise not_in_list_error(DomainName(missing))
 
 
 def parse_title(typed: str) -> str:
@@ -247,6 +252,6 @@ def parse_comment(typed: str) -> str:
     return parse_lines(typed, MAX_COMMENT, _("The comment has {} characters, but at most {} fit."))
 
 
-def not_listed(client: DomainName) -> NotAllowedNow:
+def not_in_list_error(client: DomainName) -> NotAllowedNow:
     """Return the error for a domain that the list does not have."""
     return NotAllowedNow(_("{} is not in this list.").format(client.unicode))

@@ -14,10 +14,10 @@ from sqlalchemy import Connection, Engine, Row, text
 from ppcfetch.catalogue.pages.ad import AdPage
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.reporting.reports.typed import parse_lines
 from ppcfetch.tracking.lists.editing import log_edit, require_editor
-from ppcfetch.tracking.scope import editable_by, listed_for
+from ppcfetch.tracking.scope import editable_lists_sql, listed_domains_sql
 from ppcfetch.words import _
 
 MAX_NOTE = 500
@@ -29,15 +29,15 @@ _MATCH_AD_SQL = "advertiser_id = :advertiser AND creative_id = :creative"
 
 _SELECT_SAVED_ADS = text(f"""
 SELECT saved_ads.*, email FROM saved_ads LEFT JOIN users ON users.id = saved_ads.user_id
-WHERE list_id = :list AND list_id IN (SELECT id FROM ({editable_by(":user")}) edited)
+WHERE list_id = :list AND list_id IN (SELECT id FROM ({editable_lists_sql(":user")}) edited)
 ORDER BY saved_ads.id DESC
 """)
 
 _SELECT_EDITABLE_LISTS = text(f"""
-SELECT edited.id, name, note FROM ({editable_by(":user")}) edited
+SELECT edited.id, name, note FROM ({editable_lists_sql(":user")}) edited
 LEFT JOIN saved_ads ON list_id = edited.id AND {_MATCH_AD_SQL}
 ORDER BY EXISTS (
-    SELECT FROM ({listed_for(":user")}) listed
+    SELECT FROM ({listed_domains_sql(":user")}) listed
     WHERE listed.list_id = edited.id AND listed.domain = ANY(CAST(:domains AS text[]))
 ) DESC, name, edited.id
 """)
@@ -51,7 +51,8 @@ _INSERT_SAVED_AD = text(f"""
 INSERT INTO saved_ads (list_id, domain, advertiser_id, creative_id, note, user_id)
 SELECT :list, seen.domain, :advertiser, :creative, :note, :user
 FROM unnest(CAST(:domains AS text[])) WITH ORDINALITY AS seen (domain, place)
-LEFT JOIN ({listed_for(":user")}) listed ON listed.list_id = :list AND listed.domain = seen.domain
+LEFT JOIN ({listed_domains_sql(":user")}) listed
+    ON listed.list_id = :list AND listed.domain = seen.domain
 ORDER BY listed.domain IS NULL, place LIMIT 1
 """)
 
@@ -83,7 +84,7 @@ class SavedAd:
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class SaveDestination:
     """A list that a user can save an ad to."""
 
     list_id: int
@@ -100,21 +101,21 @@ class SavedAds:
 
     def of_list(self, list_id: int, user_id: int) -> Sequence[SavedAd]:
         """Return the ads of a list, newest first; none unless the user can edit it."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             return read_saved(connection, list_id, user_id)
 
-    def places_for(self, ad: AdPage, user_id: int) -> Sequence[Place]:
+    def places_for(self, ad: AdPage, user_id: int) -> Sequence[SaveDestination]:
         """Return the lists that a user can edit, starting with those that have the ad's domain."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             return [
-                Place(*row)
+                SaveDestination(*row)
                 for row in connection.execute(_SELECT_EDITABLE_LISTS, _ad_parameters(ad, user_id))
             ]
 
     def save(self, list_id: int, user_id: int, ad: AdPage, note: str) -> None:
         """Add an ad to a list. Raises: NotFound, NotAllowedNow."""
         parameters = _ad_parameters(ad, user_id) | {"list": list_id, "note": _parse_note(note)}
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             require_editor(connection, list_id, user_id)
             existing = connection.execute(_COUNT_SAVED_ADS, parameters).one()
             if existing.has_it:
@@ -128,7 +129,7 @@ class SavedAds:
     def change_note(self, list_id: int, user_id: int, ad: AdPage, note: str) -> None:
         """Replace the note of a saved ad. Raises: NotFound, NotAllowedNow."""
         parameters = _ad_parameters(ad, user_id) | {"list": list_id, "note": _parse_note(note)}
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             require_editor(connection, list_id, user_id)
             if not connection.execute(_UPDATE_NOTE, parameters).rowcount:
                 raise NotAllowedNow(_("This ad is no longer saved to that list."))
@@ -137,7 +138,7 @@ class SavedAds:
     def remove(self, list_id: int, user_id: int, ad: AdPage) -> None:
         """Take an ad out of a list, and so out of its reports. Raises: NotFound, NotAllowedNow."""
         parameters = _ad_parameters(ad, user_id) | {"list": list_id}
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             require_editor(connection, list_id, user_id)
             if connection.execute(_DELETE_SAVED_AD, parameters).rowcount:
                 log_edit(

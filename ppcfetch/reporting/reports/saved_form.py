@@ -20,41 +20,48 @@ from ppcfetch.reporting.reports.drafts import (
     CLIENT_FIELDS,
     MAX_DRAFTS,
     MAX_REPLACED,
-    Draft,
     Fields,
+    ReportDraft,
     SavedDraft,
     draft_for,
+    draft_to_evict,
     edit_fields,
-    first_to_go,
-    is_moving,
     is_preset,
+    is_rolling,
     is_text,
-    merge,
+    merge_fields,
     without_empty,
 )
-from ppcfetch.reporting.reports.edits import Edits, await_hiding, domain_in, without_hidden_names
-from ppcfetch.reporting.reports.period import Period
-from ppcfetch.tracking.scope import editable_by, listed_for
+from ppcfetch.reporting.reports.edits import (
+    Edits,
+    key_domain,
+    lock_hidden_names,
+    without_hidden_names,
+)
+from ppcfetch.reporting.reports.period import ReportPeriod
+from ppcfetch.tracking.scope import editable_lists_sql, listed_domains_sql
 from ppcfetch.words import _
 
 _MAX_SUBMISSION_IDS = 100
 """This many recent submission IDs are stored, to ignore a request that the browser repeats."""
 _MATCH_FORM_SQL = "user_id = :user AND list_id = :list AND client = :client"
 
-_CAN_EDIT = text(f"SELECT EXISTS (SELECT FROM ({editable_by(':user')}) edited WHERE id = :list)")
+_CAN_EDIT = text(
+    f"SELECT EXISTS (SELECT FROM ({editable_lists_sql(':user')}) edited WHERE id = :list)"
+)
 
 # The update changes nothing, but locks and returns a row that exists already.
 _LOCK_CHOICES = text(f"""
 INSERT INTO report_choices AS chosen (user_id, list_id, client, rivals, title, sender, client_name)
 SELECT :user, list_id, domain, string_to_array(:rival, ' '), :title, :sender, :client_name
-FROM ({listed_for(":user")}) listed WHERE list_id = :list AND domain = :client FOR KEY SHARE
+FROM ({listed_domains_sql(":user")}) listed WHERE list_id = :list AND domain = :client FOR KEY SHARE
 ON CONFLICT (user_id, list_id, client) DO UPDATE SET chosen_at = chosen.chosen_at
 RETURNING submissions
 """)
 
 _SELECT_CHOICES = text(f"""
 SELECT title, sender, client_name, unticked, replaced, array_to_string(ARRAY(
-    SELECT domain FROM ({listed_for(":user")}) listed
+    SELECT domain FROM ({listed_domains_sql(":user")}) listed
     WHERE list_id = :list AND domain = ANY(rivals) ORDER BY domain
 ), ' ') AS rival
 FROM report_choices WHERE {_MATCH_FORM_SQL}
@@ -84,16 +91,16 @@ DELETE FROM report_drafts WHERE {_MATCH_FORM_SQL} AND first_day = :first AND las
 """)
 
 _SELECT_PRESETS = text(f"""
-SELECT domain, name, pins FROM report_presets JOIN ({listed_for(":user")}) listed
+SELECT domain, name, pins FROM report_presets JOIN ({listed_domains_sql(":user")}) listed
 USING (list_id, domain) WHERE list_id = :list
 """)
 
 _UPSERT_PRESET = text(f"""
 INSERT INTO report_presets AS preset (list_id, domain, name, pins)
 SELECT list_id, domain, coalesce(:name, ''), CAST(:added AS text[])
-FROM ({listed_for(":user")}) listed
+FROM ({listed_domains_sql(":user")}) listed
 WHERE list_id = :list AND domain = :domain
-    AND list_id IN (SELECT id FROM ({editable_by(":user")}) edited)
+    AND list_id IN (SELECT id FROM ({editable_lists_sql(":user")}) edited)
 FOR KEY SHARE
 ON CONFLICT (list_id, domain) DO UPDATE SET name = coalesce(:name, preset.name), pins = ARRAY(
     SELECT unnest(preset.pins || excluded.pins) EXCEPT SELECT unnest(CAST(:removed AS text[]))
@@ -108,8 +115,8 @@ class FormKey:
     user_id: int
     list_id: int
     client: DomainName
-    period: Period
-    linked: Draft | None = None
+    period: ReportPeriod
+    linked: ReportDraft | None = None
     """The draft in the period's latest shared link, used if the period has no saved draft."""
 
     @property
@@ -124,7 +131,7 @@ class ReplacedText:
 
     id: str
     field: str
-    period: Period
+    period: ReportPeriod
     words: str
 
 
@@ -181,7 +188,7 @@ def read_form(connection: Connection, key: FormKey) -> SavedForm:
         has_choices=row is not None,
         unticked=frozenset(row.unticked if row else ()),
         drafts=[
-            replace(saved, draft=Draft.of_fields(saved.draft.period, redacted))
+            replace(saved, draft=ReportDraft.of_fields(saved.draft.period, redacted))
             for saved, redacted in zip(drafts, draft_fields, strict=True)
         ],
         replaced=[replace(entry, words=texts[entry.id]) for entry in replaced],
@@ -190,13 +197,13 @@ def read_form(connection: Connection, key: FormKey) -> SavedForm:
 
 def save_form(connection: Connection, key: FormKey, edit: FormEdit) -> None:
     """Merge a submission into the saved form, once. Raises: NotAllowedNow, saving nothing."""
-    await_hiding(connection)
+    lock_hidden_names(connection)
     was, now = _hide_names(connection, key.list_id, edit.was, edit.now)
     submissions = connection.scalar(_LOCK_CHOICES, key.values | _client_fields(was))
     if submissions is None or edit.submission in submissions:
         return
     saved = read_form(connection, key)
-    merged, overwritten = merge(saved.fields, was, now)
+    merged, overwritten = merge_fields(saved.fields, was, now)
     replaced = [entry for entry in saved.replaced if entry.id != edit.discard]
     for field, words in overwritten.items():
         text_id = sha256(f"{field} {key.period} {words}".encode()).hexdigest()[:16]
@@ -212,22 +219,24 @@ def save_form(connection: Connection, key: FormKey, edit: FormEdit) -> None:
     }
     connection.execute(_UPDATE_CHOICES, key.values | _client_fields(merged) | parameters)
 
-    before, after = (Draft.of_fields(key.period, fields) for fields in (saved.fields, merged))
+    before, after = (ReportDraft.of_fields(key.period, fields) for fields in (saved.fields, merged))
     write_presets(connection, key, before.edits, after.edits)
     can_edit = connection.scalar(_CAN_EDIT, key.values)
     old, new = (_draft_fields(draft.fields, can_edit=can_edit) for draft in (before, after))
     # Any edit renews the draft of a rolling period ("last 30 days") for four more days.
-    if new != old or (new and is_moving(key.period, archive_today())):
-        _write_draft(connection, key, Draft.of_fields(key.period, new))
+    if new != old or (new and is_rolling(key.period, archive_today())):
+        _write_draft(connection, key, ReportDraft.of_fields(key.period, new))
 
 
-def _write_draft(connection: Connection, key: FormKey, draft: Draft) -> None:
+def _write_draft(connection: Connection, key: FormKey, draft: ReportDraft) -> None:
     """Store a period's draft, evicting another if needed. The choices row must be locked."""
     others = [
         saved for saved in _read_drafts(connection, key) if saved.draft.period != draft.period
     ]
     if len(others) >= MAX_DRAFTS:
-        connection.execute(_DELETE_DRAFT, key.values | _date_parameters(first_to_go(others).period))
+        connection.execute(
+            _DELETE_DRAFT, key.values | _date_parameters(draft_to_evict(others).period)
+        )
     stored = {"draft": msgspec.json.encode(draft, order="sorted").decode()}
     connection.execute(_SAVE_DRAFT, key.values | _date_parameters(draft.period) | stored)
 
@@ -249,10 +258,10 @@ def write_presets(connection: Connection, key: FormKey, before: Edits, now: Edit
             "list": key.list_id,
             "domain": domain,
             "name": now.names.get(domain, "") if domain in renamed else None,
-            "added": [pin for pin in added if domain_in(pin) == domain],
-            "removed": [pin for pin in removed if domain_in(pin) == domain],
+            "added": [pin for pin in added if key_domain(pin) == domain],
+            "removed": [pin for pin in removed if key_domain(pin) == domain],
         }
-        for domain in sorted(renamed.union(map(domain_in, added | removed)))
+        for domain in sorted(renamed.union(map(key_domain, added | removed)))
     ]
     if changes:
         connection.execute(_UPSERT_PRESET, changes)
@@ -260,12 +269,12 @@ def write_presets(connection: Connection, key: FormKey, before: Edits, now: Edit
 
 def _read_drafts(connection: Connection, key: FormKey) -> Sequence[SavedDraft]:
     return [
-        SavedDraft(msgspec.convert(row.draft, Draft), archive_day(row.edited_at))
+        SavedDraft(msgspec.convert(row.draft, ReportDraft), archive_day(row.edited_at))
         for row in connection.execute(_SELECT_DRAFTS, key.values)
     ]
 
 
-def _date_parameters(period: Period) -> dict[str, object]:
+def _date_parameters(period: ReportPeriod) -> dict[str, object]:
     return {"first": period.first, "last": period.last}
 
 

@@ -91,7 +91,7 @@ def show_page(
     `pictures` are the hashes of the pictures still stored. `logo` is the author's logo URL, if any.
     """
     body = document_fromstring(page.markup).body
-    drop_fallen(body, fallen)
+    drop_invalidated(body, fallen)
     for group in body.findall(".//*[@data-group]"):
         if group.find(".//*[@data-rests-on]") is None:
             group.drop_tree()
@@ -104,20 +104,20 @@ def show_page(
     return _fill_slots(_to_html(body), page.texts)
 
 
-def drop_fallen(body: HtmlElement, fallen: Collection[str]) -> None:
+def drop_invalidated(body: HtmlElement, fallen: Collection[str]) -> None:
     """Remove the elements that depend on any of the invalidated grounds."""
     for ground in fallen:
-        for element in parts_resting_on(body, ground):
+        for element in dependent_elements(body, ground):
             element.drop_tree()
 
 
-def parts_resting_on(body: HtmlElement, ground: str) -> list[HtmlElement]:
+def dependent_elements(body: HtmlElement, ground: str) -> list[HtmlElement]:
     """Return the elements that depend on a ground."""
     parts = body.iterfind(".//*[@data-rests-on]")
-    return [part for part in parts if ground in grounds_of_part(part)]
+    return [part for part in parts if ground in element_grounds(part)]
 
 
-def grounds_of_part(part: HtmlElement) -> frozenset[str]:
+def element_grounds(part: HtmlElement) -> frozenset[str]:
     """Return the grounds that an element depends on."""
     return frozenset(part.get("data-rests-on").split())
 

@@ -3,11 +3,11 @@
 from dataclasses import replace
 
 from ppcfetch.days import archive_today
-from ppcfetch.reporting.reports.period import DAY, Period
+from ppcfetch.reporting.reports.period import DAY, ReportPeriod
 from ppcfetch.tracking.news.event import Event
 
 
-def in_tense_of(period: Period, row: Event, *, is_over: bool = False) -> Event:
+def in_tense_of(period: ReportPeriod, row: Event, *, is_over: bool = False) -> Event:
     """Flag a news row and its nested rows as past tense, if the period ended before yesterday.
 
     `is_over` says that the reader's date has passed the period, as on the 1st of the next month.

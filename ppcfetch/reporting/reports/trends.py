@@ -11,9 +11,9 @@ from datetime import date, timedelta
 from sqlalchemy import Connection, text
 
 from ppcfetch.catalogue.figures import AsOf
-from ppcfetch.days import ACTIVE, archive_day
+from ppcfetch.days import ACTIVE_PERIOD, archive_day
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.tracking.news.reading.takedowns import read_removal_days, read_takedowns
 
 _WEEK = timedelta(days=7)
@@ -50,7 +50,7 @@ class Trend:
 
 
 def read_trends(
-    connection: Connection, domains: Sequence[DomainName], period: Period
+    connection: Connection, domains: Sequence[DomainName], period: ReportPeriod
 ) -> Mapping[DomainName, Trend]:
     """Return the trends over `period.charted` of the domains checked since the period began."""
     names = [domain.name for domain in domains]
@@ -59,7 +59,7 @@ def read_trends(
     first = period.charted.first
     days = defaultdict(list)
     daily_rows = connection.execute(
-        _SELECT_DAILY_COUNTS, {"domains": list(last_days), "after": first - ACTIVE}
+        _SELECT_DAILY_COUNTS, {"domains": list(last_days), "after": first - ACTIVE_PERIOD}
     )
     for domain, day, started, ended in daily_rows:
         days[domain].append((day, started, ended))
@@ -80,7 +80,7 @@ def read_trends(
 
 
 def _active_on(day: date, days: Sequence[tuple[date, int, int]], taken_down: date) -> int:
-    """Count like `figures.SUMS`: ads last shown after the cutoff, minus ads begun after `day`.
+    """Count like `RECENT_COUNTS_SQL`: ads last shown after the cutoff, minus ads begun after `day`.
 
     Each entry of `days` is (date, ads first shown, ads last shown).
     """

@@ -13,20 +13,20 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.activity.acts import FALLS, days_of_ads
+from ppcfetch.activity.acts import FALL_KINDS, act_date_range
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.read_ads import format_codes
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.catalogue.wordings import are_alike, headline_key
+from ppcfetch.catalogue.wordings import headline_key, is_same_picture
 from ppcfetch.days import start_of
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.reports.changes import Change, Changes, keys_of_offers
+from ppcfetch.reporting.reports.changes import RivalChange, RivalChanges, keys_of_offers
 from ppcfetch.reporting.reports.current_offers import CurrentOffer, Shop, keys_of_topics
 from ppcfetch.reporting.reports.period import DAY
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.phrases.keys import key_of
-from ppcfetch.tracking.phrases.phrase import GAP, JOINT
-from ppcfetch.words import plain
+from ppcfetch.tracking.phrases.keys import ocr_key
+from ppcfetch.tracking.phrases.phrase import QUOTE_ELLIPSIS, QUOTE_JOINER
+from ppcfetch.words import sanitise_text
 
 # One row per offer in each version of the given ads.
 _SELECT_AD_OFFERS = text("""
@@ -104,7 +104,7 @@ def _is_duplicate(stored: StoredAd, other: Row[Any]) -> bool:
         return True
     if stored.ad.format is AdFormat.TEXT or content.look is None or other.look is None:
         return False
-    return are_alike(content.look, other.look)
+    return is_same_picture(content.look, other.look)
 
 
 @dataclass(frozen=True)
@@ -112,7 +112,7 @@ class Unticked:
     """A filter for a report: the excluded keys, and all rows and acts that they may refer to."""
 
     keys: Collection[str]
-    changes: Sequence[Changes]
+    changes: Sequence[RivalChanges]
     acts: Sequence[Event] = ()
 
     def hides_act(self, act: Event) -> bool:
@@ -147,18 +147,23 @@ class Unticked:
         offers = (current.offer for shop in shops for current in shop.offers)
         ads = {(offer.domain.name, offer.advertiser_id, offer.creative_id) for offer in offers}
         hidden = {
-            (row.creative_id, plain(row.text)) for row in self._read_hidden_offers(connection, ads)
+            (row.creative_id, sanitise_text(row.text))
+            for row in self._read_hidden_offers(connection, ads)
         }
 
         def shorten(current: CurrentOffer) -> CurrentOffer:
             offer = current.offer
-            if GAP in offer.headline and any(ad == offer.creative_id for ad, _text in hidden):
-                return replace(current, offer=replace(offer, headline=f"…{JOINT}{offer.phrase}"))
+            if QUOTE_ELLIPSIS in offer.headline and any(
+                ad == offer.creative_id for ad, _text in hidden
+            ):
+                return replace(
+                    current, offer=replace(offer, headline=f"…{QUOTE_JOINER}{offer.phrase}")
+                )
             parts = (
                 "…" if part != offer.phrase and (offer.creative_id, part) in hidden else part
-                for part in offer.headline.split(JOINT)
+                for part in offer.headline.split(QUOTE_JOINER)
             )
-            return replace(current, offer=replace(offer, headline=JOINT.join(parts)))
+            return replace(current, offer=replace(offer, headline=QUOTE_JOINER.join(parts)))
 
         return [replace(shop, offers=tuple(map(shorten, shop.offers))) for shop in shops]
 
@@ -178,7 +183,7 @@ class Unticked:
         ]
 
     @cached_property
-    def _hidden_rows(self) -> dict[DomainName, list[Change]]:
+    def _hidden_rows(self) -> dict[DomainName, list[RivalChange]]:
         """Each rival's excluded rows, including nested ones."""
         return {
             rival.domain: [
@@ -194,18 +199,18 @@ class Unticked:
     def _is_quoted(self, stored: StoredAd) -> bool:
         """Return whether an ad contains the old or new phrase of an excluded row."""
         words = stored.content.words
-        ad_text = key_of(f"{words.headline or ''} {words.description or ''}")
+        ad_text = ocr_key(f"{words.headline or ''} {words.description or ''}")
         moves = [row for row in self._hidden_rows.get(stored.domain, ()) if row.topics]
         return any(
-            key_of(phrase) in ad_text for row in moves for phrase in (row.words, row.was) if phrase
+            ocr_key(phrase) in ad_text for row in moves for phrase in (row.words, row.was) if phrase
         )
 
     def _read_launched(self, connection: Connection, ads: Sequence[StoredAd]) -> list[StoredAd]:
         """Return the ads of launches that are left out, and later ads that repeat one of those."""
         matches = []
         for act in self.acts:
-            if act.act and act.kind not in FALLS and self.hides_act(act):
-                first, last = days_of_ads(act.kind, act.day, act.act)
+            if act.act and act.kind not in FALL_KINDS and self.hides_act(act):
+                first, last = act_date_range(act.kind, act.day, act.act)
                 start, end = start_of(first), start_of(last + DAY)
                 parameters = {"domain": act.domain.name, "start": start, "end": end}
                 rows = connection.execute(

@@ -19,18 +19,24 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.activity.thresholds import MONTH, SETTLED, SHORTEST_STOP
-from ppcfetch.archive.ad_codes import FORMATS
-from ppcfetch.days import LAG, RECENT, archive_day, archive_day_sql, start_of
+from ppcfetch.activity.thresholds import CONFIRM_DAYS, MONTH, SHORTEST_STOP
+from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
+from ppcfetch.days import ARCHIVE_LAG, RECENT_PERIOD, archive_day, archive_day_sql, start_of
 from ppcfetch.news_kinds import Kind
 from ppcfetch.reporting.reports.brand_use import read_brand_uses
-from ppcfetch.reporting.reports.grounds import FALL, IDLE, event_holds, keys_of_kind, read_fallen
+from ppcfetch.reporting.reports.grounds import (
+    FALL,
+    IDLE,
+    keys_of_kind,
+    read_invalid_grounds,
+    supports_claim,
+)
 from ppcfetch.reporting.reports.mention_rows import find_quotation
 from ppcfetch.reporting.reports.report import Brief
 from ppcfetch.reporting.reports.stored_page import StoredPage
 from ppcfetch.tracking.brands.mentions import read_ads_that_said
-from ppcfetch.tracking.phrases.moves import LINGERING, REPLACING, Move, MoveKind
-from ppcfetch.words import plain
+from ppcfetch.tracking.phrases.moves import REPLACEMENT_GRACE, REPLACING_KINDS, Move, MoveKind
+from ppcfetch.words import sanitise_text
 
 MENTION, BRAND_USE = "mention", "use"
 """The kinds of claim that are not events: a rival naming the client, and a use of its brand."""
@@ -61,7 +67,8 @@ JOIN phrases quoted
 JOIN phrases reread ON reread.domain = told.domain AND reread.id >= quoted.id
     AND (reread.advertiser_id, reread.text) = (quoted.advertiser_id, quoted.text)
 JOIN events later ON later.domain = told.domain AND NOT later.is_withdrawn
-    AND later.day BETWEEN told.day - {(LINGERING + RECENT).days} AND told.day + {RECENT.days}
+    AND later.day BETWEEN told.day - {(REPLACEMENT_GRACE + RECENT_PERIOD).days}
+        AND told.day + {RECENT_PERIOD.days}
 WHERE told.id = ANY(CAST(:ids AS bigint[])) AND told.is_withdrawn AND (
     reread.topic <> quoted.topic OR later.move -> 'phrase_id' = told.move -> 'phrase_id'
 ) AND CASE
@@ -70,7 +77,7 @@ WHERE told.id = ANY(CAST(:ids AS bigint[])) AND told.is_withdrawn AND (
             AND later.move ->> 'kind' = ANY(CAST(:replacing AS text[]))
     ELSE CAST(later.move ->> 'topic' AS integer) = reread.topic
         AND (later.away_since IS NULL) = (told.away_since IS NULL)
-        AND later.day >= told.day - {RECENT.days}
+        AND later.day >= told.day - {RECENT_PERIOD.days}
         AND (told.old_creative_id IS NULL OR later.creative_ids && told.creative_ids)
 END
 """)
@@ -80,7 +87,7 @@ _SELECT_WITHDRAWN_FALLS = text(f"""
 SELECT claim, domain, kind, day, revised_at, kind = '{Kind.ADS_STOPPED}' AND EXISTS (
     SELECT FROM events cutback
     WHERE domain = events.domain AND kind = '{Kind.ADS_CUT_BACK}' AND NOT is_withdrawn
-        AND day BETWEEN events.day - {MONTH} AND events.day + {SETTLED}
+        AND day BETWEEN events.day - {MONTH} AND events.day + {CONFIRM_DAYS}
 ) AS is_cutback
 FROM events JOIN revised_claims USING (domain)
 WHERE domain = ANY(CAST(:domains AS text[])) AND claim = 'event:' || id AND is_withdrawn
@@ -113,7 +120,7 @@ WHERE domain = :client AND claim = ANY(CAST(:grounds AS text[])) AND revised_at 
 
 
 @dataclass(frozen=True, slots=True)
-class ToldClaim:
+class ReportedClaim:
     """A statement in a stored report, such as an event, a mention or a use of the brand."""
 
     domain: str
@@ -128,21 +135,21 @@ class ToldClaim:
 
 
 @dataclass(frozen=True, slots=True)
-class Losses:
+class InvalidatedParts:
     """The parts of a stored report that have become invalid since its link was created."""
 
     removed: Collection[str] = ()
     """The grounds that users have removed, such as a rival deleted from the list."""
-    claims: Mapping[str, ToldClaim] = field(default_factory=dict)
+    claims: Mapping[str, ReportedClaim] = field(default_factory=dict)
     """By ground: the withdrawn claims, and the events that may share a row with one of those."""
 
 
 def read_losses(
     connection: Connection, brief: Brief, page: StoredPage, told_moves: Mapping[str, str]
-) -> Losses:
+) -> InvalidatedParts:
     """Return a stored report's invalid parts. `told_moves` maps event IDs to reported kinds."""
     grounds = page.grounds
-    invalid = read_fallen(connection, brief, grounds, told_moves)
+    invalid = read_invalid_grounds(connection, brief, grounds, told_moves)
     removed = {ground for ground in invalid if not ground.startswith(("event:", "mention:"))}
     claims = dict(_read_withdrawn_falls(connection, brief, grounds))
     withdrawn_ids = _read_withdrawn_ids(connection, invalid, told_moves)
@@ -164,8 +171,8 @@ def read_losses(
             removed.add(f"{MENTION}:{key}")
         elif all(reread_times.values()):
             day = archive_day(max(filter(None, reread_times.values())))
-            claims[f"{MENTION}:{key}"] = ToldClaim(rival, MENTION, quote, day)
-    return Losses(removed - claims.keys(), claims)
+            claims[f"{MENTION}:{key}"] = ReportedClaim(rival, MENTION, quote, day)
+    return InvalidatedParts(removed - claims.keys(), claims)
 
 
 def _read_withdrawn_ids(
@@ -173,14 +180,16 @@ def _read_withdrawn_ids(
 ) -> set[int]:
     """Return the IDs of the invalidated events whose claim no other event has taken over."""
     ids = set(map(int, keys_of_kind("event", invalid)))
-    parameters = {"ids": list(ids), "replacing": list(map(str, REPLACING))}
+    parameters = {"ids": list(ids), "replacing": list(map(str, REPLACING_KINDS))}
     successors = connection.execute(_SELECT_SUCCESSORS, parameters) if ids else ()
-    return ids - {row.id for row in successors if event_holds(row, move_kinds.get(str(row.id)))}
+    return ids - {row.id for row in successors if supports_claim(row, move_kinds.get(str(row.id)))}
 
 
-def _build_claim(event: Row[Any], reported_kind: str | None, *, is_withdrawn: bool) -> ToldClaim:
+def _build_claim(
+    event: Row[Any], reported_kind: str | None, *, is_withdrawn: bool
+) -> ReportedClaim:
     """Return an event's claim. A major move that predates the period counts as withdrawn."""
-    claim = ToldClaim(event.domain, reported_kind or event.kind, plain(event.phrase))
+    claim = ReportedClaim(event.domain, reported_kind or event.kind, sanitise_text(event.phrase))
     if is_withdrawn:
         return replace(claim, withdrawn_on=event.revised_on)
     if event.backdated_at and not Move(MoveKind(claim.kind), 0, 0).is_minor:
@@ -190,7 +199,7 @@ def _build_claim(event: Row[Any], reported_kind: str | None, *, is_withdrawn: bo
 
 def _read_withdrawn_falls(
     connection: Connection, brief: Brief, grounds: Collection[str]
-) -> Iterator[tuple[str, ToldClaim]]:
+) -> Iterator[tuple[str, ReportedClaim]]:
     """Yield (ground, claim) for withdrawn stops and cutbacks, and for figures that show them."""
     parameters = {"domains": list(grounds), "last": brief.period.last, "created": brief.listed_by}
     falls = connection.execute(_SELECT_WITHDRAWN_FALLS, parameters).all()
@@ -198,10 +207,10 @@ def _read_withdrawn_falls(
         day = archive_day(row.revised_at)
         yield (
             row.claim,
-            ToldClaim(row.domain, row.kind, withdrawn_on=day, is_cutback=row.is_cutback),
+            ReportedClaim(row.domain, row.kind, withdrawn_on=day, is_cutback=row.is_cutback),
         )
         if not row.is_cutback and (ground := f"{FALL}:{row.domain}") in grounds:
-            yield ground, ToldClaim(row.domain, FALL, withdrawn_on=day)
+            yield ground, ReportedClaim(row.domain, FALL, withdrawn_on=day)
     for key in keys_of_kind(IDLE, grounds):
         if claim := _read_disproved_idle_claim(connection, brief, key, falls):
             yield f"{IDLE}:{key}", claim
@@ -209,30 +218,31 @@ def _read_withdrawn_falls(
 
 def _read_disproved_idle_claim(
     connection: Connection, brief: Brief, key: str, withdrawn_falls: Sequence[Row[Any]]
-) -> ToldClaim | None:
+) -> ReportedClaim | None:
     """Return a "no ads since" claim as withdrawn if ads listed later disprove it, else None."""
     domain, *days = key.split("/")
     since, counted_on = map(date.fromisoformat, days)
     parameters = {
         "domain": domain,
-        "formats": sorted(FORMATS),
+        "formats": sorted(FORMATS_BY_CODE),
         "since": since,
-        "shown_from": start_of(max(since + timedelta(days=1), counted_on - LAG)),
+        "shown_from": start_of(max(since + timedelta(days=1), counted_on - ARCHIVE_LAG)),
         "begun_before": start_of(counted_on),
         "created": brief.listed_by,
     }
     withdrawal_times = (
         fall.revised_at
         for fall in withdrawn_falls
-        if (fall.domain, fall.kind) == (domain, Kind.ADS_STOPPED) and fall.day >= since - RECENT
+        if (fall.domain, fall.kind) == (domain, Kind.ADS_STOPPED)
+        and fall.day >= since - RECENT_PERIOD
     )
     found_at = next(withdrawal_times, None) or connection.scalar(_SELECT_LATE_AD_TIME, parameters)
-    return ToldClaim(domain, IDLE, withdrawn_on=archive_day(found_at)) if found_at else None
+    return ReportedClaim(domain, IDLE, withdrawn_on=archive_day(found_at)) if found_at else None
 
 
 def _read_misread_uses(
     connection: Connection, brief: Brief, grounds: Collection[str]
-) -> Iterator[tuple[str, ToldClaim]]:
+) -> Iterator[tuple[str, ReportedClaim]]:
     """Yield (ground, claim) for each brand use that has no ads left after an OCR correction."""
     uses = [f"{BRAND_USE}:{target}" for target in keys_of_kind(BRAND_USE, grounds)]
     parameters = {"client": brief.client.name, "grounds": uses, "created": brief.listed_by}
@@ -242,4 +252,4 @@ def _read_misread_uses(
         remaining = read_brand_uses(connection, brief, keys_of_kind(BRAND_USE, [ground]))
         if not any(use.ads for use in remaining):
             day = archive_day(revised_at)
-            yield ground, ToldClaim(brief.client.name, BRAND_USE, withdrawn_on=day)
+            yield ground, ReportedClaim(brief.client.name, BRAND_USE, withdrawn_on=day)

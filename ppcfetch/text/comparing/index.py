@@ -12,36 +12,46 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice, pairwise
 
-from ppcfetch.text.comparing.letters import GAP, LETTER, MARK, SYLLABLE, TIGHT, UNSPACED, readings
-from ppcfetch.text.comparing.terms import RUN_TOGETHER, Joint, Spelling, Term, is_spaced
+from ppcfetch.text.comparing.letters import (
+    LETTER,
+    SYLLABLE,
+    UNSPACED,
+    VOWEL_MARK,
+    WORD_JOINERS,
+    ZERO_WIDTH,
+    normalised_forms,
+)
+from ppcfetch.text.comparing.terms import JOINABLE_AND_WORDS, Joint, SearchTerm, Spelling, is_spaced
 
-MAX_LENGTH = 100
+MAX_LEXEME_LENGTH = 100
 """Indexed words are truncated to this many characters."""
 MAX_COMPOUNDS = 2_000
 """The limit on joined-up words per text. Long hyphen chains yield too many for PostgreSQL."""
 
-_WORD_PATTERN = re.compile(f"{LETTER}+|{UNSPACED}{MARK}*|&")
-_HYPHENATED_PATTERN = re.compile(f"(?<!{LETTER}){LETTER}++(?:[{GAP}-]++{LETTER}++)+")
-_SYLLABLES_PATTERN = re.compile(f"(?:{UNSPACED}{MARK}*{TIGHT})+")
+_WORD_PATTERN = re.compile(f"{LETTER}+|{UNSPACED}{VOWEL_MARK}*|&")
+_HYPHENATED_PATTERN = re.compile(f"(?<!{LETTER}){LETTER}++(?:[{ZERO_WIDTH}-]++{LETTER}++)+")
+_SYLLABLES_PATTERN = re.compile(f"(?:{UNSPACED}{VOWEL_MARK}*{WORD_JOINERS})+")
 
 
-def words_of(text: str) -> list[str]:
+def index_words(text: str) -> list[str]:
     """Return a text's words, normalised as in the index."""
-    return _split_into_lexemes(readings(text)[0].casefold())
+    return _split_into_lexemes(normalised_forms(text)[0].casefold())
 
 
 def words_of_term(typed: str) -> list[str]:
     """Return a term's normalised words, ignoring invisible characters and an & at either end."""
-    return _split_into_lexemes(readings(typed)[0].casefold().replace(GAP, "").strip("& "))
+    return _split_into_lexemes(
+        normalised_forms(typed)[0].casefold().replace(ZERO_WIDTH, "").strip("& ")
+    )
 
 
-def vector_of(*texts: str | None) -> str:
+def build_tsvector(*texts: str | None) -> str:
     """Return an ad's texts as a `tsvector`, spaced so that no phrase matches across two texts."""
     positioned: list[str] = []
     unpositioned: dict[str, None] = {}
     position = 0
     for text in filter(None, texts):
-        plain, *written_out = (form.casefold() for form in readings(text))
+        plain, *written_out = (form.casefold() for form in normalised_forms(text))
         end = 0
         for match in _WORD_PATTERN.finditer(plain):
             # Skip a position, so that separated syllables do not match as one word.
@@ -57,12 +67,12 @@ def vector_of(*texts: str | None) -> str:
     return " ".join([*positioned, *islice(unpositioned, 2 * MAX_COMPOUNDS)])
 
 
-def certain(term: Term) -> str:
+def exact_tsquery(term: SearchTerm) -> str:
     """Return a `tsquery` without false positives: the term's words, adjacent and in order."""
     return " <-> ".join(f"'{word}'" for word in words_of_term(term.typed)) + ":*" * term.is_open
 
 
-def possible(term: Term) -> str:
+def candidate_tsquery(term: SearchTerm) -> str:
     """Return a `tsquery` without false negatives for the term. It does not use positions."""
     return _or_query(_spelling_query(spelling, is_open=term.is_open) for spelling in term.spellings)
 
@@ -76,7 +86,7 @@ def _spelling_query(spelling: Spelling, *, is_open: bool) -> str:
     query = _and_query(_lexemes_of_part(spelling.parts[-1])) + ":*" * is_open
     joints = zip(pairwise(spelling.parts), spelling.joints, strict=True)
     for (part, following), joint in reversed(list(joints)):
-        and_words = () if joint is Joint.PLAIN else RUN_TOGETHER
+        and_words = () if joint is Joint.PLAIN else JOINABLE_AND_WORDS
         and_prefixed = _prefix_queries(and_words, [following]) if is_spaced(following) else []
         separate = f"{_and_query(_lexemes_of_part(part))} & {_or_query([query, *and_prefixed])}"
         ends = (*and_words, following) if is_spaced(following) else and_words
@@ -102,7 +112,7 @@ def _compounds(form: str) -> Iterator[str]:
         links = _WORD_PATTERN.findall(chain)
         for first, compound in enumerate(links):
             for link in links[first + 1 :]:
-                if len(compound) >= MAX_LENGTH:
+                if len(compound) >= MAX_LEXEME_LENGTH:
                     break
                 compound += link  # noqa: PLW2901 - it grows
                 yield _to_lexeme(compound)
@@ -117,7 +127,7 @@ def _split_into_lexemes(form: str) -> list[str]:
 
 
 def _to_lexeme(word: str) -> str:
-    return "and" if word == "&" else word[:MAX_LENGTH]
+    return "and" if word == "&" else word[:MAX_LEXEME_LENGTH]
 
 
 def _and_query(lexemes: Iterable[str]) -> str:

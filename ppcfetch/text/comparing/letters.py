@@ -9,12 +9,12 @@ import unicodedata
 from collections.abc import Iterator, Sequence
 from functools import lru_cache
 
-GAP = "\u200b"
+ZERO_WIDTH = "\u200b"
 """Replaces every invisible character, which may be inside a word or between two words."""
-TIGHT = f"[{GAP}-]*"
+WORD_JOINERS = f"[{ZERO_WIDTH}-]*"
 """Matches what may separate two letters of one word. Most apostrophes normalise to hyphens."""
 
-MARK = (
+VOWEL_MARK = (
     "[\u0e31\u0e34-\u0e3a\u0e47-\u0e4e\u0eb1\u0eb4-\u0ebc\u0ec8-\u0ece\u102b-\u103e\u17b4-\u17d3"
     "\u3099\u309a]"
 )
@@ -26,14 +26,14 @@ _UNSPACED_RANGES = (
 UNSPACED = f"(?=\\w)[{_UNSPACED_RANGES}]"
 """Matches a letter of a script without word boundaries: Thai, Lao, Burmese, Khmer, Japanese,
 Chinese or Korean."""
-IN_WORD = "\\w\u0900-\u0963\u0966-\u0dff\u0f71-\u0fbc"
+WORD_CHARS = "\\w\u0900-\u0963\u0966-\u0dff\u0f71-\u0fbc"
 """Word characters for a character class, plus the Indic and Tibetan vowels that `re` omits."""
-LETTER = f"(?:(?![{_UNSPACED_RANGES}])[{IN_WORD}])"
+LETTER = f"(?:(?![{_UNSPACED_RANGES}])[{WORD_CHARS}])"
 """Matches a word character of any other script. Normalisation inserts a space where the two kinds
 of script meet, so search patterns can avoid both classes, which take milliseconds to compile."""
-PART = re.compile(f"{LETTER}+|(?:{UNSPACED}{MARK}*)+")
+LETTER_RUN_PATTERN = re.compile(f"{LETTER}+|(?:{UNSPACED}{VOWEL_MARK}*)+")
 """Matches a word, or a run of letters in a script without spaces."""
-SYLLABLE = re.compile(f"{UNSPACED}{MARK}*")
+SYLLABLE = re.compile(f"{UNSPACED}{VOWEL_MARK}*")
 
 _REGIONAL_VARIANTS = {
     "\N{ARABIC LETTER YEH}": "\u06cc\u0649\u06d2\u06d0",  # Persian, Egyptian, Urdu, Pashto
@@ -88,7 +88,7 @@ _PLACEHOLDER_PATTERN = re.compile(rf"[<\[](?:(?:{_TAG_NAMES})[ ()]*){{1,4}}[>\]]
 
 
 @lru_cache(maxsize=256)
-def readings(text: str) -> Sequence[str]:
+def normalised_forms(text: str) -> Sequence[str]:
     """Return a text's normalised form and, if it has umlauts, a second with those written out."""
     if _PLAIN_ASCII_PATTERN.fullmatch(text):
         return (text,)
@@ -103,7 +103,7 @@ def readings(text: str) -> Sequence[str]:
     )
 
 
-def traced_readings(text: str) -> Iterator[tuple[str, Sequence[tuple[int, int]]]]:
+def forms_with_spans(text: str) -> Iterator[tuple[str, Sequence[tuple[int, int]]]]:
     """Yield each normalised form in lower case, with every character's span in the original."""
     text = _without_placeholders(text)
     starts = [index for index, letter in enumerate(text) if not (index and _is_combining(letter))]
@@ -131,11 +131,11 @@ def _normalise_letters(text: str, *, written_out: bool) -> str:
             lambda mark: "a" if mark[0] == "\u030a" else "e", decomposed
         )
     unaccented = _ACCENT_PATTERN.sub("", decomposed).replace("ø", "o").replace("Ø", "O")
-    return unicodedata.normalize("NFC", _INVISIBLE_PATTERN.sub(GAP, unaccented))
+    return unicodedata.normalize("NFC", _INVISIBLE_PATTERN.sub(ZERO_WIDTH, unaccented))
 
 
 def _unify_joiners(letters: str) -> str:
-    """Make hyphens and `GAP` the only separators inside words, keeping the text's length."""
+    """Make hyphens and `ZERO_WIDTH` the only separators inside words, keeping the text's length."""
     return _RANGE_DASH_PATTERN.sub("/", _APOSTROPHE_PATTERN.sub("-", letters.replace("_", " ")))
 
 

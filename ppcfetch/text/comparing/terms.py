@@ -11,28 +11,28 @@ from enum import Enum, auto
 from functools import lru_cache
 
 from ppcfetch.text.comparing.letters import (
-    GAP,
-    IN_WORD,
-    MARK,
-    PART,
+    LETTER_RUN_PATTERN,
     SYLLABLE,
-    TIGHT,
-    readings,
-    traced_readings,
+    VOWEL_MARK,
+    WORD_CHARS,
+    WORD_JOINERS,
+    ZERO_WIDTH,
+    forms_with_spans,
+    normalised_forms,
 )
 
-SHORT = 3
+SHORT_TERM_LETTERS = 3
 """In a term of up to this many letters, separators are required: "T&O" does not find "to"."""
-RUN_TOGETHER = ("and", "und")
+JOINABLE_AND_WORDS = ("and", "und")
 """The words for & that may lose their spaces, as in pikeandperch."""
-AND = (*RUN_TOGETHER, "et", "y")
+AND_WORDS = (*JOINABLE_AND_WORDS, "et", "y")
 
-_LETTER = f"[{IN_WORD}]"
-_SEPARATOR = f"[^{IN_WORD}]*+"
+_LETTER = f"[{WORD_CHARS}]"
+_SEPARATOR = f"[^{WORD_CHARS}]*+"
 """Matches the non-word characters between two words. Possessive, to avoid slow backtracking."""
-_UP_TO_AND_SIGN = f"[^{IN_WORD}&+]*+[&+]"
+_UP_TO_AND_SIGN = f"[^{WORD_CHARS}&+]*+[&+]"
 
-Alike = Callable[[str], str]
+LetterRegex = Callable[[str], str]
 """Maps a lower-case letter to a regex for it, which may also accept look-alike characters."""
 
 
@@ -60,7 +60,9 @@ class Spelling:
         """The total number of letters and digits."""
         return sum(map(len, self.parts))
 
-    def pattern(self, alike: Alike = re.escape, *, starts: bool = True, ends: bool = True) -> str:
+    def pattern(
+        self, alike: LetterRegex = re.escape, *, starts: bool = True, ends: bool = True
+    ) -> str:
         """Return a regex for normalised text, in lower case unless `alike` accepts capitals.
 
         `starts` and `ends` require a word boundary before and after the match.
@@ -70,14 +72,14 @@ class Spelling:
             return f"(?:&|(?<!{_LETTER}){_word_regex('and', alike)}{f'(?!{_LETTER})' * ends})"
         first, *later_parts = self.parts
         pieces = [f"(?<!{_LETTER})" * (starts and is_spaced(first)), _word_regex(first, alike)]
-        is_short = self.letters <= SHORT and all(map(is_spaced, self.parts))
+        is_short = self.letters <= SHORT_TERM_LETTERS and all(map(is_spaced, self.parts))
         for joint, part in zip(self.joints, later_parts, strict=True):
             pieces += [_joint_regex(joint, is_short=is_short), _word_regex(part, alike)]
         return "".join(pieces) + f"(?!{_LETTER})" * (ends and is_spaced(self.parts[-1]))
 
 
 @dataclass(frozen=True, slots=True)
-class Term:
+class SearchTerm:
     """A word or phrase to search for, as the user typed it."""
 
     typed: str
@@ -91,11 +93,11 @@ class Term:
 
     def is_in(self, text: str) -> bool:
         """Return whether a text contains the term."""
-        return any(_compile_term(self).search(form.casefold()) for form in readings(text))
+        return any(_compile_term(self).search(form.casefold()) for form in normalised_forms(text))
 
     def spans_in(self, text: str) -> Iterator[tuple[int, int]]:
         """Yield the start and end of each match in the original text, possibly twice."""
-        for form, origins in traced_readings(text):
+        for form, origins in forms_with_spans(text):
             for match in _compile_term(self).finditer(form):
                 yield origins[match.start()][0], origins[match.end() - 1][1]
 
@@ -107,19 +109,21 @@ def is_spaced(part: str) -> bool:
 
 @lru_cache(maxsize=50_000)
 def _parse_spellings(typed: str) -> Sequence[Spelling]:
-    spellings = (_parse_spelling(form.replace(GAP, "").casefold()) for form in readings(typed))
+    spellings = (
+        _parse_spelling(form.replace(ZERO_WIDTH, "").casefold()) for form in normalised_forms(typed)
+    )
     return tuple(spelling for spelling in spellings if spelling.parts)
 
 
 def _parse_spelling(form: str) -> Spelling:
-    words = list(PART.finditer(form))
+    words = list(LETTER_RUN_PATTERN.finditer(form))
     parts: list[str] = []
     joints: list[Joint] = []
     follows_and, end = False, 0
     for word in words:
         has_sign, end = bool({"&", "+"} & {*form[end : word.start()]}), word.end()
         # An "and" between two words is a separator. At either end it is an ordinary word.
-        if parts and word[0] in AND and not follows_and and word is not words[-1]:
+        if parts and word[0] in AND_WORDS and not follows_and and word is not words[-1]:
             follows_and = True
             continue
         if parts:
@@ -130,27 +134,27 @@ def _parse_spelling(form: str) -> Spelling:
 
 
 @lru_cache(maxsize=1_000)
-def _compile_term(term: Term) -> re.Pattern[str]:
+def _compile_term(term: SearchTerm) -> re.Pattern[str]:
     regex = (
         "|".join(spelling.pattern(ends=not term.is_open) for spelling in term.spellings) or "(?!)"
     )
     return re.compile(f"(?:{regex}){_LETTER}*" if term.is_open else regex)
 
 
-def _word_regex(part: str, alike: Alike) -> str:
+def _word_regex(part: str, alike: LetterRegex) -> str:
     """Return a regex for a word that allows hyphens and invisible characters inside it."""
     if is_spaced(part):
-        return TIGHT.join(map(alike, part))
+        return WORD_JOINERS.join(map(alike, part))
     syllables = (alike(syllable[0]) + syllable[1:] for syllable in SYLLABLE.findall(part))
-    return TIGHT.join(syllables) + f"(?!{MARK})"
+    return WORD_JOINERS.join(syllables) + f"(?!{VOWEL_MARK})"
 
 
 def _joint_regex(joint: Joint, *, is_short: bool) -> str:
     """Return a regex for the text between two words; in a short term it may not be empty."""
     if joint is Joint.PLAIN:
         return f"(?!{_LETTER})" * is_short + _SEPARATOR
-    and_word = f"(?<!{_LETTER})(?i:{'|'.join(AND)})(?!{_LETTER})"
+    and_word = f"(?<!{_LETTER})(?i:{'|'.join(AND_WORDS)})(?!{_LETTER})"
     if not is_short:
-        and_word += f"|(?i:{'|'.join(RUN_TOGETHER)})"
+        and_word += f"|(?i:{'|'.join(JOINABLE_AND_WORDS)})"
     and_sign = "" if joint is Joint.SIGN and not is_short else _UP_TO_AND_SIGN
     return f"(?:{_SEPARATOR}(?:{and_word})|{and_sign}){_SEPARATOR}"

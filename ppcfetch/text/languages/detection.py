@@ -1,14 +1,22 @@
 """Detect the language of an ad's phrase, so that offers are parsed with the right vocabulary.
 
-Each supported language has a TOML file of letters and typical words (see `loader`). `FURTHER` is a
-pseudo-language with a few words of many unsupported ones. In doubt, the language is unknown.
+Each supported language has a TOML file of letters and typical words (see `loader`).
+`OTHER_LANGUAGES` is a pseudo-language with a few words of many unsupported ones. In doubt, the
+language is unknown.
 """
 
 import re
 from collections import Counter
 from functools import cache, lru_cache
 
-from ppcfetch.text.languages.loader import ENGLISH, FURTHER, entries, files, pattern, plain
+from ppcfetch.text.languages.loader import (
+    ENGLISH,
+    OTHER_LANGUAGES,
+    lower_unaccented,
+    split_entries,
+    vocab_pattern,
+    vocabularies,
+)
 
 _WORD_PATTERN = re.compile(r"[^\W\d_]{1,40}")
 _NON_LATIN_PATTERN = re.compile("[\u0370-\u1dff\u2c00-\U0003ffff]")
@@ -31,13 +39,13 @@ def language_of(text: str, context: str = "") -> str:
     if best:
         return (
             ""
-            if FURTHER in best
+            if OTHER_LANGUAGES in best
             else next((code for code in best if code in context_best), best[0])
         )
     # No word decides, so take the first plausible language of the ad or of the hints.
-    lowered = plain(text)
-    hinted = [code for code in files() if _weak_hints(code).search(lowered)]
-    for code in () if FURTHER in context_best else (*context_best, *hinted):
+    lowered = lower_unaccented(text)
+    hinted = [code for code in vocabularies() if _weak_hints(code).search(lowered)]
+    for code in () if OTHER_LANGUAGES in context_best else (*context_best, *hinted):
         # Ads in every language have some English, and many countries have a dollar.
         is_sure = code != ENGLISH or (_is_english_name(text) and _score_text(context)[ENGLISH] >= 0)
         if hinted == [ENGLISH] and _has_too_few_words_of(code, context):
@@ -64,15 +72,17 @@ def _top_languages(text: str) -> tuple[str, ...]:
     """Return the codes of the languages with the highest positive score, the likeliest first."""
     scores = _score_text(text)
     best = max([1, *scores.values()])
-    leaders = [code for code in files() if scores[code] == best]
+    leaders = [code for code in vocabularies() if scores[code] == best]
     if len(leaders) > 1:  # Related languages share many words. Break the tie by vocabulary.
-        leaders.sort(key=lambda code: -_vocabulary_coverage(plain(text), code))
+        leaders.sort(key=lambda code: -_vocabulary_coverage(lower_unaccented(text), code))
     return tuple(leaders)
 
 
 def _vocabulary_coverage(text: str, code: str) -> int:
     """Return the total length of a text's matches in a language's general vocabulary."""
-    parts = (pattern(code, part) for part in ("stop_words", "perks", "discount_words", "sale"))
+    parts = (
+        vocab_pattern(code, part) for part in ("stop_words", "perks", "discount_words", "sale")
+    )
     return sum(
         len(match[0]) for part in (*parts, _weak_hints(code)) for match in part.finditer(text)
     )
@@ -87,7 +97,7 @@ def _score_word(word: str) -> tuple[tuple[str, int], ...]:
     penalty = _RULED_OUT_SCORE if _NON_LATIN_PATTERN.search(word) else -2 * word.islower()
     return tuple(
         (code, penalty if is_foreign else 1)
-        for code in files()
+        for code in vocabularies()
         if (is_foreign := _foreign_letters(code).search(word.lower()))
         or _typical_words(code).fullmatch(word.lower())
     )
@@ -96,13 +106,13 @@ def _score_word(word: str) -> tuple[tuple[str, int], ...]:
 def _is_english_name(text: str) -> bool:
     """Return whether a text is like "Garden chairs", and not like a sentence of unknown words."""
     words = (word for word in _WORD_PATTERN.findall(text) if word.islower() and len(word) > 1)
-    return sum(not pattern(ENGLISH, "stop_words").fullmatch(word) for word in words) <= 1
+    return sum(not vocab_pattern(ENGLISH, "stop_words").fullmatch(word) for word in words) <= 1
 
 
 def _has_too_few_words_of(code: str, ad: str) -> bool:
     """Return whether a long ad shares no more words with a language than chance explains."""
-    words = _WORD_PATTERN.findall(plain(ad))
-    common = {word for word in words if pattern(code, "stop_words").fullmatch(word)}
+    words = _WORD_PATTERN.findall(lower_unaccented(ad))
+    common = {word for word in words if vocab_pattern(code, "stop_words").fullmatch(word)}
     return (
         len(words) > _SHORT_AD_WORDS
         and _score_text(ad)[code] <= 1
@@ -112,14 +122,14 @@ def _has_too_few_words_of(code: str, ad: str) -> bool:
 
 @cache
 def _foreign_letters(code: str) -> re.Pattern[str]:
-    return re.compile(f"[^a-zªºµ²³½{files()[code]['letters']}]")
+    return re.compile(f"[^a-zªºµ²³½{vocabularies()[code]['letters']}]")
 
 
 @cache
 def _typical_words(code: str) -> re.Pattern[str]:
-    return re.compile("|".join(entries(files()[code]["own_words"])))
+    return re.compile("|".join(split_entries(vocabularies()[code]["own_words"])))
 
 
 @cache
 def _weak_hints(code: str) -> re.Pattern[str]:
-    return re.compile("|".join(entries(files()[code].get("hints", ""))) or "(?!)")
+    return re.compile("|".join(split_entries(vocabularies()[code].get("hints", ""))) or "(?!)")

@@ -26,7 +26,7 @@ from pathlib import Path
 from typing import Any
 
 ENGLISH = "en"
-FURTHER = "further"
+OTHER_LANGUAGES = "further"
 _SPACED_LETTER = "[a-z\u00df-\u052f\u1e00-\u1eff]"
 _WORD_BOUNDARY = f"(?!(?<={_SPACED_LETTER}){_SPACED_LETTER})"
 _REPEAT_PATTERN = re.compile(r"(?<=\\[wWdsS])[*+]")
@@ -35,7 +35,7 @@ _ACCENTED_PATTERN = re.compile("[\u00a0-\u052f\u1e00-\u1eff\u2019\u202f\u3000\uf
 
 
 @cache
-def files() -> Mapping[str, Mapping[str, Any]]:
+def vocabularies() -> Mapping[str, Mapping[str, Any]]:
     """Return each parsed vocabulary file by its language code. English comes last."""
     paths = sorted(
         Path(__file__).parent.glob("*.toml"), key=lambda path: (path.stem == ENGLISH, path)
@@ -44,30 +44,32 @@ def files() -> Mapping[str, Mapping[str, Any]]:
 
 
 @cache
-def fingerprint() -> int:
+def vocab_checksum() -> int:
     """Return a checksum that changes whenever any language's vocabulary does."""
-    words = {code: {**parts, "examples": None} for code, parts in files().items()}
+    words = {code: {**parts, "examples": None} for code, parts in vocabularies().items()}
     return zlib.crc32(json.dumps(words).encode())
 
 
-def plain(text: str) -> str:
+def lower_unaccented(text: str) -> str:
     """Return a text in lower case and without accents, keeping every character's index."""
     return _unaccented(text.replace("İ", "i").lower())
 
 
-def entries(part: str) -> list[str]:
+def split_entries(part: str) -> list[str]:
     """Split the value of a part into its expressions, the longest first."""
     return sorted(filter(None, re.split(r",\s+|,?\n", part.strip())), key=len, reverse=True)
 
 
 @cache
-def pattern(language: str, part: str, name: str = "") -> re.Pattern[str]:
-    """Compile a part, or only its entry `name`, for searching the output of `plain`.
+def vocab_pattern(language: str, part: str, name: str = "") -> re.Pattern[str]:
+    """Compile a part, or only its entry `name`, for searching the output of `lower_unaccented`.
 
     English is always included, because shops everywhere borrow it. An unknown language ("")
     includes all languages that have an alphabet.
     """
-    expressions = (_expand_part(files()[code], part, name) for code in _applicable_codes(language))
+    expressions = (
+        _expand_part(vocabularies()[code], part, name) for code in _applicable_codes(language)
+    )
     regex = _unaccented("|".join(filter(None, expressions))).replace(" ", r"[\s-]?") or "(?!)"
     regex = _REPEAT_PATTERN.sub(lambda match: "{0,24}" if match[0] == "*" else "{1,24}", regex)
     regex = _CAPTURE_PATTERN.sub("(?:", regex).replace(r"\W", r"[^\w#%¤]")
@@ -75,23 +77,25 @@ def pattern(language: str, part: str, name: str = "") -> re.Pattern[str]:
 
 
 @cache
-def table(language: str, part: str) -> Mapping[str, Any]:
-    """Return a part that is a TOML table, merged from the same languages as in `pattern`."""
-    tables = (files()[code].get(part, {}).items() for code in _applicable_codes(language))
-    return {plain(name): value for items in tables for name, value in items}
+def vocab_table(language: str, part: str) -> Mapping[str, Any]:
+    """Return a part that is a TOML table, merged from the same languages as in `vocab_pattern`."""
+    tables = (vocabularies()[code].get(part, {}).items() for code in _applicable_codes(language))
+    return {lower_unaccented(name): value for items in tables for name, value in items}
 
 
 def named_matches(language: str, part: str, text: str) -> Iterator[tuple[str, re.Match[str]]]:
     """Yield (entry name, match) for all matches of a table's entries in normalised text."""
-    names = (name for code in _applicable_codes(language) for name in files()[code].get(part, {}))
+    names = (
+        name for code in _applicable_codes(language) for name in vocabularies()[code].get(part, {})
+    )
     for name in dict.fromkeys(names):
-        yield from ((name, match) for match in pattern(language, part, name).finditer(text))
+        yield from ((name, match) for match in vocab_pattern(language, part, name).finditer(text))
 
 
 def _applicable_codes(language: str) -> list[str]:
-    if language in files():
+    if language in vocabularies():
         return list(dict.fromkeys([language, ENGLISH]))
-    return [code for code, parts in files().items() if parts["has_alphabet"]]
+    return [code for code, parts in vocabularies().items() if parts["has_alphabet"]]
 
 
 def _expand_part(parts: Mapping[str, Any], part: str, name: str = "") -> str:
@@ -101,7 +105,7 @@ def _expand_part(parts: Mapping[str, Any], part: str, name: str = "") -> str:
     words = parts.get(part, "")
     if isinstance(words, dict):
         words = words.get(name, "") if name else "\n".join(words.values())
-    regex = "|".join(entries(words))
+    regex = "|".join(split_entries(words))
     return re.sub(r"<(\w+)>", lambda match: f"({_expand_part(parts, match[1])})", regex)
 
 

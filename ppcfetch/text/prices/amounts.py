@@ -15,7 +15,14 @@ from pathlib import Path
 
 from babel.numbers import NumberFormatError, parse_decimal
 
-from ppcfetch.text.languages.loader import ENGLISH, FURTHER, entries, files, pattern, plain
+from ppcfetch.text.languages.loader import (
+    ENGLISH,
+    OTHER_LANGUAGES,
+    lower_unaccented,
+    split_entries,
+    vocab_pattern,
+    vocabularies,
+)
 
 SYMBOLS_FILE = Path(__file__).with_name("currency_symbols.txt")
 """Codes and local symbols from Babel. `python -m tests.support.currencies` writes it."""
@@ -126,8 +133,12 @@ def _model_number_length(text: str, amount: Amount) -> int:
     prefix = re.match(r"(?:[2-9]|[1-9]\d) (?=[1-9]\d\d)", amount.written)
     if prefix is None or amount.currency not in {"$", "£", "€", "CHF"}:
         return 0
-    last_word = plain(text[: amount.start]).split()[-1:]
-    return prefix.end() if last_word and pattern(ENGLISH, "models").fullmatch(last_word[0]) else 0
+    last_word = lower_unaccented(text[: amount.start]).split()[-1:]
+    return (
+        prefix.end()
+        if last_word and vocab_pattern(ENGLISH, "models").fullmatch(last_word[0])
+        else 0
+    )
 
 
 def _parse_cjk_number(number: str) -> Decimal:
@@ -148,7 +159,11 @@ def _parse_cjk_number(number: str) -> Decimal:
 @cache
 def _number_words(part: str) -> Mapping[str, int]:
     """Return the table "numerals" or "multiples", merged over all languages."""
-    return {word: value for file in files().values() for word, value in file.get(part, {}).items()}
+    return {
+        word: value
+        for file in vocabularies().values()
+        for word, value in file.get(part, {}).items()
+    }
 
 
 def _cjk_characters(part: str) -> str:
@@ -165,8 +180,8 @@ def _numeral_pattern() -> re.Pattern[str]:
 @cache
 def _currency_words() -> Sequence[tuple[str, str]]:
     """Return each currency with an expression for its names."""
-    lines = (line for parts in files().values() for line in parts["currencies"].items())
-    return [(currency, "|".join(entries(names))) for currency, names in lines]
+    lines = (line for parts in vocabularies().values() for line in parts["currencies"].items())
+    return [(currency, "|".join(split_entries(names))) for currency, names in lines]
 
 
 @lru_cache(maxsize=1_000)
@@ -181,7 +196,7 @@ def _canonical_currency(unit: str) -> str:
 def _amount_pattern() -> re.Pattern[str]:
     """Compile the regex for all notations: "$80", "50p", "3천원", "80 €" and "80:-"."""
     symbols = {*SYMBOLS_FILE.read_text(encoding="utf-8").split("\n")[:-1]}
-    symbols |= {*entries(files()[FURTHER]["symbols"])}
+    symbols |= {*split_entries(vocabularies()[OTHER_LANGUAGES]["symbols"])}
     symbols |= {symbol.removesuffix(".") for symbol in symbols}
     signs = [sign for sign in map(chr, range(0x10000)) if unicodedata.category(sign) == "Sc"]
     symbols |= {f"{country}$" for country in ("A", "AU", "CA", "MX", "NT", "NZ", "S")} | {*signs}

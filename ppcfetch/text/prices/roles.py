@@ -11,7 +11,14 @@ import re
 from dataclasses import dataclass
 from enum import StrEnum
 
-from ppcfetch.text.languages.loader import ENGLISH, FURTHER, files, named_matches, pattern, plain
+from ppcfetch.text.languages.loader import (
+    ENGLISH,
+    OTHER_LANGUAGES,
+    lower_unaccented,
+    named_matches,
+    vocab_pattern,
+    vocabularies,
+)
 from ppcfetch.text.prices.amounts import PERCENT, Amount
 
 _NEAR_PERCENT_PATTERN = re.compile(
@@ -43,7 +50,7 @@ class AmountRole(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Mention:
+class AmountInContext:
     """An amount with the context needed to classify it."""
 
     amount: Amount
@@ -60,7 +67,7 @@ class Mention:
 
     def says(self, part: str) -> re.Match[str] | None:
         """Search the nearby text for a vocabulary part, such as "discount"."""
-        return pattern(self.language, part).search(self.around)
+        return vocab_pattern(self.language, part).search(self.around)
 
     def named_by(self, part: str) -> str:
         """Return the name of a part's first entry whose match includes the amount, or ""."""
@@ -68,7 +75,7 @@ class Mention:
         return next((name for name, match in matches if {"#", "%"} & {*match[0]}), "")
 
 
-def role_of(mention: Mention) -> AmountRole | None:
+def role_of(mention: AmountInContext) -> AmountRole | None:
     """Return an amount's role, or None if the text shows that it is not part of an offer."""
     if mention.named_by("payment"):  # 5% deposit; 6.9% APR
         return AmountRole.UNKNOWN
@@ -97,18 +104,18 @@ def role_of(mention: Mention) -> AmountRole | None:
 
 def is_promise(text: str, language: str) -> bool:
     """Return whether a normalised text mentions something free, a gift, a discount or a voucher."""
-    parts = (language, "free"), (language, "promises"), (FURTHER, "free")
-    return any(pattern(*part).search(text) for part in parts)
+    parts = (language, "free"), (language, "promises"), (OTHER_LANGUAGES, "free")
+    return any(vocab_pattern(*part).search(text) for part in parts)
 
 
-def _role_of_percentage(mention: Mention) -> AmountRole | None:
+def _role_of_percentage(mention: AmountInContext) -> AmountRole | None:
     if _is_percent_discount(mention) and not mention.says("no_offer"):  # 20% off
         return AmountRole.DISCOUNT
     is_fee = mention.says("fee") and mention.amount.value <= _MAX_FEE_PERCENT  # 1.5% fee
     return AmountRole.PRICE if is_fee and not mention.says("earned_fee") else None
 
 
-def _is_beside_product(mention: Mention) -> bool:
+def _is_beside_product(mention: AmountInContext) -> bool:
     """Return whether the text is like "Tents $40", not "See what $40 can do for a family"."""
     words = [word for word in mention.around.split() if any(map(str.isalpha, word))]
     if not words or not mention.language:
@@ -121,59 +128,59 @@ def _is_beside_product(mention: Mention) -> bool:
     return not (is_round and is_in_sentence) or bool(mention.says("sold_for"))
 
 
-def _is_percent_discount(mention: Mention) -> bool:
+def _is_percent_discount(mention: AmountInContext) -> bool:
     if not 0 < mention.amount.value <= _MAX_USUAL_DISCOUNT:
         match = mention.says("discount")
         return (
             bool(match and match[0].startswith("%")) and 0 < mention.amount.value <= _MAX_DISCOUNT
         )
     near = _NEAR_PERCENT_PATTERN.search(mention.around)
-    words = pattern(mention.language, "discount_words")
+    words = vocab_pattern(mention.language, "discount_words")
     return bool(mention.says("discount") or (near and words.search(near[0])))
 
 
-def _is_not_paid_by_buyer(mention: Mention) -> bool:
+def _is_not_paid_by_buyer(mention: AmountInContext) -> bool:
     is_limit = mention.says("up_to") and not mention.is_promise
     is_other_sum = _is_large(mention) and mention.says("large_sums")
     return bool(mention.says("other_money") or is_limit or is_other_sum)
 
 
-def _may_be_wage_or_prize(mention: Mention) -> bool:
+def _may_be_wage_or_prize(mention: AmountInContext) -> bool:
     """Return whether an amount has no product name near it, in an ad about a job or a prize."""
-    if not pattern(ENGLISH, "jobs_and_prizes").search(plain(mention.ad)):
+    if not vocab_pattern(ENGLISH, "jobs_and_prizes").search(lower_unaccented(mention.ad)):
         return False
     remainder = mention.around
     for part in ("units", "per", "stop_words"):
-        remainder = pattern(mention.language, part).sub("", remainder)
+        remainder = vocab_pattern(mention.language, part).sub("", remainder)
     return not any(map(str.isalpha, remainder))
 
 
-def _is_large(mention: Mention) -> bool:
-    threshold = files()[mention.language or ENGLISH]["large"].get(mention.amount.currency)
+def _is_large(mention: AmountInContext) -> bool:
+    threshold = vocabularies()[mention.language or ENGLISH]["large"].get(mention.amount.currency)
     return threshold is not None and mention.amount.value >= threshold
 
 
-def _is_round_sum_in_sentence(mention: Mention) -> bool:
+def _is_round_sum_in_sentence(mention: AmountInContext) -> bool:
     is_round = len(mention.amount.value.normalize().as_tuple().digits) <= _ROUND_DIGITS
     return is_round and _is_large(mention) and not _NAME_THEN_SUM_PATTERN.fullmatch(mention.around)
 
 
-def _is_called_price(mention: Mention) -> bool:
+def _is_called_price(mention: AmountInContext) -> bool:
     """Return whether words such as "only", "from" or "a month" mark the amount as a price."""
     if mention.named_by("units") not in {"", "hour"}:  # By the hour, it may be a wage.
         return True
     # An unknown language may share a word such as "od" or "da" with a known one.
-    language, words = mention.language or FURTHER, mention.around
-    if match := pattern(language, "price").search(words):
-        return not pattern(mention.language, "free").search(words[: match.start()])
-    if not any(pattern(language, part).search(words) for part in ("price_from", "per")):
+    language, words = mention.language or OTHER_LANGUAGES, mention.around
+    if match := vocab_pattern(language, "price").search(words):
+        return not vocab_pattern(mention.language, "free").search(words[: match.start()])
+    if not any(vocab_pattern(language, part).search(words) for part in ("price_from", "per")):
         return False
     return not mention.is_promise or _has_separate_promise(mention)
 
 
-def _has_separate_promise(mention: Mention) -> bool:
+def _has_separate_promise(mention: AmountInContext) -> bool:
     """Return whether the text is like "Sofas from $499, free delivery", not "From $50, free…"."""
     language, clause = mention.language, _CLAUSE_END_PATTERN.split(mention.around)[0]
-    names_product = any(map(str.isalpha, pattern(language, "stop_words").sub("", clause)))
+    names_product = any(map(str.isalpha, vocab_pattern(language, "stop_words").sub("", clause)))
     is_later = is_promise(mention.around, language) and not is_promise(clause, language)
     return bool(language) and names_product and is_later

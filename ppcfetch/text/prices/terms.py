@@ -12,10 +12,15 @@ from decimal import Decimal
 from enum import StrEnum
 
 from ppcfetch.text.languages import language_of
-from ppcfetch.text.languages.loader import named_matches, pattern, plain, table
+from ppcfetch.text.languages.loader import (
+    lower_unaccented,
+    named_matches,
+    vocab_pattern,
+    vocab_table,
+)
 from ppcfetch.text.prices.amounts import PERCENT, Amount, find_amounts
+from ppcfetch.text.prices.roles import AmountInContext, is_promise, role_of
 from ppcfetch.text.prices.roles import AmountRole as AmountRole  # noqa: PLC0414 - offered here too
-from ppcfetch.text.prices.roles import Mention, is_promise, role_of
 
 _CONTEXT_CHARS = 40
 """This many characters on each side of an amount are used to classify it."""
@@ -41,7 +46,7 @@ class OfferKind(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Term:
+class OfferTerm:
     """One amount of an offer, with its role."""
 
     role: AmountRole
@@ -53,7 +58,7 @@ class Terms:
     """All that one phrase offers."""
 
     kind: OfferKind
-    amounts: tuple[Term, ...] = ()
+    amounts: tuple[OfferTerm, ...] = ()
     detail: str = ""
     """A price's period or unit, `finance` or `deposit`, a trial's days, `3/2`, or a perk's name."""
     former: Amount | None = None
@@ -84,28 +89,30 @@ def read_terms(text: str, *, context: str = "", is_named: bool = True) -> Terms 
     """
     language = language_of(text, context)
     # Blank out misleading expressions with "_", so that all indexes stay those of `text`.
-    words = pattern(language, "ignored").sub(lambda match: "_" * len(match[0]), plain(text))
+    words = vocab_pattern(language, "ignored").sub(
+        lambda match: "_" * len(match[0]), lower_unaccented(text)
+    )
     perk = _find_perk(words, language)
     mentions = _find_mentions(text, words, language, has_perk=bool(perk), is_named=is_named)
     mentions = [replace(mention, ad=context) for mention in mentions]
     if terms := _amount_terms([mention for mention in mentions if not _perk_of_zero(mention)]):
         return terms
-    perk = _payment_perk(plain(text), language) or perk
+    perk = _payment_perk(lower_unaccented(text), language) or perk
     perk = perk or next(filter(None, map(_perk_of_zero, mentions)), "")
     if bundle := _parse_bundle(words, language):
         return Terms(OfferKind.BUNDLE, detail=bundle, language=language)
-    if pattern(language, "trial").search(words):
+    if vocab_pattern(language, "trial").search(words):
         return Terms(OfferKind.TRIAL, detail=_trial_days(words, language), language=language)
     if perk:
         return Terms(OfferKind.PERK, detail=perk, language=language)
-    is_sale = pattern(language, "sale").search(words) and not _is_vague(words, language)
+    is_sale = vocab_pattern(language, "sale").search(words) and not _is_vague(words, language)
     return Terms(OfferKind.SALE, language=language) if is_sale else None
 
 
-def changed_terms(old: Terms, new: Terms) -> list[tuple[Term, Term]]:
+def changed_terms(old: Terms, new: Terms) -> list[tuple[OfferTerm, OfferTerm]]:
     """Return (old, new) amounts of equal role and currency but different value, prices first."""
     return [
-        (Term(role, before), Term(role, after))
+        (OfferTerm(role, before), OfferTerm(role, after))
         for role in AmountRole
         for before, after in zip(old.of_role(role), new.of_role(role), strict=False)
         if before.currency == after.currency and before.value != after.value
@@ -114,7 +121,7 @@ def changed_terms(old: Terms, new: Terms) -> list[tuple[Term, Term]]:
 
 def _find_mentions(
     text: str, words: str, language: str, *, has_perk: bool, is_named: bool
-) -> list[Mention]:
+) -> list[AmountInContext]:
     """Return each amount in `text` with its context. `words` is the normalised text."""
     # In "$0 delivery", the amount only means "free".
     amounts = [amount for amount in find_amounts(text) if amount.value or not has_perk]
@@ -127,9 +134,10 @@ def _find_mentions(
         return []
     contexts = [_nearby_text(words, amount, amounts) for amount in amounts]
     promises = has_perk or is_promise(words.replace("0", "_"), language)
-    promises = promises or any(map(pattern(language, "discount").search, contexts))
+    promises = promises or any(map(vocab_pattern(language, "discount").search, contexts))
     return [
-        Mention(*pair, language, promises, is_named) for pair in zip(amounts, contexts, strict=True)
+        AmountInContext(*pair, language, promises, is_named)
+        for pair in zip(amounts, contexts, strict=True)
     ]
 
 
@@ -149,18 +157,18 @@ def _unitless_prices(text: str, words: str, language: str) -> Iterator[Amount]:
         amount = Amount(match[0], Decimal(re.sub("[, ]", "", match[0])), "", *match.span())
         is_percentage = words[amount.end :].lstrip().startswith(PERCENT)
         around = _nearby_text(words, amount, [amount])
-        if not is_percentage and pattern(language, "bare_price").search(around):
+        if not is_percentage and vocab_pattern(language, "bare_price").search(around):
             yield amount
 
 
-def _amount_terms(mentions: Sequence[Mention]) -> Terms | None:
+def _amount_terms(mentions: Sequence[AmountInContext]) -> Terms | None:
     """Build terms from a phrase's amounts, or return None if the amounts offer nothing."""
     amounts, former, period = [], None, ""
     for index, mention in enumerate(mentions):
         if _is_former_price(mention, mentions[index + 1 : index + 2]):
             former = mention.amount
         elif role := role_of(mention):
-            amounts.append(Term(role, mention.amount))
+            amounts.append(OfferTerm(role, mention.amount))
             if role is AmountRole.PRICE and (per := mention.says("per")):
                 period = _parse_period(per[0], mention.language)
             elif role is AmountRole.PRICE:
@@ -179,7 +187,7 @@ def _amount_terms(mentions: Sequence[Mention]) -> Terms | None:
     )
 
 
-def _perk_of_zero(mention: Mention) -> str:
+def _perk_of_zero(mention: AmountInContext) -> str:
     """Return the perk that a zero stands for, as in "0% Finance" or "$0 Visit", or ""."""
     if mention.amount.value:
         return ""
@@ -193,13 +201,13 @@ def _payment_perk(text: str, language: str) -> str:
 
 def _is_vague(words: str, language: str) -> bool:
     """Return whether a phrase says that there is an offer and no more, as "Special Offer!" does."""
-    remainder, match_count = pattern(language, "vague_offers").subn(" ", words)
-    is_sale = pattern(language, "sale").search(remainder)
-    remainder = pattern(language, "stop_words").sub("", remainder)
+    remainder, match_count = vocab_pattern(language, "vague_offers").subn(" ", words)
+    is_sale = vocab_pattern(language, "sale").search(remainder)
+    remainder = vocab_pattern(language, "stop_words").sub("", remainder)
     return bool(match_count) and not is_sale and not any(map(str.isalpha, remainder))
 
 
-def _is_former_price(mention: Mention, following: Sequence[Mention]) -> bool:
+def _is_former_price(mention: AmountInContext, following: Sequence[AmountInContext]) -> bool:
     """Return whether an amount is an earlier price, as in "Was $80".
 
     If the matching words include the next amount (marked `¤`), that must be a lower price.
@@ -217,22 +225,22 @@ def _is_former_price(mention: Mention, following: Sequence[Mention]) -> bool:
 
 def _parse_bundle(words: str, language: str) -> str:
     """Return "3/2" for "3 for 2" or "Buy 2, Get 1", "half" or a fraction of the price, or ""."""
-    if match := pattern(language, "pay_for").search(words):
+    if match := vocab_pattern(language, "pay_for").search(words):
         counts = _parse_numbers(match[0], language)[:2] or [2]
         gets, pays = max(counts), min(counts) if counts[1:] else counts[0] - 1
         if pays < gets <= 3 * pays:
             return f"{gets}/{pays}"
-    if match := pattern(language, "get_more").search(words):
+    if match := vocab_pattern(language, "get_more").search(words):
         paid, free, *_ = *_parse_numbers(match[0], language), 1, 1
         return f"{paid + free}/{paid}"
-    if match := pattern(language, "part_price").search(words):
+    if match := vocab_pattern(language, "part_price").search(words):
         return match[0].replace(" ", "") if match[0][0].isnumeric() else "half"
     return ""
 
 
 def _trial_days(words: str, language: str) -> str:
     """Return for how many days a trial runs, or "" if the phrase does not say."""
-    match = pattern(language, "length").search(words)
+    match = vocab_pattern(language, "length").search(words)
     if match is None:
         return ""
     count, *_ = *_parse_numbers(match[0], language), 1
@@ -246,13 +254,16 @@ def _parse_period(words: str, language: str) -> str:
 
 
 def _parse_numbers(words: str, language: str) -> list[int]:
-    numerals, numbers = table(language, "numerals"), pattern(language, "number").findall(words)
+    numerals, numbers = (
+        vocab_table(language, "numerals"),
+        vocab_pattern(language, "number").findall(words),
+    )
     return [int(number[:4]) if number.isdecimal() else numerals[number] for number in numbers]
 
 
 def _find_perk(words: str, language: str) -> str:
     """Return the name of the perk nearest to a word such as "free", or ""."""
-    free = pattern(language, "free").search(words)
+    free = vocab_pattern(language, "free").search(words)
     if free is None:
         return ""
     perk = _nearest_perk(free, named_matches(language, "perks", words))

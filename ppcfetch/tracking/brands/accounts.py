@@ -9,22 +9,22 @@ from dataclasses import dataclass
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.catalogue.titles import read_twins
+from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.verdicts import accounts as whose
+from ppcfetch.verdicts import accounts as advertiser_accounts
 from ppcfetch.verdicts.names import Likeness
-from ppcfetch.verdicts.rule import Verdict, suggest
+from ppcfetch.verdicts.rule import Verdict, suggest_verdict
 from ppcfetch.verdicts.store import own_verdicts
-from ppcfetch.words import plain
+from ppcfetch.words import sanitise_text
 
-MAX_OFFERED = 30
+MAX_OFFERED_ACCOUNTS = 30
 """The form offers this many of the domain's largest advertisers, plus all that are allowed."""
 
 _SELECT_OFFERED_ACCOUNTS = text(f"""
 SELECT advertiser_id, name, max(ads) AS ads FROM (
     (
         SELECT advertiser_id, ads FROM domain_advertisers WHERE domain = :domain
-        ORDER BY ads DESC, advertiser_id LIMIT {MAX_OFFERED}
+        ORDER BY ads DESC, advertiser_id LIMIT {MAX_OFFERED_ACCOUNTS}
     ) UNION ALL SELECT unnest(CAST(:allowed AS text[])), 0
 ) offered LEFT JOIN advertisers USING (advertiser_id)
 GROUP BY advertiser_id, name ORDER BY ads DESC, advertiser_id
@@ -32,7 +32,7 @@ GROUP BY advertiser_id, name ORDER BY ads DESC, advertiser_id
 
 
 @dataclass(frozen=True, slots=True)
-class Account:
+class BrandAccount:
     """An advertiser of the brand's domain, or one that the user has allowed to use the brand."""
 
     advertiser_id: str
@@ -53,7 +53,9 @@ class Account:
         return self.verdict in {Verdict.OWN, Verdict.PARTNER}
 
 
-def read_accounts(connection: Connection, domain: DomainName, user_id: int) -> Sequence[Account]:
+def read_brand_accounts(
+    connection: Connection, domain: DomainName, user_id: int
+) -> Sequence[BrandAccount]:
     """Return the accounts to offer for a brand's domain, those with the most ads first."""
     user_verdicts = {
         account_id: stored[0]
@@ -66,22 +68,22 @@ def read_accounts(connection: Connection, domain: DomainName, user_id: int) -> S
         _SELECT_OFFERED_ACCOUNTS, {"domain": domain.name, "allowed": allowed_ids}
     ).all()
     ids = [row.advertiser_id for row in rows]
-    accounts = whose.read_accounts(
+    accounts = advertiser_accounts.read_accounts(
         connection, [(domain.name, account_id) for account_id in ids], user_id
     )
-    unique_names = read_twins(connection, ids)
+    unique_names = read_disambiguated_names(connection, ids)
     offered = []
     for account_id, name, ads in rows:
         account = accounts[domain.name, account_id]
         has_name = account.record.likeness is Likeness.SAME
         # Ticking stores "own" for a likely own account, or for "somebody else" who is named like
         # the domain. Any other advertiser becomes a partner.
-        likely_verdict = account.verdict or suggest(account.record, 0)
+        likely_verdict = account.verdict or suggest_verdict(account.record, 0)
         is_own = likely_verdict is Verdict.OWN or (likely_verdict is Verdict.OTHER and has_name)
         offered.append(
-            Account(
+            BrandAccount(
                 advertiser_id=account_id,
-                name=unique_names.get(account_id) or plain(name) or account_id,
+                name=unique_names.get(account_id) or sanitise_text(name) or account_id,
                 ads=ads,
                 verdict=user_verdicts.get(account_id),
                 has_name=has_name,

@@ -18,18 +18,18 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.catalogue.figures import ACTIVE, RECENT
-from ppcfetch.days import LAG, LATE, archive_day_sql
+from ppcfetch.catalogue.figures import ACTIVE_PERIOD, RECENT_PERIOD
+from ppcfetch.days import ARCHIVE_LAG, MAX_LISTING_DELAY, archive_day_sql
 from ppcfetch.domains.targets import domain_in
 from ppcfetch.tracking.brands.findings import FINDINGS, Review
-from ppcfetch.tracking.brands.matching import is_named, says
+from ppcfetch.tracking.brands.matching import domain_has_word, has_brand_word
 from ppcfetch.tracking.brands.mention_search import record_mentions
 from ppcfetch.tracking.brands.suspects import plan_checks
 from ppcfetch.tracking.watches.news import read_now
-from ppcfetch.words import plain
+from ppcfetch.words import sanitise_text
 
 QUEUE_BATCH, SCAN_BATCH = 200, 2_000
-COMPARISONS = 20_000
+MAX_BATCH_COMPARISONS = 20_000
 """Limits ads times brand words per batch: a batch that timed out would be retried forever."""
 MAX_ADVERTISERS = 1_000
 """An alert tracks the ads of at most this many advertisers."""
@@ -94,17 +94,19 @@ _ADD_ADS = text(f"""
 INSERT INTO brand_ads AS held
     (alert_id, advertiser_id, creative_id, word, quote, from_picture, found_at, is_new)
 SELECT :alert, advertiser, creative, word, quote, from_picture, :now, (is_fresh AND (
-    reworded_at > greatest(:since, :now - interval '{RECENT.days} days') OR EXISTS (
+    reworded_at > greatest(:since, :now - interval '{RECENT_PERIOD.days} days') OR EXISTS (
         SELECT FROM resumed_ads
         WHERE advertiser_id = hit.advertiser AND creative_id = hit.creative
-            AND found_at > greatest(:since, :now - interval '{ACTIVE.days} days')
+            AND found_at > greatest(:since, :now - interval '{ACTIVE_PERIOD.days} days')
     ) OR (
-        SELECT found.at > :now - interval '{ACTIVE.days} days' AND (
-            coalesce(first_shown, last_shown, :now) + interval '{RECENT.days} days'
+        SELECT found.at > :now - interval '{ACTIVE_PERIOD.days} days' AND (
+            coalesce(first_shown, last_shown, :now) + interval '{RECENT_PERIOD.days} days'
                 > greatest(:since, coalesce(compared.at, found.at))
             OR found.at > :since AND compared.at IS NOT NULL AND (
-                {archive_day_sql("first_shown")} >= {archive_day_sql("found.at")} - {LATE.days}
-                OR {archive_day_sql("last_shown")} >= {archive_day_sql("compared.at")} - {LAG.days}
+                {archive_day_sql("first_shown")}
+                    >= {archive_day_sql("found.at")} - {MAX_LISTING_DELAY.days}
+                OR {archive_day_sql("last_shown")}
+                    >= {archive_day_sql("compared.at")} - {ARCHIVE_LAG.days}
                     AND hit.advertiser IN ({_SOMEBODY_ELSE_SQL})
             )
         )
@@ -171,7 +173,9 @@ _Hit = dict[str, Any]
 
 def match_queued(connection: Connection) -> int:
     """Match a batch of queued ads against all alerts, and return the number of ads."""
-    batch_size = min(QUEUE_BATCH, ceil(COMPARISONS / (connection.scalar(_COUNT_BRAND_WORDS) or 1)))
+    batch_size = min(
+        QUEUE_BATCH, ceil(MAX_BATCH_COMPARISONS / (connection.scalar(_COUNT_BRAND_WORDS) or 1))
+    )
     ads = connection.execute(_DEQUEUE_ADS, {"count": batch_size}).all()
     # Read the alerts after the ads: brand words saved later will find these ads in their own scan.
     alerts = connection.execute(_SELECT_ALERTS).all() if ads else ()
@@ -226,7 +230,7 @@ def _first_hit(ad: Row[Any], alert: Row[Any], *, is_fresh: bool) -> _Hit | None:
             "advertiser": ad.advertiser_id,
             "creative": ad.creative_id,
             "word": word,
-            "quote": plain(" ".join(ad_text.split()), MAX_QUOTE),
+            "quote": sanitise_text(" ".join(ad_text.split()), MAX_QUOTE),
             "from_picture": ad.source == "picture" or ad_text == ad.picture_text,
             "is_fresh": is_fresh,
             "reworded_at": ad.reworded_at,
@@ -237,12 +241,12 @@ def _first_hit(ad: Row[Any], alert: Row[Any], *, is_fresh: bool) -> _Hit | None:
 def _find_brand_words(ad: Row[Any], alert: Row[Any]) -> Iterator[tuple[str, str]]:
     """Yield (brand word, text containing it) for an ad, ignoring the brand's own display URL."""
     for ad_text in ad.texts:
-        yield from ((word, ad_text) for word in alert.words if says(ad_text, word))
+        yield from ((word, ad_text) for word in alert.words if has_brand_word(ad_text, word))
     for ad_text in filter(None, (ad.business, ad.display_url)):
         domain = _cached_domain_in(ad_text)
         if domain is None or domain.name != alert.domain:
             for word in alert.words:
-                if says(ad_text, word) or (domain and is_named(domain, word)):
+                if has_brand_word(ad_text, word) or (domain and domain_has_word(domain, word)):
                     yield word, ad_text
 
 

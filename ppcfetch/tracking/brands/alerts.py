@@ -14,15 +14,15 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.infrastructure.database.engine import translated
-from ppcfetch.infrastructure.database.places import count_alone
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.places import lock_user_limits
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.brands.ads import MAX_ADVERTISERS
 from ppcfetch.tracking.brands.findings import Review, count_findings
-from ppcfetch.tracking.brands.matching import parse_words, parts_of
+from ppcfetch.tracking.brands.matching import brand_word_parts, parse_words
 from ppcfetch.tracking.brands.suspects import plan_checks, searches_for
 from ppcfetch.tracking.lists.cancelling import cancel_orphans
-from ppcfetch.tracking.scope import alerts_of
+from ppcfetch.tracking.scope import user_alerts_sql
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import change_own_verdicts
 from ppcfetch.words import _
@@ -49,21 +49,21 @@ class Alert:
     """False for a colleague's alert that is attached to a domain list which the user edits."""
 
 
-IS_FULL = f"""(
+IS_ALERT_FULL_SQL = f"""(
     SELECT count(said_at) >= {MAX_ADVERTISERS} FROM brand_findings WHERE alert_id = brand_alerts.id
 )"""
 
 _OWN_ALERT_SQL = "user_id = :user AND domain = :domain"
 _SELECT_ALERTS = text(f"""
-SELECT *, {IS_FULL} AS is_full FROM brand_alerts
-WHERE id IN ({alerts_of(":user")}) AND domain = coalesce(:domain, domain) ORDER BY domain
+SELECT *, {IS_ALERT_FULL_SQL} AS is_full FROM brand_alerts
+WHERE id IN ({user_alerts_sql(":user")}) AND domain = coalesce(:domain, domain) ORDER BY domain
 """)
 _LOCK_FOR_REVIEW = text(f"""
-SELECT id FROM brand_alerts WHERE id IN ({alerts_of(":user")}) AND domain = :domain
+SELECT id FROM brand_alerts WHERE id IN ({user_alerts_sql(":user")}) AND domain = :domain
 FOR NO KEY UPDATE
 """)
 _SELECT_FULL_ALERTS = planned_once(
-    f"SELECT domain FROM brand_alerts WHERE user_id = :user AND {IS_FULL} ORDER BY domain"
+    f"SELECT domain FROM brand_alerts WHERE user_id = :user AND {IS_ALERT_FULL_SQL} ORDER BY domain"
 )
 _LOCK_ALERT = text(f"SELECT id, words FROM brand_alerts WHERE {_OWN_ALERT_SQL} FOR NO KEY UPDATE")
 _DELETE_ALERT = text(f"DELETE FROM brand_alerts WHERE {_OWN_ALERT_SQL}")
@@ -154,7 +154,7 @@ class Alerts:
             "searches": searches_for(words),
         }
         with self._transaction(user_id, domain) as connection:
-            count_alone(connection, user_id)  # Locks the user, so that `MAX_ALERTS` holds.
+            lock_user_limits(connection, user_id)  # Locks the user, so that `MAX_ALERTS` holds.
             alert = connection.execute(_LOCK_ALERT, params).first()
             alert = alert or connection.execute(_INSERT_ALERT, params).first()
             if alert is None:
@@ -194,7 +194,7 @@ class Alerts:
     @contextmanager
     def _transaction(self, user_id: int, domain: DomainName) -> Iterator[Connection]:
         """Yield a transaction; after it, cancel the alert's checks that are no longer needed."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             targets = connection.scalars(
                 _SELECT_SCHEDULED_TARGETS, {"user": user_id, "domain": domain.name}
             ).all()
@@ -207,5 +207,5 @@ def _respell_findings(
 ) -> None:
     """Let a word keep its findings if only case or accents have changed."""
     for old, new in product(old_words, new_words):
-        if old != new and parts_of(old) == parts_of(new):
+        if old != new and brand_word_parts(old) == brand_word_parts(new):
             connection.execute(_RESPELL_WORD, {"alert": alert_id, "old": old, "new": new})

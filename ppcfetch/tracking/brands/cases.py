@@ -12,16 +12,16 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
+from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, stored_ad
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.errors import NotFound
-from ppcfetch.tracking.brands.findings import FINDINGS, Quote, Review
-from ppcfetch.tracking.scope import alerts_of
+from ppcfetch.tracking.brands.findings import FINDINGS, AdExcerpt, Review
+from ppcfetch.tracking.scope import user_alerts_sql
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import own_verdict_sql
-from ppcfetch.words import plain
+from ppcfetch.words import sanitise_text
 
 MAX_ADS = 10_000
 """A case includes at most this many ads, the most recently shown."""
@@ -29,7 +29,7 @@ MAX_PAYERS = 50
 """Only this many of a look-alike domain's largest advertisers are listed."""
 
 _SELECT_ALERT = text(f"""
-SELECT id, words FROM brand_alerts WHERE id IN ({alerts_of(":user")}) AND domain = :brand
+SELECT id, words FROM brand_alerts WHERE id IN ({user_alerts_sql(":user")}) AND domain = :brand
 """)
 
 _IN_CASE_SQL = f"""(target = :target OR target IN (
@@ -68,7 +68,7 @@ GROUP BY creative_id ORDER BY max(last_shown) DESC NULLS LAST, creative_id LIMIT
 # One row per requested ad, with its content and quote. An ad can be stored under both its
 # advertiser and a domain; the domain's copy is preferred, because it shows where the ad leads.
 _SELECT_EXHIBITS = text(f"""
-SELECT kept.*, advertisers.name, {CONTENT}, hit.word, hit.quote, hit.from_picture
+SELECT kept.*, advertisers.name, {CONTENT_COLUMNS}, hit.word, hit.quote, hit.from_picture
 FROM unnest(CAST(:creatives AS text[])) WITH ORDINALITY AS wanted (id, place)
 CROSS JOIN LATERAL (
     SELECT * FROM ads WHERE advertiser_id = :target AND creative_id = wanted.id
@@ -77,7 +77,7 @@ CROSS JOIN LATERAL (
 LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
 LEFT JOIN brand_ads hit
     ON (hit.alert_id, hit.advertiser_id, hit.creative_id) = (:alert, :target, wanted.id)
-{WITH_CONTENT}
+{JOIN_CONTENT_SQL}
 ORDER BY wanted.place
 """)
 
@@ -95,7 +95,7 @@ FROM brand_alerts alert CROSS JOIN LATERAL (
     FROM brand_findings
     WHERE alert_id = alert.id AND (said_at IS NOT NULL OR named IS NOT NULL) AND {_IN_CASE_SQL}
 ) found
-WHERE alert.id IN ({alerts_of(":user")}) ORDER BY domain
+WHERE alert.id IN ({user_alerts_sql(":user")}) ORDER BY domain
 """)
 
 _UNCLEARED = {Review.UNKNOWN, Review.OTHER}
@@ -134,12 +134,12 @@ class Exhibit:
     """An ad of a case."""
 
     stored: StoredAd
-    quote: Quote | None
+    quote: AdExcerpt | None
     """The text with the brand word, as it was found; None if the ad only leads to a look-alike."""
 
 
 @dataclass(frozen=True, slots=True)
-class Standing:
+class AdvertiserStatus:
     """An advertiser's status in the user's brand alert for `domain`."""
 
     domain: DomainName
@@ -149,10 +149,12 @@ class Standing:
     is_unrelated: bool
 
 
-def read_standings(connection: Connection, user_id: int, advertiser_id: str) -> Sequence[Standing]:
+def read_advertiser_statuses(
+    connection: Connection, user_id: int, advertiser_id: str
+) -> Sequence[AdvertiserStatus]:
     """Return an advertiser's status in each brand alert that a user sees."""
     return [
-        Standing(
+        AdvertiserStatus(
             domain=DomainName(row.domain),
             verdict=_effective_verdict(row),
             has_case=row.has_case,
@@ -202,7 +204,7 @@ def read_case(connection: Connection, user_id: int, brand: DomainName, suspect: 
         brand=brand,
         words=alert.words,
         suspect=suspect,
-        name=plain(direct.name if direct else details.name) or suspect.unicode,
+        name=sanitise_text(direct.name if direct else details.name) or suspect.unicode,
         review=review,
         named=direct.named if direct else None,
         findings=findings,
@@ -219,13 +221,17 @@ def read_exhibits(connection: Connection, case: Case, ads: Sequence[str]) -> Seq
     return [
         Exhibit(
             stored_ad(row),
-            Quote(row.creative_id, row.word, row.quote, row.from_picture) if row.word else None,
+            AdExcerpt(row.creative_id, row.word, row.quote, row.from_picture) if row.word else None,
         )
         for row in connection.execute(_SELECT_EXHIBITS, params)
     ]
 
 
-def read_payers_of(connection: Connection, domain: DomainName) -> Mapping[str, tuple[str, int]]:
+def read_look_alike_advertisers(
+    connection: Connection, domain: DomainName
+) -> Mapping[str, tuple[str, int]]:
     """Return the name and the number of ads of a look-alike's advertisers, by ID."""
     rows = connection.execute(_SELECT_ADVERTISERS, {"target": domain.name})
-    return {row.advertiser_id: (plain(row.name) or row.advertiser_id, row.ads) for row in rows}
+    return {
+        row.advertiser_id: (sanitise_text(row.name) or row.advertiser_id, row.ads) for row in rows
+    }

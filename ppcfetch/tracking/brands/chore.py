@@ -7,10 +7,10 @@ from functools import partial
 
 from sqlalchemy import Connection, Engine
 
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.tracking.brands.ads import match_queued, match_stored
-from ppcfetch.tracking.brands.mention_search import search_stored
-from ppcfetch.tracking.brands.suspects import stop_giants, update_suspects
+from ppcfetch.tracking.brands.mention_search import scan_for_mentions
+from ppcfetch.tracking.brands.suspects import cancel_oversized_checks, update_suspects
 
 
 def update_alerts(
@@ -28,13 +28,13 @@ def update_alerts(
     """
 
     def run_batch(step: Callable[[Connection], int]) -> bool:
-        with translated(), engine.begin() as connection:
+        with translate_db_errors(), engine.begin() as connection:
             return step(connection) > 0
 
-    stop_giants(engine)
+    cancel_oversized_checks(engine)
     deadline, batches = time.monotonic() + length.total_seconds(), 0
     steps: list[Callable[[Connection], int]] = [
-        search_stored,
+        scan_for_mentions,
         match_queued,
         match_stored,
         partial(update_suspects, pages_per_day=pages_per_day, searches_names=searches_names),

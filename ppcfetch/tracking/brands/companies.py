@@ -12,10 +12,10 @@ from sqlalchemy import Connection
 
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.tracking.brands.findings import FINDINGS, ITS_ADS, Review
+from ppcfetch.tracking.brands.findings import FINDING_ADS_SQL, FINDINGS, Review
 from ppcfetch.tracking.brands.mentions import read_own_accounts
 from ppcfetch.tracking.lists.rivalries import read_rivals_of
-from ppcfetch.tracking.scope import alerts_of
+from ppcfetch.tracking.scope import user_alerts_sql
 from ppcfetch.verdicts.rule import YEAR
 
 # One row per finding with the given review, with the fields of `Suspect`. `paid` assigns each
@@ -25,7 +25,8 @@ WITH finding AS MATERIALIZED (
     SELECT every.*, brand.domain AS brand
     FROM brand_alerts brand
     CROSS JOIN LATERAL (SELECT * FROM ({FINDINGS}) one WHERE alert_id = brand.id OFFSET 0) every
-    WHERE brand.id = ANY(ARRAY({alerts_of(":user")})) AND brand.id = coalesce(:alert, brand.id)
+    WHERE brand.id = ANY(ARRAY({user_alerts_sql(":user")}))
+        AND brand.id = coalesce(:alert, brand.id)
         AND review = :review
 ), paid AS MATERIALIZED (
     SELECT DISTINCT ON (alert_id, target) alert_id, target, advertiser_id
@@ -35,7 +36,7 @@ WITH finding AS MATERIALIZED (
     ORDER BY alert_id, target, ads DESC, advertiser_id
 )
 SELECT alert_id, brand, target, coalesce(advertiser_id, target) AS company,
-    (SELECT count(*) FROM {ITS_ADS}) AS brand_ads,
+    (SELECT count(*) FROM {FINDING_ADS_SQL}) AS brand_ads,
     EXISTS (SELECT FROM domains WHERE domain = target AND ads > 0) AS has_ads,
     named IS NOT NULL AND (
         SELECT min(first_shown) < now() - :year AND NOT bool_or(domain = brand)

@@ -14,17 +14,17 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, TextClause, text
 
-from ppcfetch.catalogue.titles import read_twins
+from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.verdicts.accounts import read_accounts
-from ppcfetch.verdicts.rule import Account, Verdict
+from ppcfetch.verdicts.rule import AdvertiserAccount, Verdict
 from ppcfetch.verdicts.store import own_verdict_sql
-from ppcfetch.words import plain
+from ppcfetch.words import sanitise_text
 
-PAGE = 25
-SHOWN = 3
+FINDINGS_PER_PAGE = 25
+SAMPLES_PER_FINDING = 3
 """A finding shows at most this many quotes, and this many advertisers."""
 
 
@@ -45,7 +45,7 @@ class Review(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Quote:
+class AdExcerpt:
     """The part of an ad that had a brand word when it was found."""
 
     creative_id: str
@@ -66,14 +66,14 @@ class Finding:
     found_at: datetime
     ads: int
     """The number of its ads that contain a brand word."""
-    quotes: Sequence[Quote]
+    quotes: Sequence[AdExcerpt]
     payers: Mapping[str, str]
     """The names of a domain's largest advertisers, by ID."""
     stored_ads: int
     checked_at: datetime | None
     is_failing: bool
     check_every: timedelta | None
-    account: Account = Account()
+    account: AdvertiserAccount = AdvertiserAccount()
     """Whose account an advertiser is for the brand's domain. Only `review` silences the alert."""
     twin_name: str | None = None
     """Its name plus part of its ID, if another advertiser has the same name."""
@@ -81,7 +81,7 @@ class Finding:
     """Whether it is a political advertiser, whose political ads no check finds."""
 
 
-SUSPECT = "('unknown', 'other')"
+UNCLEARED_SQL = "('unknown', 'other')"
 """The reviews with which a finding is still checked and reported."""
 
 # An unreviewed domain inherits the review of its advertisers, once all of them are reviewed. If
@@ -105,7 +105,7 @@ JOIN brand_findings marked ON marked.alert_id = alert.id AND marked.target = pay
 WHERE paying.advertiser_id = found.target AND marked.review = 'other' LIMIT 1
 """
 
-MARKED_PAYERS = f"""
+LOOK_ALIKE_ADVERTISERS_SQL = f"""
 SELECT alert.domain, paying.advertiser_id, user_id AS set_by, marked.found_at AS set_at,
     false AS by_operator
 FROM brand_alerts alert JOIN brand_findings marked ON alert_id = alert.id AND review = 'other'
@@ -132,32 +132,36 @@ WHERE said_at IS NOT NULL OR named IS NOT NULL
 Only verdicts of the alert's owner and their team count. `said_at` is when the suspect's first ad
 with a brand word was found."""
 
-ITS_ADS = "brand_ads WHERE alert_id = finding.alert_id AND advertiser_id = finding.target"
-QUOTE = "jsonb_build_array(creative_id, word, quote, from_picture)"
+FINDING_ADS_SQL = "brand_ads WHERE alert_id = finding.alert_id AND advertiser_id = finding.target"
+QUOTE_SQL = "jsonb_build_array(creative_id, word, quote, from_picture)"
 
 # One row per finding that matches the filter `{chosen}`, with the columns for a `Finding`.
 _DETAILS_SQL = f"""
 SELECT finding.*, checked_at, coalesce(domains.ads, 0) AS stored_ads,
     (SELECT political FROM advertisers WHERE advertiser_id = target) IS true AS is_political,
     attempted_at > coalesce(checked_at, '-infinity') AS is_failing,
-    (SELECT count(*) FROM {ITS_ADS}) AS ads,
+    (SELECT count(*) FROM {FINDING_ADS_SQL}) AS ads,
     ARRAY(
-        SELECT {QUOTE} FROM (
-            SELECT DISTINCT ON (quote) * FROM {ITS_ADS} ORDER BY quote, found_at DESC, creative_id
-        ) different ORDER BY is_new DESC, found_at DESC, from_picture, creative_id LIMIT {SHOWN}
+        SELECT {QUOTE_SQL} FROM (
+            SELECT DISTINCT ON (quote) * FROM {FINDING_ADS_SQL}
+            ORDER BY quote, found_at DESC, creative_id
+        ) different ORDER BY is_new DESC, found_at DESC, from_picture, creative_id
+        LIMIT {SAMPLES_PER_FINDING}
     ) AS quotes,
     ARRAY(
         SELECT jsonb_build_array(advertiser_id, advertisers.name)
         FROM domain_advertisers paying LEFT JOIN advertisers USING (advertiser_id)
         WHERE paying.domain = target AND {is_domain_sql("target")}
-        ORDER BY paying.ads DESC, advertiser_id LIMIT {SHOWN}
+        ORDER BY paying.ads DESC, advertiser_id LIMIT {SAMPLES_PER_FINDING}
     ) AS payers
 FROM (
     SELECT * FROM ({FINDINGS}) every WHERE alert_id = :alert AND {{chosen}}
 ) finding LEFT JOIN domains ON domains.domain = target
 ORDER BY found_at DESC, target
 """
-_PAGE_FILTER_SQL = f"review = :review ORDER BY found_at DESC, target LIMIT {PAGE} OFFSET :skipped"
+_PAGE_FILTER_SQL = (
+    f"review = :review ORDER BY found_at DESC, target LIMIT {FINDINGS_PER_PAGE} OFFSET :skipped"
+)
 _SELECT_PAGE = text(_DETAILS_SQL.format(chosen=_PAGE_FILTER_SQL))
 _SELECT_BY_TARGET = planned_once(
     _DETAILS_SQL.format(chosen="target = ANY(CAST(:targets AS text[]))")
@@ -179,11 +183,13 @@ def read_findings(
     connection: Connection, alert_id: int, review: Review, page: int = 1
 ) -> Sequence[Finding]:
     """Return a page of the findings with one review, the newest first."""
-    params = {"alert": alert_id, "review": review.value, "skipped": (page - 1) * PAGE}
+    params = {"alert": alert_id, "review": review.value, "skipped": (page - 1) * FINDINGS_PER_PAGE}
     return _query_findings(connection, _SELECT_PAGE, params)
 
 
-def read_chosen(connection: Connection, alert_id: int, targets: Sequence[str]) -> Sequence[Finding]:
+def read_findings_by_target(
+    connection: Connection, alert_id: int, targets: Sequence[str]
+) -> Sequence[Finding]:
     """Return an alert's findings for the given advertiser IDs and domains."""
     return _query_findings(
         connection, _SELECT_BY_TARGET, {"alert": alert_id, "targets": list(targets)}
@@ -203,11 +209,11 @@ def _query_findings(
     }
     accounts = read_accounts(connection, [(alert.domain, key) for key in names], alert.user_id)
     advertiser_names = {key: name for finding in findings for key, name in finding.payers.items()}
-    unique_names = read_twins(connection, advertiser_names | names)
+    unique_names = read_disambiguated_names(connection, advertiser_names | names)
     return [
         replace(
             finding,
-            account=accounts.get((alert.domain, finding.target.name), Account()),
+            account=accounts.get((alert.domain, finding.target.name), AdvertiserAccount()),
             twin_name=unique_names.get(finding.target.name),
             payers={key: unique_names.get(key, name) for key, name in finding.payers.items()},
         )
@@ -215,21 +221,21 @@ def _query_findings(
     ]
 
 
-def name_in(row: Row[Any]) -> str:
+def finding_name(row: Row[Any]) -> str:
     """Return the display name for a row of `FINDINGS`: the advertiser's name, else the target."""
-    return plain(row.name) or DomainName(row.target).unicode
+    return sanitise_text(row.name) or DomainName(row.target).unicode
 
 
 def _finding_from_row(row: Row[Any]) -> Finding:
     return Finding(
         target=DomainName(row.target),
-        name=name_in(row),
+        name=finding_name(row),
         review=Review(row.review),
         named=row.named,
         found_at=row.found_at,
         ads=row.ads,
-        quotes=[Quote(*fields) for fields in row.quotes],
-        payers={advertiser: plain(name) or advertiser for advertiser, name in row.payers},
+        quotes=[AdExcerpt(*fields) for fields in row.quotes],
+        payers={advertiser: sanitise_text(name) or advertiser for advertiser, name in row.payers},
         stored_ads=row.stored_ads,
         is_political=row.is_political,
         checked_at=row.checked_at,

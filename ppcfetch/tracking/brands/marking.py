@@ -9,7 +9,7 @@ from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 
 from ppcfetch.domains.targets import domain_in
-from ppcfetch.tracking.brands.matching import is_named, says
+from ppcfetch.tracking.brands.matching import domain_has_word, has_brand_word
 
 _HOSTNAME_PATTERN = re.compile(r"[\w-]+(?:\.[\w-]+)+")
 _UNSPACED_SCRIPTS = ("THAI", "LAO", "MYANMAR", "KHMER", "CJK", "HIRAGANA", "KATAKANA", "HANGUL")
@@ -20,10 +20,12 @@ def find_brand(text: str, words: Sequence[str]) -> Iterator[tuple[str, bool]]:
 
     A domain that contains a brand word is one part.
     """
-    spans = [span for word in words if says(text, word) for span in _word_spans(text, word)]
+    spans = [
+        span for word in words if has_brand_word(text, word) for span in _word_spans(text, word)
+    ]
     for hostname in _HOSTNAME_PATTERN.finditer(text):
         domain = domain_in(hostname[0])
-        if domain and any(is_named(domain, word) for word in words):
+        if domain and any(domain_has_word(domain, word) for word in words):
             spans.append(hostname.span())
     offset = 0
     for start, end in sorted(spans, key=lambda span: (span[0], -span[1])):
@@ -39,7 +41,7 @@ def find_brand(text: str, words: Sequence[str]) -> Iterator[tuple[str, bool]]:
 def _word_spans(text: str, word: str) -> Iterator[tuple[int, int]]:
     """Yield (start, end) of each shortest run of whole words that matches a brand word."""
     edges = [index for index in range(len(text) + 1) if _is_word_boundary(text, index)]
-    while edges and says(text[edges[0] :], word):
+    while edges and has_brand_word(text[edges[0] :], word):
         start, end = _first_span(text, word, edges)
         yield start, end
         edges = [edge for edge in edges if edge >= end]
@@ -47,8 +49,8 @@ def _word_spans(text: str, word: str) -> Iterator[tuple[int, int]]:
 
 def _first_span(text: str, word: str, edges: Sequence[int]) -> tuple[int, int]:
     """Bisect the word boundaries `edges` for the first match's end, and then for its start."""
-    end = edges[bisect_left(edges, 1, key=lambda edge: says(text[edges[0] : edge], word))]
-    after = bisect_left(edges, 1, key=lambda edge: not says(text[edge:end], word))
+    end = edges[bisect_left(edges, 1, key=lambda edge: has_brand_word(text[edges[0] : edge], word))]
+    after = bisect_left(edges, 1, key=lambda edge: not has_brand_word(text[edge:end], word))
     return edges[after - 1], end
 
 

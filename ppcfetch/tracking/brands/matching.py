@@ -2,7 +2,8 @@
 
 Words match as in the site's search, and also when disguised by look-alike characters: "0ak" matches
 "Oak". Look-alikes come from Unicode's confusables (UTS #39), through confusable-homoglyphs. Texts
-are compared by their `readings`: normalised forms, with umlauts both stripped and written out.
+are compared by their `normalised_forms`: normalised forms, with umlauts both stripped and written
+out.
 """
 
 import re
@@ -13,18 +14,24 @@ from functools import lru_cache, partial
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.text.comparing.letters import GAP, LETTER, MARK, UNSPACED, readings
-from ppcfetch.text.comparing.terms import Alike, Spelling, Term
-from ppcfetch.words import _, plain
+from ppcfetch.text.comparing.letters import (
+    LETTER,
+    UNSPACED,
+    VOWEL_MARK,
+    ZERO_WIDTH,
+    normalised_forms,
+)
+from ppcfetch.text.comparing.terms import LetterRegex, SearchTerm, Spelling
+from ppcfetch.words import _, sanitise_text
 
 MAX_WORDS = 10
 MIN_LETTERS, MAX_LENGTH = 2, 60
-DISTINCTIVE = 6
+DISTINCTIVE_LENGTH = 6
 """A word with this many letters rarely matches by chance, inside another word or with l for i."""
 MIN_PREFIX = 4
 """A word needs this many letters to match as a prefix in a domain: "fern" in `fernshop.example`."""
 
-_WORD_PART_PATTERN = re.compile(f"(?:{LETTER}|{UNSPACED}{MARK}*)+")
+_WORD_PART_PATTERN = re.compile(f"(?:{LETTER}|{UNSPACED}{VOWEL_MARK}*)+")
 _SEPARATOR_PATTERN = re.compile("[,;\r\n\u3001\uff0c]")
 
 _LOOK_ALIKE_DIGITS = {"i": "1", "l": "1", "o": "0"}
@@ -46,43 +53,44 @@ def parse_words(typed: str) -> list[str]:
     for word in entries:
         if len(word) > MAX_LENGTH or len(normalise(word)) > MAX_LENGTH:
             message = _("“{}” is longer than {} characters. Put commas between brand words.")
-            raise NotAllowedNow(message.format(plain(word, 30), MAX_LENGTH))
-        if len("".join(parts_of(word))) < MIN_LETTERS:
+            raise NotAllowedNow(message.format(sanitise_text(word, 30), MAX_LENGTH))
+        if len("".join(brand_word_parts(word))) < MIN_LETTERS:
             message = _("“{}” is too short: a brand word needs {} letters or digits.")
-            raise NotAllowedNow(message.format(plain(word), MIN_LETTERS))
-        words.setdefault(" ".join(parts_of(word)), plain(word).strip('"“”'))
+            raise NotAllowedNow(message.format(sanitise_text(word), MIN_LETTERS))
+        words.setdefault(" ".join(brand_word_parts(word)), sanitise_text(word).strip('"“”'))
     return list(words.values())
 
 
 def normalise(text: str) -> str:
     """Return text without accents and styled letters. Case stays: it decides what looks alike."""
-    return readings(text)[0]
+    return normalised_forms(text)[0]
 
 
-def parts_of(word: str) -> list[str]:
+def brand_word_parts(word: str) -> list[str]:
     """Split a brand word into runs of letters and digits: "Fern-Hill" gives "fern" and "hill"."""
-    return _WORD_PART_PATTERN.findall(normalise(word).replace(GAP, "").lower())
+    return _WORD_PART_PATTERN.findall(normalise(word).replace(ZERO_WIDTH, "").lower())
 
 
-def says(text: str, word: str) -> bool:
+def has_brand_word(text: str, word: str) -> bool:
     """Return whether a text contains a brand word as a whole word."""
-    return is_in_readings(readings(text), word)
+    return is_in_readings(normalised_forms(text), word)
 
 
 def is_in_readings(of_text: Iterable[str], word: str) -> bool:
-    """Like `says`, but take a text's `readings`, so that they can be reused for many words."""
+    """Like `has_brand_word`, but take a text's `normalised_forms`, to reuse them for many words."""
     prefilter = _prefilter_pattern(word)
     return any(prefilter.search(form) and _text_pattern(word).search(form) for form in of_text)
 
 
-def is_named(domain: DomainName, word: str) -> bool:
+def domain_has_word(domain: DomainName, word: str) -> bool:
     """Return whether a domain's first label contains a brand word, even joined to other words."""
     label = domain.name.partition(".")[0]
     if label.startswith("xn--"):  # `DomainName.unicode` would leave deceptive labels encoded.
         label = label[4:].encode().decode("punycode", "replace")
     prefilter = _prefilter_pattern(word)
     return any(
-        prefilter.search(form) and _domain_pattern(word).search(form) for form in readings(label)
+        prefilter.search(form) and _domain_pattern(word).search(form)
+        for form in normalised_forms(label)
     )
 
 
@@ -93,13 +101,13 @@ def _prefilter_pattern(word: str) -> re.Pattern[str]:
         Spelling((max(variant.parts, key=len),)).pattern(
             _letter_expander(variant), starts=False, ends=False
         )
-        for variant in Term(word).spellings
+        for variant in SearchTerm(word).spellings
     )
 
 
 @lru_cache(maxsize=10_000)
 def _text_pattern(word: str) -> re.Pattern[str]:
-    return _compile_any(map(_whole_word_pattern, Term(word).spellings))
+    return _compile_any(map(_whole_word_pattern, SearchTerm(word).spellings))
 
 
 @lru_cache(maxsize=50_000)
@@ -109,9 +117,9 @@ def _domain_pattern(word: str) -> re.Pattern[str]:
         _whole_word_pattern(variant)
         if variant.letters < MIN_PREFIX
         else variant.pattern(
-            _letter_expander(variant), starts=variant.letters < DISTINCTIVE, ends=False
+            _letter_expander(variant), starts=variant.letters < DISTINCTIVE_LENGTH, ends=False
         )
-        for variant in Term(word).spellings
+        for variant in SearchTerm(word).spellings
     )
 
 
@@ -125,9 +133,9 @@ def _compile_any(patterns: Iterable[str]) -> re.Pattern[str]:
     return re.compile("|".join(patterns) or "(?!)")
 
 
-def _letter_expander(spelling: Spelling) -> Alike:
+def _letter_expander(spelling: Spelling) -> LetterRegex:
     """Return a function that maps each letter of the spelling to a pattern of its disguises."""
-    return partial(_letter_pattern, is_long=spelling.letters >= DISTINCTIVE)
+    return partial(_letter_pattern, is_long=spelling.letters >= DISTINCTIVE_LENGTH)
 
 
 def _letter_pattern(letter: str, *, is_long: bool) -> str:
@@ -160,6 +168,8 @@ def _confusables(letters: set[str]) -> set[str]:
 
     entries = is_confusable("".join(letters), greedy=True) or ()
     glyphs = {
-        normalise(glyph["c"]).strip(GAP) for entry in entries for glyph in entry["homoglyphs"]
+        normalise(glyph["c"]).strip(ZERO_WIDTH)
+        for entry in entries
+        for glyph in entry["homoglyphs"]
     }
     return {glyph for glyph in glyphs if len(glyph) == 1}

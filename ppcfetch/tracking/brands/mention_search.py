@@ -4,8 +4,8 @@ In a user's domain list, clients are the domains that the user works for, and ri
 them. Client names are matched like the words of brand alerts, in stored ads only.
 
 `brands.ads` passes ads with new text to `record_mentions`. When a list changes, a trigger puts its
-rivals into `mention_queue`, and workers rescan their ads with `search_stored`. With `is_quiet`, a
-mention is stored without being reported as news.
+rivals into `mention_queue`, and workers rescan their ads with `scan_for_mentions`. With `is_quiet`,
+a mention is stored without being reported as news.
 """
 
 import json
@@ -16,10 +16,15 @@ from zlib import crc32
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.titles import read_brand_names
-from ppcfetch.days import ACTIVE
+from ppcfetch.days import ACTIVE_PERIOD
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.text.comparing.letters import readings
-from ppcfetch.tracking.brands.matching import MIN_LETTERS, is_in_readings, parts_of, says
+from ppcfetch.text.comparing.letters import normalised_forms
+from ppcfetch.tracking.brands.matching import (
+    MIN_LETTERS,
+    brand_word_parts,
+    has_brand_word,
+    is_in_readings,
+)
 from ppcfetch.tracking.lists.rivalries import read_clients_of
 from ppcfetch.tracking.phrases.splitting import split_ad
 
@@ -62,12 +67,12 @@ _INSERT_MENTIONS = text(f"""
 INSERT INTO mentions (client, rival, advertiser_id, creative_id, checksum, word, is_news)
 SELECT client, rival, advertiser, creative, checksum, word, NOT is_quiet AND EXISTS (
     SELECT FROM ads WHERE (domain, advertiser_id, creative_id) = (rival, advertiser, creative)
-        AND coalesce(last_shown, now()) > now() - interval '{ACTIVE.days} days'
+        AND coalesce(last_shown, now()) > now() - interval '{ACTIVE_PERIOD.days} days'
 ) AND NOT EXISTS (
     SELECT FROM mentions known JOIN ads USING (advertiser_id, creative_id)
     WHERE (known.client, known.rival, advertiser_id, known.checksum, ads.domain)
         = (hit.client, hit.rival, hit.advertiser, hit.checksum, hit.rival)
-        AND coalesce(last_shown, now()) > now() - interval '{ACTIVE.days} days'
+        AND coalesce(last_shown, now()) > now() - interval '{ACTIVE_PERIOD.days} days'
 )
 FROM jsonb_to_recordset(CAST(:hits AS jsonb)) AS hit (
     client text, rival text, advertiser text, creative text, checksum bigint, word text,
@@ -78,7 +83,7 @@ ON CONFLICT DO NOTHING
 """)
 
 
-def search_stored(connection: Connection) -> int:
+def scan_for_mentions(connection: Connection) -> int:
     """Search one batch of a queued rival's stored ads. Return 1, or 0 if the queue is empty."""
     task = connection.execute(_DEQUEUE_RIVAL).one_or_none()
     if task is None:
@@ -105,7 +110,9 @@ def record_mentions(connection: Connection, ads: Sequence[Row[Any]]) -> bool:
     for rival, candidates in clients_by_rival.items():
         rival_ads = [ad for ad in ads if ad.domain == rival]
         # One search of the whole batch rules out nearly all clients, however many lists there are.
-        batch_text = readings(" | ".join({ad_text for ad in rival_ads for ad_text in ad.texts}))
+        batch_text = normalised_forms(
+            " | ".join({ad_text for ad in rival_ads for ad_text in ad.texts})
+        )
         mentioned = [
             client
             for client in candidates
@@ -122,12 +129,12 @@ def record_mentions(connection: Connection, ads: Sequence[Row[Any]]) -> bool:
 def phrases_with(word: str, texts: Sequence[str]) -> Mapping[int, str]:
     """Map the checksum of each phrase that contains `word` to the first text with that phrase."""
     return {
-        crc32(" ".join(parts_of(sentence.text)).encode()): ad_text
+        crc32(" ".join(brand_word_parts(sentence.text)).encode()): ad_text
         for ad_text in reversed(texts)
-        if says(ad_text, word)
+        if has_brand_word(ad_text, word)
         for part in split_ad(ad_text, None, (), is_exact=True)
         for sentence in split_ad(None, part.text, (), is_exact=True)
-        if says(sentence.text, word)
+        if has_brand_word(sentence.text, word)
     }
 
 
@@ -135,7 +142,9 @@ def _read_names(connection: Connection, domain: DomainName) -> Sequence[str]:
     """Return how ads may name a domain's business: "Fern Hill" and "fernhill"."""
     name = read_brand_names(connection, [domain])[domain.name]
     names = [*([name] if name != domain.unicode else []), domain.unicode.partition(".")[0]]
-    return [spelling for spelling in names if len("".join(parts_of(spelling))) >= MIN_LETTERS]
+    return [
+        spelling for spelling in names if len("".join(brand_word_parts(spelling))) >= MIN_LETTERS
+    ]
 
 
 def _find_mentions(
@@ -148,7 +157,7 @@ def _find_mentions(
             checksum: word
             for word in reversed(names[client])
             for checksum in phrases_with(word, ad.texts)
-            if not any(says(rival_name, word) for rival_name in names[ad.domain])
+            if not any(has_brand_word(rival_name, word) for rival_name in names[ad.domain])
         }
         for checksum, word in word_by_checksum.items():
             yield ad_key | {

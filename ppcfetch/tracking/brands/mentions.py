@@ -19,24 +19,24 @@ from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.days import archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.tracking.brands.findings import Quote
+from ppcfetch.tracking.brands.findings import AdExcerpt
 from ppcfetch.tracking.brands.mention_search import phrases_with
 from ppcfetch.tracking.lists.rivalries import VISIBLE_MENTIONS
-from ppcfetch.tracking.news.reading.selection import Span
-from ppcfetch.tracking.scope import alerts_of
+from ppcfetch.tracking.news.reading.selection import EventFilter
+from ppcfetch.tracking.scope import user_alerts_sql
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
-from ppcfetch.verdicts.store import Key
-from ppcfetch.words import plain
+from ppcfetch.verdicts.store import AdvertiserKey
+from ppcfetch.words import sanitise_text
 
 _MAX_SHORT_NAME_LENGTH = 4
 _MAX_QUOTE_LENGTH = 140
 _CONTEXT_LENGTH = 60
 """An excerpt of a long text starts at most this many characters before the client's name."""
 
-# One row per stored mention (client, ad and phrase) within a `Span`, with the ad's days and texts.
-# Null limits do not filter. Omits rivals that the user has cleared in the client's brand alert.
-# Exact texts come before those read from pictures, and then the newest ads first.
+# One row per stored mention (client, ad and phrase) within an `EventFilter`, with the ad's days and
+# texts. Null limits do not filter. Omits rivals that the user has cleared in the client's brand
+# alert. Exact texts come before those read from pictures, and then the newest ads first.
 _SELECT_MENTIONS = planned_once(f"""
 SELECT client, rival, advertiser_id, creative_id, checksum, word, found_at, position,
 said.*, shown.*, EXISTS (
@@ -45,7 +45,7 @@ said.*, shown.*, EXISTS (
         = (alert.id, mention.advertiser_id, mention.creative_id)
 ) AS is_in_alert
 FROM ({VISIBLE_MENTIONS}) mention
-LEFT JOIN brand_alerts alert ON alert.domain = client AND alert.id IN ({alerts_of(":user")})
+LEFT JOIN brand_alerts alert ON alert.domain = client AND alert.id IN ({user_alerts_sql(":user")})
 CROSS JOIN LATERAL (
     SELECT {archive_day_sql("first_shown")} AS first_day,
         {archive_day_sql("last_shown")} AS last_day
@@ -92,7 +92,7 @@ class Mention:
     """The rival's display name."""
     advertiser_id: str
     """The advertiser of the quoted ad: the newest ad, preferring exact text to OCR."""
-    quote: Quote
+    quote: AdExcerpt
     ads: int
     since: date | None
     """The day on which the earliest of the ads was first shown."""
@@ -104,7 +104,7 @@ class Mention:
 def read_mentions(
     connection: Connection,
     user_id: int,
-    span: Span,
+    span: EventFilter,
     list_id: int | None = None,
     *,
     with_alerted: bool = True,
@@ -124,7 +124,7 @@ def read_mentions(
     rows = [row for row in all_rows if with_alerted or not row.is_in_alert]
     if rows and not by_quote:
         if only_news:
-            no_limits = asdict(Span()) | {"only_news": False}
+            no_limits = asdict(EventFilter()) | {"only_news": False}
             all_rows = connection.execute(_SELECT_MENTIONS, params | no_limits).all()
         common = {name for name in {row.word for row in rows} if _is_common_word(name, all_rows)}
         rows = [row for row in rows if row.word not in common]
@@ -149,7 +149,7 @@ def read_ads_that_said(
     `pair` is (client, rival). The result maps each creative ID to the time when corrected OCR
     removed the phrase, or else to None. Ads that the user has since dismissed are omitted.
     """
-    params = asdict(Span()) | {"user": user_id, "list": list_id, "only_news": False}
+    params = asdict(EventFilter()) | {"user": user_id, "list": list_id, "only_news": False}
     all_rows = [
         row
         for row in connection.execute(_SELECT_MENTIONS, params)
@@ -186,7 +186,9 @@ def _without_allowed(
     return [row for row in rows if verdicts.get((row.client, row.advertiser_id)) not in allowed]
 
 
-def read_own_accounts(connection: Connection, keys: Collection[Key], user_id: int) -> set[Key]:
+def read_own_accounts(
+    connection: Connection, keys: Collection[AdvertiserKey], user_id: int
+) -> set[AdvertiserKey]:
     """Return the (domain, advertiser ID) pairs whose advertiser is the domain's own account."""
     verdicts, owners = read_verdicts_and_owners(connection, keys, user_id)
     # An advertiser that is followed directly has its ID in place of a domain.
@@ -219,7 +221,7 @@ def _excerpt(ad_text: str, name: str) -> str:
     if match and len(ad_text) > _MAX_QUOTE_LENGTH and match.start() > _CONTEXT_LENGTH:
         before = ad_text[match.start() - _CONTEXT_LENGTH : match.start()]
         ad_text = f"… {before.partition(' ')[2]}{ad_text[match.start() :]}"
-    return plain(ad_text, _MAX_QUOTE_LENGTH)
+    return sanitise_text(ad_text, _MAX_QUOTE_LENGTH)
 
 
 def _current_text(row: Row[Any]) -> str:
@@ -236,7 +238,7 @@ def _build_mention(rows: Sequence[Row[Any]], rival_name: str) -> Mention:
         rival=DomainName(ad.rival),
         name=rival_name,
         advertiser_id=ad.advertiser_id,
-        quote=Quote(ad.creative_id, ad.word, excerpt, from_picture),
+        quote=AdExcerpt(ad.creative_id, ad.word, excerpt, from_picture),
         ads=len({row.creative_id for row in rows}),
         since=min(filter(None, (row.first_day for row in rows)), default=None),
         found_at=max(row.found_at for row in rows),

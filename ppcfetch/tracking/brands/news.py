@@ -5,7 +5,7 @@ found, when its first ad with a brand word is found, and for each ad that is new
 resumed after 30 days. Ads that were read before the alert's words were saved, or began more than
 seven days before that, appear on the alert's page but are not new.
 
-A `Span` selects news by time or by position, the serial number that each piece of news gets.
+An `EventFilter` selects news by time or by position, the serial number of each piece of news.
 """
 
 from collections.abc import Mapping, Sequence
@@ -16,25 +16,25 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.catalogue.titles import read_twins
+from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.days import PACIFIC, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.brands.findings import (
+    FINDING_ADS_SQL,
     FINDINGS,
-    ITS_ADS,
-    QUOTE,
-    SUSPECT,
-    Quote,
+    QUOTE_SQL,
+    UNCLEARED_SQL,
+    AdExcerpt,
     Review,
-    name_in,
+    finding_name,
 )
 from ppcfetch.tracking.brands.mentions import read_mentions
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.reading.feed import MOST
-from ppcfetch.tracking.news.reading.selection import Span
-from ppcfetch.tracking.scope import alerts_of
+from ppcfetch.tracking.news.reading.feed import FEED_PAGE_SIZE
+from ppcfetch.tracking.news.reading.selection import EventFilter
+from ppcfetch.tracking.scope import user_alerts_sql
 from ppcfetch.words import _, plural
 
 
@@ -52,7 +52,7 @@ class BrandNews:
     ads: int
     new_ads: int
     """How many of `ads` are new, as opposed to already running before the alert."""
-    quote: Quote | None
+    quote: AdExcerpt | None
     twin_name: str | None = None
     """The name plus part of the ID, if another advertiser has the same name."""
     is_first: bool = False
@@ -92,7 +92,7 @@ class BrandNews:
 # Aggregates a suspect's ads: their number, how many are new, and the best quote.
 _SUMS = f"""
 count(creative_id) AS ads, count(*) FILTER (WHERE is_new) AS new_ads,
-(array_agg({QUOTE} ORDER BY is_new DESC, from_picture, creative_id))[1] AS quote
+(array_agg({QUOTE_SQL} ORDER BY is_new DESC, from_picture, creative_id))[1] AS quote
 """
 
 # One row per alert and uncleared suspect with news in that alert's span. `touched` holds the
@@ -128,17 +128,18 @@ CROSS JOIN LATERAL (
     WHERE alert_id = touched.alert_id AND target = touched.target OFFSET 0
 ) finding
 CROSS JOIN LATERAL (
-    SELECT said_at > since AND NOT EXISTS (SELECT FROM {ITS_ADS} AND position <= after) AS is_first
+    SELECT said_at > since
+        AND NOT EXISTS (SELECT FROM {FINDING_ADS_SQL} AND position <= after) AS is_first
 ) earlier
 CROSS JOIN LATERAL (
-    SELECT {_SUMS} FROM {ITS_ADS} AND (is_new OR is_first)
+    SELECT {_SUMS} FROM {FINDING_ADS_SQL} AND (is_new OR is_first)
         AND position > after AND position <= until AND found_at > since AND found_at <= before
 ) said
-WHERE review IN {SUSPECT} AND (ads > 0 OR named IS NOT NULL AND is_found)
+WHERE review IN {UNCLEARED_SQL} AND (ads > 0 OR named IS NOT NULL AND is_found)
 ORDER BY new_ads DESC, ads DESC, brand.domain, finding.target
 """)
 
-_SELECT_ALERT_IDS = planned_once(alerts_of(":user"))
+_SELECT_ALERT_IDS = planned_once(user_alerts_sql(":user"))
 
 # One row per suspect and time at which something was found. Rows with the same alert and time share
 # an `entry` number, which counts from the newest.
@@ -149,18 +150,19 @@ SELECT * FROM (
     FROM brand_alerts brand
     CROSS JOIN LATERAL (SELECT * FROM ({FINDINGS}) every WHERE alert_id = brand.id OFFSET 0) finding
     CROSS JOIN LATERAL (
-        SELECT found_at, {_SUMS} FROM {ITS_ADS} AND (is_new OR found_at = said_at) GROUP BY found_at
+        SELECT found_at, {_SUMS} FROM {FINDING_ADS_SQL} AND (is_new OR found_at = said_at)
+        GROUP BY found_at
         UNION ALL
         SELECT finding.found_at, 0, 0, NULL
         WHERE named IS NOT NULL AND said_at IS DISTINCT FROM finding.found_at
     ) said
-    WHERE brand.id IN ({alerts_of(":user")}) AND review IN {SUSPECT}
+    WHERE brand.id IN ({user_alerts_sql(":user")}) AND review IN {UNCLEARED_SQL}
         AND said.found_at > now() - CAST(:age AS interval)
 ) recent WHERE entry <= coalesce(CAST(:most AS bigint), entry) ORDER BY entry, ads DESC, target
 """)
 
 
-def read_brand_events(connection: Connection, user_id: int, span: Span) -> list[Event]:
+def read_brand_events(connection: Connection, user_id: int, span: EventFilter) -> list[Event]:
     """Return what a user's alerts and lists have found in a span, as one event per suspect."""
     alert_ids = connection.scalars(_SELECT_ALERT_IDS, {"user": user_id})
     alert_events = read_alert_events(connection, dict.fromkeys(alert_ids, span))
@@ -168,7 +170,7 @@ def read_brand_events(connection: Connection, user_id: int, span: Span) -> list[
 
 
 def read_mention_events(
-    connection: Connection, user_id: int, span: Span, list_id: int | None = None
+    connection: Connection, user_id: int, span: EventFilter, list_id: int | None = None
 ) -> list[Event]:
     """Return an event per rival whose ads name a list's client, omitting ads that alerts report."""
     return [
@@ -198,7 +200,7 @@ def read_mention_events(
     ]
 
 
-def read_alert_events(connection: Connection, spans: Mapping[int, Span]) -> list[Event]:
+def read_alert_events(connection: Connection, spans: Mapping[int, EventFilter]) -> list[Event]:
     """Return one event per brand and suspect. `spans` maps alert IDs to the span to read."""
     # Colleagues may each have an alert for the same brand. Reversing keeps the first duplicate.
     unique = {(pair[1].domain, pair[1].target): pair for pair in _read(connection, spans)[::-1]}
@@ -219,19 +221,21 @@ def read_alert_events(connection: Connection, spans: Mapping[int, Span]) -> list
 
 
 def read_brand_feed(
-    connection: Connection, user_id: int, age: timedelta, most: int | None = MOST
+    connection: Connection, user_id: int, age: timedelta, most: int | None = FEED_PAGE_SIZE
 ) -> Sequence[Sequence[BrandNews]]:
     """Return the news of a user's alerts up to `age` old, grouped by alert and time found.
 
     The newest group comes first. `most` limits the number of groups; None returns all.
     """
     rows = connection.execute(_SELECT_FEED, {"user": user_id, "age": age, "most": most}).all()
-    unique_names = read_twins(connection, {row.target for row in rows})
+    unique_names = read_disambiguated_names(connection, {row.target for row in rows})
     entries = groupby(rows, lambda row: row.entry)
     return [[_build_news(row, unique_names) for row in group] for _entry, group in entries]
 
 
-def _read(connection: Connection, spans: Mapping[int, Span]) -> list[tuple[Row[Any], BrandNews]]:
+def _read(
+    connection: Connection, spans: Mapping[int, EventFilter]
+) -> list[tuple[Row[Any], BrandNews]]:
     """Return the news for a span per alert ID, each with the database row that it came from."""
     params = {
         "alerts": list(spans),
@@ -244,13 +248,13 @@ def _read(connection: Connection, spans: Mapping[int, Span]) -> list[tuple[Row[A
         ],
     }
     rows = connection.execute(_SELECT_NEWS, params).all() if spans else ()
-    unique_names = read_twins(connection, {row.target for row in rows})
+    unique_names = read_disambiguated_names(connection, {row.target for row in rows})
     return [
         (row, replace(_build_news(row, unique_names), is_first=bool(row.is_first))) for row in rows
     ]
 
 
-def _span_start(span: Span) -> datetime | None:
+def _span_start(span: EventFilter) -> datetime | None:
     starts = [span.known_after] if span.known_after else []
     if span.first_day:
         starts.append(datetime.combine(span.first_day, time.min, PACIFIC).astimezone(UTC))
@@ -258,11 +262,11 @@ def _span_start(span: Span) -> datetime | None:
 
 
 def _build_news(row: Row[Any], unique_names: Mapping[str, str]) -> BrandNews:
-    quote = row.quote and Quote(*row.quote)
+    quote = row.quote and AdExcerpt(*row.quote)
     return BrandNews(
         domain=DomainName(row.domain),
         target=DomainName(row.target),
-        name=name_in(row),
+        name=finding_name(row),
         review=Review(row.review),
         word=quote.word if quote else row.named,
         found_at=row.found_at,

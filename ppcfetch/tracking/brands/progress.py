@@ -19,6 +19,6 @@ SELECT EXISTS (
 """)
 
 
-def is_following_up(connection: Connection, alert_id: int) -> bool:
+def has_pending_search(connection: Connection, alert_id: int) -> bool:
     """Return whether name suggestions are unprocessed, or suspects' ads unfetched or unread."""
     return bool(connection.scalar(_HAS_PENDING_WORK, {"alert": alert_id}))

@@ -15,22 +15,27 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.errors import InvalidDomain
 from ppcfetch.fetching.refresh.postgres.budget import checks_left
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.pool import Pool
-from ppcfetch.text.comparing.letters import readings
-from ppcfetch.tracking.brands.findings import FINDINGS, SUSPECT
-from ppcfetch.tracking.brands.matching import is_named, parts_of, says
+from ppcfetch.text.comparing.letters import normalised_forms
+from ppcfetch.tracking.brands.findings import FINDINGS, UNCLEARED_SQL
+from ppcfetch.tracking.brands.matching import brand_word_parts, domain_has_word, has_brand_word
 from ppcfetch.tracking.lists.cancelling import cancel_orphans
 from ppcfetch.tracking.shares.plan_share import read_billed_stretch
-from ppcfetch.tracking.suggestions.answers import FRESH_SECONDS, Answer, read_answers, search_text
+from ppcfetch.tracking.suggestions.answers import (
+    FRESH_SECONDS,
+    CachedSuggestions,
+    read_cached_suggestions,
+    search_text,
+)
 from ppcfetch.tracking.suggestions.request import count_waiting, request_suggestions
 from ppcfetch.tracking.watches.news import read_now
 
-MAX_CHECKED = 50
+MAX_CHECKED_SUSPECTS = 50
 """At most this many suspects per alert are checked regularly."""
 MAX_WAITING = 100
 """Limits a user's queued name searches, since words can change faster than the archive responds."""
-GIANT = 10_000
+LARGE_SUSPECT_ADS = 10_000
 """A suspect with this many ads is checked only once the user confirms it. Otherwise one matching ad
 from a marketplace would keep the workers busy for days."""
 
@@ -60,26 +65,27 @@ UPDATE brand_alerts SET planned_at = :now,
 WHERE id = :alert
 """)
 
-# Sets `check_every` for an alert's `MAX_CHECKED` most important suspects, and unsets it for the
-# rest. A domain that is cleared only through its advertisers is still checked weekly, because a new
-# advertiser would make it a suspect again.
+# Sets `check_every` for an alert's `MAX_CHECKED_SUSPECTS` most important suspects, and unsets it
+# for the rest. A domain that is cleared only through its advertisers is still checked weekly,
+# because a new advertiser would make it a suspect again.
 _SET_CHECK_INTERVALS = text(f"""
 WITH chosen AS MATERIALIZED (
     SELECT target,
         CASE WHEN is_empty OR is_cleared THEN interval '7 days' ELSE interval '1 day' END AS every
     FROM ({FINDINGS}) finding, LATERAL (
         SELECT (SELECT ads = 0 AND checked_at IS NOT NULL FROM domains WHERE domain = target)
-            IS true AS is_empty, review NOT IN {SUSPECT} AS is_cleared
+            IS true AS is_empty, review NOT IN {UNCLEARED_SQL} AS is_cleared
     ) checked
     WHERE alert_id = :alert AND (NOT is_cleared OR target IN (
         SELECT target FROM brand_findings
         WHERE alert_id = :alert AND review IS NULL AND {is_domain_sql("target")}
     )) AND (
         review = 'other'
-        OR (SELECT total_lower >= {GIANT} FROM domains WHERE domain = target) IS NOT true
+        OR (SELECT total_lower >= {LARGE_SUSPECT_ADS} FROM domains WHERE domain = target)
+            IS NOT true
     )
     ORDER BY review = 'other' DESC, is_cleared, is_empty, named IS NULL, found_at DESC, target
-    LIMIT {MAX_CHECKED}
+    LIMIT {MAX_CHECKED_SUSPECTS}
 )
 UPDATE brand_findings found SET check_every = (SELECT every FROM chosen WHERE target = found.target)
 WHERE alert_id = :alert
@@ -92,7 +98,7 @@ _SELECT_OVERSIZED_CHECKS = text(f"""
 SELECT alert.id, user_id, target FROM fetches
 JOIN brand_alerts alert ON user_id = asked_by
 JOIN brand_findings ON alert_id = alert.id AND target = fetches.domain
-WHERE reason = 'schedule' AND total_lower >= {GIANT} AND fetches.id IN (
+WHERE reason = 'schedule' AND total_lower >= {LARGE_SUSPECT_ADS} AND fetches.id IN (
     SELECT id FROM fetches WHERE state = 'active'
     UNION ALL SELECT id FROM stopped_checks WHERE finished_at > now() - interval '1 hour'
 )
@@ -107,8 +113,8 @@ def searches_for(words: Sequence[str]) -> list[str]:
         for word in words
         for spelling in (
             word,
-            "".join(parts_of(word)),
-            "-".join(parts_of(word)),
+            "".join(brand_word_parts(word)),
+            "-".join(brand_word_parts(word)),
             _spelled_out(word),
         )
     )
@@ -117,7 +123,7 @@ def searches_for(words: Sequence[str]) -> list[str]:
 
 def _spelled_out(word: str) -> str:
     """Join a word's parts and write out umlauts and "&": "Bär & Co" becomes "baerandco"."""
-    return "".join(parts_of(readings(word.replace("&", " and "))[-1]))
+    return "".join(brand_word_parts(normalised_forms(word.replace("&", " and "))[-1]))
 
 
 def plan_checks(connection: Connection, alert_id: int) -> None:
@@ -125,9 +131,9 @@ def plan_checks(connection: Connection, alert_id: int) -> None:
     connection.execute(_SET_CHECK_INTERVALS, {"alert": alert_id})
 
 
-def stop_giants(engine: Engine) -> None:
+def cancel_oversized_checks(engine: Engine) -> None:
     """Cancel the checks of suspects that turn out too large, unless somebody still needs them."""
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         oversized = connection.execute(_SELECT_OVERSIZED_CHECKS).all()
         for alert_id in {row.id for row in oversized}:
             plan_checks(connection, alert_id)
@@ -147,7 +153,7 @@ def update_suspects(
     if alert is None:
         return 0
     params = {"alert": alert.id, "now": read_now(connection)}
-    suggestions = read_answers(connection, alert.searches).values()
+    suggestions = read_cached_suggestions(connection, alert.searches).values()
     if matches := [params | match for match in _matching_suggestions(alert, suggestions)]:
         connection.execute(_UPSERT_NAME_MATCH, matches)
     plan_checks(connection, alert.id)
@@ -164,16 +170,16 @@ def update_suspects(
 
 
 def _matching_suggestions(
-    alert: Row[Any], results: Iterable[Answer]
+    alert: Row[Any], results: Iterable[CachedSuggestions]
 ) -> Iterator[dict[str, str | None]]:
     """Yield the suggestions that contain a brand word; the archive also returns partial matches."""
     for result in results:
         for account in result.advertisers:
-            if words := [word for word in alert.words if says(account.name or "", word)]:
+            if words := [word for word in alert.words if has_brand_word(account.name or "", word)]:
                 yield {"target": account.advertiser_id, "name": account.name, "word": words[0]}
         for suggested in result.domains:
             with suppress(InvalidDomain):
                 domain = DomainName.parse(suggested)
-                words = [word for word in alert.words if is_named(domain, word)]
+                words = [word for word in alert.words if domain_has_word(domain, word)]
                 if words and domain.name != alert.domain:
                     yield {"target": domain.name, "name": None, "word": words[0]}

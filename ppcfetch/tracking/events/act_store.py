@@ -13,11 +13,11 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.activity.act_ads import read_act_ads
 from ppcfetch.activity.acts import Act, DatedAct
-from ppcfetch.activity.counts import TODAY, Counts
+from ppcfetch.activity.counts import TODAY, ActivityCounts
 from ppcfetch.activity.revision import revise_acts
-from ppcfetch.activity.rules import lasting_stop
-from ppcfetch.activity.thresholds import LATE, STALE, WEEK
-from ppcfetch.tracking.events.kinds import ACTS, SHOWN, Kind
+from ppcfetch.activity.rules import ongoing_stop
+from ppcfetch.activity.thresholds import LOOKBACK_DAYS, MAX_NEWS_DAYS, WEEK
+from ppcfetch.tracking.events.kinds import ACT_KINDS, MAX_AD_IDS, Kind
 
 _SELECT_ACTS = text("""
 SELECT id, kind, day, act FROM events
@@ -65,14 +65,16 @@ class CountedCheck:
         return TODAY - (self.day - day).days
 
 
-def write_acts(connection: Connection, check: CountedCheck, counts: Counts) -> None:
+def write_acts(connection: Connection, check: CountedCheck, counts: ActivityCounts) -> None:
     """Add the new acts of a domain, and correct the stored ones without making them news again."""
-    rows = connection.execute(_SELECT_ACTS, {"domain": check.domain, "kinds": list(map(str, ACTS))})
+    rows = connection.execute(
+        _SELECT_ACTS, {"domain": check.domain, "kinds": list(map(str, ACT_KINDS))}
+    )
     stored_acts = {
         row.id: DatedAct(Kind(row.kind), check.index_of(row.day), msgspec.convert(row.act, Act))
         for row in rows
     }
-    since = check.index_of(check.counted_before) - LATE if check.counted_before else 0
+    since = check.index_of(check.counted_before) - LOOKBACK_DAYS if check.counted_before else 0
     kept, withdrawn, new_acts = revise_acts(counts.by_format, stored_acts, since)
     for event_id in withdrawn:
         connection.execute(_WITHDRAW_ACT, {"id": event_id})
@@ -82,12 +84,12 @@ def write_acts(connection: Connection, check: CountedCheck, counts: Counts) -> N
             connection.execute(
                 _UPDATE_ACT, {**_act_columns(connection, check, corrected), "id": event_id}
             )
-    stop = lasting_stop(kept.values())
+    stop = ongoing_stop(kept.values())
     for dated in new_acts:
         # Late-listed ads can reveal a cutback before a stop that users already know of.
         is_redundant = dated.kind is Kind.ADS_CUT_BACK and stop is not None and dated.day < stop.day
         is_news = not is_redundant and _is_news(
-            check, dated, is_lasting_stop=dated is lasting_stop(new_acts)
+            check, dated, is_lasting_stop=dated is ongoing_stop(new_acts)
         )
         # News is confirmed today. A first count instead keeps the days on which regular checks
         # would have confirmed its acts.
@@ -105,7 +107,7 @@ def _is_news(check: CountedCheck, dated: DatedAct, *, is_lasting_stop: bool) -> 
     if check.news_from is None:
         return False
     if check.counted_before:
-        return is_lasting_stop or TODAY - dated.day <= STALE
+        return is_lasting_stop or TODAY - dated.day <= MAX_NEWS_DAYS
     if check.news_from <= check.tracked_from:  # A first check.
         return is_lasting_stop or dated.day > check.index_of(check.tracked_from) - WEEK
     # A domain from before an upgrade, which was checked again before its past was counted.
@@ -114,7 +116,7 @@ def _is_news(check: CountedCheck, dated: DatedAct, *, is_lasting_stop: bool) -> 
 
 def _act_columns(connection: Connection, check: CountedCheck, dated: DatedAct) -> dict[str, object]:
     day = check.day - timedelta(days=TODAY - dated.day)
-    ads = read_act_ads(connection, check.domain, dated, day, examples=SHOWN)
+    ads = read_act_ads(connection, check.domain, dated, day, examples=MAX_AD_IDS)
     return {
         "domain": check.domain,
         "kind": dated.kind.value,

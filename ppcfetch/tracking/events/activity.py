@@ -19,16 +19,16 @@ from ppcfetch.activity.counting import count_by_day
 from ppcfetch.activity.store import store_activity
 from ppcfetch.days import archive_day
 from ppcfetch.fetching.refresh.postgres.list_end import read_cut_lists
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.tracking.events.act_store import CountedCheck, write_acts
-from ppcfetch.tracking.events.day_queue import QueuedDays, take_step, work_through
+from ppcfetch.tracking.events.day_queue import QueuedDays, process_day_queue, take_step
 from ppcfetch.tracking.events.kinds import Kind
 
 COUNTING_RULES = 1
 """The version of the rules. Increment it to have stored counts and acts recomputed."""
 
 _TASK = "activity"
-SMALL = 10_000
+MAX_INLINE_ADS = 10_000
 """A domain with at most this many ads can be counted while a user waits."""
 
 # Whether the domain is small and a user is waiting for its check. That includes a first import: the
@@ -75,18 +75,18 @@ def count_queued(engine: Engine, length: timedelta) -> int:
     Raises: DatabaseUnavailable.
     """
     deadline = time.monotonic() + length.total_seconds()
-    counted = work_through(engine, _TASK, length, _record_queued)
+    counted = process_day_queue(engine, _TASK, length, _record_queued)
     while (remaining := deadline - time.monotonic()) > 0 or not counted:
-        with translated(), engine.begin() as connection:
+        with translate_db_errors(), engine.begin() as connection:
             if not connection.execute(_QUEUE_OUTDATED).rowcount:
                 break
-        counted += work_through(engine, _TASK, timedelta(seconds=remaining), _record_queued)
+        counted += process_day_queue(engine, _TASK, timedelta(seconds=remaining), _record_queued)
     return counted
 
 
 def count_if_awaited(connection: Connection, domain: str) -> None:
     """Record a small domain's activity immediately if a user is waiting for its check."""
-    if connection.scalar(_SELECT_IS_AWAITED, {"domain": domain, "small": SMALL}):
+    if connection.scalar(_SELECT_IS_AWAITED, {"domain": domain, "small": MAX_INLINE_ADS}):
         take_step(connection, {"task": _TASK, "domain": domain}, _record_queued)
 
 
@@ -120,6 +120,6 @@ def _count_and_store(
 
 
 def _record_queued(connection: Connection, queued: QueuedDays) -> date:
-    """Process a queue entry. Returning its first day tells `work_through` that it is finished."""
+    """Process a queue entry. Returning its first day tells `process_day_queue` that it is done."""
     record_activity(connection, queued.domain, queued.news_from)
     return queued.first_day

@@ -16,14 +16,21 @@ from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from typing import Any
 
-from ppcfetch.days import ACTIVE, RECENT, archive_day, archive_day_sql, first_new_day, start_of
-from ppcfetch.infrastructure.database.driver import Raw, ask
-from ppcfetch.tracking.events.day_queue import MERGE
-from ppcfetch.tracking.events.kinds import SHOWN, Kind
+from ppcfetch.days import (
+    ACTIVE_PERIOD,
+    RECENT_PERIOD,
+    archive_day,
+    archive_day_sql,
+    first_new_day,
+    start_of,
+)
+from ppcfetch.infrastructure.database.driver import RawConnection, run_prepared
+from ppcfetch.tracking.events.day_queue import MERGE_DAYS_SQL
+from ppcfetch.tracking.events.kinds import MAX_AD_IDS, Kind
 
-PAST = timedelta(days=365)
+BACKFILL_PERIOD = timedelta(days=365)
 """How far before a domain's first check its events are backfilled."""
-UNSHOWN = timedelta(days=7)
+PHRASE_END_AGE = timedelta(days=7)
 """A phrase has ended when no ad has shown it for this long."""
 
 _DAY = timedelta(days=1)
@@ -76,7 +83,7 @@ SELECT count(*) AS ads
 FROM takedowns JOIN owner_accounts USING (domain)
 JOIN domain_advertisers USING (domain, advertiser_id) JOIN ads USING (domain, advertiser_id)
 WHERE domain = %(domain)s AND ads_left IS NULL AND last_fetch_id >= takedowns.fetch_id
-    AND {archive_day_sql("ads.first_shown")} >= takedowns.day - {RECENT.days}
+    AND {archive_day_sql("ads.first_shown")} >= takedowns.day - {RECENT_PERIOD.days}
     AND first_fetch_id > (
         SELECT coalesce(max(id), 0) FROM complete_checks
         WHERE domain = %(domain)s AND id < takedowns.fetch_id AND NOT is_doubted
@@ -94,7 +101,7 @@ UPDATE events down SET is_undone = true
 WHERE domain = %(domain)s AND kind = '{Kind.TAKEN_DOWN}' AND advertiser_id IS NULL
     AND NOT is_undone AND (
         SELECT count(*) FILTER (WHERE last_fetch_id > down.fetch_id) > count(*) FILTER (
-            WHERE last_fetch_id < down.fetch_id AND last_shown > down.day - {ACTIVE.days}
+            WHERE last_fetch_id < down.fetch_id AND last_shown > down.day - {ACTIVE_PERIOD.days}
         )
         FROM ads WHERE domain = down.domain AND first_fetch_id < down.fetch_id
     )
@@ -166,7 +173,7 @@ ORDER BY came.advertiser_id
 _INSERT_QUIET_EVENTS = f"""
 INSERT INTO events (domain, kind, fetch_id, known_at, advertiser_id, day, away_since, is_news)
 SELECT %(domain)s, '{Kind.ADVERTISER_QUIET}', %(fetch)s, %(known_at)s, advertiser_id,
-    away_since + {ACTIVE.days}, away_since, is_news
+    away_since + {ACTIVE_PERIOD.days}, away_since, is_news
 FROM unnest(
     CAST(%(advertisers)s AS text[]), CAST(%(away)s AS date[]), CAST(%(news)s AS boolean[])
 ) AS gone (advertiser_id, away_since, is_news)
@@ -182,7 +189,7 @@ WITH found AS (
 INSERT INTO events
     (domain, kind, fetch_id, known_at, advertiser_id, day, ads, creative_ids, is_news, only_warns)
 SELECT %(domain)s, '{Kind.NEW_ADS}', %(fetch)s, %(known_at)s, advertiser_id, day, count(*),
-    (array_agg(creative_id ORDER BY first_shown DESC, creative_id))[:{SHOWN}],
+    (array_agg(creative_id ORDER BY first_shown DESC, creative_id))[:{MAX_AD_IDS}],
     is_new OR only_warns, only_warns
 FROM found,
     LATERAL (SELECT day > %(old_until)s AS is_new) dated,
@@ -193,18 +200,18 @@ RETURNING ads
 
 _QUEUE_BACKFILL = f"""
 INSERT INTO event_queue (domain, task, first_day, last_day)
-VALUES (%(domain)s, 'past', %(past_from)s, %(today)s) {MERGE}
+VALUES (%(domain)s, 'past', %(past_from)s, %(today)s) {MERGE_DAYS_SQL}
 """.encode()
 
 _QUEUE_ACTIVITY = f"""
 INSERT INTO event_queue (domain, task, first_day, last_day, news_from)
-VALUES (%(domain)s, 'activity', %(today)s, %(today)s, %(news_from)s) {MERGE}
+VALUES (%(domain)s, 'activity', %(today)s, %(today)s, %(news_from)s) {MERGE_DAYS_SQL}
 """.encode()
 
 _QUEUE_PHRASE_ENDINGS = f"""
 INSERT INTO event_queue (domain, task, first_day, last_day, news_from)
 SELECT %(domain)s, 'endings', %(next_day)s, %(today)s, %(next_day)s
-WHERE EXISTS (SELECT FROM ad_versions WHERE domain = %(domain)s) {MERGE}
+WHERE EXISTS (SELECT FROM ad_versions WHERE domain = %(domain)s) {MERGE_DAYS_SQL}
 """.encode()
 
 
@@ -224,14 +231,14 @@ class CompleteCheck:
     """The number of ads lost in a takedown that this check confirms; otherwise 0."""
 
 
-def write_events(raw: Raw, check: CompleteCheck, *, is_partial: bool = False) -> None:
+def write_events(raw: RawConnection, check: CompleteCheck, *, is_partial: bool = False) -> None:
     """Store a check's events, and queue the slower work. The caller must lock the domain.
 
     A check that `is_partial` has read only the newest ads: the archive's listing broke off, or the
     domain has never been read completely. It can prove arrivals and new ads, but no absence.
     """
     values: dict[str, Any] = {"domain": check.domain, "fetch": check.fetch_id}
-    previous = ask(raw, _SELECT_PREVIOUS_STATE, values).fetchall()[0]
+    previous = run_prepared(raw, _SELECT_PREVIOUS_STATE, values).fetchall()[0]
     is_first, today = (
         previous.tracked_from is None and not is_partial,
         archive_day(check.finished_at),
@@ -244,65 +251,73 @@ def write_events(raw: Raw, check: CompleteCheck, *, is_partial: bool = False) ->
         "is_first": is_first,
         "today": today,
         "next_day": previous_day + _DAY,
-        "old_until": previous_day - RECENT
+        "old_until": previous_day - RECENT_PERIOD
         if is_first
         else first_new_day(today, previous_day) - _DAY,
-        "quiet_until": today - ACTIVE,
-        "active_from": start_of(today - ACTIVE + _DAY),
-        "was_active_from": start_of(previous_day - ACTIVE + _DAY),
-        "past_from": (previous.tracked_from or today) - PAST,
+        "quiet_until": today - ACTIVE_PERIOD,
+        "active_from": start_of(today - ACTIVE_PERIOD + _DAY),
+        "was_active_from": start_of(previous_day - ACTIVE_PERIOD + _DAY),
+        "past_from": (previous.tracked_from or today) - BACKFILL_PERIOD,
     }
     if is_partial:
-        changed = ask(
+        changed = run_prepared(
             raw, _SELECT_STATE_CHANGES if previous.tracked_from else _SELECT_NEWCOMERS, values
         )
         _write_advertiser_events(raw, values, [row for row in changed.fetchall() if row.is_active])
-        ask(raw, _INSERT_NEW_AD_EVENTS, values)
+        run_prepared(raw, _INSERT_NEW_AD_EVENTS, values)
         return
     _write_domain_events(raw, check, previous, values)
-    _write_advertiser_events(raw, values, ask(raw, _SELECT_STATE_CHANGES, values).fetchall())
-    recent_ads = sum(row.ads for row in ask(raw, _INSERT_NEW_AD_EVENTS, values).fetchall())
+    _write_advertiser_events(
+        raw, values, run_prepared(raw, _SELECT_STATE_CHANGES, values).fetchall()
+    )
+    recent_ads = sum(row.ads for row in run_prepared(raw, _INSERT_NEW_AD_EVENTS, values).fetchall())
     # Older ads were not in `pending_ads`, so their events must be backfilled.
     if recent_ads < (previous.new or 0) or (is_first and check.found):
-        ask(raw, _QUEUE_BACKFILL, values)
-    ask(raw, _QUEUE_ACTIVITY, {**values, "news_from": today if is_first else previous_day + _DAY})
+        run_prepared(raw, _QUEUE_BACKFILL, values)
+    run_prepared(
+        raw, _QUEUE_ACTIVITY, {**values, "news_from": today if is_first else previous_day + _DAY}
+    )
     if today > previous_day:
-        ask(raw, _QUEUE_PHRASE_ENDINGS, values)
+        run_prepared(raw, _QUEUE_PHRASE_ENDINGS, values)
 
 
 def _write_domain_events(
-    raw: Raw, check: CompleteCheck, previous: Any, values: dict[str, Any]
+    raw: RawConnection, check: CompleteCheck, previous: Any, values: dict[str, Any]
 ) -> None:
     """Record the start of tracking, a takedown, or the end of a takedown."""
 
     def write(kind: Kind, **columns: object) -> None:
         defaults = {"day": values["today"], "ads": check.found, "away_since": None}
-        ask(raw, _INSERT_DOMAIN_EVENT, {**values, **defaults, "kind": kind.value, **columns})
+        run_prepared(
+            raw, _INSERT_DOMAIN_EVENT, {**values, **defaults, "kind": kind.value, **columns}
+        )
 
     if values["is_first"]:
         write(Kind.TRACKING_BEGAN)
     if check.lost:
-        ask(raw, _REMOVE_ADVERTISERS, values)
+        run_prepared(raw, _REMOVE_ADVERTISERS, values)
         first_missed = archive_day(check.checked_before or check.finished_at)
         write(Kind.TAKEN_DOWN, ads=check.lost, day=min(first_missed, values["today"]))
     elif previous.taken_down_on:
         returned, moved = (
-            ask(raw, query, values).fetchall()[0].ads
+            run_prepared(raw, query, values).fetchall()[0].ads
             for query in (_COUNT_RETURNED_ADS, _COUNT_MOVED_ADS)
         )
         if ads := returned + moved:
-            ask(raw, _END_TAKEDOWN, values)
-            ask(raw, _UNDO_REMOVAL, values)
+            run_prepared(raw, _END_TAKEDOWN, values)
+            run_prepared(raw, _UNDO_REMOVAL, values)
             kind = Kind.ADS_BACK if returned else Kind.ADS_MOVED
             write(kind, ads=ads, away_since=previous.taken_down_on)
     elif previous.may_find_removed:
-        ask(raw, _UNDO_REMOVAL, values)
+        run_prepared(raw, _UNDO_REMOVAL, values)
 
 
-def _write_advertiser_events(raw: Raw, values: dict[str, Any], changed: list[Any]) -> None:
+def _write_advertiser_events(
+    raw: RawConnection, values: dict[str, Any], changed: list[Any]
+) -> None:
     for state, is_active in (("active", True), ("quiet", False)):
         if advertisers := [row.advertiser_id for row in changed if row.is_active == is_active]:
-            ask(raw, _SET_STATE, {**values, "state": state, "advertisers": advertisers})
+            run_prepared(raw, _SET_STATE, {**values, "state": state, "advertisers": advertisers})
     if arrivals := [row for row in changed if row.has_come and _is_arrival(row, values)]:
         columns = {
             "advertisers": [row.advertiser_id for row in arrivals],
@@ -311,14 +326,14 @@ def _write_advertiser_events(raw: Raw, values: dict[str, Any], changed: list[Any
             # An advertiser that came and went between two checks is not news.
             "news": [row.is_active for row in arrivals],
         }
-        ask(raw, _INSERT_ARRIVALS, values | columns)
+        run_prepared(raw, _INSERT_ARRIVALS, values | columns)
     if gone := [row for row in changed if row.was_active and row.last_shown and not row.is_active]:
         columns = {
             "advertisers": [row.advertiser_id for row in gone],
             "away": [archive_day(row.last_shown) for row in gone],
             "news": [not row.has_come for row in gone],
         }
-        ask(raw, _INSERT_QUIET_EVENTS, values | columns)
+        run_prepared(raw, _INSERT_QUIET_EVENTS, values | columns)
 
 
 def _is_arrival(row: Any, values: dict[str, Any]) -> bool:

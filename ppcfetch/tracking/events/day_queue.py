@@ -1,8 +1,8 @@
 """A PostgreSQL work queue for deriving a domain's events in the background.
 
 A row of `event_queue` holds a domain, a task (such as `past`, the backfill) and the date range
-whose events are still missing. Workers call `work_through` periodically. Each step processes the
-latest days of one row and shortens its range, until the row can be deleted.
+whose events are still missing. Workers call `process_day_queue` periodically. Each step processes
+the latest days of one row and shortens its range, until the row can be deleted.
 """
 
 import time
@@ -14,7 +14,7 @@ from typing import Self
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 
 BACKOFF = """
 clock_timestamp()
@@ -24,7 +24,7 @@ clock_timestamp()
 IS_DUE = "(retry_at IS NULL OR retry_at <= :until OR retry_at > clock_timestamp() + interval '1d')"
 """SQL for whether a row is due. A retry over a day ahead means that the clock was set back."""
 
-MERGE = """
+MERGE_DAYS_SQL = """
 ON CONFLICT (domain, task) DO UPDATE SET
     first_day = least(event_queue.first_day, excluded.first_day),
     last_day = greatest(event_queue.last_day, excluded.last_day),
@@ -69,7 +69,7 @@ class QueuedDays:
     """Users are notified of events from this day on; if None, of no events."""
 
 
-class Failures:
+class DeferredErrors:
     """Defers the first error until the block ends, so that one domain cannot block the others."""
 
     def __init__(self) -> None:
@@ -91,7 +91,7 @@ class Failures:
             self._first_error = self._first_error or error
 
 
-def work_through(
+def process_day_queue(
     engine: Engine,
     task: str,
     length: timedelta,
@@ -104,7 +104,7 @@ def work_through(
     Raises: DatabaseUnavailable; at the end, the first error of a step.
     """
     deadline, step_count = time.monotonic() + length.total_seconds(), 0
-    with translated(), Failures() as failures, engine.connect() as connection:
+    with translate_db_errors(), DeferredErrors() as failures, engine.connect() as connection:
         with connection.begin():
             parameters = {"task": task, "until": connection.scalar(_SELECT_NOW)}
         while True:

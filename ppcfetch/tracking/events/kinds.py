@@ -1,7 +1,7 @@
 """Constants and conventions for the table `events`. `ppcfetch.news_kinds` defines the kinds.
 
 `day` is when an event happened, in the archive's calendar, and `known_at` is when we learnt of it.
-Only news has a `position` (a serial number). `creative_ids` names at most `SHOWN` ads of
+Only news has a `position` (a serial number). `creative_ids` names at most `MAX_AD_IDS` ads of
 `advertiser_id`, the newest first.
 
 New ads get one event per advertiser, check and day. So a user's verdicts on advertisers can be
@@ -14,13 +14,13 @@ that establishes it, and leave `position` empty: the commit assigns it, unless `
 
 from ppcfetch.news_kinds import Kind as Kind  # noqa: PLC0414 - offered here too
 
-SHOWN = 24
+MAX_AD_IDS = 24
 """The maximum number of ad IDs stored with one event."""
 
-WORDINGS = frozenset({Kind.WORDING_NEW, Kind.WORDING_CHANGED, Kind.WORDING_ENDED})
-ACTS = frozenset(
+WORDING_KINDS = frozenset({Kind.WORDING_NEW, Kind.WORDING_CHANGED, Kind.WORDING_ENDED})
+ACT_KINDS = frozenset(
     {Kind.ADS_LAUNCHED, Kind.ADS_CUT_BACK, Kind.ADS_STOPPED, Kind.ADS_RESUMED, Kind.FORMAT_NEW}
 )
 """The kinds that `ppcfetch.activity` finds in the number of running ads."""
-OPENED = 10
+MAX_EXPANDED = 10
 """The maximum number of events that an expanded news row lists. The *History* page has all."""

@@ -1,8 +1,8 @@
 """Backfill a domain's history with events for new ads and advertisers, from the ads' dates.
 
-Normally a check (an update of the domain's ads) writes these events. Workers call `fill_past` for
-what no check reported: the year before the first check, and old ads that a later check finds. Only
-missing events are written, so the backfill is idempotent. Nobody is notified of them.
+Normally a check (an update of the domain's ads) writes these events. Workers call `backfill_events`
+for what no check reported: the year before the first check, and old ads that a later check finds.
+Only missing events are written, so the backfill is idempotent. Nobody is notified of them.
 
 `ad_days` counts the ads that started and ended on each day; an empty advertiser ID is the total.
 """
@@ -11,10 +11,10 @@ from datetime import date, timedelta
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.archive.ad_codes import FORMATS
-from ppcfetch.days import ACTIVE, archive_day_sql, start_of_sql
-from ppcfetch.tracking.events.day_queue import QueuedDays, work_through
-from ppcfetch.tracking.events.kinds import SHOWN, Kind
+from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
+from ppcfetch.days import ACTIVE_PERIOD, archive_day_sql, start_of_sql
+from ppcfetch.tracking.events.day_queue import QueuedDays, process_day_queue
+from ppcfetch.tracking.events.kinds import MAX_AD_IDS, Kind
 
 _AD_BATCH_SIZE = 20_000
 """Roughly how many ads one transaction reads. Ads that started on the same day are never split."""
@@ -36,7 +36,7 @@ WHERE domain = :domain AND kind = '{Kind.TRACKING_BEGAN}' AND advertiser_id IS N
 _SELECT_RECENT_ADVERTISERS = text(f"""
 SELECT advertiser_id FROM domain_advertisers
 WHERE domain = :domain AND state IS NOT NULL
-    AND last_shown >= {start_of_sql(f"CAST(:first_day AS date) - {ACTIVE.days}")}
+    AND last_shown >= {start_of_sql(f"CAST(:first_day AS date) - {ACTIVE_PERIOD.days}")}
 ORDER BY advertiser_id
 """)
 
@@ -72,7 +72,7 @@ INSERT INTO events (domain, kind, fetch_id, is_news, advertiser_id, day, ads, cr
 SELECT :domain, '{Kind.NEW_ADS}', :fetch, false, advertiser_id, day, max(ads), coalesce((
     array_agg(creative_id ORDER BY first_fetch_id DESC, first_shown DESC, creative_id)
         FILTER (WHERE creative_id IS NOT NULL)
-)[1 : least(max(ads), {SHOWN})], '{{}}')
+)[1 : least(max(ads), {MAX_AD_IDS})], '{{}}')
 FROM (
     SELECT advertiser_id, day, ads, NULL, NULL, NULL FROM missing
     UNION ALL SELECT advertiser_id, day, NULL, creative_id, first_shown, first_fetch_id FROM started
@@ -88,7 +88,7 @@ _INSERT_ADVERTISER_EVENTS = text(f"""
 WITH changes AS (
     SELECT advertiser_id, turn.*
     FROM ad_days,
-        LATERAL (VALUES (day, started), (day + {ACTIVE.days}, -ended)) AS turn (day, change)
+        LATERAL (VALUES (day, started), (day + {ACTIVE_PERIOD.days}, -ended)) AS turn (day, change)
     WHERE domain = :domain AND advertiser_id = ANY(:advertisers) AND change <> 0
     UNION ALL
     SELECT advertiser_id, coalesce(turn.day, '-infinity'), change
@@ -105,7 +105,7 @@ WITH changes AS (
         CASE active WHEN 0 THEN '{Kind.ADVERTISER_QUIET}' ELSE '{Kind.ADVERTISER_ACTIVE}' END
             AS kind,
         CASE active WHEN 0 THEN day ELSE lag(day) OVER (PARTITION BY advertiser_id ORDER BY day) END
-            - {ACTIVE.days} AS away_since
+            - {ACTIVE_PERIOD.days} AS away_since
     FROM counted WHERE change <> 0 AND active IN (0, change)
 ), reported AS (
     SELECT advertiser_id, min(day) AS day, array_agg(concat(kind, away_since)) AS turns FROM events
@@ -124,12 +124,12 @@ ORDER BY turns.day, advertiser_id
 """)
 
 
-def fill_past(engine: Engine, length: timedelta) -> int:
+def backfill_events(engine: Engine, length: timedelta) -> int:
     """Backfill queued domains for `length`, latest days first; return the number of batches.
 
     Raises: DatabaseUnavailable.
     """
-    return work_through(engine, "past", length, _backfill_batch)
+    return process_day_queue(engine, "past", length, _backfill_batch)
 
 
 def _backfill_batch(connection: Connection, queued: QueuedDays) -> date:
@@ -139,7 +139,7 @@ def _backfill_batch(connection: Connection, queued: QueuedDays) -> date:
         connection.scalar(_SELECT_BATCH_START, {**days, "step": _AD_BATCH_SIZE}) or queued.first_day
     )
     fetch_id = connection.scalar(_SELECT_FIRST_CHECK, days)
-    parameters = {**days, "first_day": first, "fetch": fetch_id, "formats": sorted(FORMATS)}
+    parameters = {**days, "first_day": first, "fetch": fetch_id, "formats": sorted(FORMATS_BY_CODE)}
     connection.execute(_INSERT_NEW_AD_EVENTS, parameters)
     # Advertisers are backfilled once, with the final batch.
     if first == queued.first_day:

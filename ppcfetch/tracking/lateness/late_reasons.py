@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.archive.pace import read_pace
-from ppcfetch.archive.postgres.quota import Hold, read_quota
+from ppcfetch.archive.postgres.quota import QuotaHold, read_quota
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.catalogue.words import public_error
 from ppcfetch.domains.domain_name import DomainName
@@ -25,13 +25,13 @@ from ppcfetch.fetching.refresh.postgres.budget import checks_left
 from ppcfetch.fetching.refresh.postgres.hold import read_any_pause
 from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS, read_allowance
 from ppcfetch.pool import Pool
-from ppcfetch.tracking.lateness.lateness import Concern, WatchNotice
+from ppcfetch.tracking.lateness.lateness import WatchConcern, WatchNotice
 from ppcfetch.tracking.lateness.standstills import read_standstills
 from ppcfetch.tracking.lateness.stoppages import who_can_fix
-from ppcfetch.tracking.scope import WANTED
+from ppcfetch.tracking.scope import WANTED_DOMAINS_SQL
 from ppcfetch.tracking.shares.outlook import describe_intervals
 from ppcfetch.tracking.shares.share import DAY, watch_key
-from ppcfetch.words import _, day, number, plain
+from ppcfetch.words import _, day, number, sanitise_text
 
 _MAX_NAMES = 10
 """The most domains that a `Stoppage` names. The others are only counted."""
@@ -82,7 +82,8 @@ SELECT domain FROM (
     GROUP BY domain ORDER BY pages DESC, domain LIMIT 1
 ) dearest
 WHERE pages >= 2 * checks AND pages * 3 >= all_pages
-    AND EXISTS (SELECT FROM ({WANTED}) wanted WHERE user_id = :user AND domain = dearest.domain)
+    AND EXISTS (SELECT FROM ({WANTED_DOMAINS_SQL}) wanted
+        WHERE user_id = :user AND domain = dearest.domain)
 """)
 
 
@@ -120,7 +121,7 @@ class Stoppage:
     """None of the domains has been checked since, unless they are only slowed."""
     reason: str
     """The explanation for the user, including who can fix the problem."""
-    kind: Concern = Concern.STOPPED
+    kind: WatchConcern = WatchConcern.STOPPED
     interval: str = ""
     """Such as "about every 5 days", if nothing has failed and a share only slows the watches."""
 
@@ -129,9 +130,9 @@ class Stoppage:
         """The text that precedes the domain names."""
         if self.interval:
             return _("Now checked {}:").format(self.interval)
-        if self.kind is Concern.SLOWED:
+        if self.kind is WatchConcern.SLOWED:
             return _("Checked less often than planned:")
-        if self.kind is Concern.RESUMED:
+        if self.kind is WatchConcern.RESUMED:
             return _("Checked again, after a gap that began on {}:").format(day(self.since))
         return _("Not checked since {}:").format(day(self.since))
 
@@ -161,8 +162,8 @@ def explain_late(
         if reason.is_limit and watch.payer == user_id
     }
     cause = _describe_costliest_domain(connection, user_id, limited, may_name)
-    groups = defaultdict[tuple[str, Concern], list[WatchNotice]](list)
-    intervals = defaultdict[tuple[str, Concern], list[float]](list)
+    groups = defaultdict[tuple[str, WatchConcern], list[WatchNotice]](list)
+    intervals = defaultdict[tuple[str, WatchConcern], list[float]](list)
     for watch, reason in zip(late, reasons, strict=True):
         is_user_limit = reason.is_limit and watch.payer == user_id
         parts = (reason.words, cause if is_user_limit else "", contact if reason.needs_fix else "")
@@ -185,11 +186,12 @@ def explain_late(
     ]
 
 
-def note_reasons(connection: Connection) -> None:
+def record_late_reasons(connection: Connection) -> None:
     """Store why each watch has stopped, for notifications that are sent after it has resumed."""
     rows = connection.execute(_SELECT_UNEXPLAINED).all()
     late = [
-        WatchNotice(DomainName(row.domain), Concern.STOPPED, row.payer, row.since) for row in rows
+        WatchNotice(DomainName(row.domain), WatchConcern.STOPPED, row.payer, row.since)
+        for row in rows
     ]
     if late:
         parameters = [
@@ -223,7 +225,7 @@ def _read_reasons(connection: Connection, late: Sequence[WatchNotice]) -> list[_
 
     def explain(watch: WatchNotice) -> _Reason:
         check = checks[watch.domain.name]
-        if watch.kind is Concern.RESUMED:
+        if watch.kind is WatchConcern.RESUMED:
             words = watch.reason and _("The reason then: {}").format(watch.reason)
             return _Reason(words, needs_fix=False)
         if watch.payer in site.disabled:
@@ -233,7 +235,7 @@ def _read_reasons(connection: Connection, late: Sequence[WatchNotice]) -> list[_
         # A slowed watch is blamed on the payer's limit, unless an outage explains it better.
         past_outage = next((outage for outage in standstills if outage.explains(watch.since)), None)
         if (
-            watch.kind is Concern.SLOWED
+            watch.kind is WatchConcern.SLOWED
             and limit
             and (stretch >= _LATE_AFTER_INTERVALS or not past_outage)
         ):
@@ -255,7 +257,7 @@ def _why_nothing_runs(connection: Connection, site: Row[Any]) -> _Reason | None:
     if not site.has_worker:
         return _Reason(_("No worker is running."))
     if pace.continues_at:
-        is_share = pace.hold is Hold.SHARE_USED
+        is_share = pace.hold is QuotaHold.SHARE_USED
         return _Reason(pace.sentence, needs_fix=not is_share, is_limit=is_share)
     return _Reason(_("Checks are held up by a fault of this site.")) if site.has_fault else None
 
@@ -276,7 +278,7 @@ def _read_stretch(site: Row[Any], watch: WatchNotice) -> tuple[float, _Reason | 
     factors = site.stretch or {}
     factor = factors.get(watch_key(watch.payer, watch.domain.name), factors.get(str(watch.payer)))
     reason = _SMALL_PLAN if site.has_plan else _SMALL_SHARE
-    return (factor or 1, reason if factor or watch.kind is Concern.SLOWED else None)
+    return (factor or 1, reason if factor or watch.kind is WatchConcern.SLOWED else None)
 
 
 def _backlog_reason(site: Row[Any], payer: int) -> _Reason | None:
@@ -298,7 +300,7 @@ def _why_check_is_stuck(check: Row[Any]) -> _Reason | None:
         limit = PAYER_LIMITS[WaitReason(check.wait_reason)]
         return _Reason(f"{_('Its check waits.')} {limit}", needs_fix=False, is_limit=True)
     if check.state not in {FetchState.DONE, FetchState.CANCELLED} and check.error:
-        error = plain(public_error(check.error), 200).rstrip(".")
+        error = sanitise_text(public_error(check.error), 200).rstrip(".")
         words = _("The last attempt failed: {}.").format(error)
         return _Reason(words, needs_fix=not check.broke_off)
     return None

@@ -23,8 +23,8 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.tracking.scope import PROMISED
-from ppcfetch.tracking.shares.share import stretch_of
+from ppcfetch.tracking.scope import EXPECTED_CHECKS_SQL
+from ppcfetch.tracking.shares.share import stretch_factor_sql
 
 # One row per user and watched domain, with its worst status. `chosen` is the unstretched interval.
 # A late watch is stopped if it `is_overdue`. `is_behind` means half an interval behind schedule,
@@ -35,14 +35,14 @@ SELECT DISTINCT ON (user_id, domain) user_id, domain, payer, last_at, stretch > 
     last_at + 2 * chosen AS late_at,
     last_at + 1.5 * chosen < now() AS is_behind,
     last_at + 1.5 * chosen * stretch < now() AS is_behind_share
-FROM ({PROMISED}) promised
+FROM ({EXPECTED_CHECKS_SQL}) promised
 JOIN users ON users.id = user_id AND disabled_at IS NULL
 LEFT JOIN domains USING (domain)
 CROSS JOIN LATERAL (
     SELECT greatest(checked_at, partly_read_at, since) AS last_at,
         coalesce(checked_at, partly_read_at) AS read_at,
         coalesce(every, CAST(:every AS interval)) AS chosen,
-        {stretch_of("payer", "every", "promised.domain")} AS stretch
+        {stretch_factor_sql("payer", "every", "promised.domain")} AS stretch
 ) rhythm
 CROSS JOIN LATERAL (
     SELECT last_at + 2 * chosen < now() AND (
@@ -148,7 +148,7 @@ DELETE FROM watch_notices WHERE position IS NOT NULL AND ended_at < now() - inte
 """)
 
 
-class Concern(StrEnum):
+class WatchConcern(StrEnum):
     """The kinds of notice about a watch itself, as opposed to news about the domain's ads."""
 
     STOPPED = "stopped"
@@ -168,7 +168,7 @@ class WatchNotice:
     """A notice to a user about the state of one watch."""
 
     domain: DomainName
-    kind: Concern
+    kind: WatchConcern
     payer: int
     """The ID of the user whose share the checks use."""
     since: datetime
@@ -185,7 +185,9 @@ def read_late_watches(
     """Return a user's late watches, the longest unchecked first."""
     rows = connection.execute(_SELECT_LATE, {"user": user_id, "every": every})
     return [
-        WatchNotice(DomainName(row.domain), Concern(row.kind), row.payer, row.since, "", row.chosen)
+        WatchNotice(
+            DomainName(row.domain), WatchConcern(row.kind), row.payer, row.since, "", row.chosen
+        )
         for row in rows
     ]
 
@@ -212,7 +214,7 @@ def count_stopped(
     return row.domains, row.oldest
 
 
-def note_late_watches(connection: Connection, every: timedelta | None) -> None:
+def record_late_watches(connection: Connection, every: timedelta | None) -> None:
     """Store the notices that notifications must report, and delete obsolete notices.
 
     Commit soon: once a notice is stored, this transaction blocks checks from finishing.

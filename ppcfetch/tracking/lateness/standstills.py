@@ -63,7 +63,7 @@ class Standstill:
         return self.ended_at - max(self.began_at, checked_at) > (self.now - checked_at) / 4
 
 
-def note_standstill(connection: Connection) -> None:
+def record_standstill(connection: Connection) -> None:
     """Store what has stopped automatic checks since the last record, or that nothing has."""
     last = connection.execute(_SELECT_LAST_RECORD).one()
     since = last.noted_at or last.now

@@ -5,11 +5,11 @@ from collections.abc import Sequence
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.pace import read_pace
-from ppcfetch.archive.postgres.quota import Hold
+from ppcfetch.archive.postgres.quota import QuotaHold
 from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.words import _, moment
+from ppcfetch.words import _, format_moment
 
-_LASTING_HOLDS = frozenset({Hold.KEY, Hold.USED_UP, Hold.SHARE_USED})
+_LASTING_HOLDS = frozenset({QuotaHold.KEY, QuotaHold.USED_UP, QuotaHold.SHARE_USED})
 """The lasting reasons why a provider's plan allows no searches. Others pass within the hour."""
 _NEAR_RENEWAL_DAYS = 4
 """Using up the share this close to the renewal is expected. Late watches are still reported."""
@@ -36,7 +36,7 @@ def why_checks_stopped(connection: Connection, *, is_automatic: bool = True) -> 
     """Return a sentence about a refused key, a used-up plan or a block, or an empty string."""
     pace = read_pace(connection, is_automatic=is_automatic)
     is_near_renewal = pace.quota is not None and pace.quota.days_left <= _NEAR_RENEWAL_DAYS
-    is_planned = pace.hold is Hold.SHARE_USED and is_near_renewal
+    is_planned = pace.hold is QuotaHold.SHARE_USED and is_near_renewal
     return pace.sentence if pace.block or (pace.hold in _LASTING_HOLDS and not is_planned) else ""
 
 
@@ -54,8 +54,8 @@ def read_stoppages(
         sentences.append(_("Checks are held up by a fault of this site, so news may be missing."))
     if with_mail and faults.mail_failing_since:
         template = _("Your e-mail notifications have not been sent since {}: mail is not working.")
-        sentences.append(template.format(moment(faults.mail_failing_since)))
-    elif reason and read_pace(connection, is_automatic=follows).hold is Hold.SHARE_USED:
+        sentences.append(template.format(format_moment(faults.mail_failing_since)))
+    elif reason and read_pace(connection, is_automatic=follows).hold is QuotaHold.SHARE_USED:
         return [*sentences, _("Fewer watches or a larger plan would help.")]
     return [*sentences, who_can_fix(connection, user_id)] if sentences else []
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from sqlalchemy import Connection, text
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.scope import editable_by
+from ppcfetch.tracking.scope import editable_lists_sql
 
 _SELECT_LIST_ALERTS = text(f"""
 SELECT brand_alerts.id, domain, user_id = :user AS is_own, users.email,
@@ -19,7 +19,8 @@ FROM brand_alerts
 JOIN users ON users.id = user_id
 JOIN list_domains USING (domain)
 LEFT JOIN list_alerts ON list_alerts.list_id = :list AND alert_id = brand_alerts.id
-WHERE list_domains.list_id = :list AND :list IN (SELECT id FROM ({editable_by(":user")}) edited)
+WHERE list_domains.list_id = :list
+    AND :list IN (SELECT id FROM ({editable_lists_sql(":user")}) edited)
     AND (user_id = :user OR list_alerts.alert_id IS NOT NULL)
 ORDER BY domain, brand_alerts.id
 """)

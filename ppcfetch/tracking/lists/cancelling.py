@@ -10,12 +10,12 @@ from typing import Any
 
 from sqlalchemy import Connection, Engine, Row, text
 
-from ppcfetch.fetching.refresh.postgres.ends import KINDS
+from ppcfetch.fetching.refresh.postgres.ends import JOB_HOOKS
 from ppcfetch.fetching.refresh.postgres.parties import add_party, leave_checks, lock_parties
-from ppcfetch.fetching.refresh.postgres.requesters import keep_from_joining
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.fetching.refresh.postgres.requesters import lock_requests
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.queue.postgres.kinds import cancel
-from ppcfetch.tracking.scope import WANTED
+from ppcfetch.tracking.scope import WANTED_DOMAINS_SQL
 
 BATCH = 500
 """At most this many checks are cancelled in one transaction."""
@@ -42,12 +42,13 @@ ORDER BY id
 # another user who has the domain checked regularly, if there is one.
 _SELECT_ORPHANS = text(f"""
 SELECT id, (
-    SELECT min(user_id) FROM ({WANTED}) wanted WHERE wanted.domain = fetches.domain
+    SELECT min(user_id) FROM ({WANTED_DOMAINS_SQL}) wanted WHERE wanted.domain = fetches.domain
 ) AS watcher
 FROM fetches
 WHERE id = ANY(CAST(:ids AS bigint[]))
     AND NOT EXISTS (
-        SELECT FROM ({WANTED}) wanted WHERE wanted.domain = fetches.domain AND user_id = :user
+        SELECT FROM ({WANTED_DOMAINS_SQL}) wanted
+        WHERE wanted.domain = fetches.domain AND user_id = :user
     )
     AND NOT EXISTS (
         SELECT FROM list_domains JOIN lists ON lists.id = list_id JOIN users ON users.id = user_id
@@ -63,12 +64,12 @@ def requester_of(user_id: int) -> str:
 
 def cancel_list(engine: Engine, list_id: int, user_id: int) -> int:
     """Cancel the checks that the owner requested for a list; return how many."""
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         fetch_ids = connection.scalars(_SELECT_LIST_CHECKS, {"list": list_id}).all()
     cancelled = 0
     for batch in _batches(fetch_ids):
-        with translated(), engine.begin() as connection:
-            keep_from_joining(connection, batch)
+        with translate_db_errors(), engine.begin() as connection:
+            lock_requests(connection, batch)
             cancelled += _withdraw(connection, batch, [requester_of(user_id)])
     return cancelled
 
@@ -79,13 +80,13 @@ def cancel_orphans(engine: Engine, user_id: int, domains: Sequence[str] | None =
     If `domains` is given, only the checks of those domains are considered.
     """
     parties = [requester_of(user_id), f"schedule:{user_id}"]
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         params = {"user": user_id, "parties": parties, "domains": domains}
         fetch_ids = connection.scalars(_SELECT_USER_CHECKS, params).all()
     cancelled = 0
     for batch in _batches(fetch_ids):
-        with translated(), engine.begin() as connection:
-            keep_from_joining(connection, batch)
+        with translate_db_errors(), engine.begin() as connection:
+            lock_requests(connection, batch)
             orphans = connection.execute(_SELECT_ORPHANS, {"ids": batch, "user": user_id}).all()
             _add_watchers(connection, orphans)
             cancelled += _withdraw(connection, [check.id for check in orphans], parties)
@@ -111,5 +112,5 @@ def _withdraw(connection: Connection, fetch_ids: Sequence[int], parties: Sequenc
     requested = [check for check in checks if any(party in check for party in parties)]
     unwanted = leave_checks(connection, requested, parties)
     job_ids = [check.job_id for check in unwanted]
-    cancel(connection, job_ids, KINDS)
+    cancel(connection, job_ids, JOB_HOOKS)
     return len(job_ids)

@@ -95,11 +95,11 @@ class RowChoice:
         return (self.sort in _DESCENDING_BY_DEFAULT) is not self.reverse
 
 
-def choose(
+def filter_and_sort(
     connection: Connection, rows: Sequence[ListedDomain], choice: RowChoice
 ) -> Sequence[ListedDomain]:
     """Filter and sort rows, without paginating. Rows with no value to sort by come last."""
-    matches = [row for row in rows if is_in(row, choice.tab)]
+    matches = [row for row in rows if is_in_tab(row, choice.tab)]
     if choice.text:
         matches = _filter_by_text(connection, matches, choice)
     key = _SORT_KEYS[choice.sort]
@@ -109,7 +109,7 @@ def choose(
     return [*sorted_rows, *(row for row in matches if key(row) is None)]
 
 
-def is_in(row: ListedDomain, tab: Tab) -> bool:
+def is_in_tab(row: ListedDomain, tab: Tab) -> bool:
     """Return whether a tab shows a row."""
     match tab:
         case Tab.OTHERS:

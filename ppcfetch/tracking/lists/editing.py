@@ -5,14 +5,14 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.infrastructure.audit import Action, OperatorAction, note
-from ppcfetch.tracking.scope import editable_by, visible_to
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, record_audit
+from ppcfetch.tracking.scope import editable_lists_sql, visible_lists_sql
 from ppcfetch.words import _
 
 _LOCK_LIST = text(f"""
 SELECT user_id, name, shared, refresh_every, for_team,
-    id IN (SELECT id FROM ({editable_by(":user")}) edited) AS can_edit
-FROM ({visible_to(":user")}) lists WHERE id = :list FOR UPDATE
+    id IN (SELECT id FROM ({editable_lists_sql(":user")}) edited) AS can_edit
+FROM ({visible_lists_sql(":user")}) lists WHERE id = :list FOR UPDATE
 """)
 
 _SELECT_TEAM_LIST_NAME = text("SELECT name FROM lists WHERE id = :list AND for_team")
@@ -40,5 +40,5 @@ def log_edit(connection: Connection, list_id: int, user_id: int, what: str) -> N
     """Record the change `what` in the audit log, but only for a list that the team can edit."""
     name = connection.scalar(_SELECT_TEAM_LIST_NAME, {"list": list_id})
     if name is not None:
-        action = OperatorAction(f"user {user_id}", Action.EDIT_LIST, f"“{name}”: {what}")
-        note(connection, action, f"list {list_id}")
+        action = OperatorAction(f"user {user_id}", AuditAction.EDIT_LIST, f"“{name}”: {what}")
+        record_audit(connection, action, f"list {list_id}")

@@ -6,14 +6,14 @@ from typing import Any
 from sqlalchemy import Connection, Row
 
 from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.tracking.scope import editable_by, visible_to
+from ppcfetch.tracking.scope import editable_lists_sql, visible_lists_sql
 
 # The lists that the user edits, watches or subscribes to. Lists in which the domain is a client
 # rather than a rival come first, then own and team lists, then the oldest.
 _USER_LISTS_SQL = f"""
-FROM ({visible_to(":viewer")}) seen JOIN list_domains ON list_id = seen.id
+FROM ({visible_lists_sql(":viewer")}) seen JOIN list_domains ON list_id = seen.id
 WHERE domain = ANY(CAST(:domains AS text[])) AND (
-    seen.id IN (SELECT id FROM ({editable_by(":viewer")}) edited)
+    seen.id IN (SELECT id FROM ({editable_lists_sql(":viewer")}) edited)
     OR seen.id IN (SELECT list_id FROM list_watches WHERE user_id = :viewer)
     OR seen.id IN (SELECT list_id FROM subscriptions WHERE user_id = :viewer)
 )
@@ -27,9 +27,9 @@ _SELECT_ALL_LISTS = planned_once(f"SELECT domain, seen.id, seen.name {_USER_LIST
 # When a team watches a list, the watch is stored under the list's owner.
 _SELECT_CHECKED_LISTS = planned_once(f"""
 SELECT id, name, (SELECT count(*) FROM list_domains WHERE list_id = seen.id) AS domains
-FROM ({visible_to(":viewer")}) seen
+FROM ({visible_lists_sql(":viewer")}) seen
 WHERE id IN (SELECT list_id FROM list_watches WHERE user_id = :viewer)
-    OR id IN (SELECT id FROM ({editable_by(":viewer")}) edited) AND (
+    OR id IN (SELECT id FROM ({editable_lists_sql(":viewer")}) edited) AND (
         refresh_every IS NOT NULL OR (id, user_id) IN (SELECT list_id, user_id FROM list_watches)
     )
 ORDER BY name, id LIMIT :count

@@ -11,22 +11,22 @@ from datetime import timedelta
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.catalogue.figures import RECENT
-from ppcfetch.days import ACTIVE, archive_day, archive_today
+from ppcfetch.catalogue.figures import RECENT_PERIOD
+from ppcfetch.days import ACTIVE_PERIOD, archive_day, archive_today
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.events.kinds import ACTS, Kind
+from ppcfetch.tracking.events.kinds import ACT_KINDS, Kind
 from ppcfetch.tracking.lists.rows import ListedDomain
 from ppcfetch.tracking.news.reading.biggest_moves import read_biggest_moves
 from ppcfetch.tracking.news.reading.history import (
     HEADLINE_DAYS,
-    Entry,
+    HistoryRow,
     first_day_of,
     headline_among,
     read_entries,
 )
-from ppcfetch.tracking.news.reading.selection import REPORTED, Span, read_events
+from ppcfetch.tracking.news.reading.selection import REPORTED_KINDS, EventFilter, read_events
 from ppcfetch.tracking.news.reading.takedowns import read_takedowns
-from ppcfetch.tracking.news.rows.ranking import group
+from ppcfetch.tracking.news.rows.ranking import group_events
 from ppcfetch.tracking.news.words.descriptions import with_period
 
 _MOVES_PER_DOMAIN = 5
@@ -40,23 +40,27 @@ WHERE list_id = :list ORDER BY day DESC, domain
 
 def read_headlines(
     connection: Connection, rows: Sequence[ListedDomain], viewer: int
-) -> Mapping[DomainName, Entry]:
+) -> Mapping[DomainName, HistoryRow]:
     """Return headlines by domain. For a domain not checked recently, only a takedown qualifies."""
     checked_on = {row.domain: archive_day(row.checked_at) for row in rows if row.checked_at}
-    fresh = {domain: day for domain, day in checked_on.items() if archive_today() - day <= RECENT}
+    fresh = {
+        domain: day for domain, day in checked_on.items() if archive_today() - day <= RECENT_PERIOD
+    }
     earliest = min(fresh.values(), default=archive_today())
-    span = Span(warned_from=earliest - HEADLINE_DAYS, with_move=False)
-    candidates = read_events(connection, fresh, span, viewer, kinds=REPORTED - ACTS, routine=False)
+    span = EventFilter(warned_from=earliest - HEADLINE_DAYS, with_move=False)
+    candidates = read_events(
+        connection, fresh, span, viewer, kinds=REPORTED_KINDS - ACT_KINDS, routine=False
+    )
     candidates += read_events(
-        connection, fresh, Span(first_day=earliest - ACTIVE), viewer, kinds=ACTS
+        connection, fresh, EventFilter(first_day=earliest - ACTIVE_PERIOD), viewer, kinds=ACT_KINDS
     )
     first_days = {domain: day - HEADLINE_DAYS + timedelta(days=1) for domain, day in fresh.items()}
     last_day = max([archive_today(), *fresh.values()])
     candidates = read_biggest_moves(
         connection, first_days, last_day, viewer, of_each=_MOVES_PER_DOMAIN, beside=candidates
     ).events
-    by_domain = group(candidates, lambda event: event.domain)
-    takedowns = group(read_takedowns(connection, checked_on), lambda event: event.domain)
+    by_domain = group_events(candidates, lambda event: event.domain)
+    takedowns = group_events(read_takedowns(connection, checked_on), lambda event: event.domain)
     headlines = [
         headline
         for domain, day in checked_on.items()

@@ -14,15 +14,15 @@ from sqlalchemy import Connection, Engine, Row, exc, text
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.infrastructure.database.engine import translated
-from ppcfetch.infrastructure.database.places import count_alone
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.places import lock_user_limits
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.lists.cancelling import cancel_list, cancel_orphans
 from ppcfetch.tracking.lists.editing import log_edit, require_editor, require_owner
 from ppcfetch.tracking.lists.rivalries import SHOW_MENTIONS
 from ppcfetch.tracking.lists.roles import SET_WATCH_ROLE, Role
 from ppcfetch.tracking.lists.team import end_access_to, is_member
-from ppcfetch.tracking.scope import editable_by, visible_to
+from ppcfetch.tracking.scope import editable_lists_sql, visible_lists_sql
 from ppcfetch.words import _, number
 
 MAX_DOMAINS = 10_000
@@ -35,14 +35,14 @@ MAX_NAME_LENGTH = 100
 _MAX_LOGGED = 10
 """An audit log entry names at most this many domains."""
 
-_VISIBLE_SQL = f"({visible_to(':user')}) lists"
-_EDITABLE_SQL = f"SELECT id FROM ({editable_by(':user')}) edited"
+_VISIBLE_SQL = f"({visible_lists_sql(':user')}) lists"
+_EDITABLE_SQL = f"SELECT id FROM ({editable_lists_sql(':user')}) edited"
 # The user ID under which a watch is stored. A team shares one watch, stored under the list's owner.
 _WATCHER_SQL = (
     f"CASE WHEN lists.for_team AND lists.id IN ({_EDITABLE_SQL}) THEN lists.user_id ELSE :user END"
 )
 
-# One row per list that `:user` may see, with the fields of `KeptList`.
+# One row per list that `:user` may see, with the fields of `UserDomainList`.
 _LISTS_SQL = f"""
 SELECT lists.id, lists.name, lists.user_id, lists.shared, lists.refresh_every,
     lists.created_at, counted.domains, counted.running, counted.rivals, lists.for_team,
@@ -98,7 +98,8 @@ WHERE id = :list
 # The reports are deleted, not hidden: sharing the list again must not revive their links.
 _DELETE_NON_EDITOR_REPORTS = text(f"""
 DELETE FROM reports
-WHERE list_id = :list AND list_id NOT IN (SELECT id FROM ({editable_by("reports.user_id")}) edited)
+WHERE list_id = :list
+    AND list_id NOT IN (SELECT id FROM ({editable_lists_sql("reports.user_id")}) edited)
 """)
 _SET_FOR_TEAM = text("UPDATE lists SET for_team = :for_team WHERE id = :list")
 _SELECT_DOMAINS = text("SELECT domain FROM list_domains WHERE list_id = :list")
@@ -143,7 +144,7 @@ WHERE list_id = :list AND user_id IN (:user, (SELECT {_WATCHER_SQL} FROM lists W
 
 
 @dataclass(frozen=True, slots=True)
-class KeptList:
+class UserDomainList:
     """A domain list, with the permissions of the user who is viewing it."""
 
     id: int
@@ -177,15 +178,15 @@ class PostgresLists:
         self._reading = reading
         self._writing = writing
 
-    def visible_to(self, user_id: int) -> Sequence[KeptList]:
+    def visible_to(self, user_id: int) -> Sequence[UserDomainList]:
         """Return a user's own lists, the team's and then the shared ones, newest first."""
         params = {"user": user_id, "count": MAX_SHOWN}
-        with translated(), self._reading.begin() as connection:
+        with translate_db_errors(), self._reading.begin() as connection:
             return [_list_from_row(row) for row in connection.execute(_SELECT_LISTS, params)]
 
-    def get(self, list_id: int, user_id: int) -> KeptList:
+    def get(self, list_id: int, user_id: int) -> UserDomainList:
         """Return a list that the user may see."""
-        with translated(), self._reading.begin() as connection:
+        with translate_db_errors(), self._reading.begin() as connection:
             row = connection.execute(_SELECT_LIST, {"list": list_id, "user": user_id}).one_or_none()
         if row is None:
             raise _list_not_found(list_id)
@@ -193,7 +194,7 @@ class PostgresLists:
 
     def named(self, user_id: int, name: str) -> int | None:
         """Return the ID of the user's own list with this name, or None."""
-        with translated(), self._reading.begin() as connection:
+        with translate_db_errors(), self._reading.begin() as connection:
             list_id: int | None = connection.scalar(
                 _SELECT_BY_NAME, {"user": user_id, "name": _clean_name(name)}
             )
@@ -201,13 +202,13 @@ class PostgresLists:
 
     def containing(self, domain: DomainName) -> list[tuple[int, int]]:
         """Return the ID and the owner of each list that has a domain."""
-        with translated(), self._reading.begin() as connection:
+        with translate_db_errors(), self._reading.begin() as connection:
             rows = connection.execute(_SELECT_BY_DOMAIN, {"domain": domain.name})
             return [(row.id, row.user_id) for row in rows]
 
     def is_unused(self, list_id: int) -> bool:
         """Return whether a list has no domain, saved ad, secret URL or subscription."""
-        with translated(), self._writing.begin() as connection:
+        with translate_db_errors(), self._writing.begin() as connection:
             return bool(connection.scalar(_IS_UNUSED, {"list": list_id}))
 
     def create(
@@ -219,8 +220,8 @@ class PostgresLists:
     ) -> int:
         """Create a list and return its ID. Raises: NotAllowedNow, which says why it is refused."""
         params = {"user": user_id, "name": _clean_name(name), "most": MAX_LISTS}
-        with translated(), self._writing.begin() as connection:
-            count_alone(connection, user_id)  # Locks the user, so that `MAX_LISTS` holds.
+        with translate_db_errors(), self._writing.begin() as connection:
+            lock_user_limits(connection, user_id)  # Locks the user, so that `MAX_LISTS` holds.
             list_id: int | None = connection.scalar(_INSERT_LIST, params)
             if list_id is None:
                 if connection.scalar(_SELECT_BY_NAME, params) is not None:
@@ -249,7 +250,7 @@ class PostgresLists:
             "refresh_every": refresh_every,
         }
         try:
-            with translated(), self._writing.begin() as connection:
+            with translate_db_errors(), self._writing.begin() as connection:
                 before = require_editor(connection, list_id, user_id)
                 if shared != before.shared:
                     require_owner(connection, list_id, user_id)
@@ -264,7 +265,7 @@ class PostgresLists:
 
     def set_for_team(self, list_id: int, user_id: int, *, for_team: bool) -> None:
         """Allow or forbid colleagues and operators to edit a list. Only its owner can do this."""
-        with translated(), self._writing.begin() as connection:
+        with translate_db_errors(), self._writing.begin() as connection:
             may_open = is_member(connection, user_id, lock=True)
             if require_owner(connection, list_id, user_id).for_team == for_team:
                 return
@@ -279,12 +280,12 @@ class PostgresLists:
 
     def require_editor(self, list_id: int, user_id: int) -> None:
         """Raise unless the user may edit the list."""
-        with translated(), self._writing.begin() as connection:
+        with translate_db_errors(), self._writing.begin() as connection:
             require_editor(connection, list_id, user_id)
 
     def require_owner(self, list_id: int, user_id: int) -> None:
         """Raise unless the user owns the list."""
-        with translated(), self._writing.begin() as connection:
+        with translate_db_errors(), self._writing.begin() as connection:
             require_owner(connection, list_id, user_id)
 
     def require_room(
@@ -292,7 +293,7 @@ class PostgresLists:
     ) -> None:
         """Raise unless the domains would fit into the list, or a new one if `list_id` is None."""
         names = {domain.name for domain in domains}
-        with translated(), self._writing.begin() as connection:
+        with translate_db_errors(), self._writing.begin() as connection:
             if list_id is not None:
                 require_editor(connection, list_id, user_id)
                 names.update(connection.scalars(_SELECT_DOMAINS, {"list": list_id}))
@@ -303,7 +304,7 @@ class PostgresLists:
 
     def delete(self, list_id: int, user_id: int) -> None:
         """Delete a list, and cancel the checks that only it needed. Fetched ads stay."""
-        with translated(), self._writing.begin() as connection:
+        with translate_db_errors(), self._writing.begin() as connection:
             require_owner(connection, list_id, user_id)
             names = connection.scalars(_SELECT_DOMAINS, {"list": list_id}).all()
             log_edit(connection, list_id, user_id, "deleted it")
@@ -321,7 +322,7 @@ class PostgresLists:
 
         Rows that the list already has keep their role: only `set_role` changes one.
         """
-        with translated(), self._writing.begin() as connection:
+        with translate_db_errors(), self._writing.begin() as connection:
             require_editor(connection, list_id, user_id)
             all_domains = list(dict.fromkeys([*domains, *rivals]))
             log_edit(connection, list_id, user_id, f"added {_format_domains(all_domains)}")
@@ -333,7 +334,7 @@ class PostgresLists:
         """Make domains clients or rivals; return how many of them are in the list."""
         names = [domain.name for domain in domains]
         params = {"list": list_id, "domains": names, "is_rival": role is Role.RIVAL}
-        with translated(), self._writing.begin() as connection:
+        with translate_db_errors(), self._writing.begin() as connection:
             require_editor(connection, list_id, user_id)
             if updated := connection.execute(_SET_ROLE, params).rowcount:
                 description = f"set the role of {_format_domains(domains)} to {role}"
@@ -343,12 +344,12 @@ class PostgresLists:
     def set_role_everywhere(self, user_id: int, domain: DomainName, role: Role) -> None:
         """Set a domain's role in the user's own watch. Despite the name, no list is changed."""
         params = {"user": user_id, "domain": domain.name, "is_rival": role is Role.RIVAL}
-        with translated(), self._writing.begin() as connection:
+        with translate_db_errors(), self._writing.begin() as connection:
             connection.execute(SET_WATCH_ROLE, params)
 
     def show_mentions(self, list_id: int, user_id: int, *, shows: bool) -> None:
         """Set whether a list's editors are notified when a rival's ad names a client."""
-        with translated(), self._writing.begin() as connection:
+        with translate_db_errors(), self._writing.begin() as connection:
             require_editor(connection, list_id, user_id)
             connection.execute(SHOW_MENTIONS, {"list": list_id, "shows": shows})
             log_edit(connection, list_id, user_id, f"turned mentions {'on' if shows else 'off'}")
@@ -358,7 +359,7 @@ class PostgresLists:
     ) -> None:
         """Set whether the list's editors see the user's brand alert for one of its domains."""
         params = {"list": list_id, "user": user_id, "domains": [domain.name]}
-        with translated(), self._writing.begin() as connection:
+        with translate_db_errors(), self._writing.begin() as connection:
             require_editor(connection, list_id, user_id)
             if connection.execute(
                 _ATTACH_ALERT if is_attached else _DETACH_ALERTS, params
@@ -369,7 +370,7 @@ class PostgresLists:
     def remove(self, list_id: int, user_id: int, domains: Sequence[DomainName]) -> int:
         """Remove domains from a list; return how many were there."""
         names = [domain.name for domain in domains]
-        with translated(), self._writing.begin() as connection:
+        with translate_db_errors(), self._writing.begin() as connection:
             owner_id = require_editor(connection, list_id, user_id).user_id
             params = {"list": list_id, "domains": names, "user": None}
             connection.execute(_DETACH_ALERTS, params)
@@ -383,13 +384,13 @@ class PostgresLists:
         """Watch all present and future domains of a list. A team shares one watch per list."""
         params = {"list": list_id, "user": user_id}
         self.get(list_id, user_id)
-        with translated(), self._writing.begin() as connection:
+        with translate_db_errors(), self._writing.begin() as connection:
             if connection.execute(_WATCH, params).rowcount and is_member(connection, user_id):
                 log_edit(connection, list_id, user_id, "watched it")
 
     def unwatch(self, list_id: int, user_id: int) -> None:
         """Stop watching a list."""
-        with translated(), self._writing.begin() as connection:
+        with translate_db_errors(), self._writing.begin() as connection:
             deleted = connection.execute(_UNWATCH, {"list": list_id, "user": user_id}).rowcount
             if deleted and is_member(connection, user_id):
                 log_edit(connection, list_id, user_id, "stopped watching it")
@@ -399,13 +400,13 @@ class PostgresLists:
 
         Checks that somebody else has also requested continue, and fetched ads stay.
         """
-        with translated(), self._writing.begin() as connection:
+        with translate_db_errors(), self._writing.begin() as connection:
             owner_id = require_editor(connection, list_id, user_id).user_id
         return cancel_list(self._writing, list_id, owner_id)
 
 
-def _list_from_row(row: Row[Any]) -> KeptList:
-    return KeptList(
+def _list_from_row(row: Row[Any]) -> UserDomainList:
+    return UserDomainList(
         id=row.id,
         name=row.name,
         user_id=row.user_id,

@@ -80,7 +80,7 @@ def lock_alerts(connection: Connection, email: str) -> None:
     connection.execute(_LOCK_ALERTS, {"user": connection.scalar(_LOCK_OWNER, {"email": email})})
 
 
-def hand_on_lists(connection: Connection, user_id: int) -> None:
+def transfer_shared_lists(connection: Connection, user_id: int) -> None:
     """Give each of a user's shared lists to the oldest account that watches or subscribes to it."""
     connection.execute(_DELETE_SAVED_ADS, {"user": user_id})
     connection.execute(_TRANSFER_SHARED_LISTS, {"user": user_id})

@@ -10,7 +10,7 @@ from collections.abc import Collection, Mapping, Sequence
 from sqlalchemy import Connection, text
 
 from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.tracking.scope import editable_by
+from ppcfetch.tracking.scope import editable_lists_sql
 
 MAX_SOUGHT_CLIENTS = 50
 """A rival's ads are searched for at most this many clients per list, those added first."""
@@ -27,12 +27,12 @@ WHERE rival.is_rival AND rival.domain = ANY(CAST(:rivals AS text[]))
 _SELECT_ROLES_BY_LIST = planned_once(f"""
 SELECT array_agg(domain) FILTER (WHERE NOT is_rival) AS clients,
     array_agg(domain) FILTER (WHERE is_rival) AS rivals
-FROM ({editable_by(":user")}) edited JOIN list_domains ON list_id = edited.id
+FROM ({editable_lists_sql(":user")}) edited JOIN list_domains ON list_id = edited.id
 GROUP BY edited.id HAVING bool_or(is_rival) AND NOT bool_and(is_rival)
 """)
 
 VISIBLE_MENTIONS = f"""
-SELECT DISTINCT mentions.* FROM ({editable_by(":user")}) edited
+SELECT DISTINCT mentions.* FROM ({editable_lists_sql(":user")}) edited
 JOIN list_domains client ON client.list_id = edited.id AND NOT client.is_rival
 JOIN mentions ON mentions.client = client.domain
 JOIN list_domains rival ON (rival.list_id, rival.domain) = (edited.id, mentions.rival)

@@ -15,19 +15,19 @@ from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.rows.ranking import is_routine, with_clients
-from ppcfetch.tracking.scope import editable_by, in_inbox_of, rivals_of
+from ppcfetch.tracking.scope import editable_lists_sql, inbox_domains_sql, rivals_of
 
 _SELECT_ROLES = text("""
 SELECT domain, is_rival FROM list_domains WHERE list_id = :list ORDER BY is_rival, domain
 """)
 
 _SELECT_RIVALS = planned_once(f"""
-SELECT domain FROM ({in_inbox_of(":user")}) own
+SELECT domain FROM ({inbox_domains_sql(":user")}) own
 WHERE NOT is_client AND domain = ANY(CAST(:domains AS text[]))
 """)
 
 _SELECT_CLIENTS_WITH_RIVALS = planned_once(f"""
-SELECT domain FROM ({editable_by(":user")}) own JOIN list_domains listed ON list_id = own.id
+SELECT domain FROM ({editable_lists_sql(":user")}) own JOIN list_domains listed ON list_id = own.id
 WHERE domain = ANY(CAST(:domains AS text[])) AND NOT is_rival
     AND EXISTS (SELECT FROM list_domains WHERE list_id = listed.list_id AND is_rival)
 EXCEPT {rivals_of(":user")}
@@ -73,8 +73,9 @@ def read_rivals(
 def with_roles(connection: Connection, user_id: int, events: Sequence[Event]) -> list[Event]:
     """Annotate events for ranking, so that a client's warnings come before any news of rivals.
 
-    A client's deliberate changes get `is_known` and rank lower, since the user presumably knows of
-    them. This applies only to a client that is listed with rivals, and is nowhere a rival itself.
+    A client's deliberate changes get `is_known` and rank lower, since the user presumably
+    knows of them. This applies only to a client that is listed with rivals, and is nowhere a rival
+    itself.
     """
     notable = {event.domain for event in events if event.move or not is_routine(event)}
     rivals = read_rivals(connection, user_id, [*notable]) if notable else frozenset()

@@ -15,22 +15,28 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.backlog import Backlog, read_backlog
-from ppcfetch.catalogue.titles import read_twins
+from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.infrastructure.database.rows import as_named_tuples
 from ppcfetch.tracking.lists.roles import Role
-from ppcfetch.tracking.lists.summary import ACTIVE_ADS, IS_MISSING, WITH_SUMMARY, Summary, summarise
+from ppcfetch.tracking.lists.summary import (
+    ACTIVE_ADS,
+    LACKS_SUMMARY_SQL,
+    WITH_SUMMARY,
+    ListRowSummary,
+    summarise,
+)
 from ppcfetch.tracking.news.reading.takedowns import read_takedowns
-from ppcfetch.tracking.news.rows.ranking import WARNS
-from ppcfetch.verdicts.rule import Verdict, whose
-from ppcfetch.verdicts.store import seen_verdicts
-from ppcfetch.words import plain
+from ppcfetch.tracking.news.rows.ranking import WARNING_VERDICT
+from ppcfetch.verdicts.rule import Verdict, effective_verdict
+from ppcfetch.verdicts.store import viewer_verdicts_sql
+from ppcfetch.words import sanitise_text
 
 MAX_NAMES = 20
 """A row names at most this many unreviewed advertisers."""
 
-LISTED = f"""
+FROM_LIST_DOMAINS_SQL = f"""
 FROM list_domains listed
 LEFT JOIN domains ON domains.domain = listed.domain
 {WITH_SUMMARY}
@@ -42,9 +48,9 @@ LEFT JOIN (
 ) running ON running.domain = listed.domain
 """
 # `has_failed` looks only at the latest check, so a newer running or complete check resets it.
-STATE = f"""
+ROW_STATE_COLUMNS = f"""
 listed.domain, listed.is_rival, counted.running_ads,
-domains.checked_at, domains.attempted_at, domains.ads, {IS_MISSING} AS is_missing,
+domains.checked_at, domains.attempted_at, domains.ads, {LACKS_SUMMARY_SQL} AS is_missing,
 running.is_asking IS false AS is_running, running.is_asking IS true AS is_asking,
 domains.attempted_at IS DISTINCT FROM domains.checked_at AND (
     SELECT state IN ('failed', 'partial') AND NOT needs_consent FROM fetches
@@ -52,10 +58,10 @@ domains.attempted_at IS DISTINCT FROM domains.checked_at AND (
 ) IS true AS has_failed
 """
 _ROWS_SQL = f"""
-SELECT {STATE}, now() AS now, summary.active, summary.new, summary.payers, summary.own,
+SELECT {ROW_STATE_COLUMNS}, now() AS now, summary.active, summary.new, summary.payers, summary.own,
     summary.strangers, summary.first_shown, summary.last_shown, summary.advertiser_id,
     (SELECT name FROM advertisers WHERE advertiser_id = summary.advertiser_id) AS name
-{LISTED}
+{FROM_LIST_DOMAINS_SQL}
 WHERE listed.list_id = :list
 """
 _SELECT_ALL_ROWS = text(f"{_ROWS_SQL} ORDER BY listed.domain")
@@ -64,8 +70,8 @@ _SELECT_ROWS_BY_DOMAIN = text(f"{_ROWS_SQL} AND listed.domain = ANY(CAST(:domain
 # One row per advertiser with a verdict, largest first. `active` is counted only for somebody else.
 _SELECT_VERDICTS = text(f"""
 SELECT domain, advertiser_id, verdict, advertisers.name,
-    CASE verdict WHEN '{WARNS}' THEN {ACTIVE_ADS} END AS active
-FROM ({seen_verdicts("domain = ANY(CAST(:domains AS text[]))")}) said
+    CASE verdict WHEN '{WARNING_VERDICT}' THEN {ACTIVE_ADS} END AS active
+FROM ({viewer_verdicts_sql("domain = ANY(CAST(:domains AS text[]))")}) said
 JOIN domain_advertisers held USING (domain, advertiser_id)
 JOIN domains USING (domain)
 JOIN advertisers USING (advertiser_id)
@@ -193,24 +199,26 @@ class ListedDomain:
         if self.largest is None:
             return self.payer_label
         largest_id = self.largest.advertiser_id
-        return self.twins.get(largest_id) or plain(self.largest.name) or largest_id
+        return self.twins.get(largest_id) or sanitise_text(self.largest.name) or largest_id
 
     @property
     def payer_label(self) -> str | None:
         """The display name of `advertiser_id`."""
         return (
-            self.twins.get(self.advertiser_id or "") or plain(self.advertiser) or self.advertiser_id
+            self.twins.get(self.advertiser_id or "")
+            or sanitise_text(self.advertiser)
+            or self.advertiser_id
         )
 
     @property
     def unreviewed_label(self) -> str:
         """The display name of the newest unreviewed advertiser."""
-        return self.twins.get(self.unreviewed_ids[0]) or plain(self.unreviewed_names[0])
+        return self.twins.get(self.unreviewed_ids[0]) or sanitise_text(self.unreviewed_names[0])
 
     @property
     def is_warning(self) -> bool:
         """Whether an advertiser marked as somebody else has active ads for the domain."""
-        return bool(self.active) and self.verdict is WARNS
+        return bool(self.active) and self.verdict is WARNING_VERDICT
 
 
 @dataclass(frozen=True, slots=True)
@@ -240,7 +248,7 @@ def read_some_rows(
 def _build_rows(
     connection: Connection, db_rows: Sequence[Row[Any]], viewer: int | None
 ) -> Sequence[ListedDomain]:
-    summaries: dict[str, Row[Any] | Summary] = {
+    summaries: dict[str, Row[Any] | ListRowSummary] = {
         row.domain: row for row in db_rows if row.checked_at
     }
     if missing := [row.domain for row in db_rows if row.is_missing]:
@@ -302,11 +310,13 @@ def with_takedowns(connection: Connection, rows: Sequence[ListedDomain]) -> Sequ
     ]
 
 
-def with_twins(connection: Connection, rows: Sequence[ListedDomain]) -> Sequence[ListedDomain]:
+def with_unique_names(
+    connection: Connection, rows: Sequence[ListedDomain]
+) -> Sequence[ListedDomain]:
     """Return the rows with labels that distinguish advertisers of the same name."""
     ids = {key for row in rows for key in (row.advertiser_id, *row.unreviewed_ids[:1]) if key}
     ids |= {row.largest.advertiser_id for row in rows if row.largest}
-    twins = read_twins(connection, ids)
+    twins = read_disambiguated_names(connection, ids)
     return [replace(row, twins=twins) for row in rows]
 
 
@@ -322,13 +332,15 @@ def _unchecked_row(row: Row[Any]) -> ListedDomain:
     )
 
 
-def _unreviewed_ids(summary: Row[Any] | Summary, verdicts: Mapping[str, Row[Any]]) -> Sequence[str]:
+def _unreviewed_ids(
+    summary: Row[Any] | ListRowSummary, verdicts: Mapping[str, Row[Any]]
+) -> Sequence[str]:
     return [advertiser_id for advertiser_id in summary.strangers if advertiser_id not in verdicts]
 
 
 def _checked_row(
     row: Row[Any],
-    summary: Row[Any] | Summary,
+    summary: Row[Any] | ListRowSummary,
     verdicts: Mapping[str, Row[Any]],
     names: Mapping[str, str | None],
 ) -> ListedDomain:
@@ -338,7 +350,7 @@ def _checked_row(
 
     def verdict_of(advertiser_id: str | None) -> Verdict | None:
         stored = verdicts.get(advertiser_id or "")
-        return whose(Verdict(stored.verdict) if stored else None, is_proven=summary.own)
+        return effective_verdict(Verdict(stored.verdict) if stored else None, is_proven=summary.own)
 
     largest = None
     if summary.advertiser_id and summary.advertiser_id != advertiser.advertiser_id:

@@ -7,15 +7,15 @@ from dataclasses import replace
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.catalogue.search.query import LIST, SearchWords
+from ppcfetch.catalogue.search.query import LIST_FILTER, SearchWords
 from ppcfetch.catalogue.search.results import Results, look_up_words
-from ppcfetch.tracking.scope import visible_to
+from ppcfetch.tracking.scope import visible_lists_sql
 from ppcfetch.words import _
 
 # If several lists have the name, prefer the user's own, and then the team's.
 _SELECT_LIST_DOMAINS = text(f"""
 SELECT ARRAY(SELECT domain FROM list_domains WHERE list_id = seen.id)
-FROM ({visible_to(":user")}) seen
+FROM ({visible_lists_sql(":user")}) seen
 WHERE CAST(id AS text) = :list OR lower(name) = lower(:list)
 ORDER BY CAST(id AS text) = :list DESC, user_id = :user DESC, for_team DESC, id LIMIT 1
 """)
@@ -28,7 +28,7 @@ def search_for(connection: Connection, viewer: int | None, typed: str, count: in
     listed: dict[bool, list[str]] = {}
     notes = list(search.notes)
     for search_filter in search.filters:
-        if search_filter.name == LIST:
+        if search_filter.name == LIST_FILTER:
             params = {"user": viewer, "list": search_filter.value}
             domains = None if viewer is None else connection.scalar(_SELECT_LIST_DOMAINS, params)
             listed.setdefault(search_filter.excludes, []).extend(domains or ())

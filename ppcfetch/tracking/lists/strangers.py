@@ -11,13 +11,13 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.figures import Figures
-from ppcfetch.catalogue.payers import Payer, identify, other_domains_sql
+from ppcfetch.catalogue.payers import PayingAdvertiser, add_verdicts_and_names, other_domains_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.lists.roles import read_roles
 from ppcfetch.tracking.lists.summary import ACTIVE_ADS, IS_ACTIVE, NEWEST_FIRST
 from ppcfetch.verdicts import Verdict
-from ppcfetch.verdicts.store import MARKED_OTHER, Key, seen_verdicts
+from ppcfetch.verdicts.store import MARKED_OTHER, AdvertiserKey, viewer_verdicts_sql
 
 _ADVERTISERS_SQL = f"""
 SELECT domain, advertiser_id, held.ads, first_shown, last_shown, advertisers.name,
@@ -45,14 +45,14 @@ SELECT EXISTS (
     SELECT domain, marked.advertiser_id
     FROM ({MARKED_OTHER}) marked JOIN domain_summaries USING (domain)
     WHERE {_IS_CLIENT_SQL} AND marked.advertiser_id = ANY(namesakes)
-    EXCEPT SELECT domain, advertiser_id FROM ({seen_verdicts(_IS_CLIENT_SQL)}) seen
+    EXCEPT SELECT domain, advertiser_id FROM ({viewer_verdicts_sql(_IS_CLIENT_SQL)}) seen
 )
 """)
 
 
-def read_strangers(
+def read_third_parties(
     connection: Connection, domains: Sequence[DomainName], viewer: int
-) -> Sequence[tuple[DomainName, Payer]]:
+) -> Sequence[tuple[DomainName, PayingAdvertiser]]:
     """Return active advertisers that are somebody else's or not reviewed, the newest first."""
     active = _read_active(connection, domains, viewer)
     return [
@@ -64,12 +64,12 @@ def read_strangers(
 
 def read_unreviewed(
     connection: Connection, list_id: int, viewer: int, part: str = "", *, count_ads: bool = True
-) -> Sequence[tuple[DomainName, Payer]]:
+) -> Sequence[tuple[DomainName, PayingAdvertiser]]:
     """Return the advertisers to review for a list's clients, disputed own accounts first.
 
     `part` is a search text: either an exact domain of the list (even a rival), or part of a
     client's or advertiser's name. Without `count_ads`, active ads are given as 0;
-    `read_chosen_payers` can then count them for just the rows that are shown.
+    `read_advertisers_by_key` can then count them for just the rows that are shown.
     """
     roles, query = read_roles(connection, list_id), part.casefold()
     clients = roles.clients
@@ -83,9 +83,9 @@ def read_unreviewed(
     return sorted(to_review, key=lambda pair: pair[1].verdict is None)
 
 
-def read_chosen_payers(
-    connection: Connection, keys: Sequence[Key], viewer: int, *, with_quiet: bool = False
-) -> Sequence[tuple[DomainName, Payer]]:
+def read_advertisers_by_key(
+    connection: Connection, keys: Sequence[AdvertiserKey], viewer: int, *, with_quiet: bool = False
+) -> Sequence[tuple[DomainName, PayingAdvertiser]]:
     """Return the advertisers for (domain, advertiser ID) keys, the newest first.
 
     Inactive advertisers are included only if `with_quiet` is set.
@@ -96,14 +96,14 @@ def read_chosen_payers(
     return _build_advertisers(connection, rows, viewer)
 
 
-def has_flagged(connection: Connection, list_id: int, viewer: int) -> bool:
+def has_disputed_account(connection: Connection, list_id: int, viewer: int) -> bool:
     """Return whether a client's own account needs review because another user disputes it."""
     return bool(connection.scalar(_HAS_DISPUTED_ACCOUNT, {"list": list_id, "viewer": viewer}))
 
 
 def _read_active(
     connection: Connection, domains: Sequence[DomainName], viewer: int, *, count_ads: bool = True
-) -> Sequence[tuple[DomainName, Payer]]:
+) -> Sequence[tuple[DomainName, PayingAdvertiser]]:
     names = [domain.name for domain in domains if not domain.advertiser_id]
     rows = connection.execute(
         _SELECT_BY_DOMAIN, {"domains": names, "count_ads": count_ads, "with_quiet": False}
@@ -113,11 +113,11 @@ def _read_active(
 
 def _build_advertisers(
     connection: Connection, rows: Iterable[Row[Any]], viewer: int
-) -> Sequence[tuple[DomainName, Payer]]:
+) -> Sequence[tuple[DomainName, PayingAdvertiser]]:
     advertisers = [
         (
             DomainName(row.domain),
-            Payer(
+            PayingAdvertiser(
                 row.advertiser_id,
                 row.name,
                 row.ads,
@@ -129,4 +129,4 @@ def _build_advertisers(
         )
         for row in rows
     ]
-    return identify(connection, advertisers, viewer)
+    return add_verdicts_and_names(connection, advertisers, viewer)

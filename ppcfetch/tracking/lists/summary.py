@@ -3,7 +3,7 @@
 A summary is as of the domain's last complete check (a fetch of its ads); active ads are those shown
 in the 30 days before. Each check stores the summary as it ends, because computing thousands at once
 is too slow. A check that stops halfway makes the stored summary stale. Queries then compute it on
-demand, until a worker's periodic call of `store_missing` replaces it.
+demand, until a worker's periodic call of `store_missing_summaries` replaces it.
 """
 
 from collections.abc import Collection, Sequence
@@ -14,11 +14,11 @@ from typing import Any
 from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.catalogue.figures import ALL_ADVERTISERS
-from ppcfetch.catalogue.several import ACTIVE_AFTER, WITH_FIGURES
+from ppcfetch.catalogue.several import ACTIVE_AFTER, JOIN_FIGURES_SQL
 from ppcfetch.days import archive_day_sql
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.verdicts.accounts import read_records
-from ppcfetch.verdicts.store import Key
+from ppcfetch.verdicts.store import AdvertiserKey
 
 IS_ACTIVE = f"""
 coalesce({archive_day_sql("held.last_shown")} > {ACTIVE_AFTER}, false)
@@ -35,14 +35,14 @@ NEWEST_FIRST = "held.first_shown DESC NULLS LAST, held.advertiser_id"
 WITH_SUMMARY = """
 LEFT JOIN domain_summaries summary ON summary.domain = domains.domain
 """
-IS_MISSING = """
+LACKS_SUMMARY_SQL = """
 (domains.checked_at IS NOT NULL AND summary.attempted_at IS DISTINCT FROM domains.attempted_at)
 """
 """Whether a checked domain has no stored summary, or only a stale one."""
 
-PER_ROUND = 200
-"""One call of `store_missing` stores at most this many summaries."""
-LIKELY = 50
+SUMMARY_BATCH_SIZE = 200
+"""One call of `store_missing_summaries` stores at most this many summaries."""
+TOP_ADVERTISERS = 50
 """The advertiser with the most active ads is sought among only this many of the largest."""
 
 # One row per domain: its ad counts (`counted`), the IDs of its active advertisers and the dates of
@@ -54,7 +54,7 @@ FROM (
     SELECT unnest(CAST(:domains AS text[])) AS domain, '{ALL_ADVERTISERS}' AS advertiser_id
 ) asked
 JOIN domains ON domains.domain = asked.domain
-{WITH_FIGURES}
+{JOIN_FIGURES_SQL}
 CROSS JOIN LATERAL (
     SELECT array_agg(held.advertiser_id ORDER BY {NEWEST_FIRST})
             FILTER (WHERE {IS_ACTIVE}) AS payers,
@@ -65,7 +65,7 @@ LEFT JOIN LATERAL (
     SELECT likely.advertiser_id FROM (
         SELECT held.advertiser_id, held.ads FROM domain_advertisers held
         WHERE held.domain = asked.domain AND held.ads > 0
-        ORDER BY {IS_ACTIVE} DESC, held.ads DESC, held.advertiser_id LIMIT {LIKELY}
+        ORDER BY {IS_ACTIVE} DESC, held.ads DESC, held.advertiser_id LIMIT {TOP_ADVERTISERS}
     ) likely
     CROSS JOIN LATERAL (
         SELECT coalesce(sum(ended), 0) AS active FROM ad_days
@@ -92,16 +92,16 @@ ON CONFLICT (domain) DO UPDATE SET
 
 _SELECT_STALE_DOMAINS = text(f"""
 SELECT domains.domain FROM domains {WITH_SUMMARY}
-WHERE {IS_MISSING} AND domains.domain IN (
+WHERE {LACKS_SUMMARY_SQL} AND domains.domain IN (
     SELECT domain FROM list_domains
     UNION ALL SELECT domain FROM watches UNION ALL SELECT domain FROM brand_alerts
 )
-LIMIT {PER_ROUND} FOR SHARE OF domains SKIP LOCKED
+LIMIT {SUMMARY_BATCH_SIZE} FOR SHARE OF domains SKIP LOCKED
 """)
 
 
 @dataclass(frozen=True, slots=True)
-class Summary:
+class ListRowSummary:
     """A domain's numbers and advertisers, before any user's verdicts on advertisers are applied."""
 
     domain: str
@@ -128,7 +128,7 @@ class Summary:
     """How many ads became inactive in the 7 days before the check, in which the `new` ads began."""
 
 
-def summarise(connection: Connection, domains: Sequence[str]) -> Sequence[Summary]:
+def summarise(connection: Connection, domains: Sequence[str]) -> Sequence[ListRowSummary]:
     """Compute the summaries of domains, without reading or writing the cache."""
     rows = connection.execute(_COMPUTE_SUMMARIES, {"domains": list(domains)}).all()
     keys = {
@@ -148,17 +148,17 @@ def store_summaries(connection: Connection, domains: Sequence[str]) -> None:
             connection.execute(_UPSERT_SUMMARY, asdict(summary))
 
 
-def store_missing(engine: Engine) -> int:
+def store_missing_summaries(engine: Engine) -> int:
     """Store a batch of missing or stale summaries that lists and inboxes need; return how many."""
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         if missing := connection.scalars(_SELECT_STALE_DOMAINS).all():
             store_summaries(connection, missing)
     return len(missing)
 
 
-def _summary_from_row(row: Row[Any], own_accounts: Collection[Key]) -> Summary:
+def _summary_from_row(row: Row[Any], own_accounts: Collection[AdvertiserKey]) -> ListRowSummary:
     active_ids = row.payers or ()
-    return Summary(
+    return ListRowSummary(
         domain=row.domain,
         fetch_id=row.fetch_id,
         active=row.active,

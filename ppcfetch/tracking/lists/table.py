@@ -12,24 +12,24 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.tracking.lists.choice import RowChoice, Sort, Tab, choose, is_in
+from ppcfetch.tracking.lists.choice import RowChoice, Sort, Tab, filter_and_sort, is_in_tab
 from ppcfetch.tracking.lists.rows import (
-    LISTED,
-    STATE,
+    FROM_LIST_DOMAINS_SQL,
+    ROW_STATE_COLUMNS,
     ListedDomain,
     ListRows,
     Standing,
     read_list_rows,
     read_some_rows,
     with_countries,
-    with_twins,
+    with_unique_names,
 )
-from ppcfetch.tracking.news.rows.ranking import WARNS
-from ppcfetch.verdicts.store import seen_verdicts
+from ppcfetch.tracking.news.rows.ranking import WARNING_VERDICT
+from ppcfetch.verdicts.store import viewer_verdicts_sql
 
-PAGE = 100
+LIST_PAGE_SIZE = 100
 """The number of rows per page."""
-PACE_OF = timedelta(minutes=10)
+RATE_SAMPLE_PERIOD = timedelta(minutes=10)
 """The checks that ended within this time are used to estimate how long the others will take."""
 
 _TAB_FILTERS = {
@@ -64,18 +64,20 @@ _TAB_COUNTS_SQL = ", ".join(
 _TOTALS_AND_PAGE_SQL = f"""
 WITH said AS (
     SELECT domain, array_agg(advertiser_id) AS judged,
-        array_agg(advertiser_id) FILTER (WHERE verdict = '{WARNS}') AS others
-    FROM ({seen_verdicts("domain IN (SELECT domain FROM list_domains WHERE list_id = :list)")}) seen
+        array_agg(advertiser_id) FILTER (WHERE verdict = '{WARNING_VERDICT}') AS others
+    FROM (
+        {viewer_verdicts_sql("domain IN (SELECT domain FROM list_domains WHERE list_id = :list)")}
+    ) seen
     GROUP BY domain
 ), every AS MATERIALIZED (
-    SELECT {STATE}, active, new, first_shown, last_shown,
+    SELECT {ROW_STATE_COLUMNS}, active, new, first_shown, last_shown,
         others && strangers OR others && namesakes AS is_warning,
         CASE WHEN listed.is_rival AND strangers IS NOT NULL THEN 0
             WHEN judged && strangers
             THEN (SELECT count(*) FROM unnest(strangers) AS one WHERE one <> ALL(judged))
             ELSE cardinality(strangers)
         END AS unreviewed
-    {LISTED}
+    {FROM_LIST_DOMAINS_SQL}
     LEFT JOIN said ON said.domain = listed.domain
     WHERE listed.list_id = :list
 )
@@ -119,7 +121,7 @@ class Totals:
     oldest: datetime | None
     """When the least recently checked domain completed its last check."""
     ended: int
-    """Checks that ended within `PACE_OF`, the earliest of them at `ended_since`."""
+    """Checks that ended within `RATE_SAMPLE_PERIOD`, the earliest of them at `ended_since`."""
     ended_since: datetime | None
     uncounted: int = 0
     """Checked domains that may have running ads, which a worker has yet to count."""
@@ -128,7 +130,7 @@ class Totals:
 
 
 @dataclass(frozen=True, slots=True)
-class Table:
+class ListTable:
     """One page of a list's rows, with the totals of the whole list."""
 
     rows: Sequence[ListedDomain]
@@ -138,8 +140,13 @@ class Table:
 
 
 def read_table(
-    connection: Connection, choice: RowChoice, viewer: int, window: timedelta, *, count: int = PAGE
-) -> Table:
+    connection: Connection,
+    choice: RowChoice,
+    viewer: int,
+    window: timedelta,
+    *,
+    count: int = LIST_PAGE_SIZE,
+) -> ListTable:
     """Return a page of `count` rows. `window` is the age at which a domain's check is outdated."""
     connection.execute(_DISABLE_JIT)
     start = (choice.page - 1) * count
@@ -152,7 +159,7 @@ def read_table(
                 "list": choice.list_id,
                 "viewer": viewer,
                 "window": window,
-                "pace": PACE_OF,
+                "pace": RATE_SAMPLE_PERIOD,
                 "start": start,
                 "count": count,
             },
@@ -161,15 +168,15 @@ def read_table(
         if not is_missing:
             totals = Totals(now, dict(zip(_TAB_FILTERS, tab_counts, strict=True)), *other_totals)
             rows = read_some_rows(connection, choice.list_id, viewer, domains) if domains else ()
-            return Table(_with_details(connection, rows), totals.tabs[choice.tab], totals)
+            return ListTable(_with_details(connection, rows), totals.tabs[choice.tab], totals)
     full_list = read_list_rows(connection, choice.list_id, viewer)
-    rows = choose(connection, full_list.rows, choice)
+    rows = filter_and_sort(connection, full_list.rows, choice)
     page = _with_details(connection, rows[start : start + count])
-    return Table(page, len(rows), totals_of(full_list, window))
+    return ListTable(page, len(rows), totals_of(full_list, window))
 
 
 def _with_details(connection: Connection, rows: Sequence[ListedDomain]) -> Sequence[ListedDomain]:
-    return with_twins(connection, with_countries(connection, rows))
+    return with_unique_names(connection, with_countries(connection, rows))
 
 
 def totals_of(found: ListRows, window: timedelta = timedelta.max) -> Totals:
@@ -180,11 +187,13 @@ def totals_of(found: ListRows, window: timedelta = timedelta.max) -> Totals:
         return (now or then) - then
 
     recent_ends = [
-        row.attempted_at for row in rows if row.attempted_at and age(row.attempted_at) <= PACE_OF
+        row.attempted_at
+        for row in rows
+        if row.attempted_at and age(row.attempted_at) <= RATE_SAMPLE_PERIOD
     ]
     return Totals(
         now=now,
-        tabs={tab: sum(is_in(row, tab) for row in rows) for tab in Tab},
+        tabs={tab: sum(is_in_tab(row, tab) for row in rows) for tab in Tab},
         unreviewed=sum(row.to_decide or 0 for row in rows),
         running=sum(row.is_running for row in rows),
         unread=sum(row.checked_at is None for row in rows),

@@ -7,7 +7,7 @@ user. A disabled account's brand alerts no longer search, so `attached_alerts` d
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.tracking.scope import editable_by, visible_to
+from ppcfetch.tracking.scope import editable_lists_sql, visible_lists_sql
 from ppcfetch.verdicts.team import is_in_team
 
 _IS_MEMBER = text(f"SELECT {is_in_team(':user')}")
@@ -48,10 +48,10 @@ _CLOSE_LISTS = text("UPDATE lists SET for_team = false WHERE user_id = :user AND
 _REVOKE_ACCESS = text(f"""
 WITH lost AS (
     SELECT users.id AS user_id, lists.id AS list_id,
-        lists.id IN (SELECT id FROM ({visible_to("users.id")}) seen) AS is_visible
+        lists.id IN (SELECT id FROM ({visible_lists_sql("users.id")}) seen) AS is_visible
     FROM users, lists
     WHERE users.id = ANY(CAST(:users AS bigint[])) AND lists.id = ANY(CAST(:lists AS bigint[]))
-        AND lists.id NOT IN (SELECT id FROM ({editable_by("users.id")}) edited)
+        AND lists.id NOT IN (SELECT id FROM ({editable_lists_sql("users.id")}) edited)
 ), ended_reports AS (
     DELETE FROM reports WHERE (user_id, list_id) IN (SELECT user_id, list_id FROM lost)
 ), ended_choices AS (

@@ -12,7 +12,7 @@ from sqlalchemy import Connection, Row, text
 from ppcfetch.catalogue.words import describe_cut_list
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchState
-from ppcfetch.fetching.refresh.list_end import Listing
+from ppcfetch.fetching.refresh.list_end import ListingSize
 from ppcfetch.fetching.refresh.postgres.list_end import read_cut_lists
 from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS
 from ppcfetch.words import _
@@ -39,7 +39,7 @@ def read_missing_chart_reasons(
     return {row.domain: _explain(row, truncated.get(row.domain)) for row in rows}
 
 
-def _explain(check: Row[Any], truncated_listing: Listing | None) -> str:
+def _explain(check: Row[Any], truncated_listing: ListingSize | None) -> str:
     if truncated_listing:
         return describe_cut_list(truncated_listing)
     if check.checked_at:

@@ -23,7 +23,7 @@ from ppcfetch.tracking.phrases.phrase import Phrase
 from ppcfetch.verdicts import Verdict
 
 
-class BrandFinding(Protocol):
+class BrandFindingNews(Protocol):
     """A brand alert's entry about a suspect, which uses the brand's words."""
 
     @property
@@ -73,7 +73,7 @@ class Event:
     is_offer: bool = False
     verdict: Verdict | None = None
     """Whose account the advertiser is, for the viewer. None if unknown or followed directly."""
-    finding: BrandFinding | None = None
+    finding: BrandFindingNews | None = None
     parts: Sequence["Event"] = ()
     """The events that were folded into this row."""
 

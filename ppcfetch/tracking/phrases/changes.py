@@ -30,7 +30,7 @@ def can_replace(old: Terms, new: Terms) -> bool:
     return bool(old.detail and new.detail) and old.detail != new.detail
 
 
-def name_change(old: Terms, new: Terms) -> tuple[MoveKind, float]:
+def classify_change(old: Terms, new: Terms) -> tuple[MoveKind, float]:
     """Return the kind and the size of a change: from $80 to $60 is `LOWER_PRICE` and 0.25.
 
     If the direction is unclear, as when two prices changed, return `OFFER_CHANGED` and 0.

@@ -11,21 +11,21 @@ import re
 from functools import lru_cache
 from itertools import pairwise
 
-from ppcfetch.days import LAG, RECENT
-from ppcfetch.text.languages.loader import ENGLISH, pattern, plain
+from ppcfetch.days import ARCHIVE_LAG, RECENT_PERIOD
+from ppcfetch.text.languages.loader import ENGLISH, lower_unaccented, vocab_pattern
 from ppcfetch.text.prices.terms import AmountRole, changed_terms
 from ppcfetch.tracking.phrases.changes import can_replace
-from ppcfetch.tracking.phrases.history import History, Sighting
-from ppcfetch.tracking.phrases.keys import is_near, key_of, without_amounts
-from ppcfetch.tracking.phrases.phrase import JOINT, Phrase, terms_of
-from ppcfetch.tracking.phrases.splitting import is_cut
+from ppcfetch.tracking.phrases.history import PhraseHistory, Sighting
+from ppcfetch.tracking.phrases.keys import ocr_key, within_one_edit, without_amounts
+from ppcfetch.tracking.phrases.phrase import QUOTE_JOINER, Phrase, terms_of
+from ppcfetch.tracking.phrases.splitting import ends_in_ellipsis
 
 _SYMBOL_PATTERN = re.compile(r"\d+|[^\w\s.,:;!'’®™–—-]")
 _NUMBER_PATTERN = re.compile(r"(?<![^\W\d]{2})\d+(?![^\W\d]{2})|\d\d+|\+")
 """Matches numbers and "+", but not a misread letter such as the 0 in "Fr0m"."""
 
 
-def are_equal_ads(history: History, new: Sighting, old: Sighting) -> bool:
+def are_equal_ads(history: PhraseHistory, new: Sighting, old: Sighting) -> bool:
     """Return whether two whole ads differ only in one amount and in the order of their phrases."""
     if len(new.version.phrase_ids) != len(old.version.phrase_ids):
         return False
@@ -37,7 +37,9 @@ def are_equal_ads(history: History, new: Sighting, old: Sighting) -> bool:
     ):
         return False  # Only the ad's image shows which product the price is for.
     # Truncation may have removed the model or town that distinguishes the ads.
-    if is_cut(new.phrase.text) or any(map(is_cut, new.phrase.headline.split(JOINT))):
+    if ends_in_ellipsis(new.phrase.text) or any(
+        map(ends_in_ellipsis, new.phrase.headline.split(QUOTE_JOINER))
+    ):
         return False
     if _may_be_reversed_route(new.phrase, new_ad, old_ad):
         return False
@@ -72,7 +74,10 @@ def _may_be_reversed_route(offer: Phrase, new_ad: list[Phrase], old_ad: list[Phr
         (first.topic, second.topic) in swapped and _is_short_name(first) and _is_short_name(second)
         for first, second in pairwise(new_ad)
     )
-    journeys = (pattern(ENGLISH, "journeys").search(plain(phrase.text)) for phrase in new_ad)
+    journeys = (
+        vocab_pattern(ENGLISH, "journeys").search(lower_unaccented(phrase.text))
+        for phrase in new_ad
+    )
     return has_swapped_names and (offer.is_bare or any(journeys))
 
 
@@ -80,7 +85,7 @@ def _is_short_name(phrase: Phrase) -> bool:
     return bool(phrase.words) and not phrase.terms and phrase.text.count(" ") <= 1
 
 
-def are_comparable(history: History, new: Sighting, old: Sighting) -> bool:
+def are_comparable(history: PhraseHistory, new: Sighting, old: Sighting) -> bool:
     """Return whether two ads' offers are similar enough to quote side by side.
 
     Google recombines headlines, so "Tents - From $80 - Oakly" may be followed by "Free Returns -
@@ -91,16 +96,16 @@ def are_comparable(history: History, new: Sighting, old: Sighting) -> bool:
     if _differ_in_one_amount(new.phrase, old.phrase) or _is_was_price_for(new.phrase, old.phrase):
         return True
     day = new.version.first_day
-    is_followed = day - LAG <= old.version.last_day < day
+    is_followed = day - ARCHIVE_LAG <= old.version.last_day < day
     if not (is_followed and (old.phrase.is_bare or new.phrase.is_bare)):
         return False
     if not can_replace(terms_of(old.phrase), terms_of(new.phrase)):
         return False
     product_words = set(old.phrase.words)
     for phrase in history.phrases_in(old.version):
-        if not phrase.terms and phrase.text in old.phrase.own_words.split(JOINT):
+        if not phrase.terms and phrase.text in old.phrase.own_words.split(QUOTE_JOINER):
             ads = (ad for ad, _ in history.sample(phrase.topic, phrase.advertiser_id))
-            recent_ads = (ad for ad in ads if ad.first_day < day <= ad.last_day + RECENT)
+            recent_ads = (ad for ad in ads if ad.first_day < day <= ad.last_day + RECENT_PERIOD)
             if all(old.phrase.topic in history.topics_in(ad) for ad in recent_ads):
                 product_words |= phrase.words
     return bool(product_words) and product_words <= new.phrase.subject
@@ -158,7 +163,7 @@ def _masked_text(phrase: Phrase) -> str:
 
 
 def _sort_key(phrase: Phrase) -> str:
-    return key_of(_masked_text(phrase))
+    return ocr_key(_masked_text(phrase))
 
 
 def _is_same_text(first: str, second: str, *, is_exact: bool) -> bool:
@@ -166,7 +171,7 @@ def _is_same_text(first: str, second: str, *, is_exact: bool) -> bool:
     if is_exact:
         return first.casefold() == second.casefold()
     has_same_signs = _SYMBOL_PATTERN.findall(first) == _SYMBOL_PATTERN.findall(second)
-    return has_same_signs and key_of(first) == key_of(second)
+    return has_same_signs and ocr_key(first) == ocr_key(second)
 
 
 @lru_cache(maxsize=50_000)
@@ -174,8 +179,8 @@ def _is_nearly_same_text(one: str, other: str, *, is_exact: bool) -> bool:
     """Compare like `_is_same_text`, but allow OCR text one wrong letter outside its numbers."""
     if is_exact:
         return one.casefold() == other.casefold()
-    first_key, second_key = key_of(one), key_of(other)
+    first_key, second_key = ocr_key(one), ocr_key(other)
     has_same_numbers = first_key == second_key or _NUMBER_PATTERN.findall(
         one
     ) == _NUMBER_PATTERN.findall(other)
-    return has_same_numbers and is_near(first_key, second_key)
+    return has_same_numbers and within_one_edit(first_key, second_key)

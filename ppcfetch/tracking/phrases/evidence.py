@@ -9,31 +9,34 @@ from collections.abc import Iterable, Iterator, Sequence
 from datetime import date, timedelta
 from itertools import product
 
-from ppcfetch.tracking.phrases.changes import name_change
+from ppcfetch.tracking.phrases.changes import classify_change
 from ppcfetch.tracking.phrases.equality import (
     are_comparable,
     are_equal_ads,
     is_same_wording,
 )
-from ppcfetch.tracking.phrases.findings import Finding
+from ppcfetch.tracking.phrases.findings import DatedMove
 from ppcfetch.tracking.phrases.history import (
-    COUNTED,
-    SAMPLE,
-    History,
+    MAX_COUNTED_ADS,
+    MAX_SIGHTINGS,
+    AdVersion,
+    PhraseHistory,
     Sighting,
-    Version,
     first_seen,
 )
-from ppcfetch.tracking.phrases.levels import Evidence
+from ppcfetch.tracking.phrases.levels import AmountSightings
 from ppcfetch.tracking.phrases.moves import MoveKind
-from ppcfetch.tracking.phrases.offer_keys import variant_number, wording_number
+from ppcfetch.tracking.phrases.offer_keys import variant_hash, wording_hash
 from ppcfetch.tracking.phrases.phrase import Phrase, terms_of
 
 _DAY = timedelta(days=1)
 
 
 def split_by_wording(
-    history: History, shown: Iterable[Sighting], earlier: Iterable[Sighting], replaced: set[Version]
+    history: PhraseHistory,
+    shown: Iterable[Sighting],
+    earlier: Iterable[Sighting],
+    replaced: set[AdVersion],
 ) -> Iterator[tuple[list[Sighting], list[Sighting]]]:
     """Yield (new sightings, similar older ones) for each wording: "Tents $60", "Boots $60".
 
@@ -41,7 +44,7 @@ def split_by_wording(
     """
 
     def lookup_keys(sighting: Sighting) -> tuple[object, ...]:
-        return wording_number(sighting.phrase), history.rest_of(sighting), sighting.version.ad
+        return wording_hash(sighting.phrase), history.rest_of(sighting), sighting.version.ad
 
     older_by_key, by_wording = defaultdict(list), defaultdict(list)
     edited = (
@@ -53,17 +56,19 @@ def split_by_wording(
         for key in lookup_keys(sighting):
             older_by_key[key].append(sighting)
     for sighting in shown:
-        by_wording[sighting.phrase.advertiser_id, wording_number(sighting.phrase)].append(sighting)
+        by_wording[sighting.phrase.advertiser_id, wording_hash(sighting.phrase)].append(sighting)
     for group in by_wording.values():
         group_keys = dict.fromkeys(
-            key for sighting in group[:SAMPLE] for key in lookup_keys(sighting)
+            key for sighting in group[:MAX_SIGHTINGS] for key in lookup_keys(sighting)
         )
-        similar = [sighting for key in group_keys for sighting in older_by_key[key][-COUNTED:]]
+        similar = [
+            sighting for key in group_keys for sighting in older_by_key[key][-MAX_COUNTED_ADS:]
+        ]
         yield group, similar + history.beside_same_phrases(group[0])
 
 
 def group_by_amount(
-    history: History, new: Sequence[Sighting], known: Iterable[Sighting], since: date
+    history: PhraseHistory, new: Sequence[Sighting], known: Iterable[Sighting], since: date
 ) -> dict[int, list[Sighting]]:
     """For "Tents $60", return the recent ads with "Tents $60", "Tents $80" and so on, by topic."""
     offer, by_topic = new[0].phrase, defaultdict(list)
@@ -78,8 +83,8 @@ def group_by_amount(
 
 
 def gather_evidence(
-    history: History, day: date, new: list[Sighting], old: list[Sighting]
-) -> Evidence:
+    history: PhraseHistory, day: date, new: list[Sighting], old: list[Sighting]
+) -> AmountSightings:
     """Return both sides of a change, and whether a third amount disputes its direction."""
     kind, _size = change_of(new, old)
     ad_keys = {history.rest_of(sighting) for sighting in (*new, *old)}
@@ -94,10 +99,12 @@ def gather_evidence(
         if first_seen(third) <= day and not ad_keys.isdisjoint(map(history.rest_of, third))
     )
     latest_first = sorted(old, key=lambda sighting: sighting.version.last_day, reverse=True)
-    return Evidence(day, new, latest_first, is_disputed)
+    return AmountSightings(day, new, latest_first, is_disputed)
 
 
-def sides_of(history: History, finding: Finding) -> tuple[list[Sighting], list[Sighting]]:
+def new_and_old_ads(
+    history: PhraseHistory, finding: DatedMove
+) -> tuple[list[Sighting], list[Sighting]]:
     """Return the sightings of a change's new amount, and those of its old amount."""
     phrases, move = history.phrases, finding.move
     new = _sightings_of(history, phrases[move.phrase_id])
@@ -105,16 +112,18 @@ def sides_of(history: History, finding: Finding) -> tuple[list[Sighting], list[S
     return [sighting for sighting in new if sighting.version.last_day >= finding.day], old
 
 
-def _sightings_of(history: History, offer: Phrase) -> list[Sighting]:
-    shown = history.sample(variant_number(offer), offer.advertiser_id)
+def _sightings_of(history: PhraseHistory, offer: Phrase) -> list[Sighting]:
+    shown = history.sample(variant_hash(offer), offer.advertiser_id)
     return [sighting for sighting in shown if is_same_wording(offer, sighting.phrase)]
 
 
-def have_equal_ads(history: History, new: Iterable[Sighting], old: Iterable[Sighting]) -> bool:
+def have_equal_ads(
+    history: PhraseHistory, new: Iterable[Sighting], old: Iterable[Sighting]
+) -> bool:
     """Return whether any new ad equals any old ad except for one amount."""
     return any(are_equal_ads(history, *pair) for pair in product(new, old))
 
 
 def change_of(new: Sequence[Sighting], old: Sequence[Sighting]) -> tuple[MoveKind, float]:
     """Return the direction and the size that a change would have if it were proved."""
-    return name_change(terms_of(old[0].phrase), terms_of(new[0].phrase))
+    return classify_change(terms_of(old[0].phrase), terms_of(new[0].phrase))

@@ -9,16 +9,16 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import date, timedelta
 
-from ppcfetch.days import ACTIVE
+from ppcfetch.days import ACTIVE_PERIOD
 from ppcfetch.text.prices.terms import AmountRole, OfferKind, Terms
 from ppcfetch.tracking.phrases.history import Sighting, best_phrase
 from ppcfetch.tracking.phrases.moves import Move, MoveKind
-from ppcfetch.tracking.phrases.offer_keys import wording_number
+from ppcfetch.tracking.phrases.offer_keys import wording_hash
 from ppcfetch.tracking.phrases.phrase import Phrase
 
 
 @dataclass(slots=True)
-class Finding:
+class DatedMove:
     """A move with its date and the ads that show it. It is stored as one event."""
 
     move: Move
@@ -34,12 +34,12 @@ class Finding:
     event_id: int | None = None
     """None until the move is stored."""
 
-    def replacing(self, old: Sighting) -> "Finding":
+    def replacing(self, old: Sighting) -> "DatedMove":
         """Return a copy that records `old` as the phrase and ad shown before the move."""
         move = replace(self.move, old_phrase_id=old.phrase.id, old_topic=old.phrase.topic)
         return replace(self, move=move, old_creative_id=old.version.creative_id)
 
-    def restate(self, better: "Finding") -> None:
+    def restate(self, better: "DatedMove") -> None:
         """Replace the kind and the quoted ads, as when "now also advertises" becomes a cut."""
         move = self.move
         self.move = replace(
@@ -53,29 +53,29 @@ class Finding:
         self.old_creative_id, self.is_doubted = better.old_creative_id, better.is_doubted
 
 
-class Findings:
+class MoveLog:
     """A domain's moves in the order of recording, with indexes by topic."""
 
-    def __init__(self, stored: Iterable[Finding]) -> None:
-        self.every: list[Finding] = []
-        self.began: dict[int, Finding] = {}
+    def __init__(self, stored: Iterable[DatedMove]) -> None:
+        self.every: list[DatedMove] = []
+        self.began: dict[int, DatedMove] = {}
         """The latest move that introduced each topic. The next three are keyed by topic too."""
         self.replaced_on: dict[int, date] = {}
-        self.replaced_by: dict[int, Finding] = {}
-        self.ended: dict[int, Finding] = {}
-        self._by_offer: defaultdict[tuple[str, int], list[Finding]] = defaultdict(list)
-        self._last_changes: dict[tuple[str, int], Finding] = {}
+        self.replaced_by: dict[int, DatedMove] = {}
+        self.ended: dict[int, DatedMove] = {}
+        self._by_offer: defaultdict[tuple[str, int], list[DatedMove]] = defaultdict(list)
+        self._last_changes: dict[tuple[str, int], DatedMove] = {}
         for finding in stored:
             self.note(finding)
 
-    def note(self, finding: Finding) -> Finding:
+    def note(self, finding: DatedMove) -> DatedMove:
         """Append and index a move, and return it."""
         self.every.append(finding)
         self.file(finding)
         return finding
 
-    def file(self, finding: Finding) -> None:
-        """Index a move by its topics. Call this again after `Finding.restate`."""
+    def file(self, finding: DatedMove) -> None:
+        """Index a move by its topics. Call this again after `DatedMove.restate`."""
         move, advertiser_id = finding.move, finding.advertiser_id
         if finding.away_since:
             self.ended[move.topic] = finding
@@ -88,12 +88,12 @@ class Findings:
         if move.old_topic and move.level:
             self._last_changes[advertiser_id, move.wording] = finding
 
-    def last_in_words(self, offer: Phrase) -> Finding | None:
+    def last_in_words(self, offer: Phrase) -> DatedMove | None:
         """Return the last move to this amount in these words: to "Tents $60", not "Boots $60"."""
-        moves, wording = self._by_offer[offer.advertiser_id, offer.topic], wording_number(offer)
+        moves, wording = self._by_offer[offer.advertiser_id, offer.topic], wording_hash(offer)
         return next((event for event in reversed(moves) if event.move.wording == wording), None)
 
-    def last_changes(self, topics: Collection[int] | None) -> list[Finding]:
+    def last_changes(self, topics: Collection[int] | None) -> list[DatedMove]:
         """Return each wording's latest change, if it is from or to `topics` (None: any)."""
         return [
             event
@@ -101,30 +101,32 @@ class Findings:
             if topics is None or event.move.topic in topics or event.move.old_topic in topics
         ]
 
-    def is_latest(self, change: Finding) -> bool:
+    def is_latest(self, change: DatedMove) -> bool:
         """Return whether no later move takes the same wording to the same amount."""
         later = self.changes_to(change.move.topic, change.advertiser_id, change.day)
         return all(
             event.day == change.day or event.move.wording != change.move.wording for event in later
         )
 
-    def changes_to(self, topic: int, advertiser_id: str, since: date) -> list[Finding]:
+    def changes_to(self, topic: int, advertiser_id: str, since: date) -> list[DatedMove]:
         """Return an advertiser's major moves that led to a topic, on or after `since`."""
         moves = self._by_offer[advertiser_id, topic]
         return [event for event in moves if event.day >= since and not event.move.is_minor]
 
-    def same_change(self, change: Finding, within: timedelta) -> Finding | None:
+    def same_change(self, change: DatedMove, within: timedelta) -> DatedMove | None:
         """Return an earlier change between the same two amounts, in any words."""
         move = change.move
         earlier = self.changes_to(move.topic, change.advertiser_id, change.day - within)
         return next((event for event in earlier if event.move.old_topic == move.old_topic), None)
 
-    def undoes_cut(self, rise: Finding) -> bool:
+    def undoes_cut(self, rise: DatedMove) -> bool:
         """Return whether a rise only restores the price before a cut of the last 30 days."""
         move = rise.move
         return any(
             (event.move.old_topic, event.move.wording) == (move.topic, move.wording)
-            for event in self.changes_to(move.old_topic or 0, rise.advertiser_id, rise.day - ACTIVE)
+            for event in self.changes_to(
+                move.old_topic or 0, rise.advertiser_id, rise.day - ACTIVE_PERIOD
+            )
             if event.day <= rise.day
         )
 
@@ -141,25 +143,25 @@ class Findings:
         return began is not None and began.move.kind is MoveKind.PERHAPS_CHANGED
 
 
-def finding_of(
+def build_move(
     kind: MoveKind,
     day: date,
     shown: Sequence[Sighting],
     *,
     size: float = 0,
     family: int | None = None,
-) -> Finding:
+) -> DatedMove:
     """Build a move that quotes the best phrase in `shown`. Its ads are counted later."""
     phrase = best_phrase(shown)
     move = Move(kind, phrase.id, phrase.topic, family=family, size=round(min(size, 100), 4))
     if phrase.terms:
-        move = replace(move, wording=wording_number(phrase), is_lower=kind is MoveKind.PRICE_CUT)
+        move = replace(move, wording=wording_hash(phrase), is_lower=kind is MoveKind.PRICE_CUT)
     if phrase.terms and _is_perk(phrase.terms):
         move = replace(move, is_perk=True, size=0)
     creative_id = next(
         sighting.version.creative_id for sighting in shown if sighting.phrase is phrase
     )
-    return Finding(move, day, phrase.advertiser_id, creative_ids=[creative_id])
+    return DatedMove(move, day, phrase.advertiser_id, creative_ids=[creative_id])
 
 
 def _is_perk(terms: Terms) -> bool:

@@ -14,20 +14,20 @@ from dataclasses import dataclass, field
 from datetime import date
 from typing import NamedTuple
 
-from ppcfetch.days import ACTIVE
-from ppcfetch.days import LAG as LAG  # noqa: PLC0414 - released here
+from ppcfetch.days import ACTIVE_PERIOD
+from ppcfetch.days import ARCHIVE_LAG as ARCHIVE_LAG  # noqa: PLC0414 - released here
 from ppcfetch.tracking.phrases import offer_keys
 from ppcfetch.tracking.phrases.phrase import Phrase
-from ppcfetch.tracking.phrases.splitting import Place, is_cut
+from ppcfetch.tracking.phrases.splitting import Place, ends_in_ellipsis
 
-SAMPLE = 16
+MAX_SIGHTINGS = 16
 """The rules inspect this many of the latest sightings per topic and advertiser."""
-COUNTED = 4 * SAMPLE
+MAX_COUNTED_ADS = 4 * MAX_SIGHTINGS
 """An offer's spread to more ads is only detected if it began in fewer ads than this."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Version:
+class AdVersion:
     """The text of one ad over a range of days."""
 
     advertiser_id: str
@@ -54,11 +54,11 @@ class Version:
 class Sighting(NamedTuple):
     """A phrase in a version of an ad."""
 
-    version: Version
+    version: AdVersion
     phrase: Phrase
 
 
-class History:
+class PhraseHistory:
     """A domain's sightings by topic, as of `today`, the day when its ads were last fetched."""
 
     def __init__(
@@ -73,11 +73,11 @@ class History:
         """Index only `topics` if given; the caller must then supply `active` and `count_ads`."""
         self.count_ads = count_ads or self._count_ads
         """Counts the ads that an advertiser showed on a day; with an empty ID, those of all."""
-        self._versions: list[Version] = []
+        self._versions: list[AdVersion] = []
         self.phrases = phrases if isinstance(phrases, dict) else dict(phrases)
         self.today, self._topics = today, topics
         self.sightings: defaultdict[int, list[Sighting]] = defaultdict(list)
-        self.latest: dict[tuple[str, str], Version] = {}
+        self.latest: dict[tuple[str, str], AdVersion] = {}
         """The last version of each ad."""
         self.active, self._counts_active = active or Counter[str](), active is None
         """The number of active ads by advertiser ID."""
@@ -90,19 +90,23 @@ class History:
         """The topics that have sightings."""
         return sorted(key for key in self.sightings if key > 0)
 
-    def add(self, version: Version) -> None:
+    def add(self, version: AdVersion) -> None:
         """Index a version. The versions of one ad must be added oldest first."""
         self.latest[version.ad] = version
         self._versions.append(version)
         self.first_day = min(self.first_day, version.first_day)
-        if self._counts_active and version.is_current and version.last_day > self.today - ACTIVE:
+        if (
+            self._counts_active
+            and version.is_current
+            and version.last_day > self.today - ACTIVE_PERIOD
+        ):
             self.active[version.advertiser_id] += 1
-        for topic, phrase in keys_of(version, self.phrases):
+        for topic, phrase in index_keys(version, self.phrases):
             if self._topics is None or topic in self._topics:
                 self.sightings[topic].append(sighting := Sighting(version, phrase))
                 sample = self._samples[topic].setdefault(version.advertiser_id, [])
                 insort(sample, sighting, key=lambda seen: (seen[0].last_day, seen[0].is_current))
-                del sample[:-SAMPLE]
+                del sample[:-MAX_SIGHTINGS]
 
     def sample(self, topic: int, advertiser_id: str | None = None) -> list[Sighting]:
         """Return the latest sightings of a topic, for one advertiser or for all."""
@@ -111,28 +115,28 @@ class History:
             return list(samples.get(advertiser_id, ()))
         return [sighting for sample in samples.values() for sighting in sample]
 
-    def topics_in(self, version: Version | None) -> Mapping[int, Phrase]:
+    def topics_in(self, version: AdVersion | None) -> Mapping[int, Phrase]:
         """Return the first phrase of each topic in a version."""
         return topics_of(version, self.phrases) if version else {}
 
-    def phrases_in(self, version: Version) -> list[Phrase]:
+    def phrases_in(self, version: AdVersion) -> list[Phrase]:
         """Return the phrases of a version in their order."""
         return [self.phrases[phrase_id] for phrase_id in version.phrase_ids]
 
-    def offers_in(self, version: Version) -> list[Phrase]:
+    def offers_in(self, version: AdVersion) -> list[Phrase]:
         """Return the offers of a version, each joined with its headline."""
         return [self.phrases[phrase_id] for phrase_id in version.named_ids]
 
     def rest_of(self, sighting: Sighting) -> int:
         """Return a hash of the ad's other phrases, ignoring their amounts."""
-        return offer_keys.rest_number(sighting.phrase, self.phrases_in(sighting.version))
+        return offer_keys.rest_of_ad_hash(sighting.phrase, self.phrases_in(sighting.version))
 
     def related(self, shown: Iterable[Sighting]) -> list[Sighting]:
         """Return recent offers that share a wording, a benefit or the other phrases of an ad."""
         keys = set[int]()
         for version, offer in shown:
-            keys.update(offer_keys.numbers_of(offer, self.phrases_in(version)))
-            keys.update(offer_keys.benefit_numbers(offer), [offer_keys.former_price_number(offer)])
+            keys.update(offer_keys.offer_hashes(offer, self.phrases_in(version)))
+            keys.update(offer_keys.benefit_hashes(offer), [offer_keys.former_price_hash(offer)])
         return [*dict.fromkeys(sighting for key in sorted(keys) for sighting in self.sample(key))]
 
     def beside_same_phrases(self, sighting: Sighting) -> list[Sighting]:
@@ -165,15 +169,15 @@ class History:
     def _count_ads(self, advertiser_id: str, day: date) -> int:
         return self._count_shown_on(self._versions, advertiser_id, day)
 
-    def _count_shown_on(self, versions: Iterable[Version], advertiser_id: str, day: date) -> int:
+    def _count_shown_on(self, versions: Iterable[AdVersion], advertiser_id: str, day: date) -> int:
         selected = (version for version in versions if advertiser_id in {"", version.advertiser_id})
         return len(
             {version.ad for version in selected if version.first_day <= day <= version.last_day}
         )
 
-    def is_running(self, version: Version) -> bool:
+    def is_running(self, version: AdVersion) -> bool:
         """Return whether an ad still runs with the words of this version."""
-        return version.is_current and version.last_day >= self.today - LAG
+        return version.is_current and version.last_day >= self.today - ARCHIVE_LAG
 
     def is_gone(self, topic: int, advertiser_id: str, since: date) -> bool:
         """Return whether no ad that had a topic by `since` still shows it, for one advertiser."""
@@ -181,22 +185,22 @@ class History:
         return not any(map(self.is_running, versions))
 
 
-def topics_of(version: Version, phrases: Mapping[int, Phrase]) -> Mapping[int, Phrase]:
+def topics_of(version: AdVersion, phrases: Mapping[int, Phrase]) -> Mapping[int, Phrase]:
     """Map each topic in a version to its first phrase. Offers include their headline."""
     offers = [phrases[key] for key in version.named_ids]
     others = [phrases[key] for key in version.phrase_ids if not (offers and phrases[key].terms)]
     return {phrase.topic: phrase for phrase in reversed(others + offers)}
 
 
-def keys_of(version: Version, phrases: Mapping[int, Phrase]) -> list[tuple[int, Phrase]]:
+def index_keys(version: AdVersion, phrases: Mapping[int, Phrase]) -> list[tuple[int, Phrase]]:
     """Return the (key, phrase) pairs that index a version: its topics and its `offer_keys`."""
     ad, offers = ([phrases[key] for key in ids] for ids in (version.phrase_ids, version.named_ids))
-    keys = [(key, offer) for offer in offers for key in offer_keys.numbers_of(offer, ad)]
+    keys = [(key, offer) for offer in offers for key in offer_keys.offer_hashes(offer, ad)]
     mentioned = {
         key: phrase
         for phrase in (*ad, *offers)
         if phrase.terms
-        for key in offer_keys.mentioned_numbers(phrase.text, phrase.terms)
+        for key in offer_keys.mentioned_hashes(phrase.text, phrase.terms)
     }
     return [*topics_of(version, phrases).items(), *keys, *mentioned.items()]
 
@@ -214,7 +218,7 @@ def best_phrase(sightings: Sequence[Sighting]) -> Phrase:
         {sighting.phrase.id: sighting.phrase for sighting in sightings}.values(),
         key=lambda phrase: (
             phrase.terms is not None,
-            not is_cut(phrase.text),
+            not ends_in_ellipsis(phrase.text),
             counts[phrase.id],
             phrase.is_exact,
             phrase.place is Place.HEADLINE,

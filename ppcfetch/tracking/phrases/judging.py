@@ -1,8 +1,9 @@
 """Detect *moves* in a domain's ads: phrases and offers that appear, change or end.
 
-`postgres.moves` feeds `Judge` with *versions* (an ad's text over a range of days). A *sighting* is
-one phrase in a version, and phrases with the same meaning or amounts share a *topic*. Moves are
-revised as more ads are read: "now also advertises" becomes a cut, or an OCR result is confirmed.
+`postgres.moves` feeds `MoveDetector` with *versions* (an ad's text over a range of days). A
+*sighting* is one phrase in a version, and phrases with the same meaning or amounts share a *topic*.
+Moves are revised as more ads are read: "now also advertises" becomes a cut, or an OCR result is
+confirmed.
 
 The history may be partial. The rules only need the latest sightings of the topics in question, and
 of the phrases that share a search key with them.
@@ -15,12 +16,12 @@ from datetime import date, timedelta
 from functools import cached_property
 from itertools import groupby
 
-from ppcfetch.days import RECENT
-from ppcfetch.tracking.phrases.findings import Finding, Findings, finding_of
+from ppcfetch.days import RECENT_PERIOD
+from ppcfetch.tracking.phrases.findings import DatedMove, MoveLog, build_move
 from ppcfetch.tracking.phrases.history import (
-    History,
+    AdVersion,
+    PhraseHistory,
     Sighting,
-    Version,
     best_phrase,
     is_certain,
     last_seen,
@@ -28,27 +29,27 @@ from ppcfetch.tracking.phrases.history import (
 from ppcfetch.tracking.phrases.launches import day_of_end, is_unnamed_perk
 from ppcfetch.tracking.phrases.messages import is_rewording, is_worth_reading
 from ppcfetch.tracking.phrases.misreadings import without_misread_repeats
-from ppcfetch.tracking.phrases.moves import ENDINGS, LINGERING, MoveKind
-from ppcfetch.tracking.phrases.offer_keys import benefit_numbers, variant_number
-from ppcfetch.tracking.phrases.offer_moves import OfferJudge
+from ppcfetch.tracking.phrases.moves import ENDINGS, REPLACEMENT_GRACE, MoveKind
+from ppcfetch.tracking.phrases.offer_keys import benefit_hashes, variant_hash
+from ppcfetch.tracking.phrases.offer_moves import OfferMoveDetector
 from ppcfetch.tracking.phrases.phrase import Phrase, numberless_key, terms_of
 from ppcfetch.tracking.phrases.phrasebook import Phrasebook
 from ppcfetch.tracking.phrases.shares import mark_single_day, widen_share, widen_share_by_old_ads
 from ppcfetch.tracking.phrases.slots import find_families
-from ppcfetch.tracking.phrases.splitting import Place, is_cut
+from ppcfetch.tracking.phrases.splitting import Place, ends_in_ellipsis
 
 _NEW_PHRASE_KINDS = frozenset({MoveKind.NEW_PHRASE, MoveKind.RARE_PHRASE, MoveKind.VARIANT})
 
 
-class Judge:
+class MoveDetector:
     """Detects and revises moves, adding to a domain's history and its list of moves."""
 
     def __init__(
-        self, history: History, found: Findings, first_day: date, names: object = None
+        self, history: PhraseHistory, found: MoveLog, first_day: date, names: object = None
     ) -> None:
         """Moves before `first_day` are not reported. `names` is unused."""
         self._history, self._moves, self._first_day = history, found, first_day
-        self.offers = OfferJudge(history, found, names)
+        self.offers = OfferMoveDetector(history, found, names)
         self._as_stored = {event.event_id: replace(event) for event in found.every}
         self._by_numberless_key: dict[str, Sighting] = {}
         self._known_words: set[str] = set()
@@ -57,12 +58,12 @@ class Judge:
         sightings = (seen for topic in history.topics for seen in history.sightings[topic])
         self._index_words(sorted(sightings, key=lambda sighting: sighting.version.first_day))
 
-    def judge(self, versions: Iterable[Version], *, is_inferred: bool) -> list[Finding]:
+    def judge(self, versions: Iterable[AdVersion], *, is_inferred: bool) -> list[DatedMove]:
         """Add ad versions to the history, day by day, and return the moves that they show.
 
         `is_inferred` means that the moves were not observed, but follow from the ads' dates.
         """
-        history, moves = self._history, list[Finding]()
+        history, moves = self._history, list[DatedMove]()
         in_order = sorted(versions, key=lambda version: version.first_day)
         quote_offers(history.phrases, in_order)
         for day, group in groupby(in_order, key=lambda version: version.first_day):
@@ -83,7 +84,7 @@ class Judge:
 
     def find_endings(
         self, unshown: timedelta, topics: Collection[int] | None = None
-    ) -> list[Finding]:
+    ) -> list[DatedMove]:
         """Record and return the endings of offers and headline parts absent for `unshown`."""
         history, endings = self._history, []
         for topic in sorted(history.topics if topics is None else topics):
@@ -97,13 +98,13 @@ class Judge:
                 sightings = history.sightings[topic]
                 final = [seen for seen in sightings if seen.version.last_day > last - unshown]
                 if kind := self.kind_of_ending(topic, final):
-                    event = finding_of(kind, day, final)
+                    event = build_move(kind, day, final)
                     event.away_since = last
                     self._update_ad_count(event, final, final)
                     endings.append(self._moves.note(event))
         return endings
 
-    def revise(self, topics: Collection[int] | None = None) -> list[Finding]:
+    def revise(self, topics: Collection[int] | None = None) -> list[DatedMove]:
         """Update the moves from the history, and return the stored moves that changed.
 
         If `topics` is given, stored moves about other topics are skipped.
@@ -116,7 +117,7 @@ class Judge:
                 continue
             if event.event_id and move.kind in {MoveKind.NEW_PHRASE, MoveKind.NEW_OFFER}:
                 self._backdate_launch(event)
-            is_recent = event.event_id is None or event.day >= self._history.today - RECENT
+            is_recent = event.event_id is None or event.day >= self._history.today - RECENT_PERIOD
             if is_recent and move.kind not in ENDINGS:
                 self._revise_move(event)
             if move.level:
@@ -132,7 +133,7 @@ class Judge:
     def kind_of_ending(self, topic: int, final: list[Sighting]) -> MoveKind | None:
         """Classify a topic's ending from its last sightings; None if it is not reported."""
         began, phrase = self._moves.began.get(topic), best_phrase(final)
-        since = max(began.day if began else date.min, last_seen(final) - LINGERING)
+        since = max(began.day if began else date.min, last_seen(final) - REPLACEMENT_GRACE)
         is_replaced = topic in self._moves.replaced_on and self._moves.replaced_on[topic] >= since
         if is_replaced or self._moves.is_suspect(topic):
             return None
@@ -149,19 +150,19 @@ class Judge:
             ):
                 is_clear = False
             return MoveKind.OFFER_ENDED if is_clear else MoveKind.OFFER_UNSEEN
-        is_headline = phrase.place is Place.HEADLINE and not is_cut(phrase.text)
+        is_headline = phrase.place is Place.HEADLINE and not ends_in_ellipsis(phrase.text)
         return MoveKind.PHRASE_ENDED if is_headline and has_stopped else None
 
     def _is_duplicate_ending(self, offer: Phrase, last_day: date) -> bool:
         """Return whether the same amounts end that day in other words, reported instead."""
-        benefits = benefit_numbers(offer)
+        benefits = benefit_hashes(offer)
         return any(
             other.is_offer and other.topic in self._moves.began
             for version, other in self._history.sample(benefits[0], offer.advertiser_id)
-            if version.last_day == last_day and benefit_numbers(other) == benefits
+            if version.last_day == last_day and benefit_hashes(other) == benefits
         )
 
-    def _detect_day(self, day: date, versions: Sequence[Version]) -> list[Finding]:
+    def _detect_day(self, day: date, versions: Sequence[AdVersion]) -> list[DatedMove]:
         """Add the versions that began on one day; return moves of offers, then other phrases."""
         history = self._history
         shown: defaultdict[int, list[Sighting]] = defaultdict(list)
@@ -182,7 +183,7 @@ class Judge:
         previous = {version.ad: history.latest.get(version.ad) for version in versions}
         for version in versions:
             self._add_version(version)
-        day_moves: list[Finding] = []
+        day_moves: list[DatedMove] = []
         done_topics = set[int]()
         # "20% Off Boots From $50" comes first, so that "20% Off" is not a second launch.
         for group in sorted(offers, key=_completeness, reverse=True):
@@ -218,7 +219,7 @@ class Judge:
         self._index_words(sighting for group in shown.values() for sighting in group)
         return day_moves
 
-    def _add_version(self, version: Version) -> None:
+    def _add_version(self, version: AdVersion) -> None:
         history = self._history
         previous_topics = history.topics_in(history.latest.get(version.ad))
         for topic, phrase in history.topics_in(version).items():
@@ -226,39 +227,39 @@ class Judge:
                 self._newly_shown[topic].append(Sighting(version, phrase))
         history.add(version)
 
-    def _classify_phrase(self, day: date, shown: list[Sighting], *, is_reported: bool) -> Finding:
+    def _classify_phrase(self, day: date, shown: list[Sighting], *, is_reported: bool) -> DatedMove:
         """Return a new phrase's move, which is minor if its ads are already reported."""
         phrase = best_phrase(shown)
         if old := self._by_numberless_key.get(numberless_key(phrase)):
-            return finding_of(MoveKind.PHRASE_CHANGED, day, shown).replacing(old)
+            return build_move(MoveKind.PHRASE_CHANGED, day, shown).replacing(old)
         if is_rewording(phrase, self._known_words):
-            return finding_of(MoveKind.VARIANT, day, shown)
+            return build_move(MoveKind.VARIANT, day, shown)
         is_major = not is_reported and is_worth_reading(self._history, shown, self._known_words)
-        return finding_of(MoveKind.NEW_PHRASE if is_major else MoveKind.RARE_PHRASE, day, shown)
+        return build_move(MoveKind.NEW_PHRASE if is_major else MoveKind.RARE_PHRASE, day, shown)
 
-    def _backdate_launch(self, launch: Finding) -> None:
+    def _backdate_launch(self, launch: DatedMove) -> None:
         """Backdate and demote a launch if a newly read ad had the phrase over a week earlier."""
         days = [
             sighting.version.first_day
             for sighting in self._newly_shown[launch.move.topic]
             if sighting.phrase.advertiser_id == launch.advertiser_id
-            and sighting.version.first_day < launch.day - RECENT
-            and sighting.version.last_day >= launch.day - RECENT
+            and sighting.version.first_day < launch.day - RECENT_PERIOD
+            and sighting.version.last_day >= launch.day - RECENT_PERIOD
         ]
         if days:
             launch.day = min(days)
             launch.move = replace(launch.move, kind=MoveKind.RARE_PHRASE, is_inferred=True)
 
-    def _revise_move(self, event: Finding) -> None:
+    def _revise_move(self, event: DatedMove) -> None:
         """Recount a move's ads, and update its kind, family or doubt from the new sightings."""
         move, history, old_count = event.move, self._history, event.ads
 
         def showing(sightings: Iterable[Sighting]) -> list[Sighting]:
             current = (seen for seen in sightings if seen.version.last_day >= event.day)
-            return [seen for seen in current if not key or variant_number(seen.phrase) == key]
+            return [seen for seen in current if not key or variant_hash(seen.phrase) == key]
 
         # A change is about one wording of an offer, and a launch about all.
-        key = move.old_topic and move.wording and variant_number(history.phrases[move.phrase_id])
+        key = move.old_topic and move.wording and variant_hash(history.phrases[move.phrase_id])
         shown = showing(history.sightings[key or move.topic])
         self._update_ad_count(
             event, showing(self._newly_shown[move.topic]) if event.event_id else shown, shown
@@ -285,7 +286,7 @@ class Judge:
         return {topic: stored.get(first, first) for topic, first in first_topics.items()}
 
     def _update_ad_count(
-        self, event: Finding, added: list[Sighting], shown: list[Sighting]
+        self, event: DatedMove, added: list[Sighting], shown: list[Sighting]
     ) -> None:
         """Add ads to a stored move's count, or count a new move's ads."""
         latest_first = sorted(added, key=lambda sighting: sighting.version.first_day, reverse=True)
@@ -300,7 +301,7 @@ class Judge:
                 count,
                 [*dict.fromkeys([*event.creative_ids, *creatives])],
             )
-            widen_share(self._history, event, shown, event.day + RECENT)
+            widen_share(self._history, event, shown, event.day + RECENT_PERIOD)
 
     def _index_words(self, sightings: Iterable[Sighting]) -> None:
         """Remember the words of these phrases, so that later ads with those words are not new."""
@@ -312,7 +313,7 @@ class Judge:
 
 
 def quote_offers(
-    phrases: dict[int, Phrase], versions: Iterable[Version], book: Phrasebook | None = None
+    phrases: dict[int, Phrase], versions: Iterable[AdVersion], book: Phrasebook | None = None
 ) -> None:
     """Join each offer with the headline of its ad. Fills `named_ids` and adds to `phrases`."""
     ads = {ad: [phrases[key] for key in ad.phrase_ids] for ad in versions if not ad.named_ids}

@@ -2,15 +2,15 @@
 
 The keys let `Phrasebook` recognise a known phrase when it is misread or slightly reworded. `terms`
 are a phrase's parsed offer, if any. Names such as "countdowns" refer to lists of expressions in
-`ppcfetch.text.languages`; `FURTHER` selects the list for unsupported languages.
+`ppcfetch.text.languages`; `OTHER_LANGUAGES` selects the list for unsupported languages.
 """
 
 import re
 from functools import lru_cache
 
-from ppcfetch.text.folding import fold
+from ppcfetch.text.folding import fold_text
 from ppcfetch.text.languages import language_of
-from ppcfetch.text.languages.loader import FURTHER, pattern, plain
+from ppcfetch.text.languages.loader import OTHER_LANGUAGES, lower_unaccented, vocab_pattern
 from ppcfetch.text.prices.terms import OfferKind, Terms
 
 _SYMBOLS = str.maketrans({"$": "s", "£": "e", "€": "e", "™": ""})
@@ -30,44 +30,53 @@ _WORD_PATTERN = re.compile(
 
 
 @lru_cache(maxsize=50_000)
-def key_of(text: str) -> str:
+def ocr_key(text: str) -> str:
     """Reduce a text to its letters and digits, merging those that OCR confuses (0/o, rn/m)."""
-    return fold(text.translate(_SYMBOLS)).replace(" ", "").replace("rn", "m").translate(_LOOKALIKES)
+    return (
+        fold_text(text.translate(_SYMBOLS))
+        .replace(" ", "")
+        .replace("rn", "m")
+        .translate(_LOOKALIKES)
+    )
 
 
 @lru_cache(maxsize=50_000)
 def shape_of(text: str, terms: Terms | None) -> str:
     """Return the key that "Tents $80, 3 Days Left" shares with "Tents $60, 2 Days Left"."""
-    return key_of(
-        _strip_vocabulary(plain(without_amounts(text, terms)), language_of(text), "countdowns")
+    return ocr_key(
+        _strip_vocabulary(
+            lower_unaccented(without_amounts(text, terms)), language_of(text), "countdowns"
+        )
     )
 
 
 @lru_cache(maxsize=50_000)
 def outline_of(text: str, terms: Terms | None) -> str:
     """Return a phrase's key without amounts, deadlines, years, ratings and counts."""
-    return key_of(_strip_volatile_numbers(without_amounts(text, terms), language_of(text)))
+    return ocr_key(_strip_volatile_numbers(without_amounts(text, terms), language_of(text)))
 
 
 @lru_cache(maxsize=50_000)
 def sale_name(text: str, language: str) -> str:
     """Return the keys of the words that lead up to "sale": "spring" of "Shop the Spring Sale"."""
-    words = plain(text)
-    sale = pattern(language, "sale").search(words)
+    words = lower_unaccented(text)
+    sale = vocab_pattern(language, "sale").search(words)
     before = re.split(r"[,:;!?#]", words[: sale.end() if sale else 0])[-1]
-    return " ".join(sorted(telling_words(before, language)))
+    return " ".join(sorted(content_words(before, language)))
 
 
 @lru_cache(maxsize=50_000)
-def telling_words(text: str, language: str = "") -> frozenset[str]:
+def content_words(text: str, language: str = "") -> frozenset[str]:
     """Return the keys of a text's words, except stop words. "Now only # a month" has none."""
-    language = language or language_of(text) or FURTHER
-    words = pattern(language, "per").sub("#", plain(_LOST_SPACE_PATTERN.sub(" ", text)))
+    language = language or language_of(text) or OTHER_LANGUAGES
+    words = vocab_pattern(language, "per").sub(
+        "#", lower_unaccented(_LOST_SPACE_PATTERN.sub(" ", text))
+    )
     tokens = _WORD_PATTERN.findall(
         _strip_vocabulary(words, language, "countdowns", "stop_words", "discount_words")
     )
     return frozenset(
-        key_of(_PLURAL_PATTERN.sub("", word) if word[1:].isalpha() else word) for word in tokens
+        ocr_key(_PLURAL_PATTERN.sub("", word) if word[1:].isalpha() else word) for word in tokens
     )
 
 
@@ -79,26 +88,31 @@ def may_be_stop_words(text: str, language: str) -> bool:
         for index, letter in enumerate(text)
         if letter in _OCR_CORRECTIONS
     )
-    return any(not telling_words(corrected, language) for corrected in corrections)
+    return any(not content_words(corrected, language) for corrected in corrections)
 
 
 def is_message(text: str, language: str = "") -> bool:
     """Return whether a phrase addresses the reader or announces something, unlike a name."""
-    words, language = plain(text).strip(), language or language_of(text) or FURTHER
-    return words.endswith(("?", "!")) or bool(pattern(language, "message").search(words))
+    words, language = (
+        lower_unaccented(text).strip(),
+        language or language_of(text) or OTHER_LANGUAGES,
+    )
+    return words.endswith(("?", "!")) or bool(vocab_pattern(language, "message").search(words))
 
 
 def has_stop_word(text: str, language: str) -> bool:
     """Return whether a phrase contains a stop word of its language or of English."""
-    return bool(pattern(language or FURTHER, "stop_words").search(plain(text)))
+    return bool(
+        vocab_pattern(language or OTHER_LANGUAGES, "stop_words").search(lower_unaccented(text))
+    )
 
 
-def words_of(text: str) -> list[str]:
+def ocr_word_keys(text: str) -> list[str]:
     """Return the key of each word."""
-    return list(map(key_of, fold(text).split()))
+    return list(map(ocr_key, fold_text(text).split()))
 
 
-def is_near(one: str, other: str) -> bool:
+def within_one_edit(one: str, other: str) -> bool:
     """Return whether two keys are equal or, unless both are short, one letter apart."""
     shorter, longer = sorted((len(one), len(other)))
     if longer - shorter > 1 or longer < _MIN_FUZZY_LENGTH:
@@ -138,10 +152,10 @@ def _written_amounts(terms: Terms | None) -> list[str]:
 
 def _strip_vocabulary(words: str, language: str, *parts: str) -> str:
     for part in parts:
-        words = pattern(language, part).sub(" ", words)
+        words = vocab_pattern(language, part).sub(" ", words)
     return words
 
 
 def _strip_volatile_numbers(text: str, language: str) -> str:
     """Return a text without deadlines, years, ratings and counts."""
-    return _strip_vocabulary(plain(text), language, "countdowns", "running_numbers")
+    return _strip_vocabulary(lower_unaccented(text), language, "countdowns", "running_numbers")

@@ -10,26 +10,32 @@ import re
 from collections.abc import Sequence
 from datetime import date
 
-from ppcfetch.days import ACTIVE, LAG, RECENT
+from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, RECENT_PERIOD
 from ppcfetch.text.prices.amounts import find_amounts
 from ppcfetch.text.prices.terms import AmountRole
-from ppcfetch.tracking.phrases.findings import Finding, finding_of
-from ppcfetch.tracking.phrases.history import COUNTED, History, Sighting, best_phrase, is_certain
-from ppcfetch.tracking.phrases.keys import sale_name, telling_words, without_amounts
-from ppcfetch.tracking.phrases.levels import Evidence, state_claim
+from ppcfetch.tracking.phrases.findings import DatedMove, build_move
+from ppcfetch.tracking.phrases.history import (
+    MAX_COUNTED_ADS,
+    PhraseHistory,
+    Sighting,
+    best_phrase,
+    is_certain,
+)
+from ppcfetch.tracking.phrases.keys import content_words, sale_name, without_amounts
+from ppcfetch.tracking.phrases.levels import AmountSightings, strongest_claim
 from ppcfetch.tracking.phrases.messages import are_job_ads
-from ppcfetch.tracking.phrases.moves import LEAST_SPREAD, MANY, MoveKind
-from ppcfetch.tracking.phrases.offer_keys import ANY_SALE, benefit_numbers, mentioned_numbers
+from ppcfetch.tracking.phrases.moves import MANY, MIN_SPREAD_ADS, MoveKind
+from ppcfetch.tracking.phrases.offer_keys import ANY_SALE, benefit_hashes, mentioned_hashes
 from ppcfetch.tracking.phrases.phrase import Phrase, has_long_description, terms_of
-from ppcfetch.tracking.phrases.runs import Run, join_runs
+from ppcfetch.tracking.phrases.runs import OfferRun, join_runs
 from ppcfetch.tracking.phrases.splitting import Place
 
 _SPLIT_DECIMAL_PATTERN = re.compile(r"(?<![\d.,])(\d+,) (\d\d)(?!\d)")
 
 
 def find_launch(
-    history: History, day: date, shown: list[Sighting], earlier: list[Sighting]
-) -> Finding | None:
+    history: PhraseHistory, day: date, shown: list[Sighting], earlier: list[Sighting]
+) -> DatedMove | None:
     """Return the launch or spread of an offer that replaces no other, or None if it is neither.
 
     `shown` are the offer's sightings that begin on `day`; `earlier` are those of related offers.
@@ -38,47 +44,48 @@ def find_launch(
     if _has_stray_space(offer, day, earlier):
         return None
     recent_keys = _recent_offer_keys(history, offer, day, earlier)
-    is_known = offer.topic in recent_keys or recent_keys.issuperset(benefit_numbers(offer))
+    is_known = offer.topic in recent_keys or recent_keys.issuperset(benefit_hashes(offer))
     if is_known or _accompanies_new_discount(history, offer, day):
         is_spread = offer.is_offer and _has_doubled(history, offer, day)
-        return finding_of(MoveKind.OFFER_SPREAD, day, shown) if is_spread else None
+        return build_move(MoveKind.OFFER_SPREAD, day, shown) if is_spread else None
     if is_unnamed_perk(offer) or (offer.is_sale and _is_routine_sale(history, shown, day)):
-        return finding_of(MoveKind.VARIANT, day, shown)
+        return build_move(MoveKind.VARIANT, day, shown)
     quoted = [sighting for sighting in shown if sighting.phrase.says_was] or [
         sighting for sighting in shown if sighting.phrase is offer
     ]
-    claim = state_claim(history, Evidence(day, quoted))
+    claim = strongest_claim(history, AmountSightings(day, quoted))
     # The only new amounts are neither prices nor discounts. In job ads, they may be wages.
     if _new_roles(offer, recent_keys) == {AmountRole.UNKNOWN}:
         kind = MoveKind.RARE_PHRASE if are_job_ads(history, shown) else MoveKind.NEW_AMOUNT
-        return finding_of(kind, day, [claim.new])
-    launch = finding_of(claim.kind, day, [claim.new], size=claim.size)
+        return build_move(kind, day, [claim.new])
+    launch = build_move(claim.kind, day, [claim.new], size=claim.size)
     launch.is_doubted = claim.kind is MoveKind.PRICE_CUT and not is_certain(shown)
     return launch
 
 
 def day_of_end(shown: Sequence[Sighting]) -> date:
     """Return the day from which an offer counts as ended, given its latest sightings."""
-    runs = (Run(ad.first_day, ad.last_day, ad.longest_pause) for ad, _ in shown)
+    runs = (OfferRun(ad.first_day, ad.last_day, ad.longest_pause) for ad, _ in shown)
     return join_runs(runs)[-1].ends_on
 
 
 def _recent_offer_keys(
-    history: History, offer: Phrase, day: date, earlier: list[Sighting]
+    history: PhraseHistory, offer: Phrase, day: date, earlier: list[Sighting]
 ) -> set[int]:
     """Return the keys of the offers, amounts and perks in similar ads of the last 30 days."""
     if offer.says_was:  # Another product at the new price must not hide this cut.
-        words = telling_words(without_amounts(offer.quote, offer.terms))
+        words = content_words(without_amounts(offer.quote, offer.terms))
         earlier = [
-            seen for seen in earlier if not words or words & telling_words(seen.phrase.quote)
+            seen for seen in earlier if not words or words & content_words(seen.phrase.quote)
         ]
     # A reseller's offer is news again when an advertiser with more ads adopts it.
     ad_count = history.active[offer.advertiser_id]
     return {
         key
         for version, other in earlier
-        if history.active[other.advertiser_id] >= ad_count and version.last_day >= day - ACTIVE
-        for key in (other.topic, *mentioned_numbers(other.text, terms_of(other)))
+        if history.active[other.advertiser_id] >= ad_count
+        and version.last_day >= day - ACTIVE_PERIOD
+        for key in (other.topic, *mentioned_hashes(other.text, terms_of(other)))
     }
 
 
@@ -94,19 +101,19 @@ def _has_stray_space(offer: Phrase, day: date, earlier: list[Sighting]) -> bool:
     return bool(amounts) and any(
         amounts <= {(amount.value, amount.currency) for amount in find_amounts(other.text)}
         for version, other in earlier
-        if version.last_day >= day - ACTIVE
+        if version.last_day >= day - ACTIVE_PERIOD
     )
 
 
 def _new_roles(offer: Phrase, recent_keys: set[int]) -> set[AmountRole]:
     """Return the roles of those amounts of an offer that were not shown before."""
-    amounts = zip(terms_of(offer).amounts, benefit_numbers(offer), strict=False)
+    amounts = zip(terms_of(offer).amounts, benefit_hashes(offer), strict=False)
     return {term.role for term, key in amounts if key not in recent_keys}
 
 
-def _accompanies_new_discount(history: History, offer: Phrase, day: date) -> bool:
+def _accompanies_new_discount(history: PhraseHistory, offer: Phrase, day: date) -> bool:
     """Return whether an offer is a sale whose discount another ad launches on the same day."""
-    shown = history.sample(benefit_numbers(offer)[0], offer.advertiser_id) if offer.is_sale else ()
+    shown = history.sample(benefit_hashes(offer)[0], offer.advertiser_id) if offer.is_sale else ()
     return any(
         terms_of(other).of_role(AmountRole.DISCOUNT)
         and all(ad.first_day == day for ad, _ in history.sample(other.topic))
@@ -121,7 +128,7 @@ def is_unnamed_perk(offer: Phrase) -> bool:
     return is_perk and offer.place is Place.DESCRIPTION and not offer.words
 
 
-def _is_routine_sale(history: History, shown: list[Sighting], day: date) -> bool:
+def _is_routine_sale(history: PhraseHistory, shown: list[Sighting], day: date) -> bool:
     """Return whether a sale joins two other sales, or is only mentioned in a long text."""
     offer = best_phrase(shown)
     is_aside = len(sale_name(offer.text, offer.language).split()) >= MANY or all(
@@ -130,21 +137,21 @@ def _is_routine_sale(history: History, shown: list[Sighting], day: date) -> bool
     other_sales = {
         other.topic
         for version, other in history.sample(ANY_SALE, offer.advertiser_id)
-        if other.is_sale and version.first_day < day <= version.last_day + RECENT
+        if other.is_sale and version.first_day < day <= version.last_day + RECENT_PERIOD
     }
     return len(other_sales) > 1 or (offer.place is Place.DESCRIPTION and is_aside)
 
 
-def _has_doubled(history: History, offer: Phrase, day: date) -> bool:
+def _has_doubled(history: PhraseHistory, offer: Phrase, day: date) -> bool:
     """Return whether, in a week, an offer gained three ads and doubled its fraction of all ads."""
-    advertiser, week_ago = offer.advertiser_id, day - RECENT
+    advertiser, week_ago = offer.advertiser_id, day - RECENT_PERIOD
     # An ad's previews rotate, so one day's count may be low by chance. Take the highest of six.
-    before = max(history.count_showing(offer, week_ago - step * LAG) for step in range(6))
+    before = max(history.count_showing(offer, week_ago - step * ARCHIVE_LAG) for step in range(6))
     now = history.count_showing(offer, day)
-    if not 0 < before < COUNTED or now < max(LEAST_SPREAD, before + MANY):
+    if not 0 < before < MAX_COUNTED_ADS or now < max(MIN_SPREAD_ADS, before + MANY):
         return False
     # Google's archive lists some running ads late, so the count of the last days is too low.
     total = max(
-        history.count_ads(advertiser, when) for when in (day, min(day, history.today - LAG))
+        history.count_ads(advertiser, when) for when in (day, min(day, history.today - ARCHIVE_LAG))
     )
     return now * history.count_ads(advertiser, week_ago) >= 2 * before * total

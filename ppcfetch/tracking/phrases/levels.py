@@ -15,18 +15,18 @@ from collections.abc import Sequence
 from datetime import date, timedelta
 from typing import NamedTuple
 
-from ppcfetch.days import LAG, RECENT
-from ppcfetch.tracking.phrases.changes import may_be_reversed, name_change, size_of_launch
+from ppcfetch.days import ARCHIVE_LAG, RECENT_PERIOD
+from ppcfetch.tracking.phrases.changes import classify_change, may_be_reversed, size_of_launch
 from ppcfetch.tracking.phrases.equality import are_comparable, are_equal_ads, names_old_price
-from ppcfetch.tracking.phrases.history import History, Sighting, first_seen, last_seen
-from ppcfetch.tracking.phrases.moves import SETTLED, MoveKind
+from ppcfetch.tracking.phrases.history import PhraseHistory, Sighting, first_seen, last_seen
+from ppcfetch.tracking.phrases.moves import CONFIRMED_KINDS, MoveKind
 from ppcfetch.tracking.phrases.phrase import terms_of
 
 _MIN_HANDOVER_LEAD = timedelta(days=2)
 """A new ad has replaced an old ad once it has outlasted it by this long."""
 
 
-class Evidence(NamedTuple):
+class AmountSightings(NamedTuple):
     """The ads of one advertiser that show a new amount, and those with an older amount."""
 
     day: date
@@ -48,7 +48,7 @@ class Statement(NamedTuple):
     size: float = 0
 
 
-def state_claim(history: History, evidence: Evidence) -> Statement:
+def strongest_claim(history: PhraseHistory, evidence: AmountSightings) -> Statement:
     """Return the strongest claim that the sightings support."""
     older = [sighting for sighting in evidence.old if sighting.version.first_day <= evidence.day]
     pairs = [(new, old) for new in evidence.new for old in older]
@@ -63,13 +63,13 @@ def state_claim(history: History, evidence: Evidence) -> Statement:
         return _standalone_claim(evidence.new[0])
     new, old = pair
     has_stopped = evidence.has_paused or _has_old_amount_stopped(history, evidence)
-    is_successor = old.version.last_day >= evidence.day - RECENT
-    kind, size = name_change(terms_of(old.phrase), terms_of(new.phrase))
+    is_successor = old.version.last_day >= evidence.day - RECENT_PERIOD
+    kind, size = classify_change(terms_of(old.phrase), terms_of(new.phrase))
     # Level 1 needs ads that prove the change, and an old amount that has recently stopped.
     if proof and has_stopped and is_successor and not _is_direction_unsure(history, evidence):
-        return Statement(SETTLED.get(kind, kind), new, old, size)
+        return Statement(CONFIRMED_KINDS.get(kind, kind), new, old, size)
     # This size is never displayed. It only serves to rank the change.
-    size = size if kind in SETTLED else 0
+    size = size if kind in CONFIRMED_KINDS else 0
     if has_stopped or last_seen(evidence.old) < evidence.day:
         return Statement(MoveKind.OFFER_CHANGED, new, old, size)
     return Statement(MoveKind.ALSO_ADVERTISED, new, old, size)
@@ -85,7 +85,7 @@ def _standalone_claim(new: Sighting) -> Statement:
     )
 
 
-def _has_old_amount_stopped(history: History, evidence: Evidence) -> bool:
+def _has_old_amount_stopped(history: PhraseHistory, evidence: AmountSightings) -> bool:
     """Return whether the old amount ended when the new one began, or the new one outlived it."""
     # Ads that began only after the new amount had ended are a later return.
     old = [
@@ -100,10 +100,10 @@ def _has_old_amount_stopped(history: History, evidence: Evidence) -> bool:
         return last_seen(old) < evidence.day and lead >= _MIN_HANDOVER_LEAD
     is_new_running = any(history.is_running(sighting.version) for sighting in evidence.new)
     is_edited = not any(sighting.version.is_current for sighting in old)
-    return last_seen(old) <= evidence.day or lead >= LAG or (is_edited and is_new_running)
+    return last_seen(old) <= evidence.day or lead >= ARCHIVE_LAG or (is_edited and is_new_running)
 
 
-def _is_direction_unsure(history: History, evidence: Evidence) -> bool:
+def _is_direction_unsure(history: PhraseHistory, evidence: AmountSightings) -> bool:
     """Return whether other ads, or one misread digit, could reverse the direction."""
     return evidence.is_disputed or any(
         not history.is_confirmed(ocr_side)

@@ -6,12 +6,12 @@ of known messages do not count. A `Sighting` is one phrase in one version of an 
 
 from collections.abc import Collection, Sequence
 
-from ppcfetch.text.languages.loader import ENGLISH, pattern, plain
-from ppcfetch.tracking.phrases.history import History, Sighting, best_phrase, is_certain
+from ppcfetch.text.languages.loader import ENGLISH, lower_unaccented, vocab_pattern
+from ppcfetch.tracking.phrases.history import PhraseHistory, Sighting, best_phrase, is_certain
 from ppcfetch.tracking.phrases.keys import has_stop_word, is_message
 from ppcfetch.tracking.phrases.moves import MANY
-from ppcfetch.tracking.phrases.phrase import JOINT, Phrase
-from ppcfetch.tracking.phrases.splitting import Place, is_cut
+from ppcfetch.tracking.phrases.phrase import QUOTE_JOINER, Phrase
+from ppcfetch.tracking.phrases.splitting import Place, ends_in_ellipsis
 
 _MAX_NAME_CHARS = 20
 _OPENING_CHARS = 40
@@ -26,13 +26,13 @@ def quote_message(message: Phrase, ad: Sequence[Phrase]) -> str:
     """
     parts = [phrase.text for phrase in ad if phrase.place is Place.HEADLINE]
     if parts != [message.text]:
-        return JOINT.join(parts if message.text in parts else [*parts, message.text])
+        return QUOTE_JOINER.join(parts if message.text in parts else [*parts, message.text])
     for sentence in (phrase for phrase in ad if phrase.place is Place.DESCRIPTION):
         if sentence.terms or sum(map(len, parts[1:])) >= _OPENING_CHARS:
             break
         if sentence.text not in parts:
             parts.append(sentence.text)
-    return JOINT.join(parts)
+    return QUOTE_JOINER.join(parts)
 
 
 def is_rewording(phrase: Phrase, known_words: Collection[str]) -> bool:
@@ -41,7 +41,7 @@ def is_rewording(phrase: Phrase, known_words: Collection[str]) -> bool:
 
 
 def is_worth_reading(
-    history: History, shown: Sequence[Sighting], known_words: Collection[str] | None = None
+    history: PhraseHistory, shown: Sequence[Sighting], known_words: Collection[str] | None = None
 ) -> bool:
     """Return whether a new phrase is an ad message that the advertiser has really launched.
 
@@ -54,7 +54,7 @@ def is_worth_reading(
     text = phrase.text.rstrip("!?") if phrase.text.count(" ") == 1 else phrase.text
     addresses_reader = is_message(text, language) or not (language or _may_be_a_name(text))
     is_in_offer = any(phrase.text in offer.own_words for offer in history.offers_in(version))
-    if is_cut(phrase.text) or not words or (is_in_offer and not addresses_reader):
+    if ends_in_ellipsis(phrase.text) or not words or (is_in_offer and not addresses_reader):
         return False
     if are_job_ads(history, shown):
         return False
@@ -72,11 +72,15 @@ def is_worth_reading(
     return phrase.is_exact or new_word_count >= min(len(words), 2)
 
 
-def are_job_ads(history: History, shown: Sequence[Sighting]) -> bool:
+def are_job_ads(history: PhraseHistory, shown: Sequence[Sighting]) -> bool:
     """Return whether all these ads look for staff, and so sell nothing."""
-    words = pattern(ENGLISH, "jobs")
+    words = vocab_pattern(ENGLISH, "jobs")
     return all(
-        any(words.search(plain(phrase.text)) for phrase in ad if phrase.place is not Place.TITLE)
+        any(
+            words.search(lower_unaccented(phrase.text))
+            for phrase in ad
+            if phrase.place is not Place.TITLE
+        )
         for ad in (history.phrases_in(version) for version, _ in shown)
     )
 

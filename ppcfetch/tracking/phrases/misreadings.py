@@ -7,16 +7,19 @@ has the amount evaluated again. A `Sighting` is one phrase in one version of an 
 
 from collections.abc import Sequence
 
-from ppcfetch.days import LAG
+from ppcfetch.days import ARCHIVE_LAG
 from ppcfetch.tracking.phrases.changes import may_be_misread
-from ppcfetch.tracking.phrases.findings import Finding, Findings
-from ppcfetch.tracking.phrases.history import History, Sighting, first_seen, is_certain
+from ppcfetch.tracking.phrases.findings import DatedMove, MoveLog
+from ppcfetch.tracking.phrases.history import PhraseHistory, Sighting, first_seen, is_certain
 from ppcfetch.tracking.phrases.moves import MANY
 from ppcfetch.tracking.phrases.phrase import terms_of
 
 
 def is_misread(
-    history: History, read: Sequence[Sighting], other: Sequence[Sighting], tolerance: float = 0
+    history: PhraseHistory,
+    read: Sequence[Sighting],
+    other: Sequence[Sighting],
+    tolerance: float = 0,
 ) -> bool:
     """Return whether the amount in `read` may be an OCR error for the amount in `other`."""
     if read[0].version.picture is None:
@@ -41,20 +44,20 @@ def is_misread(
 
 
 def without_misread_repeats(
-    history: History, found: Findings, changes: Sequence[Finding]
-) -> list[Finding]:
+    history: PhraseHistory, found: MoveLog, changes: Sequence[DatedMove]
+) -> list[DatedMove]:
     """Drop a change from $239, read in one picture, beside a confirmed change from $289.
 
     All `changes` lead to one amount. The picture's ad must have shown $289 too, since another ad
     may be for another product.
     """
 
-    def is_repeat(change: Finding) -> bool:
+    def is_repeat(change: DatedMove) -> bool:
         move, advertiser = change.move, change.advertiser_id
         old_ads = history.sample(move.old_topic or 0, advertiser)
         if not old_ads or is_certain(old_ads):
             return False
-        others = (*changes, *found.changes_to(move.topic, advertiser, change.day - LAG))
+        others = (*changes, *found.changes_to(move.topic, advertiser, change.day - ARCHIVE_LAG))
         topics = {
             event.move.old_topic
             for event in others
@@ -67,7 +70,7 @@ def without_misread_repeats(
     return [change for change in changes if not is_repeat(change)]
 
 
-def credibility(history: History, read: Sequence[Sighting]) -> tuple[bool, int, bool, int]:
+def credibility(history: PhraseHistory, read: Sequence[Sighting]) -> tuple[bool, int, bool, int]:
     """Return a sort key: the higher it is, the likelier OCR has read an amount correctly."""
     offer = read[0].phrase
     has_usual_ending = all(

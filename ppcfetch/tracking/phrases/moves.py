@@ -11,13 +11,13 @@ from datetime import date, timedelta
 from ppcfetch.news_kinds import NEWS, Weight
 from ppcfetch.news_kinds import MoveKind as MoveKind  # noqa: PLC0414 - offered here too
 
-SMALL = 0.05
+SMALL_CHANGE = 0.05
 """Price changes up to this fraction are routine in product feeds; outliers may be OCR errors."""
 MANY = 3
 """This many similar items form a group: small moves or similar phrases then share a news row."""
-LEAST_SPREAD = 5
+MIN_SPREAD_ADS = 5
 """An offer needs this many ads to count as spreading, even if its fraction of ads has doubled."""
-LINGERING = timedelta(days=14)
+REPLACEMENT_GRACE = timedelta(days=14)
 """An offer last seen within this time of being replaced is not also reported as ended."""
 
 
@@ -30,7 +30,10 @@ PRICE_MOVES = frozenset(
         MoveKind.PRICE_RESTORED,
     }
 )
-SETTLED = {MoveKind.LOWER_PRICE: MoveKind.PRICE_CUT, MoveKind.HIGHER_PRICE: MoveKind.PRICE_RISE}
+CONFIRMED_KINDS = {
+    MoveKind.LOWER_PRICE: MoveKind.PRICE_CUT,
+    MoveKind.HIGHER_PRICE: MoveKind.PRICE_RISE,
+}
 """Maps a provisional kind to its confirmed kind, used once the old price is no longer shown."""
 UNDIRECTED = frozenset({MoveKind.OFFER_CHANGED, MoveKind.ALSO_ADVERTISED})
 """Changes with no proven direction. They may gain one once the old amount has stopped."""
@@ -41,12 +44,12 @@ _CLAIM_LEVELS = {
     **dict.fromkeys(UNDIRECTED, 2),
     **dict.fromkeys((MoveKind.NEW_OFFER, MoveKind.NEW_AMOUNT, MoveKind.OFFER_SPREAD), 3),
 }
-REPLACING = frozenset(
+REPLACING_KINDS = frozenset(
     {MoveKind.OFFER_CHANGED, *(kind for kind in _CLAIM_LEVELS if _CLAIM_LEVELS[kind] == 1)}
 )
 """The moves after which the old amount is no longer shown in the same words."""
 
-LEAST_REACH = 0.005
+MIN_REACH = 0.005
 """News with less reach is minor. This is a 10% cut in one ad of 20, or any move in one of 220."""
 CAPPED = UNDIRECTED | {MoveKind.PRICE_RESTORED}
 """Kinds capped at their default size: the amounts may be for two products, or a cut just ended."""
@@ -113,7 +116,7 @@ class Move:
     @property
     def is_small(self) -> bool:
         """Whether a price changed only slightly. Only links from earlier releases use this."""
-        return (self.kind in PRICE_MOVES or self.changes_price) and self.size <= SMALL
+        return (self.kind in PRICE_MOVES or self.changes_price) and self.size <= SMALL_CHANGE
 
 
 def size_for_reach(move: Move) -> float:

@@ -1,6 +1,6 @@
 """Hash keys for finding the ads that an offer should be compared with.
 
-`History` indexes ads by these keys and by *topic* (the positive ID shared by equivalent phrases).
+`PhraseHistory` indexes ads by these keys and by *topic* (the positive ID of equivalent phrases).
 The keys are negative, so that both fit in one index and one database column.
 """
 
@@ -8,29 +8,29 @@ from collections.abc import Sequence
 from functools import lru_cache
 from zlib import crc32
 
-from ppcfetch.text.languages.loader import named_matches, plain
+from ppcfetch.text.languages.loader import lower_unaccented, named_matches
 from ppcfetch.text.prices.amounts import PERCENT, Amount, find_amounts
 from ppcfetch.text.prices.terms import AmountRole, OfferKind, Terms, read_terms
-from ppcfetch.tracking.phrases.keys import key_of, sale_name, without_amounts
+from ppcfetch.tracking.phrases.keys import ocr_key, sale_name, without_amounts
 from ppcfetch.tracking.phrases.phrase import Phrase, terms_of
 
 
-def numbers_of(offer: Phrase, ad: Sequence[Phrase]) -> tuple[int, int, int]:
+def offer_hashes(offer: Phrase, ad: Sequence[Phrase]) -> tuple[int, int, int]:
     """Return an offer's keys for: its wording, its wording and amount, the rest of its ad."""
-    return wording_number(offer), variant_number(offer), rest_number(offer, ad)
+    return wording_hash(offer), variant_hash(offer), rest_of_ad_hash(offer, ad)
 
 
-def wording_number(offer: Phrase) -> int:
+def wording_hash(offer: Phrase) -> int:
     """Return the key that "Tents From $80" shares with "Tents From $60"."""
-    return _hash_key("wording", key_of(offer.own_words))
+    return _hash_key("wording", ocr_key(offer.own_words))
 
 
-def variant_number(offer: Phrase) -> int:
+def variant_hash(offer: Phrase) -> int:
     """Return a key that "Tents $60" shares neither with "Tents $80" nor with "Boots $60"."""
-    return _hash_key("variant", key_of(offer.own_words), offer.topic)
+    return _hash_key("variant", ocr_key(offer.own_words), offer.topic)
 
 
-def rest_number(offer: Phrase, ad: Sequence[Phrase]) -> int:
+def rest_of_ad_hash(offer: Phrase, ad: Sequence[Phrase]) -> int:
     """Return the key that is equal for ads whose other phrases differ only in their amounts."""
     others = (part for part in ad if part.text != offer.text)
     return _hash_key(
@@ -38,29 +38,29 @@ def rest_number(offer: Phrase, ad: Sequence[Phrase]) -> int:
     )
 
 
-def benefit_numbers(offer: Phrase) -> list[int]:
+def benefit_hashes(offer: Phrase) -> list[int]:
     """Return a key for each amount of an offer, or else one for its perk, trial, bundle or sale."""
     return _keys_of_terms(offer.text, terms_of(offer))
 
 
-def former_price_number(offer: Phrase) -> int:
+def former_price_hash(offer: Phrase) -> int:
     """Return the key of the ads that have shown the $80 of "Was $80, Now $60"; 0 without one."""
     former = terms_of(offer).former
     return _amount_key(AmountRole.PRICE, former) if former else 0
 
 
 @lru_cache(maxsize=50_000)
-def mentioned_numbers(text: str, terms: Terms) -> frozenset[int]:
+def mentioned_hashes(text: str, terms: Terms) -> frozenset[int]:
     """Return the keys of all benefits in a phrase: "Spring Sale: 20% Off" also shows the sale."""
     keys = _keys_of_terms(text, terms)
     if terms.amounts and (extra := read_terms(words := without_amounts(text, terms))):
-        keys += _keys_of_terms(words, extra) if extra.amounts else mentioned_numbers(words, extra)
+        keys += _keys_of_terms(words, extra) if extra.amounts else mentioned_hashes(words, extra)
     if not terms.detail:  # An amount of unknown role may be a discount, unless it is a deposit.
         unknown = terms.of_role(AmountRole.UNKNOWN)
         keys += [_amount_key(AmountRole.DISCOUNT, amount) for amount in unknown]
     if terms.kind is OfferKind.PERK:  # "Free Delivery and Returns" shows both.
         for part in ("perks", "amenities"):
-            matches = named_matches(terms.language, part, plain(text))
+            matches = named_matches(terms.language, part, lower_unaccented(text))
             keys += [_hash_key(terms.kind, name) for name, _words in matches if name != "other"]
     if terms.kind is OfferKind.TRIAL:
         keys += _keys_of_terms(text, Terms(OfferKind.TRIAL))

@@ -1,8 +1,8 @@
 """Detect *moves* of offers: changed amounts, launches, and returns to an earlier amount.
 
-`Judge` calls this for the ads that begin on each day; each move is reported only once. A `Sighting`
-is one phrase in one version of an ad. Offers with equal amounts share a `topic`, while a *wording*
-is an offer's text without its amount. `levels` decides what two ads prove.
+`MoveDetector` calls this for the ads that begin on each day; each move is reported only once. A
+`Sighting` is one phrase in one version of an ad. Offers with equal amounts share a `topic`, while a
+*wording* is an offer's text without its amount. `levels` decides what two ads prove.
 """
 
 from collections import defaultdict
@@ -11,7 +11,7 @@ from dataclasses import replace
 from datetime import date, timedelta
 from itertools import chain
 
-from ppcfetch.days import ACTIVE, LAG, RECENT
+from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, RECENT_PERIOD
 from ppcfetch.text.prices.terms import AmountRole
 from ppcfetch.tracking.phrases.equality import names_old_price
 from ppcfetch.tracking.phrases.evidence import (
@@ -19,28 +19,34 @@ from ppcfetch.tracking.phrases.evidence import (
     gather_evidence,
     group_by_amount,
     have_equal_ads,
-    sides_of,
+    new_and_old_ads,
     split_by_wording,
 )
-from ppcfetch.tracking.phrases.findings import Finding, Findings, finding_of
+from ppcfetch.tracking.phrases.findings import DatedMove, MoveLog, build_move
 from ppcfetch.tracking.phrases.history import (
-    SAMPLE,
-    History,
+    MAX_SIGHTINGS,
+    AdVersion,
+    PhraseHistory,
     Sighting,
-    Version,
     first_seen,
     is_certain,
     last_seen,
 )
 from ppcfetch.tracking.phrases.launches import find_launch
-from ppcfetch.tracking.phrases.levels import Evidence, Statement, state_claim
+from ppcfetch.tracking.phrases.levels import AmountSightings, Statement, strongest_claim
 from ppcfetch.tracking.phrases.misreadings import credibility, is_misread
-from ppcfetch.tracking.phrases.moves import MANY, REPLACING, SMALL, UNDIRECTED, MoveKind
+from ppcfetch.tracking.phrases.moves import (
+    MANY,
+    REPLACING_KINDS,
+    SMALL_CHANGE,
+    UNDIRECTED,
+    MoveKind,
+)
 from ppcfetch.tracking.phrases.offer_keys import (
     ANY_SALE,
-    benefit_numbers,
-    mentioned_numbers,
-    wording_number,
+    benefit_hashes,
+    mentioned_hashes,
+    wording_hash,
 )
 from ppcfetch.tracking.phrases.phrase import Phrase, terms_of
 from ppcfetch.tracking.phrases.shares import find_outgrown
@@ -50,26 +56,26 @@ _MAX_PARALLEL_PRICES = 5
 """More simultaneous prices than this in one wording indicate a product range."""
 
 
-class OfferJudge:
+class OfferMoveDetector:
     """Compares the offers of new ads with those of the same advertiser's older ads."""
 
-    def __init__(self, history: History, found: Findings, names: object = None) -> None:  # noqa: ARG002 - released
+    def __init__(self, history: PhraseHistory, found: MoveLog, names: object = None) -> None:  # noqa: ARG002 - released
         self._history, self._moves = history, found
 
     def judge(
-        self, day: date, shown: list[Sighting], earlier: list[Sighting], replaced: set[Version]
-    ) -> list[Finding]:
+        self, day: date, shown: list[Sighting], earlier: list[Sighting], replaced: set[AdVersion]
+    ) -> list[DatedMove]:
         """Return the moves caused by one offer's sightings `shown`, which begin on `day`.
 
         `earlier` are the related sightings so far, and `replaced` the same ads' former versions.
         """
-        history, changes, covered = self._history, [], set[Version]()
+        history, changes, covered = self._history, [], set[AdVersion]()
         # Ads that begin together in nearly the same words must not make each other look old.
         together = {sighting.version for sighting in shown}
         for group, similar in split_by_wording(history, shown, earlier, replaced):
             ads = {sighting.version for sighting in group}
             if not ads <= covered and (
-                change := self._find_change(day, group[:SAMPLE], similar, together)
+                change := self._find_change(day, group[:MAX_SIGHTINGS], similar, together)
             ):
                 changes.append(change)
                 covered |= ads
@@ -80,26 +86,28 @@ class OfferJudge:
         if changes or not (launch := find_launch(history, day, shown, unended)):
             return changes
         # An offer takes some weeks to reach all ads.
-        recent = self._moves.changes_to(launch.move.topic, launch.advertiser_id, day - ACTIVE)
+        recent = self._moves.changes_to(
+            launch.move.topic, launch.advertiser_id, day - ACTIVE_PERIOD
+        )
         # Correcting an OCR error may already have recorded this launch.
         if launch.move.kind is not MoveKind.OFFER_SPREAD:
             recent = [
                 event
                 for event in recent
-                if event.move.wording == launch.move.wording and event.day >= day - RECENT
+                if event.move.wording == launch.move.wording and event.day >= day - RECENT_PERIOD
             ]
         return [] if recent else [launch]
 
-    def settle(self, finding: Finding, *, has_paused: bool = False) -> None:
+    def settle(self, finding: DatedMove, *, has_paused: bool = False) -> None:
         """Re-evaluate a change: "now also advertises" becomes a cut once the old ads stop."""
         if not (finding.is_doubted or finding.move.kind in UNDIRECTED):
             return
-        new, old = sides_of(self._history, finding)
+        new, old = new_and_old_ads(self._history, finding)
         if finding.move.kind in UNDIRECTED and new and old and self._moves.is_latest(finding):
             evidence = gather_evidence(self._history, finding.day, new, old)._replace(
                 has_paused=has_paused
             )
-            claim = state_claim(self._history, evidence)
+            claim = strongest_claim(self._history, evidence)
             is_resumed = claim.kind is MoveKind.ALSO_ADVERTISED and last_seen(old) > last_seen(new)
             if claim.old and not is_resumed:
                 finding.restate(self._build_move(evidence, claim))
@@ -107,32 +115,32 @@ class OfferJudge:
             map(self._history.is_confirmed, (new, old or new))
         )
 
-    def find_returns(self, topics: Collection[int] | None = None) -> list[Finding]:
+    def find_returns(self, topics: Collection[int] | None = None) -> list[DatedMove]:
         """Return the changes that resumed ads have made, by showing a replaced amount again.
 
         With `topics`, only the changes from or to one of those are looked at.
         """
         history, returns = self._history, []
         for change in self._moves.last_changes(topics):
-            move, (shown, old) = change.move, sides_of(self._history, change)
+            move, (shown, old) = change.move, new_and_old_ads(self._history, change)
             if not shown or not (move.level == 1 or move.follows_pause):
                 continue
             # Until a change is confirmed, the two amounts may only seem to alternate.
             is_confirmed = move.level == 1 or (
-                move.kind in REPLACING and last_seen(shown) >= change.day + LAG
+                move.kind in REPLACING_KINDS and last_seen(shown) >= change.day + ARCHIVE_LAG
             )
-            since = last_seen(shown) + (_DAY if is_confirmed else LAG)
+            since = last_seen(shown) + (_DAY if is_confirmed else ARCHIVE_LAG)
             reported = self._moves.changes_to(
                 move.old_topic or 0, change.advertiser_id, change.day + _DAY
             )
             quoted = {event.move.phrase_id for event in reported if event.move.old_topic}
             unreported = (sighting for sighting in old if sighting.phrase.id not in quoted)
-            begun = (seen for seen in unreported if seen.version.first_day <= since + RECENT)
+            begun = (seen for seen in unreported if seen.version.first_day <= since + RECENT_PERIOD)
             if resumed := [seen for seen in begun if _last_listed(seen.version) >= since]:
                 self.settle(change, has_paused=True)
                 day = max(change.day, min(history.today, last_seen(shown) + _DAY))
-                evidence = Evidence(day, resumed, shown, has_paused=True)
-                claim = state_claim(history, evidence)
+                evidence = AmountSightings(day, resumed, shown, has_paused=True)
+                claim = strongest_claim(history, evidence)
                 if names_old_price(shown[0].phrase, resumed[0].phrase):
                     claim = Statement(MoveKind.PRICE_RISE, resumed[0], shown[-1], move.size)
                 if claim.old:
@@ -143,44 +151,48 @@ class OfferJudge:
 
     def change_between(
         self, new: Sighting, old: Sighting, day: date | None = None
-    ) -> Finding | None:
+    ) -> DatedMove | None:
         """Return the change from an ad that has paused to an ad that has resumed, if any."""
-        evidence = Evidence(day or new.version.first_day, [new], [old], has_paused=True)
-        claim = state_claim(self._history, evidence)
+        evidence = AmountSightings(day or new.version.first_day, [new], [old], has_paused=True)
+        claim = strongest_claim(self._history, evidence)
         return self._build_move(evidence, claim) if claim.old else None
 
     def runs_for_others(self, phrase: Phrase) -> bool:
         """Return whether part of an offer outlasts it, like the 20% of "20% Off, From $50"."""
         history, advertiser_id = self._history, phrase.advertiser_id
         sample = history.sample(phrase.topic)
-        keys = set(benefit_numbers(phrase))
+        keys = set(benefit_hashes(phrase))
         if terms_of(phrase).of_role(AmountRole.THRESHOLD):  # The perk may go on without it.
-            keys |= mentioned_numbers(phrase.text, terms_of(phrase)) - {ANY_SALE}
+            keys |= mentioned_hashes(phrase.text, terms_of(phrase)) - {ANY_SALE}
         shown = (history.sample(key, advertiser_id) for key in keys)
         return any(sample and others and last_seen(others) > last_seen(sample) for others in shown)
 
     def file(self, phrases: Iterable[Phrase]) -> None:
         """Do nothing. Kept for compatibility: the history now indexes all offers."""
 
-    def doubt(self, found: list[Finding]) -> None:
+    def doubt(self, found: list[DatedMove]) -> None:
         """Among a day's many small changes, doubt a big one that one wrong digit would explain."""
         changes = [
-            (event, *sides_of(self._history, event)) for event in found if event.move.old_topic
+            (event, *new_and_old_ads(self._history, event))
+            for event in found
+            if event.move.old_topic
         ]
         changes = [(event, new, old) for event, new, old in changes if new and old]
-        small = [new for _, new, old in changes if 0 < change_of(new, old)[1] <= SMALL]
+        small = [new for _, new, old in changes if 0 < change_of(new, old)[1] <= SMALL_CHANGE]
         feed_words = {word for new in small for word in new[0].phrase.subject}
         for event, new, old in changes if len(small) >= MANY else ():
-            if new[0].phrase.subject & feed_words and self._may_be_equal(new, old, 2 * SMALL):
+            if new[0].phrase.subject & feed_words and self._may_be_equal(
+                new, old, 2 * SMALL_CHANGE
+            ):
                 event.move = replace(event.move, kind=MoveKind.PERHAPS_CHANGED)
 
-    def gather(self, found: list[Finding]) -> None:
+    def gather(self, found: list[DatedMove]) -> None:
         """Give a shared `family` ID to the moves of one day that belong in one news row.
 
         A family is the same change in several wordings (including the previous week's), the offers
         of one new ad, all new sales, or all new amounts of unknown role.
         """
-        groups: defaultdict[object, list[Finding]] = defaultdict(list)
+        groups: defaultdict[object, list[DatedMove]] = defaultdict(list)
         phrases = self._history.phrases
         with_other_offer = {
             event.creative_ids[0]
@@ -194,16 +206,16 @@ class OfferJudge:
             group_key = (move.topic, move.old_topic) if move.old_topic else (move.kind, ad)
             groups[event.advertiser_id, group_key].append(event)
         for first, *others in groups.values():
-            family = (self._moves.same_change(first, RECENT) or first).move
+            family = (self._moves.same_change(first, RECENT_PERIOD) or first).move
             for event in (first, *others) if others or first.move.old_topic else ():
                 event.move = replace(event.move, family=family.family or family.phrase_id)
 
     def _find_change(
-        self, day: date, new: list[Sighting], similar: list[Sighting], together: set[Version]
-    ) -> Finding | None:
+        self, day: date, new: list[Sighting], similar: list[Sighting], together: set[AdVersion]
+    ) -> DatedMove | None:
         """Return the change that an offer makes in one wording, if there is an older amount."""
         history, offer = self._history, new[0].phrase
-        amounts = group_by_amount(self._history, new, similar, day - ACTIVE)
+        amounts = group_by_amount(self._history, new, similar, day - ACTIVE_PERIOD)
         before = [
             sighting
             for sighting in amounts.pop(offer.topic, [])
@@ -212,7 +224,7 @@ class OfferJudge:
         last_move = self._moves.last_in_words(offer)
         # Re-evaluate a possibly misread amount once a second picture shows it.
         if last_move and last_move.move.kind is MoveKind.PERHAPS_CHANGED and before:
-            new, before, day = new + before, [], max(last_move.day, day - RECENT)
+            new, before, day = new + before, [], max(last_move.day, day - RECENT_PERIOD)
             if not is_certain(new):
                 return None
         if before and (change := self._change_to_known_amount(day, new, before, amounts.values())):
@@ -225,13 +237,15 @@ class OfferJudge:
             is_likelier = is_first or credibility(history, other) > credibility(history, new)
             if is_likelier and is_misread(history, new + before, other):
                 claim = Statement(MoveKind.PERHAPS_CHANGED, new[0], other[-1])
-                return None if last_move else self._build_move(Evidence(day, new, other), claim)
+                return (
+                    None if last_move else self._build_move(AmountSightings(day, new, other), claim)
+                )
         # Conversely, another amount may be an OCR error for the new amount.
         misread = [ads for ads in amounts.values() if is_misread(history, ads, new + before)]
         older = [ads for ads in amounts.values() if first_seen(ads) < day and ads not in misread]
         change = self._best_change(day, new, older)
         if misread and not before:
-            return self._correct_misreading(Evidence(day, new, misread[0]), change)
+            return self._correct_misreading(AmountSightings(day, new, misread[0]), change)
         return change if change and self._is_news(change, before, older) else None
 
     def _change_to_known_amount(
@@ -240,7 +254,7 @@ class OfferJudge:
         new: list[Sighting],
         before: list[Sighting],
         others: Iterable[list[Sighting]],
-    ) -> Finding | None:
+    ) -> DatedMove | None:
         """Return the change of a whole ad to an amount which only other ads showed before.
 
         "Oslo - Grab yours for £49" may be a cut, although "Rome - Grab yours for £49" is old.
@@ -252,12 +266,14 @@ class OfferJudge:
         )
         changed = [seen for seen in fresh if have_equal_ads(history, [seen], chain(*older))]
         change = self._best_change(day, changed, older) if changed else None
-        is_news = change and not change.is_doubted and not self._moves.same_change(change, ACTIVE)
+        is_news = (
+            change and not change.is_doubted and not self._moves.same_change(change, ACTIVE_PERIOD)
+        )
         return change if is_news else None
 
     def _best_change(
         self, day: date, new: list[Sighting], older: list[list[Sighting]]
-    ) -> Finding | None:
+    ) -> DatedMove | None:
         """Return the change from that older amount which the new one most likely follows."""
         history, ads = self._history, {sighting.version.ad for sighting in new}
 
@@ -270,24 +286,24 @@ class OfferJudge:
             )
             is_equal = have_equal_ads(history, new[:1], old)
             is_in_place = any(sighting.version.ad in ads for sighting in old)
-            is_recent = last >= day - RECENT
+            is_recent = last >= day - RECENT_PERIOD
             began = max(sighting.version.first_day for sighting in old)
             return is_credible, is_recent and is_equal, last, is_in_place, began
 
         if not older:
             return None
         evidence = gather_evidence(self._history, day, new, max(older, key=likelihood))
-        claim = state_claim(history, evidence)
+        claim = strongest_claim(history, evidence)
         is_range = sum(last_seen(group) >= day for group in older) > _MAX_PARALLEL_PRICES
         if is_range and claim.kind is MoveKind.ALSO_ADVERTISED:
             claim = claim._replace(kind=MoveKind.VARIANT)
         return self._build_move(evidence, claim) if claim.old else None
 
     def _is_news(
-        self, change: Finding, before: list[Sighting], older: list[list[Sighting]]
+        self, change: DatedMove, before: list[Sighting], older: list[list[Sighting]]
     ) -> bool:
         """Return whether a change is more than two alternating amounts, or a repetition."""
-        move, (new, old) = change.move, sides_of(self._history, change)
+        move, (new, old) = change.move, new_and_old_ads(self._history, change)
         old = old or new
         ran_beside = before and last_seen(before) > first_seen(old)
         if ran_beside and (
@@ -295,21 +311,25 @@ class OfferJudge:
         ):
             return False
         # After a change, a new combination of phrases may equal one from before the change.
-        if self._moves.same_change(change, ACTIVE) and last_seen(old) < change.day - _DAY:
+        if self._moves.same_change(change, ACTIVE_PERIOD) and last_seen(old) < change.day - _DAY:
             return False
         is_range = sum(last_seen(group) >= change.day for group in older) >= MANY
         return not is_range or have_equal_ads(self._history, new, old)
 
-    def _correct_misreading(self, evidence: Evidence, change: Finding | None) -> Finding | None:
+    def _correct_misreading(
+        self, evidence: AmountSightings, change: DatedMove | None
+    ) -> DatedMove | None:
         """Handle a correct $80 after an earlier picture of that price was misread as $30.
 
         Fix a recent move to $30 in place and return None, or else return the move to add, if any.
         """
         misread = evidence.old[0].phrase
         reported = self._moves.last_in_words(misread)
-        if reported and not reported.move.is_minor and reported.day >= evidence.day - RECENT:
+        if reported and not reported.move.is_minor and reported.day >= evidence.day - RECENT_PERIOD:
             alone = evidence._replace(old=())
-            reported.restate(change or self._build_move(alone, state_claim(self._history, alone)))
+            reported.restate(
+                change or self._build_move(alone, strongest_claim(self._history, alone))
+            )
             self._moves.file(reported)
             return None
         if first_seen(evidence.old) >= evidence.day or (change and reported):
@@ -322,13 +342,13 @@ class OfferJudge:
     def _may_be_equal(self, new: list[Sighting], old: list[Sighting], tolerance: float) -> bool:
         return any(is_misread(self._history, *pair, tolerance) for pair in ((new, old), (old, new)))
 
-    def _wording_key(self, evidence: Evidence, claim: Statement, old: Sighting) -> int:
+    def _wording_key(self, evidence: AmountSightings, claim: Statement, old: Sighting) -> int:
         """Return the wording of a change, which links it to the earlier moves of the same ads.
 
         A rise of "Oslo - Flights From £60" does not undo a cut to "Rome - Flights From £60".
         """
         # A price that says "was" continues the words that it has replaced.
-        wording = wording_number((old if claim.new.phrase.says_was else claim.new).phrase)
+        wording = wording_hash((old if claim.new.phrase.says_was else claim.new).phrase)
         reported = self._moves.changes_to(old.phrase.topic, old.phrase.advertiser_id, date.min)
         for move in (event.move for event in reversed(reported)):
             if move.old_topic and move.phrase_id == old.phrase.id:
@@ -346,8 +366,8 @@ class OfferJudge:
         is_other_ad = days and days.isdisjoint(began) and claim.kind not in UNDIRECTED
         return old.phrase.id if is_other_ad else wording
 
-    def _build_move(self, evidence: Evidence, claim: Statement) -> Finding:
-        event = finding_of(claim.kind, evidence.day, [claim.new], size=claim.size)
+    def _build_move(self, evidence: AmountSightings, claim: Statement) -> DatedMove:
+        event = build_move(claim.kind, evidence.day, [claim.new], size=claim.size)
         if claim.old is None:
             return event
         event, last = event.replacing(claim.old), last_seen(evidence.old)
@@ -366,12 +386,12 @@ class OfferJudge:
         return event
 
 
-def _was_shown_before(version: Version, day: date) -> bool:
+def _was_shown_before(version: AdVersion, day: date) -> bool:
     """Return whether a version was being shown just before a day."""
-    return version.last_day >= day - (LAG if version.is_current else _DAY)
+    return version.last_day >= day - (ARCHIVE_LAG if version.is_current else _DAY)
 
 
-def _last_listed(version: Version) -> date:
+def _last_listed(version: AdVersion) -> date:
     """Return the ad's last day. A fresh edit is dated when it was seen, which is a day later."""
     is_fresh = version.is_edit and version.first_day == version.last_day
     return version.last_day - _DAY if is_fresh else version.last_day

@@ -12,29 +12,29 @@ from functools import cached_property
 
 from ppcfetch.text.prices.terms import AmountRole, OfferKind, Terms
 from ppcfetch.tracking.phrases.keys import (
+    content_words,
     digits_of,
-    key_of,
     may_be_stop_words,
+    ocr_key,
+    ocr_word_keys,
     outline_of,
     sale_name,
     shape_of,
-    telling_words,
     without_amounts,
-    words_of,
 )
 from ppcfetch.tracking.phrases.moves import MANY
-from ppcfetch.tracking.phrases.splitting import Place, is_cut
-from ppcfetch.words import MAX_NAME_LENGTH, plain
+from ppcfetch.tracking.phrases.splitting import Place, ends_in_ellipsis
+from ppcfetch.words import MAX_NAME_LENGTH, sanitise_text
 
-HIDDEN = "[…]"
+HIDDEN_MARKER = "[…]"
 """Replaces a name that was redacted from a phrase."""
-JOINT = " - "
+QUOTE_JOINER = " - "
 """Separates the phrases of a quotation."""
-GAP = " … "
+QUOTE_ELLIPSIS = " … "
 """Replaces the middle of a long quotation."""
-LONG = 12
+LONG_PREFIX = 12
 """A truncated phrase needs this many letters for its full text to count as already known."""
-BEGINNINGS = (LONG, 7, 3)
+PREFIX_LENGTHS = (LONG_PREFIX, 7, 3)
 """The prefix lengths used to look up the full text of a truncated phrase."""
 _MAX_USUAL_SENTENCES = 4
 
@@ -72,20 +72,24 @@ class Phrase:
             return self.text
         if self.place is Place.HEADLINE and self.text in self.headline:
             return self.name.quote
-        return f"{self.name.quote}{JOINT}{self.text}"
+        return f"{self.name.quote}{QUOTE_JOINER}{self.text}"
 
     @property
     def excerpt(self) -> str:
         """`quote`, shortened for display. It loses its middle rather than its amount."""
-        text, half = plain(self.quote, len(self.quote)), MAX_NAME_LENGTH // 2
-        amounts = [plain(term.amount.written) for term in self.terms.amounts] if self.terms else []
+        text, half = sanitise_text(self.quote, len(self.quote)), MAX_NAME_LENGTH // 2
+        amounts = (
+            [sanitise_text(term.amount.written) for term in self.terms.amounts]
+            if self.terms
+            else []
+        )
         amount_end = min((text.rfind(amount) + len(amount) for amount in amounts), default=0)
         if len(text) > MAX_NAME_LENGTH and amount_end >= MAX_NAME_LENGTH:
-            tail_start = min(amount_end - half // 2, len(text) - half + len(GAP))
+            tail_start = min(amount_end - half // 2, len(text) - half + len(QUOTE_ELLIPSIS))
             # Avoid cutting through a word or a number.
             head = re.sub(r"\s\S{0,20}$|[\d.,]+$", "", text[:half])
-            text = head + GAP + re.sub(r"^\S{0,20}\s|^[\d.,]+", "", text[tail_start:])
-        return plain(text)
+            text = head + QUOTE_ELLIPSIS + re.sub(r"^\S{0,20}\s|^[\d.,]+", "", text[tail_start:])
+        return sanitise_text(text)
 
     @property
     def headline(self) -> str:
@@ -101,22 +105,24 @@ class Phrase:
         parts = [self.text]
         if self.name and self.name.place is not Place.HEADLINE and self.needs_label:
             is_in_list = self.place is Place.TITLE or not self.is_bare
-            parts = [self.name.text, self.text] if is_in_list else self.quote.split(JOINT)
+            parts = [self.name.text, self.text] if is_in_list else self.quote.split(QUOTE_JOINER)
         elif self.is_bare and self.name:
-            parts = self.headline.split(JOINT) + ([] if self.place is Place.HEADLINE else parts)
+            parts = self.headline.split(QUOTE_JOINER) + (
+                [] if self.place is Place.HEADLINE else parts
+            )
         masked = (without_amounts(part, self.terms).rstrip("!") for part in parts)
-        return JOINT.join(sorted(masked, key=key_of))
+        return QUOTE_JOINER.join(sorted(masked, key=ocr_key))
 
     @property
     def subject(self) -> frozenset[str]:
         """The keys of `own_words` without stop words: "tent" for "Tents - From $80"."""
-        return telling_words(self.own_words, self.language) if self.terms else frozenset()
+        return content_words(self.own_words, self.language) if self.terms else frozenset()
 
     @cached_property
     def words(self) -> frozenset[str]:
         """The keys of the words in `text`, without amounts and stop words."""
         text = without_amounts(self.text, self.terms)
-        words = telling_words(text, self.language)
+        words = content_words(text, self.language)
         is_unsure = self.terms and not self.is_exact and len(words) == 1
         return frozenset() if is_unsure and may_be_stop_words(text, self.language) else words
 
@@ -217,19 +223,19 @@ def outline_key(phrase: Phrase) -> str:
 
 def end_keys(phrase: Phrase) -> list[str]:
     """Return a prefix key and a suffix key, so that one of them survives a misread letter."""
-    digits, key = digits_of(phrase.text, phrase.terms), key_of(phrase.text)
+    digits, key = digits_of(phrase.text, phrase.terms), ocr_key(phrase.text)
     return [f"start {digits} {key[:3]}", f"end {digits} {key[-3:]}"]
 
 
 def numberless_key(phrase: Phrase) -> str:
     """Return the search key of an advertiser's phrases that differ only in their numbers."""
-    words = words_of("".join(char for char in phrase.text if not char.isdecimal()))
+    words = ocr_word_keys("".join(char for char in phrase.text if not char.isdecimal()))
     return f"{phrase.advertiser_id} words {' '.join(words)}"
 
 
 def comparison_keys(phrase: Phrase) -> list[str]:
     """Return keys for finding phrases that this one may replace or repeat; none for an offer."""
-    words = words_of(phrase.text)
+    words = ocr_word_keys(phrase.text)
     frames = [f"first words {words[:2]}", f"last words {words[-2:]}"]
     return [] if phrase.terms else [numberless_key(phrase), *frames]
 
@@ -242,16 +248,16 @@ def word_keys(phrase: Phrase) -> list[str]:
 def search_keys(phrase: Phrase) -> set[str]:
     """Return all search keys under which a phrase is found."""
     # Quotations and joined headlines are only looked up exactly.
-    if phrase.name or (phrase.place is Place.HEADLINE and JOINT in phrase.text):
+    if phrase.name or (phrase.place is Place.HEADLINE and QUOTE_JOINER in phrase.text):
         return {text_key(phrase)}
     keys = {text_key(phrase), *comparison_keys(phrase)}
     if phrase.terms:
         keys.add(offer_key(phrase))
-    key = key_of(phrase.text)
+    key = ocr_key(phrase.text)
     keys |= {f"key {key}", outline_key(phrase), *end_keys(phrase), *word_keys(phrase)}
-    keys |= {f"begins {key[:length]}" for length in BEGINNINGS}
-    if HIDDEN in phrase.text:
-        keys.add(HIDDEN)
-    elif is_cut(phrase.text) and len(key) >= LONG:
-        keys.add(f"cut {key[:LONG]}")
+    keys |= {f"begins {key[:length]}" for length in PREFIX_LENGTHS}
+    if HIDDEN_MARKER in phrase.text:
+        keys.add(HIDDEN_MARKER)
+    elif ends_in_ellipsis(phrase.text) and len(key) >= LONG_PREFIX:
+        keys.add(f"cut {key[:LONG_PREFIX]}")
     return keys

@@ -17,12 +17,12 @@ from itertools import chain, takewhile
 from ppcfetch.text.languages import language_of
 from ppcfetch.text.prices.amounts import PERCENT, find_amounts
 from ppcfetch.text.prices.terms import AmountRole, OfferKind, Terms, read_terms
-from ppcfetch.tracking.phrases.keys import is_near, key_of, outline_of, words_of
+from ppcfetch.tracking.phrases.keys import ocr_key, ocr_word_keys, outline_of, within_one_edit
 from ppcfetch.tracking.phrases.phrase import (
-    BEGINNINGS,
-    HIDDEN,
-    JOINT,
-    LONG,
+    HIDDEN_MARKER,
+    LONG_PREFIX,
+    PREFIX_LENGTHS,
+    QUOTE_JOINER,
     end_keys,
     has_long_description,
     offer_key,
@@ -33,9 +33,9 @@ from ppcfetch.tracking.phrases.phrase import (
     text_key,
 )
 from ppcfetch.tracking.phrases.phrase import Phrase as Phrase  # noqa: PLC0414 - released here
-from ppcfetch.tracking.phrases.splitting import Piece, Place, is_cut
+from ppcfetch.tracking.phrases.splitting import Piece, Place, ends_in_ellipsis
 
-COMPARED = 50
+MAX_PHRASES_PER_KEY = 50
 """A new phrase is compared with this many of the latest phrases per search key."""
 
 _MAX_SHORT_WORDS = 4
@@ -78,7 +78,9 @@ class Phrasebook:
             pair: _parse_piece(*pair) for pair in pairs if not self._find_exact(_unparsed(*pair))
         }
         self._load(key for phrase in new.values() for key in _keys_to_preload(phrase))
-        in_order = sorted(pairs, key=lambda pair: (is_cut(pair[1].text), len(pair[1].text)))
+        in_order = sorted(
+            pairs, key=lambda pair: (ends_in_ellipsis(pair[1].text), len(pair[1].text))
+        )
         return {pair: self._recognise(*pair, new.get(pair)) for pair in in_order}
 
     def quote(self, ads: Sequence[Sequence[Phrase]]) -> list[list[Phrase]]:
@@ -140,17 +142,17 @@ class Phrasebook:
     def _lookup(self, key: str) -> list[Phrase]:
         """Return the latest phrases with a search key, the latest first."""
         self._load([key])
-        return self._by_key.get(key, [])[: -COMPARED - 1 : -1]
+        return self._by_key.get(key, [])[: -MAX_PHRASES_PER_KEY - 1 : -1]
 
     def _find_exact(self, phrase: Phrase) -> Phrase | None:
         return next(iter(self._lookup(text_key(phrase))), None)
 
     def _find_normalised(self, text: str) -> Phrase | None:
-        return next(reversed(self._lookup(f"key {key_of(text)}")), None)
+        return next(reversed(self._lookup(f"key {ocr_key(text)}")), None)
 
     def _find_equivalent(self, new: Phrase) -> Phrase | None:
         """Find a phrase that differs only in spelling, a misread letter, or a year or count."""
-        key, outline, terms = key_of(new.text), outline_of(new.text, None), terms_key(new.terms)
+        key, outline, terms = ocr_key(new.text), outline_of(new.text, None), terms_key(new.terms)
         match = self._find_normalised(new.text)
         if match and not (match.is_exact and new.is_exact and terms_key(match.terms) != terms):
             return match
@@ -159,25 +161,31 @@ class Phrasebook:
         for old in chain(*map(self._lookup, end_keys(new))):
             if (old.is_exact and new.is_exact) or not _is_same_kind(old, new):
                 continue
-            if is_near(key_of(old.text), key) or is_near(outline_of(old.text, None), outline):
+            if within_one_edit(ocr_key(old.text), key) or within_one_edit(
+                outline_of(old.text, None), outline
+            ):
                 return old
         # The stored phrase may also be a truncated or redacted copy of the new one.
         truncated = (
-            old for old in self._lookup(f"cut {key[:LONG]}") if key.startswith(key_of(old.text))
+            old
+            for old in self._lookup(f"cut {key[:LONG_PREFIX]}")
+            if key.startswith(ocr_key(old.text))
         )
-        redacted = (old for old in self._lookup(HIDDEN) if _matches_redacted(old.text, key))
+        redacted = (old for old in self._lookup(HIDDEN_MARKER) if _matches_redacted(old.text, key))
         return next(
             (old for old in chain(truncated, redacted) if terms_key(old.terms) == terms), None
         )
 
     def _find_untruncated(self, new: Phrase) -> Phrase | None:
         """Find the full text of a truncated phrase. Titles are truncated without an ellipsis."""
-        key, terms = key_of(new.text), terms_key(new.terms)
+        key, terms = ocr_key(new.text), terms_key(new.terms)
         candidates = (old for prefix in _prefix_keys(new) for old in self._lookup(prefix))
-        longer = [old for old in candidates if key_of(old.text).startswith(key)]
-        if not is_cut(new.text):  # A title that ends with a whole word may be a product's name.
-            words = words_of(new.text)
-            longer = [old for old in longer if words_of(old.text)[: len(words)] != words]
+        longer = [old for old in candidates if ocr_key(old.text).startswith(key)]
+        if not ends_in_ellipsis(
+            new.text
+        ):  # A title that ends with a whole word may be a product's name.
+            words = ocr_word_keys(new.text)
+            longer = [old for old in longer if ocr_word_keys(old.text)[: len(words)] != words]
         return min(longer, key=lambda old: terms_key(old.terms) != terms, default=None)
 
     def _split_merged(self, piece: Piece) -> Sequence[Piece]:
@@ -214,7 +222,7 @@ def _quotations(ad: Sequence[Phrase]) -> list[Phrase]:
     headline = parts[0] if parts else None
     if len(parts) > 1:
         text, is_exact = (
-            JOINT.join(part.text for part in parts),
+            QUOTE_JOINER.join(part.text for part in parts),
             all(part.is_exact for part in parts),
         )
         headline = _unparsed(ad[0].advertiser_id, Piece(text, Place.HEADLINE, is_exact))
@@ -260,18 +268,26 @@ def _quotation_keys(phrase: Phrase | None) -> list[str]:
 
 def _keys_to_preload(new: Phrase) -> list[str]:
     """Return the search keys that reading a new phrase will need, to load all of them at once."""
-    key, splits = key_of(new.text), _split_points(new.text, new.place, is_exact=new.is_exact)
-    keys = [f"key {key}", outline_key(new), *end_keys(new), f"cut {key[:LONG]}", *_prefix_keys(new)]
-    keys += [f"key {key_of(side)}" for _separator, sides in splits for side in sides]
+    key, splits = ocr_key(new.text), _split_points(new.text, new.place, is_exact=new.is_exact)
+    keys = [
+        f"key {key}",
+        outline_key(new),
+        *end_keys(new),
+        f"cut {key[:LONG_PREFIX]}",
+        *_prefix_keys(new),
+    ]
+    keys += [f"key {ocr_key(side)}" for _separator, sides in splits for side in sides]
     return [*keys, offer_key(new)] if new.terms else keys
 
 
 def _prefix_keys(new: Phrase) -> list[str]:
     """Return the key for finding a phrase's full text, or [] if the phrase is surely complete."""
-    if not is_cut(new.text) and (new.place is not Place.TITLE or new.text[-1].isdecimal()):
+    if not ends_in_ellipsis(new.text) and (
+        new.place is not Place.TITLE or new.text[-1].isdecimal()
+    ):
         return []
-    key = key_of(new.text)
-    return [f"begins {key[:length]}" for length in BEGINNINGS if length <= len(key)][:1]
+    key = ocr_key(new.text)
+    return [f"begins {key[:length]}" for length in PREFIX_LENGTHS if length <= len(key)][:1]
 
 
 def _split_points(text: str, place: Place, *, is_exact: bool) -> list[tuple[str, tuple[str, str]]]:
@@ -311,5 +327,7 @@ def _better_terms(old: Phrase, new: Phrase) -> Terms | None:
 
 def _matches_redacted(hidden: str, key: str) -> bool:
     """Return whether `key` fits the text `hidden` with its redacted name filled in."""
-    before, _name, after = map(key_of, hidden.partition(HIDDEN))
-    return len(before + after) > min(BEGINNINGS) and key.startswith(before) and key.endswith(after)
+    before, _name, after = map(ocr_key, hidden.partition(HIDDEN_MARKER))
+    return (
+        len(before + after) > min(PREFIX_LENGTHS) and key.startswith(before) and key.endswith(after)
+    )

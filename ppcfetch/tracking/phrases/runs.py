@@ -7,10 +7,10 @@ from collections.abc import Iterable
 from datetime import date, timedelta
 from typing import NamedTuple
 
-from ppcfetch.days import ACTIVE, RECENT
+from ppcfetch.days import ACTIVE_PERIOD, RECENT_PERIOD
 
 
-class Run(NamedTuple):
+class OfferRun(NamedTuple):
     """The days on which one ad, or an advertiser's ads together, showed an offer."""
 
     first_day: date
@@ -25,18 +25,20 @@ class Run(NamedTuple):
         That is after 7 days. An offer that came back after 6 days without being shown is rarely
         shown, and gets twice as long: 12 days. No offer gets more than 30.
         """
-        return self.last_day + min(ACTIVE, max(RECENT, timedelta(days=2 * self.longest_pause)))
+        return self.last_day + min(
+            ACTIVE_PERIOD, max(RECENT_PERIOD, timedelta(days=2 * self.longest_pause))
+        )
 
 
-def join_runs(ads: Iterable[Run]) -> list[Run]:
+def join_runs(ads: Iterable[OfferRun]) -> list[OfferRun]:
     """Merge an offer's periods in single ads into runs, the earliest first."""
-    runs: list[Run] = []
+    runs: list[OfferRun] = []
     for ad in sorted(ads):
         gap = (ad.first_day - runs[-1].last_day).days - 1 if runs else 0
-        pause = max(ad.longest_pause, gap if gap < ACTIVE.days else 0)
+        pause = max(ad.longest_pause, gap if gap < ACTIVE_PERIOD.days else 0)
         if not runs or ad.first_day > runs[-1].ends_on:
-            runs.append(Run(ad.first_day, ad.last_day, pause))
+            runs.append(OfferRun(ad.first_day, ad.last_day, pause))
         elif ad.last_day > runs[-1].last_day:
             run = runs.pop()
-            runs.append(Run(run.first_day, ad.last_day, max(pause, run.longest_pause)))
+            runs.append(OfferRun(run.first_day, ad.last_day, max(pause, run.longest_pause)))
     return runs

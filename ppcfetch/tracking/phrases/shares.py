@@ -9,64 +9,66 @@ from dataclasses import replace
 from datetime import date, timedelta
 from functools import cache
 
-from ppcfetch.days import ACTIVE, LAG, RECENT
-from ppcfetch.tracking.phrases.findings import Finding, Findings, finding_of
-from ppcfetch.tracking.phrases.history import SAMPLE, History, Sighting, last_seen
+from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, RECENT_PERIOD
+from ppcfetch.tracking.phrases.findings import DatedMove, MoveLog, build_move
+from ppcfetch.tracking.phrases.history import MAX_SIGHTINGS, PhraseHistory, Sighting, last_seen
 from ppcfetch.tracking.phrases.moves import (
-    LEAST_REACH,
-    LEAST_SPREAD,
-    REPLACING,
+    MIN_REACH,
+    MIN_SPREAD_ADS,
+    REPLACING_KINDS,
     MoveKind,
     size_for_reach,
     weigh_move,
 )
-from ppcfetch.tracking.phrases.offer_keys import variant_number
-from ppcfetch.tracking.phrases.runs import Run, join_runs
+from ppcfetch.tracking.phrases.offer_keys import variant_hash
+from ppcfetch.tracking.phrases.runs import OfferRun, join_runs
 
 _DAY = timedelta(days=1)
 
 
-def widen_share(history: History, finding: Finding, shown: Sequence[Sighting], by: date) -> None:
+def widen_share(
+    history: PhraseHistory, finding: DatedMove, shown: Sequence[Sighting], by: date
+) -> None:
     """Raise a move's `share` to that of the ads `shown`, counted no later than day `by`."""
     _raise_share(history, finding, *_count_shown(shown, by))
 
 
-def widen_share_by_old_ads(history: History, change: Finding, *others: Finding) -> None:
+def widen_share_by_old_ads(history: PhraseHistory, change: DatedMove, *others: DatedMove) -> None:
     """Raise each change's fraction to cover the ads that the change replaced."""
 
     @cache  # Thousands of changes may replace one phrase.
     def count_replaced(phrase_id: int, day: date, last: date) -> tuple[int, date] | None:
-        shown = history.sightings.get(variant_number(history.phrases[phrase_id]), ())
-        replaced = [seen for seen in shown if day - RECENT <= seen.version.last_day <= last]
+        shown = history.sightings.get(variant_hash(history.phrases[phrase_id]), ())
+        replaced = [seen for seen in shown if day - RECENT_PERIOD <= seen.version.last_day <= last]
         return _count_shown(replaced, day - _DAY) if replaced else None
 
     for event in (change, *others):
         move, day = event.move, event.day
-        if move.kind not in REPLACING or not move.old_phrase_id:
+        if move.kind not in REPLACING_KINDS or not move.old_phrase_id:
             continue
         if counted := count_replaced(move.old_phrase_id, day, max(day, move.old_last_day or day)):
             _raise_share(history, event, *counted)
 
 
 def find_outgrown(
-    history: History, found: Findings, day: date, shown: Sequence[Sighting]
-) -> Finding | None:
+    history: PhraseHistory, found: MoveLog, day: date, shown: Sequence[Sighting]
+) -> DatedMove | None:
     """Return an `OFFER_SPREAD` move if an offer too small to report has since grown enough."""
     offer = shown[0].phrase
-    launches = found.changes_to(offer.topic, offer.advertiser_id, day - ACTIVE)
+    launches = found.changes_to(offer.topic, offer.advertiser_id, day - ACTIVE_PERIOD)
     is_stored = launches and all(launch.event_id and launch.day < day for launch in launches)
     # Ignore `is_single_day`: such a launch is itself reported once more ads show the offer.
     reach = sum(weigh_move(replace(launch.move, is_single_day=False)) for launch in launches)
-    if not is_stored or reach >= LEAST_REACH:
+    if not is_stored or reach >= MIN_REACH:
         return None
     size, ads = size_for_reach(launches[0].move), history.count_showing(offer, day)
-    has_doubled = ads >= max(LEAST_SPREAD, 2 * history.count_showing(offer, day - RECENT))
-    if has_doubled and size * ads >= LEAST_REACH * _count_running(history, day):
-        return finding_of(MoveKind.OFFER_SPREAD, day, shown, size=size)
+    has_doubled = ads >= max(MIN_SPREAD_ADS, 2 * history.count_showing(offer, day - RECENT_PERIOD))
+    if has_doubled and size * ads >= MIN_REACH * _count_running(history, day):
+        return build_move(MoveKind.OFFER_SPREAD, day, shown, size=size)
     return None
 
 
-def mark_single_day(history: History, finding: Finding) -> None:
+def mark_single_day(history: PhraseHistory, finding: DatedMove) -> None:
     """Flag a move whose text only one ad showed, for one day. Proven changes are exempt."""
     move, day = finding.move, finding.away_since or finding.day
     is_candidate = finding.ads == 1 and move.level != 1 and not move.is_minor
@@ -75,15 +77,15 @@ def mark_single_day(history: History, finding: Finding) -> None:
         finding.move = replace(move, is_single_day=is_single_day)
 
 
-def _was_single_day(history: History, topic: int, day: date) -> bool | None:
+def _was_single_day(history: PhraseHistory, topic: int, day: date) -> bool | None:
     """Return whether a topic's run is one ad on that day; None if the history lacks the run."""
     ads = [sighting.version for sighting in history.sample(topic)]
-    runs = join_runs(Run(ad.first_day, ad.last_day, ad.longest_pause) for ad in ads)
+    runs = join_runs(OfferRun(ad.first_day, ad.last_day, ad.longest_pause) for ad in ads)
     run = next((run for run in runs if run.first_day <= day <= run.last_day), None)
     if run is None:
         return None
     # The archive may list a new ad with its first day only, although the ad still runs.
-    has_stopped = day < history.today - LAG
+    has_stopped = day < history.today - ARCHIVE_LAG
     showing = {version.ad for version in ads if version.first_day == day}
     return has_stopped and run.first_day == run.last_day and len(showing) == 1
 
@@ -97,13 +99,13 @@ def _count_shown(shown: Sequence[Sighting], by: date) -> tuple[int, date]:
     ), day
 
 
-def _raise_share(history: History, finding: Finding, ads: int, day: date) -> None:
-    if finding.event_id and ads >= SAMPLE:  # Only a sample of the older ads is loaded.
+def _raise_share(history: PhraseHistory, finding: DatedMove, ads: int, day: date) -> None:
+    if finding.event_id and ads >= MAX_SIGHTINGS:  # Only a sample of the older ads is loaded.
         ads = max(ads, finding.ads)
     running = max(ads, _count_running(history, day))
     finding.move = replace(finding.move, share=max(round(ads / running, 6), finding.move.share))
 
 
-def _count_running(history: History, day: date) -> int:
-    """Count running ads on `day` or, if more, `LAG` earlier: the archive lists some ads late."""
-    return max(1, *(history.count_ads("", when) for when in (day, day - LAG)))
+def _count_running(history: PhraseHistory, day: date) -> int:
+    """Count running ads on `day` or, if more, `ARCHIVE_LAG` earlier: some ads are listed late."""
+    return max(1, *(history.count_ads("", when) for when in (day, day - ARCHIVE_LAG)))

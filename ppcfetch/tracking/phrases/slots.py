@@ -7,9 +7,9 @@ import re
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Mapping
 
-from ppcfetch.text.folding import fold
-from ppcfetch.tracking.phrases.history import History
-from ppcfetch.tracking.phrases.keys import words_of
+from ppcfetch.text.folding import fold_text
+from ppcfetch.tracking.phrases.history import PhraseHistory
+from ppcfetch.tracking.phrases.keys import ocr_word_keys
 from ppcfetch.tracking.phrases.moves import MANY
 from ppcfetch.tracking.phrases.phrase import Phrase
 
@@ -18,7 +18,7 @@ _MAX_SLOT_WORDS = 4
 _MIN_FRAME_WORDS = 2
 
 
-def find_families(history: History) -> Mapping[int, int]:
+def find_families(history: PhraseHistory) -> Mapping[int, int]:
     """Map each topic ID in a group of three or more with one frame to the group's first."""
     members: defaultdict[Hashable, list[int]] = defaultdict(list)
     for topic in history.topics:
@@ -34,12 +34,12 @@ def find_families(history: History) -> Mapping[int, int]:
 
 def _frames(phrase: Phrase) -> Iterator[Hashable]:
     """Yield (ad field, words before, words after) for every possible slot in a phrase."""
-    words = tuple(words_of(phrase.text))
+    words = tuple(ocr_word_keys(phrase.text))
     # A slot may hold a model, such as "Kite X-5", but no number that stands alone.
-    numbers = fold(
+    numbers = fold_text(
         " ".join(word for word in phrase.text.split() if not _MODEL_PATTERN.search(word))
     ).split()
-    is_number = [not word.isalpha() and word in numbers for word in fold(phrase.text).split()]
+    is_number = [not word.isalpha() and word in numbers for word in fold_text(phrase.text).split()]
     for length in range(
         1, min(_MAX_SLOT_WORDS, len(words) - _MIN_FRAME_WORDS, (len(words) + 1) // 2) + 1
     ):

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from functools import cache
 
-from ppcfetch.text.languages.loader import entries, files
+from ppcfetch.text.languages.loader import split_entries, vocabularies
 
 _MAX_CHARS = 300
 """A longer phrase is truncated. Google itself allows only 90 characters."""
@@ -78,7 +78,7 @@ def split_ad(
     ]
 
 
-def is_cut(text: str) -> bool:
+def ends_in_ellipsis(text: str) -> bool:
     """Return whether a phrase is truncated."""
     return text.endswith("…")
 
@@ -86,7 +86,9 @@ def is_cut(text: str) -> bool:
 @cache
 def _sentence_end() -> re.Pattern[str]:
     abbreviations = (
-        entry for parts in files().values() for entry in entries(parts.get("abbreviations", ""))
+        entry
+        for parts in vocabularies().values()
+        for entry in split_entries(parts.get("abbreviations", ""))
     )
     return re.compile(
         "(?<=[.!?])"

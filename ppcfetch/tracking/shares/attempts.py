@@ -17,10 +17,11 @@ from sqlalchemy import Connection, text
 from ppcfetch.catalogue.words import public_error
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
 from ppcfetch.tracking.shares.consent import FirstCheck, read_first_checks
-from ppcfetch.tracking.shares.share import Due
-from ppcfetch.words import _, plain
+from ppcfetch.tracking.shares.share import DueDomain
+from ppcfetch.words import _, sanitise_text
 
-# One row per agreement whose domain is still only partly checked, with the fields of `Attempt`.
+# One row per agreement whose domain is still only partly checked, with the fields of
+# `AgreedAttempt`.
 _SELECT_ATTEMPTS = text("""
 SELECT user_id, agreed.domain,
     searches_left - greatest(jobs.searches - counted_searches, 0) AS searches_left,
@@ -76,7 +77,7 @@ SET since = excluded.since, position = excluded.position, reason = excluded.reas
 
 
 @dataclass(frozen=True, slots=True)
-class Attempt:
+class AgreedAttempt:
     """A first check that a watcher has agreed to."""
 
     user_id: int
@@ -104,7 +105,7 @@ class Attempt:
                 )
             return _("The maximum that you agreed to was not enough.")
         if self.state in {FetchState.PARTIAL, FetchState.FAILED}:
-            error = plain(public_error(self.error or ""), 200).rstrip(".")
+            error = sanitise_text(public_error(self.error or ""), 200).rstrip(".")
             return _("The check that you agreed to failed: {}.").format(error)
         return ""
 
@@ -113,14 +114,14 @@ class Attempt:
         return not self.failure and self.state in {None, stopped.state}
 
 
-def read_attempts(connection: Connection) -> Sequence[Attempt]:
+def read_attempts(connection: Connection) -> Sequence[AgreedAttempt]:
     """Return everybody's agreed first checks, the oldest agreement first."""
     if not (rows := connection.execute(_SELECT_ATTEMPTS).all()):
         return ()
     first_checks = read_first_checks(connection, {row.domain for row in rows})
     checks = {check.domain.name: check for check in first_checks}
     return [
-        Attempt(
+        AgreedAttempt(
             row.user_id,
             check,
             check.maximum if row.searches_left is None else row.searches_left,
@@ -134,8 +135,8 @@ def read_attempts(connection: Connection) -> Sequence[Attempt]:
     ]
 
 
-def note_attempts(
-    connection: Connection, attempts: Iterable[Attempt], chosen: Iterable[Due]
+def record_attempts(
+    connection: Connection, attempts: Iterable[AgreedAttempt], chosen: Iterable[DueDomain]
 ) -> None:
     """Link agreements to the `chosen` checks that are about to continue, and end failed attempts.
 

@@ -15,26 +15,31 @@ from datetime import timedelta
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.archive.pace import read_ordinary_searches
+from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.archive.wire.page import PAGE_SIZE
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchState, WalkScope
 from ppcfetch.fetching.refresh.postgres.fetches import FETCH_COLUMNS, fetch_of
 from ppcfetch.fetching.refresh.postgres.spending import read_sizes
-from ppcfetch.fetching.refresh.price import Size, price_check, with_margin
+from ppcfetch.fetching.refresh.price import DomainSize, price_check, with_margin
 from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.tracking.scope import WANTED
-from ppcfetch.tracking.shares.first_checks import Rest, estimate_first_check, maximum_searches
+from ppcfetch.tracking.scope import WANTED_DOMAINS_SQL
+from ppcfetch.tracking.shares.first_checks import (
+    RemainingSearches,
+    estimate_first_check,
+    maximum_searches,
+)
 from ppcfetch.words import _, number, plural
 
-MAX_QUOTED = 200
+MAX_CONSENT_DOMAINS = 200
 """The most domains that a user can agree to in one form. The inbox asks about the others."""
 
 # The watches of domains that have neither a complete check nor the watcher's agreement. Two things
 # count as agreement only while their check is active: clicking "Read all", and an agreement from
 # before 0.12.0 (`goes_first` false), which promised to delay no other watch.
 _UNAGREED = f"""
-SELECT user_id, domain, every, partly_read_at FROM ({WANTED}) wanted JOIN domains USING (domain)
+SELECT user_id, domain, every, partly_read_at
+FROM ({WANTED_DOMAINS_SQL}) wanted JOIN domains USING (domain)
 WHERE checked_at IS NULL AND EXISTS (SELECT FROM quota)
     AND NOT EXISTS (
         SELECT FROM watch_agreements WHERE user_id = wanted.user_id AND domain = wanted.domain
@@ -81,7 +86,7 @@ _END_AGREEMENTS = text(f"""
 DELETE FROM watch_agreements WHERE (user_id, domain) IN (
     SELECT user_id, domain FROM watch_agreements JOIN users ON id = user_id AND disabled_at IS NULL
     EXCEPT
-    SELECT user_id, domain FROM ({WANTED}) wanted LEFT JOIN domains USING (domain)
+    SELECT user_id, domain FROM ({WANTED_DOMAINS_SQL}) wanted LEFT JOIN domains USING (domain)
     WHERE checked_at IS NULL
 ) OR NOT goes_first AND (user_id, domain) IN (SELECT user_id, domain FROM ({_UNAGREED}) unagreed)
 """)
@@ -89,7 +94,7 @@ DELETE FROM watch_agreements WHERE (user_id, domain) IN (
 # A form that is sent twice buys no second attempt.
 _UPSERT_AGREEMENTS = text(f"""
 INSERT INTO watch_agreements AS agreed (user_id, domain, goes_first, searches_left)
-SELECT DISTINCT user_id, domain, true, maximum FROM ({WANTED}) wanted
+SELECT DISTINCT user_id, domain, true, maximum FROM ({WANTED_DOMAINS_SQL}) wanted
 JOIN unnest(CAST(:domains AS text[]), CAST(:maximums AS bigint[])) AS shown (domain, maximum)
     USING (domain)
 WHERE user_id = :user
@@ -115,14 +120,14 @@ class FirstCheck:
     searches: int
     is_known: bool
     """Whether the total of ads is credible. If not, `searches` covers only the ads found so far."""
-    rest: Rest = field(default=Rest(1, 1, 1), compare=False)
+    rest: RemainingSearches = field(default=RemainingSearches(1, 1, 1), compare=False)
     """The estimates of the remaining searches that the scheduler uses."""
     minimum: int = field(default=1, compare=False)
     """The fewest searches that could finish, given the archive's total and the ads found."""
     maximum: int = field(default=0, compare=False)
     """The most searches that an agreement allows."""
     last_failure: str = field(default="", compare=False)
-    """Why the watcher's previous agreement ended. Only `read_questions` sets this."""
+    """Why the watcher's previous agreement ended. Only `read_awaiting_consent` sets this."""
 
 
 def read_unagreed(connection: Connection, domains: Collection[str]) -> set[tuple[int, str]]:
@@ -140,7 +145,7 @@ def read_first_checks(
     return [_estimate_completion(sizes[row.domain], fetch_of(row)) for row in rows]
 
 
-def _estimate_completion(size: Size, last: Fetch) -> FirstCheck:
+def _estimate_completion(size: DomainSize, last: Fetch) -> FirstCheck:
     is_active = last.state is FetchState.ACTIVE
     if not (is_active or last.needs_consent):  # A failed check leaves no cursor.
         last = replace(last, pages=0, needs_consent=True)
@@ -160,7 +165,7 @@ def _estimate_completion(size: Size, last: Fetch) -> FirstCheck:
     )
 
 
-def read_questions(
+def read_awaiting_consent(
     connection: Connection, user_id: int, every: timedelta | None
 ) -> Sequence[FirstCheck]:
     """Return the first checks that await a user's agreement. `every` is the watch interval."""
@@ -193,7 +198,7 @@ def agree_to_first_checks(
     `shown` and `maximums` hold the estimate and the limit that the user saw for each domain. An API
     client passes None to accept any cost. Rereading the first pages does not count as a rise.
     """
-    reread_cost, maximums = read_ordinary_searches(connection), maximums or {}
+    reread_cost, maximums = read_default_ceiling(connection), maximums or {}
     rejected = [
         check.domain
         for check in read_first_checks(connection, shown)
@@ -209,7 +214,7 @@ def agree_to_first_checks(
     return rejected
 
 
-def note_questions(connection: Connection, every: timedelta | None) -> None:
+def record_consent_prompts(connection: Connection, every: timedelta | None) -> None:
     """Delete ended agreements, and store which agreements notifications must ask for."""
     connection.execute(_END_AGREEMENTS)
     connection.execute(_SYNC_QUESTION_NOTICES, {"every": every})

@@ -9,7 +9,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import Fetch, WalkScope
 from ppcfetch.fetching.refresh.postgres.spending import read_sizes
-from ppcfetch.fetching.refresh.price import Price, describe_price, price_check
+from ppcfetch.fetching.refresh.price import CheckCost, describe_price, price_check
 from ppcfetch.words import _
 
 _SELECT_OUTDATED = text("""
@@ -70,7 +70,7 @@ def read_cost(
     )
 
 
-def describe_rest_price(fetch: Fetch, price: Price) -> str:
+def describe_rest_price(fetch: Fetch, price: CheckCost) -> str:
     """Return what the rest of a check costs, as a sentence."""
     if not price.is_known or (fetch.total is None and not price.needs_agreement):
         template = _("The number of ads is unknown. The next {} searches read 100 ads each.")

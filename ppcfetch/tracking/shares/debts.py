@@ -1,7 +1,7 @@
 """Throttle scheduled checks of watched domains to their share of the ad archive's rate limit.
 
 The scheduler uses this unless the operator has fixed the watch interval. `share` is the number of
-requests a day for all watches together. `note_stretch` lengthens the intervals of the heaviest
+requests a day for all watches together. `update_stretches` lengthens the intervals of the heaviest
 users until demand fits the share, and `Debts` keeps a backlog from reaching the job queue.
 """
 
@@ -14,10 +14,16 @@ from math import inf
 from sqlalchemy import Connection, text
 
 from ppcfetch.fetching.refresh.fetch import IN_THE_FUTURE
-from ppcfetch.tracking.scope import WANTED
-from ppcfetch.tracking.shares.share import DAY, Due, divide, store_stretches, stretches
+from ppcfetch.tracking.scope import WANTED_DOMAINS_SQL
+from ppcfetch.tracking.shares.share import (
+    DAY,
+    DueDomain,
+    divide_fairly,
+    store_stretches,
+    stretch_factors,
+)
 
-AHEAD = timedelta(minutes=10)
+BURST_PERIOD = timedelta(minutes=10)
 """The allowed burst: this much time's worth of the share may be requested in advance."""
 _MAX_LARGE_DEBTS = 10
 """When this many users have a large debt, all users wait, to keep the queue short."""
@@ -33,7 +39,7 @@ SELECT user_id, CAST(sum(cost) AS float8) AS requests FROM (
     SELECT array_agg(DISTINCT user_id) FILTER (WHERE every IS NULL) AS watchers,
         coalesce((SELECT previous_requests FROM check_sizes WHERE domain = wanted.domain), 1)
             AS requests
-    FROM ({WANTED}) wanted GROUP BY domain
+    FROM ({WANTED_DOMAINS_SQL}) wanted GROUP BY domain
     HAVING coalesce(min(every) > :every, true)
 ) watched, unnest(watchers) AS user_id,
     LATERAL (SELECT CAST(requests AS float8) / cardinality(watchers) AS cost) shared
@@ -42,7 +48,7 @@ GROUP BY user_id
 
 # A running check counts with its full expected cost, as of now. A check that is backing off or
 # waiting for a provider's plan counts only what it has used, so that it delays no others.
-SPENT = text(f"""
+SELECT_RECENT_REQUESTS = text(f"""
 WITH spent AS (
     SELECT asked_by, finished_at AS at, {_REQUEST_COUNT_SQL} AS requests FROM fetches
     WHERE state <> 'active' AND finished_at > now() - interval '1 day' AND is_paced
@@ -71,17 +77,19 @@ class Debts:
     The share pays off all debts at equal rates, so a large debt delays only its own user.
     """
 
-    def __init__(self, connection: Connection, share: float, ahead: timedelta = AHEAD) -> None:
+    def __init__(
+        self, connection: Connection, share: float, ahead: timedelta = BURST_PERIOD
+    ) -> None:
         """Replay the last day's requests. A burst may use `ahead`'s worth of the share."""
         self._burst_limit = share * (ahead / DAY)
-        self._large_debt = self._burst_limit + max(share * (AHEAD / DAY), 1)
+        self._large_debt = self._burst_limit + max(share * (BURST_PERIOD / DAY), 1)
         self._used = Counter[int]()
         self._debts: dict[int, float] = {}
-        rows = connection.execute(SPENT).all()
+        rows = connection.execute(SELECT_RECENT_REQUESTS).all()
         for row, next_row in zip_longest(rows, rows[1:]):
             self._charge(row.asked_by, row.requests)
             if minutes := row.minutes_ago - (next_row.minutes_ago if next_row else 0):
-                paid = divide(self._debts, share * (timedelta(minutes=minutes) / DAY))
+                paid = divide_fairly(self._debts, share * (timedelta(minutes=minutes) / DAY))
                 unpaid = {user: debt - paid[user] for user, debt in self._debts.items()}
                 self._debts = {user: debt for user, debt in unpaid.items() if debt > 0}
 
@@ -95,7 +103,7 @@ class Debts:
         """The IDs of users whose next check may have to wait until debts are paid off."""
         return self.large_debtors if self._has_capacity() else list(self._debts)
 
-    def choose(self, due: Iterable[Due]) -> list[Due]:
+    def choose(self, due: Iterable[DueDomain]) -> list[DueDomain]:
         """Select and charge the checks that may start now, the last day's lightest user first."""
         waiting = list(due)
         selected = [check for check in waiting if not check.requests]
@@ -120,10 +128,10 @@ class Debts:
         return small_debts < self._burst_limit and len(self.large_debtors) < _MAX_LARGE_DEBTS
 
 
-def note_stretch(connection: Connection, every: timedelta | None, share: float) -> None:
+def update_stretches(connection: Connection, every: timedelta | None, share: float) -> None:
     """Store the factor by which each user's watch interval, `every`, must grow to fit the share."""
     factors: Mapping[int, float] = {}
     if every and share < inf:
         demands = {row[0]: row[1] for row in connection.execute(_SELECT_DEMANDS, {"every": every})}
-        factors = stretches(demands, share * (every / DAY))
+        factors = stretch_factors(demands, share * (every / DAY))
     store_stretches(connection, factors)

@@ -14,9 +14,9 @@ from ppcfetch.archive.postgres.quota import Quota
 from ppcfetch.archive.sources import SOURCES
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.fetching.refresh.fetch import IS_OUT_OF_ORDER
-from ppcfetch.tracking.scope import OWN, WANTED
+from ppcfetch.tracking.scope import OWN_DOMAINS_SQL, WANTED_DOMAINS_SQL
 from ppcfetch.tracking.shares.domain_shares import Demand
-from ppcfetch.tracking.shares.share import MEAN_SPREAD
+from ppcfetch.tracking.shares.share import MEAN_JITTER_FACTOR
 
 NAME_SEARCHES = ""
 """The pseudo-domain for the searches by name that a user's brand alerts send."""
@@ -29,9 +29,9 @@ _DEMANDS_SQL = f"""
 WITH wishes AS (
     SELECT user_id, domain,
         86400 / extract(epoch FROM min(coalesce(every, CAST(:every AS interval)))) AS checks
-    FROM ({WANTED}) wanted GROUP BY user_id, domain
+    FROM ({WANTED_DOMAINS_SQL}) wanted GROUP BY user_id, domain
 ), costs AS MATERIALIZED (
-    SELECT domain, max(checks) / sum(checks) / {MEAN_SPREAD} AS paid_part, coalesce((
+    SELECT domain, max(checks) / sum(checks) / {MEAN_JITTER_FACTOR} AS paid_part, coalesce((
         SELECT CASE WHEN (SELECT {IS_OUT_OF_ORDER} FROM fetches WHERE id = complete_fetch_id)
             THEN previous_requests ELSE short_requests END
         FROM check_sizes sizes JOIN domains USING (domain)
@@ -69,7 +69,7 @@ SELECT user_id, domain, CAST(checks AS float8), cost, CAST(interval_days AS floa
     mark IS NULL AND (SELECT {IS_OUT_OF_ORDER} FROM fetches WHERE id = complete_fetch_id) IS true
 FROM ({_DEMANDS_SQL}) demands
 LEFT JOIN domains USING (domain)
-LEFT JOIN ({OWN}) own USING (user_id, domain)
+LEFT JOIN ({OWN_DOMAINS_SQL}) own USING (user_id, domain)
 LEFT JOIN (
     SELECT user_id, domain, sum(searches) AS used,
         sum(searches) FILTER (WHERE sent_at > now() - interval '1 day') AS used_today

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from math import inf, sqrt
 
-from ppcfetch.tracking.shares.share import MEAN_SPREAD, divide, round_stretch
+from ppcfetch.tracking.shares.share import MEAN_JITTER_FACTOR, divide_fairly, round_stretch
 
 PERIOD_DAYS = 30
 _WEEK_DAYS = 7
@@ -95,12 +95,12 @@ class DomainShares:
             if name not in without
         }
         weights = {name: sqrt(self.demands[name].cost) for name in needs}
-        minimums = divide(self.weekly, self.searches) if self.has_agreed else {}
+        minimums = divide_fairly(self.weekly, self.searches) if self.has_agreed else {}
         # Pin any domain that falls below its minimum, then divide again among the others.
         pinned = dict[str, float]()
         while True:
             others = {name: need for name, need in needs.items() if name not in pinned}
-            parts = divide(others, max(self.searches - sum(pinned.values()), 0), weights)
+            parts = divide_fairly(others, max(self.searches - sum(pinned.values()), 0), weights)
             too_low = {
                 name: minimums[name] for name in parts if parts[name] < minimums.get(name, 0)
             }
@@ -180,6 +180,6 @@ class DomainShares:
             usual = demand.need(PERIOD_DAYS) / (usual_parts[name] + _EPSILON)
             max_days = demand.days_since_check + self.days
             if demand.cost > self.ordinary and name not in waiting:
-                max_days = min(max_days, PERIOD_DAYS / MEAN_SPREAD)
+                max_days = min(max_days, PERIOD_DAYS / MEAN_JITTER_FACTOR)
             factors[name] = round_stretch(min(factor, max(max_days / demand.interval_days, usual)))
         return factors

@@ -11,8 +11,13 @@ from enum import Enum, auto
 from math import ceil, inf
 
 from ppcfetch.archive.wire.page import PAGE_SIZE
-from ppcfetch.fetching.refresh.fetch import SAME_TOP, Fetch, FetchReason, WalkScope
-from ppcfetch.fetching.refresh.price import REPEATS, Size, estimate_regular_check, estimate_rest
+from ppcfetch.fetching.refresh.fetch import REREAD_TOP_AFTER, Fetch, FetchReason, WalkScope
+from ppcfetch.fetching.refresh.price import (
+    RETRY_SEARCHES,
+    DomainSize,
+    estimate_regular_check,
+    estimate_remaining,
+)
 from ppcfetch.tracking.shares.domain_shares import DomainShares
 
 _GROWTH_MARGIN = 1.05
@@ -21,7 +26,7 @@ _EXTRA_PAGES = 2
 
 
 @dataclass(frozen=True, slots=True, order=True)
-class Rest:
+class RemainingSearches:
     """The searches that a domain with an unfinished first check is expected to need."""
 
     now: int
@@ -43,22 +48,27 @@ class Start(Enum):
     ABOVE_ALLOWANCE = auto()
 
 
-def estimate_first_check(size: Size, stopped: Fetch) -> Rest:
+def estimate_first_check(size: DomainSize, stopped: Fetch) -> RemainingSearches:
     """Return the searches that a stopped first check still needs, if its cursor is still valid.
 
-    After a delay, `estimate_rest` allows for rereading every page. This estimate can be lower,
+    After a delay, `estimate_remaining` allows for rereading every page. This estimate can be lower,
     because only running ads move to the top of the archive's listing.
     """
-    upper_bound, regular = estimate_rest(size, stopped), estimate_regular_check(size, WalkScope())
+    upper_bound, regular = (
+        estimate_remaining(size, stopped),
+        estimate_regular_check(size, WalkScope()),
+    )
     regular += regular > 1  # A check of several pages ends by reading the top again.
-    unread = estimate_rest(size, replace(stopped, finished_at=None))
-    has_paused = stopped.finished_at is not None and size.now - stopped.finished_at > SAME_TOP
+    unread = estimate_remaining(size, replace(stopped, finished_at=None))
+    has_paused = (
+        stopped.finished_at is not None and size.now - stopped.finished_at > REREAD_TOP_AFTER
+    )
     cost_now = min(upper_bound, unread + regular * has_paused)
     has_begun = stopped.reason is FetchReason.SCHEDULE and stopped.pages > size.ordinary
-    return Rest(cost_now, unread + stopped.pages, regular, has_begun)
+    return RemainingSearches(cost_now, unread + stopped.pages, regular, has_begun)
 
 
-def keeps_cursor(domain: str, rest: Rest, shares: DomainShares) -> bool:
+def keeps_cursor(domain: str, rest: RemainingSearches, shares: DomainShares) -> bool:
     """Return whether to skip a domain's newest-page checks while it waits for the plan to renew.
 
     They would discard the paging progress already paid for. A client's domain still gets them.
@@ -72,10 +82,12 @@ def maximum_searches(most_ads: int, running_ads: int | None) -> int:
     Running ads move to the top during a check and are read twice. If uncounted, assume all run.
     """
     read_twice = most_ads if running_ads is None else running_ads
-    return ceil((most_ads + read_twice) * _GROWTH_MARGIN / PAGE_SIZE) + _EXTRA_PAGES + REPEATS
+    return (
+        ceil((most_ads + read_twice) * _GROWTH_MARGIN / PAGE_SIZE) + _EXTRA_PAGES + RETRY_SEARCHES
+    )
 
 
-def rooms_for_first_checks(shares: DomainShares, domains: Iterable[str]) -> dict[str, float]:
+def first_check_limits(shares: DomainShares, domains: Iterable[str]) -> dict[str, float]:
     """Return the searches that the agreed first check of each domain may use, if it goes next."""
     weekly = shares.weekly
     reserved = sum(weekly.values())
@@ -83,14 +95,14 @@ def rooms_for_first_checks(shares: DomainShares, domains: Iterable[str]) -> dict
 
 
 def forecast_first_checks(
-    shares: DomainShares, rests: Mapping[str, Rest], per_day: int | None
+    shares: DomainShares, rests: Mapping[str, RemainingSearches], per_day: int | None
 ) -> tuple[dict[str, Start], DomainShares]:
     """Return when each first check can start, and the shares after those that start now.
 
     `rests` has the remaining cost by domain. `per_day` is the user's daily allowance, if any.
     """
     limits, renewed_limits = (
-        rooms_for_first_checks(period, rests) for period in (shares, shares.renewed)
+        first_check_limits(period, rests) for period in (shares, shares.renewed)
     )
     weekly = shares.weekly
     starts, regular_costs, used, reserved = {}, {}, 0, 0.0

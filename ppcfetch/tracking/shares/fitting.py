@@ -20,21 +20,21 @@ from math import inf
 
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchKind, WalkScope
 from ppcfetch.fetching.refresh.price import (
-    TRIED_AGAIN_AFTER,
-    Price,
-    Size,
-    estimate_rest,
+    RETRY_STOPPED_AFTER,
+    CheckCost,
+    DomainSize,
+    estimate_remaining,
     price_check,
     price_short_check,
     with_margin,
 )
-from ppcfetch.tracking.shares.share import Due
+from ppcfetch.tracking.shares.share import DueDomain
 
 _FULL_CHECK_FRACTION = 0.1
 
 
 @dataclass(frozen=True, slots=True)
-class Room:
+class CheckBudget:
     """The budget of requests for a watcher's next check."""
 
     spare: float
@@ -60,7 +60,9 @@ class Room:
         return max(self.spare, self.left * of_share, 1)
 
 
-def fit_check(due: Due, size: Size, reach: WalkScope, room: Room) -> Due | None:
+def fit_check(
+    due: DueDomain, size: DomainSize, reach: WalkScope, room: CheckBudget
+) -> DueDomain | None:
     """Return the check to start or to continue; None if the domain has to wait for its turn."""
     stopped = due.stopped
     if stopped is None:
@@ -78,8 +80,13 @@ def fit_check(due: Due, size: Size, reach: WalkScope, room: Room) -> Due | None:
 
 
 def _fit_new_check(
-    due: Due, size: Size, reach: WalkScope, budget: Room, *, may_be_full: bool = True
-) -> Due:
+    due: DueDomain,
+    size: DomainSize,
+    reach: WalkScope,
+    budget: CheckBudget,
+    *,
+    may_be_full: bool = True,
+) -> DueDomain:
     """Plan a new check: full, short, or of the newest page only."""
     price, short = price_check(size, reach), price_short_check(size, reach)
     may_postpone = price.kind is not short.kind
@@ -108,26 +115,26 @@ def _fit_new_check(
     return replace(due, requests=requests, postpones_full=postpones, ceiling=ceiling)
 
 
-def _estimate_needed(size: Size, short: Price, replaced: Fetch | None) -> int:
+def _estimate_needed(size: DomainSize, short: CheckCost, replaced: Fetch | None) -> int:
     """Return the searches of the shortest complete check, given what stopped checks have shown."""
     needed = max(short.estimate, with_margin(size.tried_pages) if size.tried_pages else 0)
     if replaced and (replaced.until or short.kind is FetchKind.FULL):
-        return max(needed, estimate_rest(size, replaced))
+        return max(needed, estimate_remaining(size, replaced))
     return needed
 
 
-def _is_retry_due(size: Size) -> bool:
+def _is_retry_due(size: DomainSize) -> bool:
     """Return whether a month has passed since the last complete check and any try at another."""
     if size.checked_at is None or size.tried_pages:
         return False
-    return size.now - size.checked_at >= TRIED_AGAIN_AFTER
+    return size.now - size.checked_at >= RETRY_STOPPED_AFTER
 
 
 def _fit_continuation(
-    due: Due, stopped: Fetch, size: Size, reach: WalkScope, *, budget: Room
-) -> Due | None:
+    due: DueDomain, stopped: Fetch, size: DomainSize, reach: WalkScope, *, budget: CheckBudget
+) -> DueDomain | None:
     """Plan the continuation of a stopped check; None if its remainder exceeds the budget."""
-    remaining = estimate_rest(size, stopped)
+    remaining = estimate_remaining(size, stopped)
     has_short = price_check(size, reach.without_full_checks).kind is FetchKind.REFRESH
     if budget.available is None or (has_short and not stopped.until and stopped.needs_consent):
         limit = budget.part(_FULL_CHECK_FRACTION)
@@ -139,7 +146,9 @@ def _fit_continuation(
     )
 
 
-def continue_within(due: Due, stopped: Fetch, size: Size, rest: int, *, most: float) -> Due:
+def continue_within(
+    due: DueDomain, stopped: Fetch, size: DomainSize, rest: int, *, most: float
+) -> DueDomain:
     """Return the continuation of a stopped check that needs `rest` searches and may use `most`.
 
     The ceiling allows for the whole domain, since nobody knows how far a short check has to go.

@@ -20,7 +20,7 @@ from ppcfetch.tracking.shares.demands import NAME_SEARCHES, read_domain_demands
 from ppcfetch.tracking.shares.domain_shares import Demand, DomainShares
 from ppcfetch.tracking.shares.first_checks import Start, forecast_first_checks
 from ppcfetch.tracking.shares.plan_share import read_shares
-from ppcfetch.tracking.shares.share import DAY, MEAN_SPREAD, read_daily_allowance
+from ppcfetch.tracking.shares.share import DAY, MEAN_JITTER_FACTOR, read_daily_allowance
 from ppcfetch.words import _, day, duration, number
 
 _MAX_NAMES = 3
@@ -153,7 +153,7 @@ def read_outlook(
         connection, {*map(str, rivals), *client_names} - user_demands.keys()
     ).items():
         user_demands[name] = Demand(
-            1 / days / MEAN_SPREAD, size.short_requests, days, is_own=name in client_names
+            1 / days / MEAN_JITTER_FACTOR, size.short_requests, days, is_own=name in client_names
         )
     if not user_demands:
         return None
@@ -187,7 +187,8 @@ def read_waiting_reasons(
 def _interval_days(shares: DomainShares) -> dict[str, float]:
     factors = shares.stretch_by_domain()
     return {
-        name: demand.interval_days * (factors[name] * MEAN_SPREAD if factors[name] > 1 else 1)
+        name: demand.interval_days
+        * (factors[name] * MEAN_JITTER_FACTOR if factors[name] > 1 else 1)
         for name, demand in shares.demands.items()
     }
 

@@ -18,29 +18,29 @@ from math import ceil, inf
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.archive.pace import ORDINARY_SEARCHES, Pace, read_ordinary_searches
+from ppcfetch.archive.pace import DEFAULT_SEARCH_CEILING, Pace, read_default_ceiling
 from ppcfetch.archive.postgres.quota import Quota
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchState, WalkScope
 from ppcfetch.fetching.refresh.postgres.budget import checks_left
-from ppcfetch.fetching.refresh.postgres.spending import LIMIT_CODES, read_sizes
-from ppcfetch.tracking.shares.attempts import Attempt, read_attempts
-from ppcfetch.tracking.shares.debts import SPENT
+from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMIT_CODES, read_sizes
+from ppcfetch.tracking.shares.attempts import AgreedAttempt, read_attempts
+from ppcfetch.tracking.shares.debts import SELECT_RECENT_REQUESTS
 from ppcfetch.tracking.shares.demands import NAME_SEARCHES, read_domain_demands
 from ppcfetch.tracking.shares.domain_shares import PERIOD_DAYS, Demand, DomainShares
-from ppcfetch.tracking.shares.first_checks import Rest, Start, forecast_first_checks
-from ppcfetch.tracking.shares.fitting import Room
+from ppcfetch.tracking.shares.first_checks import RemainingSearches, Start, forecast_first_checks
+from ppcfetch.tracking.shares.fitting import CheckBudget
 from ppcfetch.tracking.shares.share import (
     DAY,
-    Due,
-    divide_rest,
-    note_held_back,
+    DueDomain,
+    divide_remaining,
     read_daily_allowance,
-    share_of,
+    record_deferred_users,
     store_stretches,
+    total_daily_share,
     watch_key,
 )
-from ppcfetch.tracking.shares.turns import Turns, UnderWay
+from ppcfetch.tracking.shares.turns import ChecksInProgress, SweepBudget
 
 _EPSILON = 1e-6
 
@@ -65,7 +65,8 @@ WHERE fetches.state = 'active' AND reason = 'schedule' AND fetches.kind = 'full'
     AND payer IS NULL
 """)
 
-# One row per user with large scheduled checks in progress: the ID, then the fields of `UnderWay`.
+# One row per user with large scheduled checks in progress: the ID, then the fields of
+# `ChecksInProgress`.
 _SELECT_LARGE_CHECKS = text("""
 SELECT asked_by, CAST(sum(max_searches - searches) AS bigint), bool_or(
     checked_at IS NULL AND attempts = 0 AND (wait_reason = ANY(CAST(:limits AS text[]))) IS NOT true
@@ -95,7 +96,7 @@ class Shares:
     demands: _Demands = field(default_factory=dict)
     slower: Mapping[tuple[int, str], float] = field(default_factory=dict)
     """The factor that lengthens each interval, for domains slower than their user's others."""
-    ordinary: int = ORDINARY_SEARCHES
+    ordinary: int = DEFAULT_SEARCH_CEILING
     """The most searches that a check may use without consent."""
     renewed: "Shares | None" = None
     """The shares of a whole period."""
@@ -103,13 +104,13 @@ class Shares:
     """Unused; kept for compatibility."""
     too_large: Collection[str] = ()
     """The domains that get only their newest page, because they fit into no watcher's share."""
-    under_way: Mapping[int, UnderWay] = field(default_factory=dict)
+    under_way: Mapping[int, ChecksInProgress] = field(default_factory=dict)
     used: Mapping[int, int] = field(default_factory=dict)
     needs: Mapping[int, float] = field(default_factory=dict)
     """The searches that each user's repeated checks need."""
     reserved: Mapping[int, float] = field(default_factory=dict)
     """The part of `left` set aside for agreed first checks that can start."""
-    attempts: Sequence[Attempt] = ()
+    attempts: Sequence[AgreedAttempt] = ()
 
     @classmethod
     def divide(
@@ -124,8 +125,8 @@ class Shares:
         reserves = {user: (reserved or {}).get(user, 0) for user in needs}
         committed = {user: used.get(user, 0) + reserves[user] for user in needs}
         free = max(left - sum(reserves.values()), 0)
-        granted = divide_rest(free, needs, committed)
-        equal = divide_rest(free, dict.fromkeys(needs, inf), committed)
+        granted = divide_remaining(free, needs, committed)
+        equal = divide_remaining(free, dict.fromkeys(needs, inf), committed)
         spare = max(free - sum(granted.values()), 0)
         totals = {user: reserves[user] + granted[user] + spare / len(granted) for user in needs}
         assured = {user: reserves[user] + equal[user] for user in needs}
@@ -139,13 +140,13 @@ class Shares:
     def choose(
         self,
         connection: Connection,
-        read_due: Callable[..., list[Due]],
+        read_due: Callable[..., list[DueDomain]],
         reach: WalkScope,
         days_left: float,
         *,
-        stopped: Sequence[Due] = (),
+        stopped: Sequence[DueDomain] = (),
         per_day: int | None = None,
-    ) -> list[Due]:
+    ) -> list[DueDomain]:
         """Return the checks that start or continue now: agreed first checks, then repeated ones.
 
         `stopped` has each stopped check once for everybody who wants its domain now, and `per_day`
@@ -153,7 +154,7 @@ class Shares:
         """
         budgets = self._read_budgets(connection, days_left)
         deferred = {user: budget.held_back for user, budget in budgets.items()}
-        note_held_back(connection, [*self.used_up, *filter(deferred.get, deferred)], per_day)
+        record_deferred_users(connection, [*self.used_up, *filter(deferred.get, deferred)], per_day)
         waiting = [watch_key(user, name) for user, names in deferred.items() for name in names]
         read = partial(read_due, waiting=waiting) if waiting else read_due
         due = [*stopped, *read(without=self.used_up)]
@@ -162,13 +163,15 @@ class Shares:
         sizes = read_sizes(connection, {check.domain.name for check in due})
         spare = self.spare - connection.execute(_SUM_FULL_CHECK_PAGES_LEFT).scalar_one()
         queued = {check.domain: check for check in due if not check.requests}
-        selected: dict[DomainName, Due] = {}
-        agreed = defaultdict[int, list[Due]](list)
+        selected: dict[DomainName, DueDomain] = {}
+        agreed = defaultdict[int, list[DueDomain]](list)
         for check in stopped:
             if check.may_continue and sizes[check.domain.name].checked_at is None:
                 agreed[check.user_id].append(check)
         for user in filter(budgets.get, agreed):
-            room = Room(spare, allowance=checks_left(connection, user, per_day), per_day=per_day)
+            room = CheckBudget(
+                spare, allowance=checks_left(connection, user, per_day), per_day=per_day
+            )
             candidates = [check for check in agreed[user] if check.domain not in selected]
             shares = self.for_first_check(user, days_left)
             if first := budgets[user].start_first_check(candidates, sizes, shares, room):
@@ -178,7 +181,7 @@ class Shares:
             if not check.requests or check.domain in selected or user not in budgets:
                 continue
             allowance = checks_left(connection, user, per_day) if check.stopped else None
-            room, fit = Room(spare, self.left[user], allowance, per_day), budgets[user].fit
+            room, fit = CheckBudget(spare, self.left[user], allowance, per_day), budgets[user].fit
             if fitted := fit(check, sizes[name], reach, room, is_too_large=name in self.too_large):
                 spare -= max(fitted.requests - sizes[name].short_requests, 0)
                 selected[check.domain] = fitted
@@ -209,14 +212,14 @@ class Shares:
         remaining, needs = sum(self.left.values()), {**self.needs, person: inf}
         return self.divide(remaining, needs, self.used, self.reserved).left[person] + _EPSILON
 
-    def _read_budgets(self, connection: Connection, days_left: float) -> dict[int, Turns]:
+    def _read_budgets(self, connection: Connection, days_left: float) -> dict[int, SweepBudget]:
         spent = Counter[int]()
-        for row in connection.execute(SPENT):
+        for row in connection.execute(SELECT_RECENT_REQUESTS):
             spent[row.asked_by] += row.requests if timedelta(minutes=row.minutes_ago) < DAY else 0
         return {
-            user: Turns(
+            user: SweepBudget(
                 self.of_domains(user, days_left, self.spare),
-                self.under_way.get(user, UnderWay()),
+                self.under_way.get(user, ChecksInProgress()),
                 per_day=(self.left[user] + self.spare) / days_left,
                 spent_today=spent[user],
             )
@@ -226,12 +229,14 @@ class Shares:
 
 def read_shares(connection: Connection, demands: _Demands, pace: Pace, quota: Quota) -> Shares:
     """Return each user's share of a provider's plan, given everybody's demands."""
-    days, ordinary = quota.days_left, read_ordinary_searches(connection)
+    days, ordinary = quota.days_left, read_default_ceiling(connection)
     period = {"began": quota.began_at, "now": quota.now}
     used = {row[0]: row[1] for row in connection.execute(_SUM_USED_SEARCHES, period)}
-    rows = connection.execute(_SELECT_LARGE_CHECKS, {"ordinary": ordinary, "limits": LIMIT_CODES})
-    under_way = {user: UnderWay(*fields) for user, *fields in rows}
-    remaining = share_of(pace) * days
+    rows = connection.execute(
+        _SELECT_LARGE_CHECKS, {"ordinary": ordinary, "limits": PAYER_LIMIT_CODES}
+    )
+    under_way = {user: ChecksInProgress(*fields) for user, *fields in rows}
+    remaining = total_daily_share(pace) * days
 
     def divide_for(demands: _Demands) -> Shares:
         renewed = Shares.divide(quota.automatic_per_month, _needs(demands, PERIOD_DAYS), {})
@@ -280,12 +285,12 @@ def _reserve_first_checks(
     ]
     reserved, payers = defaultdict[int, float](float), dict[str, int]()
     for attempt in attempts:
-        running = shares.under_way.get(attempt.user_id, UnderWay())
+        running = shares.under_way.get(attempt.user_id, ChecksInProgress())
         if attempt.state is FetchState.ACTIVE and running.has_first_check:
             free = sum(shares.left.values()) - sum(reserved.values())
             reserved[attempt.user_id] += min(attempt.check.rest.now, running.searches, free)
             payers[attempt.check.domain.name] = attempt.user_id
-    costs = defaultdict[int, dict[str, Rest]](dict)
+    costs = defaultdict[int, dict[str, RemainingSearches]](dict)
     for user, group in groupby(attempts, lambda attempt: attempt.user_id):
         agreed = costs[user] | {attempt.check.domain.name: attempt.check.rest for attempt in group}
         costs[user] = {name: agreed[name] for name in agreed if payers.get(name) in {user, None}}
@@ -296,7 +301,7 @@ def _reserve_first_checks(
     return dict(reserved), {name: costs[user][name].regular for name, user in payers.items()}
 
 
-def note_billed_stretch(connection: Connection, every: timedelta | None, pace: Pace) -> Shares:
+def update_plan_shares(connection: Connection, every: timedelta | None, pace: Pace) -> Shares:
     """Compute and store users' shares, and the factors that stretch their check intervals."""
     if (quota := pace.quota) is None:
         return Shares({}, inf)

@@ -20,9 +20,9 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import Fetch
 
 DAY = timedelta(days=1)
-MEAN_SPREAD = 1.125
+MEAN_JITTER_FACTOR = 1.125
 """The mean factor by which jitter (0 to 25%) lengthens a check interval."""
-SHARE = 0.25
+WATCH_PACE_FRACTION = 0.25
 """The fraction of the pace for watches. More could slow look-ups or get the site blocked."""
 _MAX_STRETCH = 365.0
 
@@ -47,7 +47,7 @@ ON CONFLICT (name) DO UPDATE SET value = excluded.value
 
 
 @dataclass(frozen=True, slots=True)
-class Due:
+class DueDomain:
     """A domain that is due for a check on a user's behalf, and how that check may run."""
 
     domain: DomainName
@@ -74,18 +74,22 @@ class Due:
     """Whether the check stops after its first page."""
 
 
-def share_of(pace: Pace) -> float:
+def total_daily_share(pace: Pace) -> float:
     """Return the daily requests for all watches; with a provider, for lists and alerts too."""
     by_rate = pace.per_second * DAY.total_seconds() if pace.per_second else inf
     daily_limit = min(by_rate, pace.per_day or inf)
-    return min(pace.quota.automatic_per_day, daily_limit) if pace.quota else SHARE * daily_limit
+    return (
+        min(pace.quota.automatic_per_day, daily_limit)
+        if pace.quota
+        else WATCH_PACE_FRACTION * daily_limit
+    )
 
 
-def stretches(demands: Mapping[_Key, float], share: float) -> Mapping[_Key, float]:
+def stretch_factors(demands: Mapping[_Key, float], share: float) -> Mapping[_Key, float]:
     """Return the stretch factor of each demand that exceeds its fair part of the total `share`."""
     return {
         key: round_stretch(demands[key] / part if part else inf)
-        for key, part in divide(demands, share).items()
+        for key, part in divide_fairly(demands, share).items()
         if demands[key] > part
     }
 
@@ -95,7 +99,7 @@ def round_stretch(factor: float) -> float:
     return max(ceil(min(factor, _MAX_STRETCH) * 4) / 4, 1)
 
 
-def divide(
+def divide_fairly(
     demands: Mapping[_Key, float], total: float, weights: Mapping[_Key, float] | None = None
 ) -> dict[_Key, float]:
     """Divide a total equally or by `weights`, giving no key more than its demand.
@@ -110,7 +114,7 @@ def divide(
     return parts
 
 
-def divide_rest(
+def divide_remaining(
     left: float, needs: Mapping[int, float], used: Mapping[int, float]
 ) -> dict[int, float]:
     """Divide the requests `left` by user ID, evening out totals that include those already `used`.
@@ -120,7 +124,7 @@ def divide_rest(
     spent = {user: used.get(user, 0) for user in needs}
     while True:
         totals = {user: needs[user] + spent[user] for user in spent}
-        parts = divide(totals, left + sum(spent.values()))
+        parts = divide_fairly(totals, left + sum(spent.values()))
         eligible = {user: spent[user] for user in spent if spent[user] <= parts[user]}
         if len(eligible) == len(spent):
             return {user: parts.get(user, 0) - spent.get(user, 0) for user in needs}
@@ -141,7 +145,7 @@ def store_stretches(
     connection.execute(_STORE_STRETCHES, {"stretch": json.dumps(factors, sort_keys=True)})
 
 
-def stretch_of(person: str, every: str, domain: str = "NULL") -> str:
+def stretch_factor_sql(person: str, every: str, domain: str = "NULL") -> str:
     """Return SQL for a stored stretch factor. The arguments are SQL too.
 
     `every` is a list's or alert's interval, or null for a watch. Without a provider only watches
@@ -152,7 +156,9 @@ def stretch_of(person: str, every: str, domain: str = "NULL") -> str:
     ) AS float8) END, 1)"""
 
 
-def note_held_back(connection: Connection, people: Collection[int], per_day: int | None) -> None:
+def record_deferred_users(
+    connection: Connection, people: Collection[int], per_day: int | None
+) -> None:
     """Store which users have used their share for now, and the scheduler's daily allowance."""
     deferred = {"people": sorted(set(people)), "per_day": per_day}
     connection.execute(_STORE_DEFERRED_USERS, {"held": json.dumps(deferred)})

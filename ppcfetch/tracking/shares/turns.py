@@ -11,19 +11,19 @@ from dataclasses import dataclass, replace
 from math import inf
 
 from ppcfetch.fetching.refresh.fetch import WalkScope
-from ppcfetch.fetching.refresh.price import Size, with_margin
+from ppcfetch.fetching.refresh.price import DomainSize, with_margin
 from ppcfetch.tracking.shares.domain_shares import DomainShares
 from ppcfetch.tracking.shares.first_checks import (
     estimate_first_check,
+    first_check_limits,
     keeps_cursor,
-    rooms_for_first_checks,
 )
-from ppcfetch.tracking.shares.fitting import Room, continue_within, fit_check
-from ppcfetch.tracking.shares.share import Due
+from ppcfetch.tracking.shares.fitting import CheckBudget, continue_within, fit_check
+from ppcfetch.tracking.shares.share import DueDomain
 
 
 @dataclass(frozen=True, slots=True)
-class UnderWay:
+class ChecksInProgress:
     """A summary of a user's large automatic checks that are in progress."""
 
     searches: int = 0
@@ -32,7 +32,7 @@ class UnderWay:
     """Whether one of them is a first check that is neither backing off nor at a limit."""
 
 
-class Turns:
+class SweepBudget:
     """Tracks one user's search budget during a sweep.
 
     A backlog is worked off at `per_day` searches a day. Spending is grouped by the cost of a check:
@@ -40,7 +40,7 @@ class Turns:
     """
 
     def __init__(
-        self, shares: DomainShares, under_way: UnderWay, *, per_day: float, spent_today: int
+        self, shares: DomainShares, under_way: ChecksInProgress, *, per_day: float, spent_today: int
     ) -> None:
         self._shares, self._running, self._per_day = shares, under_way, per_day
         self._limits, self._waiting = shares.room_by_domain(), shares.waiting()
@@ -60,8 +60,12 @@ class Turns:
         return [name for name in self._shares.demands if not self._may_check_now(name)]
 
     def start_first_check(
-        self, agreed: Sequence[Due], sizes: Mapping[str, Size], shares: DomainShares, room: Room
-    ) -> Due | None:
+        self,
+        agreed: Sequence[DueDomain],
+        sizes: Mapping[str, DomainSize],
+        shares: DomainShares,
+        room: CheckBudget,
+    ) -> DueDomain | None:
         """Return the cheapest agreed first check that fits; None if none fits or one is running.
 
         The other checks that fit keep their paging cursors, and their searches are reserved. A
@@ -70,8 +74,8 @@ class Turns:
         started, may_start = None, not self._running.has_first_check
         stopped = {due.domain.name: (due, due.stopped) for due in agreed if due.stopped}
         costs = {name: estimate_first_check(sizes[name], stopped[name][1]) for name in stopped}
-        limits = rooms_for_first_checks(shares, costs)
-        renewed_limits = rooms_for_first_checks(shares.renewed, costs)
+        limits = first_check_limits(shares, costs)
+        renewed_limits = first_check_limits(shares.renewed, costs)
         for name in sorted(costs, key=lambda name: (costs[name], name)):
             if costs[name].now > min(limits[name], room.per_day or inf):
                 fits_later = costs[name].now <= min(renewed_limits[name], room.per_day or inf)
@@ -88,8 +92,14 @@ class Turns:
         return started
 
     def fit(
-        self, due: Due, size: Size, reach: WalkScope, room: Room, *, is_too_large: bool
-    ) -> Due | None:
+        self,
+        due: DueDomain,
+        size: DomainSize,
+        reach: WalkScope,
+        room: CheckBudget,
+        *,
+        is_too_large: bool,
+    ) -> DueDomain | None:
         """Plan a domain's repeated check and reserve its searches; None if the domain must wait."""
         name = due.domain.name
         if name not in self._shares.demands or not self._may_check_now(name):

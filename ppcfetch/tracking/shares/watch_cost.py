@@ -11,18 +11,18 @@ from math import inf
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.archive.pace import read_ordinary_searches
+from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.archive.postgres.quota import Quota, read_quota
 from ppcfetch.archive.wire.page import PAGE_SIZE
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import WalkScope
 from ppcfetch.fetching.refresh.postgres.spending import read_sizes
-from ppcfetch.fetching.refresh.price import Size, estimate_regular_check, price_check
-from ppcfetch.tracking.scope import WANTED
+from ppcfetch.fetching.refresh.price import DomainSize, estimate_regular_check, price_check
+from ppcfetch.tracking.scope import WANTED_DOMAINS_SQL
 from ppcfetch.tracking.shares.demands import read_demands, read_domain_demands
 from ppcfetch.tracking.shares.domain_shares import Demand, DomainShares
-from ppcfetch.tracking.shares.share import DAY, MEAN_SPREAD, divide
+from ppcfetch.tracking.shares.share import DAY, MEAN_JITTER_FACTOR, divide_fairly
 from ppcfetch.words import _, duration, number
 
 _MONTH = timedelta(days=30)
@@ -34,7 +34,8 @@ _FULL_CHECK = WalkScope(full=True)
 # deletes the baselines of ended watches. Ads that only a stopped check has found are excluded: they
 # are growth that nobody has agreed to pay for.
 _RECORD_BASELINES = text(f"""
-WITH wanted AS MATERIALIZED (SELECT DISTINCT user_id, domain FROM ({WANTED}) wishes), ended AS (
+WITH wanted AS MATERIALIZED (SELECT DISTINCT user_id, domain FROM ({WANTED_DOMAINS_SQL}) wishes),
+ended AS (
     DELETE FROM watch_notices noted WHERE kind = 'cost'
         AND NOT EXISTS (SELECT FROM wanted WHERE (user_id, domain) = (noted.user_id, noted.domain))
 )
@@ -96,7 +97,7 @@ def describe_watch_cost(
     watched = read_domain_demands(connection, every, quota, user_id).get(user_id, {})
     others = {name: demand for name, demand in watched.items() if name not in sizes_by_name}
     new = {name: _demand_of(size, every, reach) for name, size in sizes_by_name.items()}
-    ordinary = read_ordinary_searches(connection)
+    ordinary = read_default_ceiling(connection)
     effect = _describe_effect(new, others, share, every=every, ordinary=ordinary)
     return f"{price} {effect}".strip()
 
@@ -114,22 +115,22 @@ def _read_share(
     """Return the searches a month that a user's watches may use."""
     demands = read_demands(connection, every, quota)
     needs = {watcher: daily * (_MONTH / DAY) for watcher, daily in demands.items()}
-    return divide(needs | {user_id: inf}, quota.automatic_per_month)[user_id]
+    return divide_fairly(needs | {user_id: inf}, quota.automatic_per_month)[user_id]
 
 
-def _searches_a_month(size: Size, every: timedelta, reach: WalkScope) -> float:
+def _searches_a_month(size: DomainSize, every: timedelta, reach: WalkScope) -> float:
     """Estimate a month of short checks (recent ads only), plus the occasional full check."""
     short_cost = estimate_regular_check(size, reach)
     checks, full_extra = (
-        _MONTH / every / MEAN_SPREAD,
+        _MONTH / every / MEAN_JITTER_FACTOR,
         price_check(size, _FULL_CHECK).estimate - short_cost,
     )
     return short_cost * checks + max(full_extra, 0) * min(_MONTH / reach.full_every, checks)
 
 
-def _demand_of(size: Size, every: timedelta, reach: WalkScope) -> Demand:
+def _demand_of(size: DomainSize, every: timedelta, reach: WalkScope) -> Demand:
     cost = estimate_regular_check(size, reach)
-    return Demand(DAY / every / MEAN_SPREAD, cost, every / DAY)
+    return Demand(DAY / every / MEAN_JITTER_FACTOR, cost, every / DAY)
 
 
 def _describe_effect(
@@ -160,10 +161,10 @@ def _describe_effect(
     return " ".join(sentences)
 
 
-def note_costs(connection: Connection) -> None:
+def record_watch_costs(connection: Connection) -> None:
     """Record the size of new watches, and flag large watches that have since grown by a third."""
     connection.execute(_RECORD_BASELINES)
-    ordinary_ads = (read_ordinary_searches(connection) - 1) * PAGE_SIZE
+    ordinary_ads = (read_default_ceiling(connection) - 1) * PAGE_SIZE
     connection.execute(_FLAG_GROWN_WATCHES, {"ordinary_ads": ordinary_ads})
 
 

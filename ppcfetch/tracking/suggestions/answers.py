@@ -22,10 +22,10 @@ from ppcfetch.errors import InvalidDomain, WaitReason
 from ppcfetch.fetching.permits.forecast import read_forecast
 from ppcfetch.fetching.refresh.postgres.hold import read_any_pause
 from ppcfetch.pool import Pool
-from ppcfetch.words import _, roughly
+from ppcfetch.words import _, rough_duration
 
 MIN_LENGTH, MAX_LENGTH = 2, 100
-DISTINCTIVE = 6
+MIN_DISTINCTIVE_LENGTH = 6
 """The minimum length at which the first word of a name is worth a search of its own."""
 FRESH_SECONDS = 86_400
 """How long a cached answer is served to all users without another request."""
@@ -36,7 +36,7 @@ class InvalidName(InvalidDomain):
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class CachedSuggestions:
     """What the archive last suggested for a text, without advertisers whose names are hidden."""
 
     text: str
@@ -61,7 +61,7 @@ class NameSearch:
 
     text: str
     state: SearchState = SearchState.NOT_REQUESTED
-    answer: Answer | None = None
+    answer: CachedSuggestions | None = None
     is_fresh: bool = False
     reason: str = ""
     """Why the search is waiting longer than usual, or why it failed."""
@@ -93,7 +93,7 @@ def search_text(typed: str) -> str:
     return " ".join(unicodedata.normalize("NFC", visible.lower()).split())
 
 
-def checked_text(typed: str) -> str:
+def validate_search_text(typed: str) -> str:
     """Normalise a name and validate its length. Raises: InvalidName."""
     text = search_text(typed) if len(typed) <= 10 * MAX_LENGTH else typed
     if not MIN_LENGTH <= len(text) <= MAX_LENGTH:
@@ -110,14 +110,16 @@ def spellings(text: str) -> Sequence[str]:
     words = re.findall(r"[^\W_]+", re.sub("['\u2019]", "", text))
     if " " not in text or not words[1:]:
         return [text]
-    broad = words[0] if len(words[0]) >= DISTINCTIVE else "".join(words)
+    broad = words[0] if len(words[0]) >= MIN_DISTINCTIVE_LENGTH else "".join(words)
     return [text, "-".join(words), broad]
 
 
-def read_answers(connection: Connection, texts: Iterable[str]) -> dict[str, Answer]:
+def read_cached_suggestions(
+    connection: Connection, texts: Iterable[str]
+) -> dict[str, CachedSuggestions]:
     """Return the cached answers by their `search_text`, whoever requested them."""
     return {
-        row.text: Answer(
+        row.text: CachedSuggestions(
             text=row.text,
             read_at=row.read_at,
             advertisers=tuple(SuggestedAdvertiser(**fields) for fields in row.advertisers),
@@ -134,7 +136,7 @@ def read_search(connection: Connection, typed: str, user_id: int) -> NameSearch:
     The answers for all `spellings` are merged, the exact spelling first. Raises: InvalidName.
     """
     exact, *others = (
-        _read_spelling(connection, text, user_id) for text in spellings(checked_text(typed))
+        _read_spelling(connection, text, user_id) for text in spellings(validate_search_text(typed))
     )
     if exact.state is SearchState.NOT_REQUESTED:
         return exact
@@ -148,9 +150,9 @@ def read_search(connection: Connection, typed: str, user_id: int) -> NameSearch:
     return replace(decisive, text=exact.text, answer=answer, is_fresh=is_fresh)
 
 
-def _merge_answers(text: str, answers: Sequence[Answer]) -> Answer:
+def _merge_answers(text: str, answers: Sequence[CachedSuggestions]) -> CachedSuggestions:
     advertisers = {entry.advertiser_id: entry for answer in answers for entry in answer.advertisers}
-    return Answer(
+    return CachedSuggestions(
         text=text,
         read_at=min(answer.read_at for answer in answers),
         advertisers=tuple(advertisers.values()),
@@ -164,7 +166,7 @@ def _read_spelling(connection: Connection, text: str, user_id: int) -> NameSearc
     row = connection.execute(_SELECT_SEARCH_STATUS, parameters).one_or_none()
     if row is None:
         return NameSearch(text)
-    answer = read_answers(connection, [text]).get(text)
+    answer = read_cached_suggestions(connection, [text]).get(text)
     state, reason = SearchState.DONE, ""
     if row.state in {"queued", "running"}:
         state, reason = SearchState.WAITING, _why_waiting(connection, row)
@@ -176,7 +178,7 @@ def _read_spelling(connection: Connection, text: str, user_id: int) -> NameSearc
     return NameSearch(text, state, answer, bool(row.is_fresh), reason)
 
 
-def read_checked(connection: Connection, targets: Collection[str]) -> dict[str, int]:
+def read_checked_ad_counts(connection: Connection, targets: Collection[str]) -> dict[str, int]:
     """Return the number of stored ads for those domains and advertisers that have been checked."""
     return {
         row.domain: row.ads
@@ -191,7 +193,7 @@ def _why_waiting(connection: Connection, job: Row[Any]) -> str:
     pace = read_pace(connection, Lane.SEARCHES, pool, is_automatic=pool is Pool.BULK)
     forecast = read_forecast(connection, job.id) if job.needs_permit else None
     if forecast and forecast.ahead and not pace.continues_at:
-        return _("The archive is asked in about {}.").format(roughly(forecast.next))
+        return _("The archive is asked in about {}.").format(rough_duration(forecast.next))
     if pace.continues_at or pace.outage or not error or job.wait_reason == WaitReason.RATE_LIMIT:
         return pace.sentence
     return _("The last attempt failed: {}. It will be repeated.").format(public_error(error))

@@ -4,7 +4,7 @@ import json
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 
 KEEP_DAYS = 30
 
@@ -37,7 +37,7 @@ ON CONFLICT (advertiser_id) DO UPDATE SET hidden = true
 def prune_suggestions(engine: Engine, count: int) -> int:
     """Delete up to `count` old requests and `count` unrequested results; return the row count."""
     values = {"days": KEEP_DAYS, "count": count}
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         return sum(
             connection.execute(statement, values).rowcount
             for statement in (_DELETE_OLD_REQUESTS, _DELETE_UNREQUESTED)

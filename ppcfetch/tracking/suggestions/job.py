@@ -10,9 +10,9 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.archive.suggestions import Suggestions
 from ppcfetch.fetching.walk.fetch_page import ArchiveAccess, ask_archive
-from ppcfetch.infrastructure.database.engine import translated
-from ppcfetch.queue.postgres.kinds import Steps
-from ppcfetch.queue.worker_ports import Run
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.queue.postgres.kinds import JobStepStore
+from ppcfetch.queue.worker_ports import JobRun
 
 _SELECT_SEARCH = text("""
 SELECT text, advertisers <> '[]' OR cardinality(domains) > 0 AS had_some FROM suggestions
@@ -26,7 +26,7 @@ WHERE id = :id
 """)
 
 
-class Names(Protocol):
+class NameSearchPort(Protocol):
     """The archive's search by name."""
 
     def suggestions(self, text: str, *, via: str, expects_some: bool = False) -> Suggestions:
@@ -35,14 +35,19 @@ class Names(Protocol):
 
 
 def fetch_suggestions(
-    run: Run, *, names: Names, access: ArchiveAccess, database: Engine, steps: Steps
+    run: JobRun,
+    *,
+    names: NameSearchPort,
+    access: ArchiveAccess,
+    database: Engine,
+    steps: JobStepStore,
 ) -> Iterator[None]:
     """Refresh the cached suggestions, unless the search has been deleted or has a newer job.
 
-    Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
+    Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.
     """
     row_id = run.lease.job.task["id"]
-    with translated(), database.connect() as connection:
+    with translate_db_errors(), database.connect() as connection:
         search = connection.execute(
             _SELECT_SEARCH, {"id": row_id, "job": run.lease.job.id}
         ).one_or_none()

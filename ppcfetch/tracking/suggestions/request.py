@@ -9,25 +9,25 @@ from sqlalchemy import Connection, Engine
 from sqlalchemy import text as sql
 
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.fetching.refresh.postgres.budget import keep_budget
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.fetching.refresh.postgres.budget import require_allowance
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.pool import Pool
 from ppcfetch.queue.after_commit import publish_committed
 from ppcfetch.queue.job import NewJob
 from ppcfetch.queue.ports import Publisher
 from ppcfetch.queue.postgres.admission import admit_committed
-from ppcfetch.queue.postgres.kinds import promote, put
+from ppcfetch.queue.postgres.kinds import enqueue_jobs, promote
 from ppcfetch.tracking.suggestions.answers import (
     FRESH_SECONDS,
-    checked_text,
     search_text,
     spellings,
+    validate_search_text,
 )
 from ppcfetch.words import _
 
 SUGGESTIONS = "suggestions"
 """The job kind. A job refers to its search text by ID, so that logs and job pages never show it."""
-SEARCHES_AT_ONCE = 5
+MAX_WAITING_SEARCHES = 5
 """With this many interactive requests waiting, a user's next search is refused."""
 
 _LOCK_TEXT = sql("""
@@ -91,9 +91,9 @@ def request_suggestions(
     limits = {"is_bulk": pool is Pool.BULK, "max_age": max_age_s}
     needs_job = bool(connection.scalar(_SELECT_NEEDS_JOB, parameters | limits))
     if needs_job:
-        keep_budget(connection, user_id, pages_per_day)
+        require_allowance(connection, user_id, pages_per_day)
         job = NewJob(SUGGESTIONS, {"id": row_id}, f"name {row_id}", _requester(user_id), pool)
-        connection.execute(_SET_JOB, {"id": row_id, "job": put(connection, [job])[0]})
+        connection.execute(_SET_JOB, {"id": row_id, "job": enqueue_jobs(connection, [job])[0]})
     connection.execute(_RECORD_REQUEST, parameters | {"charged": needs_job})
     return needs_job
 
@@ -117,8 +117,8 @@ class SuggestionRequests:
 
         Raises: InvalidName, BudgetUsed; NotAllowedNow if the user has too many searches waiting.
         """
-        texts, requester = sorted(spellings(checked_text(typed))), _requester(user_id)
-        with translated(), self._engine.begin() as connection:
+        texts, requester = sorted(spellings(validate_search_text(typed))), _requester(user_id)
+        with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(_LOCK_USER, {"user": user_id})
             waiting_count = count_waiting(connection, user_id, Pool.INTERACTIVE)
             # Promote under the user's lock, so that their next request counts these jobs.
@@ -138,11 +138,11 @@ class SuggestionRequests:
             late_jobs = connection.scalars(_SELECT_BULK_JOBS, {"texts": texts}).all()
             if not (has_new_job or promoted or late_jobs):
                 return
-            if waiting_count >= SEARCHES_AT_ONCE:
+            if waiting_count >= MAX_WAITING_SEARCHES:
                 sentence = _("{} of your searches are waiting for the archive. Please try later.")
                 raise NotAllowedNow(sentence.format(waiting_count))
         for job_id in late_jobs:
-            with translated(), self._engine.begin() as connection:
+            with translate_db_errors(), self._engine.begin() as connection:
                 promote(connection, job_id, requester)
         admitted = admit_committed(self._engine, self._admission_window, [*promoted, *late_jobs])
         publish_committed(self._publisher, admitted)

@@ -20,19 +20,19 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import Connection
 
-from ppcfetch.archive.postgres.quota import Hold, read_quota
+from ppcfetch.archive.postgres.quota import QuotaHold, read_quota
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import WaitReason
 from ppcfetch.fetching.refresh.fetch import IN_THE_FUTURE, IS_OUT_OF_ORDER
-from ppcfetch.fetching.refresh.postgres.spending import LIMIT_CODES, read_allowance
+from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMIT_CODES, read_allowance
 from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.tracking.scope import WANTED
-from ppcfetch.tracking.shares.share import DAY, stretch_of
+from ppcfetch.tracking.scope import WANTED_DOMAINS_SQL
+from ppcfetch.tracking.shares.share import DAY, stretch_factor_sql
 from ppcfetch.words import _, duration, plural
 
 FIRST_RETRY = timedelta(hours=1)
 """The delay after a failed scheduled check. It doubles each time, up to a day or the interval."""
-SOON = timedelta(minutes=5)
+DUE_SOON_MARGIN = timedelta(minutes=5)
 
 
 # `:every` is the interval of watches, null for never. The jitter is a hash of the domain and its
@@ -40,11 +40,11 @@ SOON = timedelta(minutes=5)
 DUE_TIMES = f"""
 SELECT wish.user_id, wish.domain, wish.every IS NULL AS is_watch, rhythm.every, rhythm.stretch,
     greatest(regular.at, tried.again_at) AS due_at
-FROM ({WANTED}) wish
+FROM ({WANTED_DOMAINS_SQL}) wish
 LEFT JOIN domains ON domains.domain = wish.domain
 CROSS JOIN LATERAL (
     SELECT coalesce(wish.every, CAST(:every AS interval)) * stretch AS every, stretch
-    FROM (SELECT {stretch_of("user_id", "wish.every", "wish.domain")} AS stretch) stretched
+    FROM (SELECT {stretch_factor_sql("user_id", "wish.every", "wish.domain")} AS stretch) stretched
 ) rhythm
 CROSS JOIN LATERAL (
     SELECT CASE WHEN coalesce(domains.checked_at, wish.since) {IN_THE_FUTURE} THEN '-infinity'
@@ -75,7 +75,7 @@ WHERE rhythm.every IS NOT NULL
 """
 """One row per user, domain and reason to check it, with the interval and the due time."""
 
-RUNNING = """
+UNFINISHED_CHECKS_SQL = """
 SELECT fetches.domain, false AS needs_consent,
     CASE WHEN wait_reason = ANY(CAST(:limits AS text[])) AND due_at > now() THEN wait_reason END
         AS limited_by,
@@ -121,7 +121,7 @@ FROM (
         AND (CAST(:domains AS jsonb) IS NULL OR CAST(:domains AS jsonb) ? domain)
     ORDER BY domain, every
 ) fastest
-LEFT JOIN ({RUNNING}) running USING (domain)
+LEFT JOIN ({UNFINISHED_CHECKS_SQL}) running USING (domain)
 """)
 
 
@@ -200,7 +200,7 @@ class NextCheck:
             when = _("Next check in about {}.").format(_("a day"))
         if self.is_under_way:
             when = _("A check is under way.")
-        elif wait < SOON:
+        elif wait < DUE_SOON_MARGIN:
             when = "" if self.is_all_waiting else _("The next check is due.")
         waiting = describe_limits(stopped, self.limits)
         postponed = plural(
@@ -279,14 +279,14 @@ def read_next_check(
     `every` is the interval of watches. Other users' watches are ignored, because they are private.
     """
     names = None if domains is None else json.dumps({domain.name: None for domain in domains})
-    parameters = {"user": user_id, "every": every, "domains": names, "limits": LIMIT_CODES}
+    parameters = {"user": user_id, "every": every, "domains": names, "limits": PAYER_LIMIT_CODES}
     row = connection.execute(_SELECT_NEXT_CHECK, parameters).one()
     if row.every is None:
         return None
     quota = read_quota(connection)
     hold = quota.hold(is_automatic=True) if quota else None
     if quota and not hold and read_allowance(connection, quota, user_id, None).automatic == 0:
-        hold = Hold.SHARE_USED
+        hold = QuotaHold.SHARE_USED
     return NextCheck(
         row.at,
         row.now,
@@ -297,7 +297,7 @@ def read_next_check(
         unconfirmed=row.unconfirmed,
         is_all_unconfirmed=row.unconfirmed == row.domains,
         is_billed=quota is not None,
-        held=quota.explain(hold) if quota and hold and hold is not Hold.HOURLY else "",
+        held=quota.explain(hold) if quota and hold and hold is not QuotaHold.HOURLY else "",
         postponed=row.postponed,
         limits=tuple(row.limits),
         is_all_waiting=row.unconfirmed + len(row.limits) == row.domains,

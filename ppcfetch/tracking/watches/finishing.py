@@ -3,8 +3,8 @@
 from sqlalchemy import Connection, text
 
 from ppcfetch.fetching.permits.forecast import Forecast, read_forecast
-from ppcfetch.fetching.refresh.postgres.spending import LIMIT_CODES
-from ppcfetch.tracking.watches.due import RUNNING, describe_limits
+from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMIT_CODES
+from ppcfetch.tracking.watches.due import UNFINISHED_CHECKS_SQL, describe_limits
 
 # The two candidates to finish last: the last job in the queue, and the job with the most ads.
 _SELECT_SLOWEST_JOBS = text("""
@@ -23,17 +23,19 @@ UNION
 _COUNT_WAITING_CHECKS = text(f"""
 SELECT count(*) FILTER (WHERE needs_consent AND partly_read_at IS NULL),
     array_remove(array_agg(limited_by), NULL)
-FROM list_domains JOIN ({RUNNING}) running USING (domain) JOIN domains USING (domain)
+FROM list_domains JOIN ({UNFINISHED_CHECKS_SQL}) running USING (domain) JOIN domains USING (domain)
 WHERE list_id = :list
 """)
 
 
-def read_waiting(connection: Connection, list_id: int, *, with_stopped: bool = True) -> str:
+def describe_waiting_checks(
+    connection: Connection, list_id: int, *, with_stopped: bool = True
+) -> str:
     """Describe a list's checks that are stopped or waiting at a spending limit; empty if none.
 
     A domain's stopped first check is omitted, because the domain's table row explains it.
     """
-    parameters = {"list": list_id, "limits": LIMIT_CODES}
+    parameters = {"list": list_id, "limits": PAYER_LIMIT_CODES}
     stopped_count, limits = connection.execute(_COUNT_WAITING_CHECKS, parameters).one()
     return describe_limits(stopped_count if with_stopped else 0, limits or ())
 

@@ -11,14 +11,14 @@ from datetime import UTC, datetime, tzinfo
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.catalogue.figures import ACTIVE, RECENT
-from ppcfetch.catalogue.titles import read_names, read_twins
+from ppcfetch.catalogue.figures import ACTIVE_PERIOD, RECENT_PERIOD
+from ppcfetch.catalogue.titles import read_disambiguated_names, read_names
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.tracking.news.words.descriptions import name_day
-from ppcfetch.words import _, plain
+from ppcfetch.words import _, sanitise_text
 
-BATCH = 500
+STATUS_BATCH_SIZE = 500
 """The number of domains whose statuses are read per query."""
 
 MAY_BE_FAILING = """(
@@ -30,7 +30,7 @@ MAY_BE_FAILING = """(
 # One row per domain: its latest complete check, its baseline, and since when checks have failed.
 # Without a check before `:since`, the baseline is the first check (`choice` 2). With `:with_first`,
 # `base` is then 0, which means that no ad was known before.
-CHECKS = text("""
+SELECT_COMPARED_CHECKS = text("""
 SELECT asked.domain, latest.id AS latest, latest.finished_at AS checked_at, base.known AS base,
     base.finished_at AS compared, base.id = latest.id AND base.choice = 2 AS is_only,
     base.id AS compared_id, failing.since AS failing_since,
@@ -60,12 +60,12 @@ CROSS JOIN LATERAL (
 # One row per domain: the ads that are active, have gone quiet since the baseline, or have started.
 # A first check also counts ads that went quiet in the week before it, as the check's page does. As
 # in `AsOf`, ads that a takedown has removed from the archive are not active.
-FIGURES = text(f"""
+COUNT_ADS_SINCE = text(f"""
 SELECT asked.domain, counted.*
 FROM unnest(CAST(:domains AS text[]), CAST(:then AS date[]), CAST(:now AS date[]),
     CAST(:bases AS bigint[])) AS asked (domain, "then", now, base)
 CROSS JOIN LATERAL (
-    SELECT greatest(now - {ACTIVE.days}, max(day)) AS quiet_until,
+    SELECT greatest(now - {ACTIVE_PERIOD.days}, max(day)) AS quiet_until,
         coalesce(max(day) FILTER (WHERE day <= "then" AND base > 0), '-infinity') AS counted_after
     FROM removals WHERE domain = asked.domain
 ) active
@@ -73,11 +73,12 @@ CROSS JOIN LATERAL (
     SELECT
         CAST(coalesce(sum(ended) FILTER (WHERE day > quiet_until), 0) AS bigint) AS active,
         CAST(coalesce(sum(ended) FILTER (WHERE day <= quiet_until), 0) AS bigint) AS quiet,
-        CAST(coalesce(sum(started) FILTER (WHERE day > "then" - {RECENT.days}), 0) AS bigint)
+        CAST(coalesce(sum(started) FILTER (WHERE day > "then" - {RECENT_PERIOD.days}), 0) AS bigint)
             AS started
     FROM ad_days
     WHERE domain = asked.domain AND advertiser_id = ''
-        AND day > "then" - {ACTIVE.days} - CASE base WHEN 0 THEN {RECENT.days} ELSE 0 END
+        AND day > "then" - {ACTIVE_PERIOD.days}
+            - CASE base WHEN 0 THEN {RECENT_PERIOD.days} ELSE 0 END
         AND day > counted_after
 ) counted
 """)
@@ -110,7 +111,7 @@ class DomainStatus:
     @property
     def title(self) -> str:
         """The display name of the domain or advertiser."""
-        return self.twins.get(self.domain.name) or plain(self.name) or self.domain.unicode
+        return self.twins.get(self.domain.name) or sanitise_text(self.name) or self.domain.unicode
 
 
 def read_domain_statuses(
@@ -122,12 +123,12 @@ def read_domain_statuses(
 ) -> Sequence[DomainStatus]:
     """Return each domain's status. With `with_first`, a first check's results count as changes."""
     names = read_names(connection, domains)
-    twins = read_twins(connection, names)
+    twins = read_disambiguated_names(connection, names)
     return [
         replace(status, name=names.get(status.domain.name), twins=twins) if names else status
-        for start in range(0, len(domains), BATCH)
+        for start in range(0, len(domains), STATUS_BATCH_SIZE)
         for status in _read_status_batch(
-            connection, domains[start : start + BATCH], since, with_first
+            connection, domains[start : start + STATUS_BATCH_SIZE], since, with_first
         )
     ]
 
@@ -138,16 +139,16 @@ def read_now(connection: Connection) -> datetime:
     return now
 
 
-def since(when: datetime, now: datetime, zone: tzinfo = UTC) -> str:
+def format_past_day(when: datetime, now: datetime, zone: tzinfo = UTC) -> str:
     """Format a past day relative to `now`, such as "Thursday" or "10 December"."""
     return name_day(when.astimezone(zone).date(), now.astimezone(zone).date())
 
 
-def failing(when: datetime, now: datetime) -> str:
+def describe_failing(when: datetime, now: datetime) -> str:
     """Return the warning for a domain whose checks have been incomplete since `when`."""
     if when.astimezone(UTC).date() == now.astimezone(UTC).date():
         return _("Could not be checked completely today")
-    return _("Could not be checked completely since {}").format(since(when, now))
+    return _("Could not be checked completely since {}").format(format_past_day(when, now))
 
 
 def _read_status_batch(
@@ -157,7 +158,7 @@ def _read_status_batch(
     with_first: bool,  # noqa: FBT001
 ) -> Iterator[DomainStatus]:
     parameters = {"domains": list(map(str, domains)), "since": since, "with_first": with_first}
-    checks = connection.execute(CHECKS, parameters).all()
+    checks = connection.execute(SELECT_COMPARED_CHECKS, parameters).all()
     checked = [row for row in checks if row.latest is not None]
     date_ranges = {
         "domains": [row.domain for row in checked],
@@ -165,7 +166,7 @@ def _read_status_batch(
         "then": [archive_day(row.compared) for row in checked],
         "now": [archive_day(row.checked_at) for row in checked],
     }
-    figures = {row.domain: row for row in connection.execute(FIGURES, date_ranges)}
+    figures = {row.domain: row for row in connection.execute(COUNT_ADS_SINCE, date_ranges)}
     for check in checks:
         ad_counts = figures.get(check.domain)
         yield DomainStatus(

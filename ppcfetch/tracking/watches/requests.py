@@ -10,7 +10,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import timedelta
 
-from ppcfetch.archive.pace import read_ordinary_searches
+from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.domains.domain_name import DomainName
@@ -18,7 +18,7 @@ from ppcfetch.fetching.refresh.fetch import Fetch, FetchReason, WalkScope
 from ppcfetch.fetching.refresh.import_domains import request_domains
 from ppcfetch.fetching.refresh.postgres.budget import BudgetUsed, describe_next_check
 from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest, PostgresImports
-from ppcfetch.fetching.refresh.request import AlreadyFresh, Fetches, Request, request_refresh
+from ppcfetch.fetching.refresh.request import AlreadyFresh, Fetches, RefreshRequest, request_refresh
 from ppcfetch.queue.ports import Publisher
 from ppcfetch.tracking.lists.cancelling import requester_of
 from ppcfetch.tracking.lists.lists import PostgresLists
@@ -30,7 +30,7 @@ from ppcfetch.words import _
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Requests:
+class CheckRequests:
     """Starts checks on behalf of users, within the site's limits.
 
     Several methods return a *refusal*: a sentence that explains why not all domains are being
@@ -69,7 +69,7 @@ class Requests:
         `gives_consent` lets a check that awaits consent continue; None does so only if it is free.
         `is_visit` means that opening a page made the request, without a click.
         """
-        request = Request(
+        request = RefreshRequest(
             domain=domain,
             reason=FetchReason.PERSON,
             asked_by=user_id,
@@ -203,7 +203,7 @@ class Requests:
             return False
         cost = read(read_cost, domains, window, self.reach)
         is_covered = cost.ceiling <= (self.accepts or 0)
-        if not is_covered and cost.searches > read(read_ordinary_searches):
+        if not is_covered and cost.searches > read(read_default_ceiling):
             template = _(
                 "No check was started: that now costs {}, which you have not agreed to yet."
             )

@@ -17,12 +17,12 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.after_commit import publish_committed
 from ppcfetch.queue.pause import Pauses
 from ppcfetch.queue.ports import Publisher
-from ppcfetch.tracking.shares.share import Due
+from ppcfetch.tracking.shares.share import DueDomain
 from ppcfetch.tracking.watches.watches import PostgresWatches
 
 MAX_PER_ROUND = 50
 """The maximum number of new checks that one query for due domains selects."""
-SHARE = 0.9
+SCHEDULED_FRACTION = 0.9
 """The fraction of a user's daily pages for scheduled checks. Manual look-ups get the rest."""
 DAY = timedelta(days=1)
 """The shortest time after which a list is refreshed."""
@@ -50,9 +50,9 @@ def schedule(  # noqa: PLR0913 - all but one are named
     watched.note_standstill()
     if pauses.pause_of(Pool.BULK) is not None:
         return 0
-    page_limit = pages_per_day and ceil(pages_per_day * SHARE)
+    page_limit = pages_per_day and ceil(pages_per_day * SCHEDULED_FRACTION)
     unpaced, paced = watched.plan(every, MAX_PER_ROUND, page_limit, is_paced=is_paced, reach=reach)
-    batches = defaultdict[tuple[int, bool, bool], list[Due]](list)
+    batches = defaultdict[tuple[int, bool, bool], list[DueDomain]](list)
     for due in (*unpaced, *paced):
         batches[due.user_id, due in paced, due.postpones_full].append(due)
     if not batches:

@@ -15,17 +15,17 @@ from sqlalchemy import Connection, Row, text
 from ppcfetch.errors import WaitReason
 from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.fetching.refresh.postgres.fetches import FETCH_COLUMNS, fetch_of
-from ppcfetch.fetching.refresh.postgres.spending import LIMIT_CODES
-from ppcfetch.tracking.shares.attempts import Attempt
+from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMIT_CODES
+from ppcfetch.tracking.shares.attempts import AgreedAttempt
 from ppcfetch.tracking.shares.consent import read_unagreed
-from ppcfetch.tracking.shares.share import Due
-from ppcfetch.tracking.watches.due import DUE_TIMES, RUNNING
+from ppcfetch.tracking.shares.share import DueDomain
+from ppcfetch.tracking.watches.due import DUE_TIMES, UNFINISHED_CHECKS_SQL
 
 _SELECT_STOPPED_CHECKS = text(f"""
 SELECT {FETCH_COLUMNS}, coalesce(
     (SELECT payer FROM jobs WHERE id = job_id), CAST(asked_by AS text)
 ) AS payer, limited_by, (SELECT task ? 'confirmed_by' FROM jobs WHERE id = job_id) AS is_read_all
-FROM ({RUNNING}) unfinished (name, is_at_ceiling, limited_by, fetch_id)
+FROM ({UNFINISHED_CHECKS_SQL}) unfinished (name, is_at_ceiling, limited_by, fetch_id)
 JOIN fetches ON id = fetch_id
 WHERE is_at_ceiling OR limited_by IS NOT NULL
 """)
@@ -43,15 +43,15 @@ GROUP BY user_id, domain ORDER BY min(due_at), domain, user_id
 
 
 def read_stopped_due(
-    connection: Connection, every: timedelta | None, attempts: Iterable[Attempt] = ()
-) -> list[Due]:
+    connection: Connection, every: timedelta | None, attempts: Iterable[AgreedAttempt] = ()
+) -> list[DueDomain]:
     """Return an entry for each watcher of each due domain that has a stopped check.
 
     Continuable entries come first, then the longest overdue. `every` is the interval of watches.
     """
     stopped = {
         row.domain: row
-        for row in connection.execute(_SELECT_STOPPED_CHECKS, {"limits": LIMIT_CODES})
+        for row in connection.execute(_SELECT_STOPPED_CHECKS, {"limits": PAYER_LIMIT_CODES})
     }
     if not stopped:
         return []
@@ -67,7 +67,7 @@ def read_stopped_due(
             fetch = fetch_of(row)
             attempt = agreed.get((watch.user_id, fetch.domain))
             may_continue = attempt.may_continue(fetch) if attempt else watch.may_continue
-            candidate = Due(
+            candidate = DueDomain(
                 fetch.domain,
                 watch.user_id,
                 ceiling=attempt.searches_left if attempt else None,

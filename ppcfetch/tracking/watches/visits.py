@@ -9,9 +9,9 @@ from uuid import UUID
 
 from sqlalchemy import Engine, text
 
-from ppcfetch.catalogue.figures import RECENT
+from ppcfetch.catalogue.figures import RECENT_PERIOD
 from ppcfetch.errors import Unavailable
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 
 # The first visit shows the past week. Later visits keep that start time.
 _RECORD_VISIT = text("""
@@ -63,30 +63,32 @@ class Visits:
     def note(self, user_id: int) -> Visit:
         """Record a visit and return the user's progress. If writing is unavailable, only read."""
         try:
-            with translated(), self._writing.begin() as connection:
-                row = connection.execute(_RECORD_VISIT, {"user": user_id, "week": RECENT}).one()
+            with translate_db_errors(), self._writing.begin() as connection:
+                row = connection.execute(
+                    _RECORD_VISIT, {"user": user_id, "week": RECENT_PERIOD}
+                ).one()
         except Unavailable:
             return self.read(user_id)
         return Visit(*row)
 
     def read(self, user_id: int) -> Visit:
         """Return a user's progress without recording a visit."""
-        with translated(), self._reading.begin() as connection:
+        with translate_db_errors(), self._reading.begin() as connection:
             row = connection.execute(_SELECT_VISIT, {"user": user_id}).one_or_none()
         return Visit(*row) if row else Visit()
 
     def mark_read(self, user_id: int, position: int) -> None:
         """Mark a user's news as read up to a position."""
-        with translated(), self._writing.begin() as connection:
+        with translate_db_errors(), self._writing.begin() as connection:
             connection.execute(_MARK_READ, {"user": user_id, "position": position})
 
     def renew_feed(self, user_id: int) -> None:
         """Give a user's feed a new secret, which invalidates the old URL."""
-        with translated(), self._writing.begin() as connection:
+        with translate_db_errors(), self._writing.begin() as connection:
             connection.execute(_RENEW_FEED_SECRET, {"user": user_id})
 
     def owner_of(self, feed: UUID) -> int | None:
         """Return the ID of the user with this feed secret; None if unknown or disabled."""
-        with translated(), self._reading.begin() as connection:
+        with translate_db_errors(), self._reading.begin() as connection:
             user_id: int | None = connection.scalar(_SELECT_FEED_OWNER, {"feed": feed})
         return user_id

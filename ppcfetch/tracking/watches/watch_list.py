@@ -6,12 +6,12 @@ from datetime import UTC, date, datetime, time
 
 from sqlalchemy import Connection
 
-from ppcfetch.catalogue.figures import RECENT
+from ppcfetch.catalogue.figures import RECENT_PERIOD
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.watches.news import read_now
 
-LOOK_UPS = 5
+MAX_RECENT_LOOK_UPS = 5
 
 
 _SELECT_RECENT_LOOK_UPS = planned_once("""
@@ -36,13 +36,17 @@ class LookUp:
     """None while it is being checked."""
 
 
-def read_since(connection: Connection, day: date | None, visit: datetime | None = None) -> datetime:
+def read_news_start(
+    connection: Connection, day: date | None, visit: datetime | None = None
+) -> datetime:
     """Return the time from which to show news: `day`, else the last `visit`, else a week ago."""
     now = read_now(connection)
-    return min(datetime.combine(day, time.min, UTC), now) if day else visit or now - RECENT
+    return min(datetime.combine(day, time.min, UTC), now) if day else visit or now - RECENT_PERIOD
 
 
 def read_look_ups(connection: Connection, user_id: int) -> Sequence[LookUp]:
     """Return the domains that a user looked up most recently."""
-    rows = connection.execute(_SELECT_RECENT_LOOK_UPS, {"user": user_id, "count": LOOK_UPS})
+    rows = connection.execute(
+        _SELECT_RECENT_LOOK_UPS, {"user": user_id, "count": MAX_RECENT_LOOK_UPS}
+    )
     return [LookUp(DomainName(row.domain), row.found, row.finished_at) for row in rows]

@@ -19,22 +19,22 @@ from ppcfetch.archive.pace import Pace, read_pace
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.fetching.refresh.fetch import WalkScope
-from ppcfetch.fetching.refresh.postgres.budget import checks_left, pages_used
+from ppcfetch.fetching.refresh.postgres.budget import checks_left, pages_used_sql
 from ppcfetch.fetching.refresh.postgres.spending import read_sizes
-from ppcfetch.infrastructure.database.engine import translated
-from ppcfetch.infrastructure.database.places import count_alone
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.places import lock_user_limits
 from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.tracking.lateness.standstills import note_standstill
+from ppcfetch.tracking.lateness.standstills import record_standstill
 from ppcfetch.tracking.lists.cancelling import cancel_orphans
 from ppcfetch.tracking.lists.roles import SET_WATCH_ROLE, Role
-from ppcfetch.tracking.scope import WANTED, WATCHED
-from ppcfetch.tracking.shares.attempts import note_attempts
-from ppcfetch.tracking.shares.consent import agree_to_first_checks, note_questions
-from ppcfetch.tracking.shares.debts import Debts, note_stretch
-from ppcfetch.tracking.shares.fitting import Room, fit_check
-from ppcfetch.tracking.shares.plan_share import note_billed_stretch
-from ppcfetch.tracking.shares.share import Due, note_held_back, share_of
-from ppcfetch.tracking.shares.watch_cost import note_costs
+from ppcfetch.tracking.scope import WANTED_DOMAINS_SQL, WATCHED_SQL
+from ppcfetch.tracking.shares.attempts import record_attempts
+from ppcfetch.tracking.shares.consent import agree_to_first_checks, record_consent_prompts
+from ppcfetch.tracking.shares.debts import Debts, update_stretches
+from ppcfetch.tracking.shares.fitting import CheckBudget, fit_check
+from ppcfetch.tracking.shares.plan_share import update_plan_shares
+from ppcfetch.tracking.shares.share import DueDomain, record_deferred_users, total_daily_share
+from ppcfetch.tracking.shares.watch_cost import record_watch_costs
 from ppcfetch.tracking.watches.due import DUE_TIMES
 from ppcfetch.tracking.watches.stopped import read_stopped_due
 from ppcfetch.words import _, number
@@ -73,7 +73,7 @@ ON CONFLICT (user_id, domain) DO NOTHING
 _SELECT_WATCH = planned_once("SELECT true FROM watches WHERE user_id = :user AND domain = :domain")
 
 _SELECT_WATCHED_LIST = planned_once(f"""
-SELECT lists.id, lists.name FROM ({WATCHED}) watched JOIN lists ON lists.id = list_id
+SELECT lists.id, lists.name FROM ({WATCHED_SQL}) watched JOIN lists ON lists.id = list_id
 WHERE watched.user_id = :user AND domain = :domain ORDER BY lists.id LIMIT 1
 """)
 
@@ -115,7 +115,7 @@ WITH due AS (
 ), room AS MATERIALIZED (
     SELECT user_id, CASE WHEN CAST(:pages AS bigint) IS NULL THEN :count ELSE (
         SELECT least(:pages - pages, :count - active)
-        FROM ({pages_used("due.user_id", ":pages")}) used
+        FROM ({pages_used_sql("due.user_id", ":pages")}) used
     ) END AS checks
     FROM due WHERE turn = 1
 ), charged AS (
@@ -129,7 +129,8 @@ FROM charged ORDER BY turn, due_at, domain LIMIT :count
 """)
 
 _COUNT_WATCHES = text(f"""
-SELECT (SELECT count(DISTINCT domain) FROM ({WANTED}) wanted WHERE every IS NULL) AS watched,
+SELECT (SELECT count(DISTINCT domain) FROM ({WANTED_DOMAINS_SQL}) wanted
+    WHERE every IS NULL) AS watched,
     (SELECT count(DISTINCT domain) FROM ({_DUE_NOW_SQL}) coming) AS due
 """)
 
@@ -147,8 +148,8 @@ class PostgresWatches:
         Without a role, a new domain is a client, and one that is watched already keeps its role.
         """
         parameters = {"user": user_id, "domain": domain.name, "is_rival": role is Role.RIVAL}
-        with translated(), self._writing.begin() as connection:
-            count_alone(connection, user_id)
+        with translate_db_errors(), self._writing.begin() as connection:
+            lock_user_limits(connection, user_id)
             added = connection.execute(_INSERT_WATCH, parameters | {"most": MAX_WATCHES}).rowcount
             if not added and connection.scalar(_SELECT_WATCH, parameters) is None:
                 sentence = _("You already watch {} domains, the maximum.")
@@ -163,28 +164,28 @@ class PostgresWatches:
         maximums: Mapping[DomainName, int] | None = None,
     ) -> Sequence[DomainName]:
         """Record consent to the `shown` costs of first checks; return domains whose cost rose."""
-        with translated(), self._writing.begin() as connection:
+        with translate_db_errors(), self._writing.begin() as connection:
             return agree_to_first_checks(connection, user_id, shown, maximums)
 
     def note_standstill(self) -> None:
         """Store whether automatic checks can run now, to explain late watches afterwards."""
-        with translated(), self._writing.begin() as connection:
-            note_standstill(connection)
+        with translate_db_errors(), self._writing.begin() as connection:
+            record_standstill(connection)
 
     def remove(self, user_id: int, domain: DomainName) -> None:
         """End a user's watch of a domain, and withdraw that watch from a check in progress."""
-        with translated(), self._writing.begin() as connection:
+        with translate_db_errors(), self._writing.begin() as connection:
             connection.execute(_DELETE_WATCH, {"user": user_id, "domain": domain.name})
         cancel_orphans(self._writing, user_id, [domain.name])
 
     def has(self, user_id: int, domain: DomainName) -> bool:
         """Return whether a domain is on a user's watchlist."""
-        with translated(), self._reading.begin() as connection:
+        with translate_db_errors(), self._reading.begin() as connection:
             return bool(connection.scalar(_SELECT_WATCH, {"user": user_id, "domain": domain.name}))
 
     def list_of(self, user_id: int, domain: DomainName) -> tuple[int, str] | None:
         """Return the ID and name of a list through which a user watches a domain, if any."""
-        with translated(), self._reading.begin() as connection:
+        with translate_db_errors(), self._reading.begin() as connection:
             row = connection.execute(
                 _SELECT_WATCHED_LIST, {"user": user_id, "domain": domain.name}
             ).first()
@@ -192,7 +193,7 @@ class PostgresWatches:
 
     def of(self, user_id: int, count: int) -> Sequence[WatchedDomain]:
         """Return the first `count` domains of a user's watchlist, sorted by name."""
-        with translated(), self._reading.begin() as connection:
+        with translate_db_errors(), self._reading.begin() as connection:
             rows = connection.execute(_SELECT_WATCHES, {"user": user_id, "count": count}).all()
         return [
             WatchedDomain(DomainName(row.domain), row.checked_at, row.ads, is_active=row.active)
@@ -210,7 +211,7 @@ class PostgresWatches:
         self, every: timedelta | None, count: int, pages: int | None = None
     ) -> Mapping[DomainName, int]:
         """Map each due domain to the ID of a user who wants it and has `pages` left today."""
-        with translated(), self._reading.begin() as connection:
+        with translate_db_errors(), self._reading.begin() as connection:
             due = _read_due(connection, every, count, pages)
         return {check.domain: check.user_id for check in due}
 
@@ -222,42 +223,44 @@ class PostgresWatches:
         *,
         is_paced: bool,
         reach: WalkScope | None = None,
-    ) -> tuple[Sequence[Due], Sequence[Due]]:
+    ) -> tuple[Sequence[DueDomain], Sequence[DueDomain]]:
         """Return the checks to request now, as (checks outside the share, checks within it).
 
         An explicitly chosen interval, such as a list's, is not limited by the share. Neither are
         watches, unless `is_paced`. With a provider, every check is within the share.
         """
-        with translated(), self._writing.begin() as connection:
+        with translate_db_errors(), self._writing.begin() as connection:
             read_due = partial(_read_due, connection, every, count, pages)
             pace, reach = read_pace(connection, is_automatic=True), reach or WalkScope()
             if pace.quota:
                 return (), _plan_billed(
                     connection, pace, read_due, every=every, reach=reach, pages=pages
                 )
-            stopped = _fit_stopped(connection, every, reach, share=share_of(pace), pages=pages)
+            stopped = _fit_stopped(
+                connection, every, reach, share=total_daily_share(pace), pages=pages
+            )
             pace = pace if is_paced else Pace()
-            note_stretch(connection, every, share_of(pace))
-            if share_of(pace) == inf:
-                note_held_back(connection, (), pages)
+            update_stretches(connection, every, total_daily_share(pace))
+            if total_daily_share(pace) == inf:
+                record_deferred_users(connection, (), pages)
                 return [*stopped, *read_due()], ()
             unpaced = _read_due(connection, None, count, pages)
             if pace.continues_at:
                 return unpaced, ()
             unpaced_domains = {check.domain for check in unpaced}
 
-            def read_due_watches(without: Sequence[int] = ()) -> list[Due]:
+            def read_due_watches(without: Sequence[int] = ()) -> list[DueDomain]:
                 due = [*stopped, *read_due(only_watches=True, without=without)]
                 return [check for check in due if check.domain not in unpaced_domains]
 
             return unpaced, _select_within_share(
-                connection, read_due_watches, share_of(pace), pages
+                connection, read_due_watches, total_daily_share(pace), pages
             )
 
     def facts(self, every: timedelta | None) -> WatchFacts:
         """Count the domains that are watched and due."""
         parameters = {"every": every, "only_watches": False}
-        with translated(), self._reading.begin() as connection:
+        with translate_db_errors(), self._reading.begin() as connection:
             row = connection.execute(_COUNT_WATCHES, parameters).one()
         return WatchFacts(row.watched, row.due if every else None)
 
@@ -265,21 +268,21 @@ class PostgresWatches:
 def _plan_billed(
     connection: Connection,
     pace: Pace,
-    read_due: Callable[..., list[Due]],
+    read_due: Callable[..., list[DueDomain]],
     *,
     every: timedelta | None,
     reach: WalkScope,
     pages: int | None,
-) -> Sequence[Due]:
+) -> Sequence[DueDomain]:
     """Select the checks that fit a provider's plan, and record shares and watchers' notices."""
-    shares, selected = note_billed_stretch(connection, every, pace), list[Due]()
+    shares, selected = update_plan_shares(connection, every, pace), list[DueDomain]()
     if pace.quota and not pace.continues_at:
         stopped, days = read_stopped_due(connection, every, shares.attempts), pace.quota.days_left
         selected = shares.choose(connection, read_due, reach, days, stopped=stopped, per_day=pages)
     # These writes come last, because they may block finishing checks until the commit.
-    note_attempts(connection, shares.attempts, selected)
-    note_costs(connection)
-    note_questions(connection, every)
+    record_attempts(connection, shares.attempts, selected)
+    record_watch_costs(connection)
+    record_consent_prompts(connection, every)
     return selected
 
 
@@ -290,30 +293,33 @@ def _fit_stopped(
     *,
     share: float,
     pages: int | None,
-) -> list[Due]:
+) -> list[DueDomain]:
     """Continue or replace stopped checks without a provider. Each may use a day's `share`."""
     stopped = read_stopped_due(connection, every)
     sizes = read_sizes(connection, {check.domain.name for check in stopped}) if stopped else {}
-    selected: dict[DomainName, Due] = {}
+    selected: dict[DomainName, DueDomain] = {}
     for check in stopped:
-        budget = Room(share, allowance=checks_left(connection, check.user_id, pages))
+        budget = CheckBudget(share, allowance=checks_left(connection, check.user_id, pages))
         if fitted := fit_check(check, sizes[check.domain.name], reach, budget):
             selected.setdefault(check.domain, fitted)
     return list(selected.values())
 
 
 def _select_within_share(
-    connection: Connection, read_due: Callable[..., list[Due]], share: float, pages: int | None
-) -> list[Due]:
+    connection: Connection,
+    read_due: Callable[..., list[DueDomain]],
+    share: float,
+    pages: int | None,
+) -> list[DueDomain]:
     """Return the checks that may start now without exceeding the share.
 
     Users far over their share are left out, so that their domains can be charged to other watchers.
     """
     if not (due := read_due()):
-        note_held_back(connection, (), pages)
+        record_deferred_users(connection, (), pages)
         return due
     debts = Debts(connection, share)
-    note_held_back(connection, debts.debtors, pages)
+    record_deferred_users(connection, debts.debtors, pages)
     return debts.choose(read_due(without=debts.large_debtors) if debts.large_debtors else due)
 
 
@@ -326,9 +332,9 @@ def _read_due(
     only_watches: bool = False,
     without: Sequence[int] = (),
     waiting: Sequence[str] = (),
-) -> list[Due]:
+) -> list[DueDomain]:
     """Return due domains, excluding the user IDs in `without` and the `watch_key`s in `waiting`."""
     parameters = {"every": every, "count": count, "pages": pages, "only_watches": only_watches}
     exclusions = {"without": list(without), "waiting": json.dumps(dict.fromkeys(waiting))}
     rows = connection.execute(_SELECT_DUE, {**parameters, **exclusions})
-    return [Due(DomainName(row.domain), row.user_id, row.requests) for row in rows]
+    return [DueDomain(DomainName(row.domain), row.user_id, row.requests) for row in rows]

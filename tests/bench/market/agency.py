@@ -17,11 +17,11 @@ from ppcfetch.content.transcribe import transcribe_next
 from ppcfetch.errors import Retryable
 from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.pool import Pool
-from ppcfetch.queue.outcome import decide
+from ppcfetch.queue.outcome import outcome_for_error
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.sweep import sweep
 from ppcfetch.settings import Settings
-from ppcfetch.wiring.worker import all_kinds, open_worker
+from ppcfetch.wiring.worker import build_handlers, open_worker
 from tests.bench.market.pictures import ON_A_SLOW_DAY, NumberedPictures
 from tests.contract.database_rig import RealRig
 from tests.contract.tracking.over_time.year.installation import Person, migrate_with_clock
@@ -181,7 +181,7 @@ class Agency:
             try:
                 list(ports.handlers[lease.job.kind](run))
             except Retryable as error:
-                outcome = decide(error, run.lease.job, max_attempts=8, jitter=0)
+                outcome = outcome_for_error(error, run.lease.job, max_attempts=8, jitter=0)
                 ports.jobs.settle([(run.lease, outcome)])
         return has_run
 
@@ -222,7 +222,7 @@ def open_agency(empty_database_url, redis_url, emulator=None):
             settings,
             pool=Pool.BULK,
             threads=1,
-            make_handlers=lambda tools: all_kinds(replace(tools, connect=emulator.connect)),
+            make_handlers=lambda tools: build_handlers(replace(tools, connect=emulator.connect)),
         )
         engine = make_engine(workers_url, application="transcriber", pool_size=1)
         stack.callback(engine.dispose)

@@ -12,11 +12,11 @@ from typing import NamedTuple
 
 from fixtures.emulator.market.play import play
 from fixtures.emulator.market.script import LAST_DAY
-from ppcfetch.tracking.events.checks import PAST, UNSHOWN
-from ppcfetch.tracking.news.rows.ranking import group
-from ppcfetch.tracking.phrases.findings import Findings
-from ppcfetch.tracking.phrases.history import History, Version
-from ppcfetch.tracking.phrases.judging import Judge, quote_offers
+from ppcfetch.tracking.events.checks import BACKFILL_PERIOD, PHRASE_END_AGE
+from ppcfetch.tracking.news.rows.ranking import group_events
+from ppcfetch.tracking.phrases.findings import MoveLog
+from ppcfetch.tracking.phrases.history import AdVersion, PhraseHistory
+from ppcfetch.tracking.phrases.judging import MoveDetector, quote_offers
 from ppcfetch.tracking.phrases.moves import MANY, weigh_move
 from ppcfetch.tracking.phrases.phrasebook import Phrasebook
 from ppcfetch.tracking.phrases.splitting import split_ad
@@ -33,7 +33,7 @@ _FEED_STEP = 0.05
 class _Preview(NamedTuple):
     texts: tuple[str, str, tuple[str, ...]]
     """Headline, description and further titles, as they were read."""
-    version: Version
+    version: AdVersion
     """Without its phrases."""
 
 
@@ -67,8 +67,8 @@ class _Rules:
     """The only calls of the product: it judges one domain, check by check."""
 
     def __init__(self, domain, tracked_from):
-        self._domain, self._first_day = domain, tracked_from - PAST
-        self._phrases, self._versions, self._findings = {}, [], Findings(())
+        self._domain, self._first_day = domain, tracked_from - BACKFILL_PERIOD
+        self._phrases, self._versions, self._findings = {}, [], MoveLog(())
         self._book = Phrasebook(())
 
     def judge(self, today, previews, last_days, *, is_first):
@@ -87,13 +87,13 @@ class _Rules:
             _add_version(versions, replace(version, phrase_ids=ids))
         self._phrases |= {one.id: one for one in book.added}
         _extend_versions(versions, last_days)
-        history = History(self._phrases, today)
+        history = PhraseHistory(self._phrases, today)
         for version in versions[:judged]:
             history.add(version)
         quote_offers(self._phrases, versions[judged:], book)
-        judge = Judge(history, self._findings, self._first_day)
+        judge = MoveDetector(history, self._findings, self._first_day)
         new = judge.judge(versions[judged:], is_inferred=is_first)
-        new += [*judge.offers.find_returns(), *judge.find_endings(UNSHOWN)]
+        new += [*judge.offers.find_returns(), *judge.find_endings(PHRASE_END_AGE)]
         judge.revise()
         return new
 
@@ -104,7 +104,7 @@ class _Rules:
         if len(feed) >= MANY:
             major = [one for one in major if one not in feed]
         ranked = sorted(major, key=lambda one: -weigh_move(one.move))
-        families = group(ranked, lambda one: one.move.family or id(one)).values()
+        families = group_events(ranked, lambda one: one.move.family or id(one)).values()
         return [
             replace(self.row(first), also=tuple(self.row(one).now for one in others))
             for first, *others in families
@@ -145,7 +145,7 @@ def _read(seed, shop, waiting):
         words = read_wording(words, Random(picture))
         texts = words.headline, words.description, words.sitelinks
     days = _date(first_day), _date(ad.last_day)
-    version = Version(payer, str(ad.number), (), *days, is_edit=is_edit, picture=picture)
+    version = AdVersion(payer, str(ad.number), (), *days, is_edit=is_edit, picture=picture)
     return _Preview(texts, version)
 
 

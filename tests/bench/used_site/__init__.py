@@ -17,9 +17,9 @@ from sqlalchemy import create_engine
 from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.infrastructure.database.migrate import upgrade
 from ppcfetch.tracking.events.activity import count_queued
-from ppcfetch.tracking.events.past import fill_past
-from ppcfetch.tracking.lists.summary import store_missing
-from ppcfetch.tracking.phrases.postgres.wording_queue import judge_wordings
+from ppcfetch.tracking.events.past import backfill_events
+from ppcfetch.tracking.lists.summary import store_missing_summaries
+from ppcfetch.tracking.phrases.postgres.wording_queue import process_wording_queue
 from tests.bench.huge import COUNTERS
 from tests.bench.used_site.market import DOMAINS, MARKET, invent_markets, reseller_of
 from tests.bench.used_site.wordings import BRANDS
@@ -137,13 +137,13 @@ def upgrade_site(url):
     with _connect(url) as connection:
         connection.execute(_SINCE_THE_UPGRADE)
         connection.execute("ANALYZE")
-        for chore in (fill_past, count_queued, judge_wordings):
+        for chore in (backfill_events, count_queued, process_wording_queue):
             chore(engine, timedelta(seconds=5))
             connection.execute("ANALYZE")  # as autovacuum would: the new tables are no longer empty
             chore(engine, timedelta(hours=1))
         connection.execute(_A_DAY_LATER)
-        judge_wordings(engine, timedelta(hours=1))
-        while store_missing(engine):
+        process_wording_queue(engine, timedelta(hours=1))
+        while store_missing_summaries(engine):
             pass
         connection.execute("VACUUM ANALYZE")
     engine.dispose()

@@ -2,7 +2,7 @@
 
 from itertools import product
 
-from ppcfetch.content.store import derived
+from ppcfetch.content.store import derived_columns
 
 _STEMS = """
     Lark Alder Birch Cedar Dun Elm Fern Gold Hazel Iron Jay Kings Linden Maple North Oak Pine Quill
@@ -84,7 +84,7 @@ def invent_wording(random, brand, sold, rivals):
         "landing_url": f"https://www.{domain}/{goods}/{quality}?utm_source=google",
         "named_domain": domain,
     }
-    return words | derived(words)
+    return words | derived_columns(words)
 
 
 def domain_of(brand):

@@ -7,8 +7,8 @@ from itertools import count
 from ppcfetch.activity.store import read_activity
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.tracking.events.activity import count_queued
-from ppcfetch.tracking.events.kinds import ACTS
-from ppcfetch.tracking.news.reading.selection import Span, read_events, with_details
+from ppcfetch.tracking.events.kinds import ACT_KINDS
+from ppcfetch.tracking.news.reading.selection import EventFilter, read_events, with_details
 from ppcfetch.tracking.news.rows.ranking import merge
 from ppcfetch.tracking.news.words.descriptions import describe
 from tests.contract.tracking.events.events_rig import SHOES, Shop
@@ -79,10 +79,10 @@ class Rival(Shop):
     def rows(self, kinds):
         """Return the rows that a visitor reads, ranked."""
         with self.engine.connect() as connection:
-            events = read_events(connection, [SHOES], Span(), kinds=kinds)
+            events = read_events(connection, [SHOES], EventFilter(), kinds=kinds)
             return with_details(connection, merge(events))
 
-    def lines(self, kinds=ACTS):
+    def lines(self, kinds=ACT_KINDS):
         """Return those rows in words, the earliest first."""
         return [describe(one) for one in sorted(self.rows(kinds), key=lambda one: one.day)]
 

@@ -3,7 +3,7 @@
 import pytest
 
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.tracking.events.kinds import ACTS, Kind
+from ppcfetch.tracking.events.kinds import ACT_KINDS, Kind
 from tests.contract.activity.rival import days
 from tests.contract.tracking.events.events_rig import SHOES
 
@@ -143,7 +143,7 @@ def test_a_return_ranks_before_its_stop_and_stands_for_the_own_account(rival):
     rival.runs(6, days(-500, -60) + days(-3))
     rival.checked(-7, 0)
 
-    rows = rival.rows({*ACTS, Kind.ADVERTISER_ACTIVE})
+    rows = rival.rows({*ACT_KINDS, Kind.ADVERTISER_ACTIVE})
 
     assert [one.kind for one in rows] == ["ads_resumed", "ads_stopped"]
     assert rival.news("advertiser_active")
@@ -228,7 +228,7 @@ def test_a_stop_hides_only_the_endings_that_it_explains(rival):
         rival.checked(day)
         rival.sweep()
 
-    rows = " ".join(map(str, rival.lines({*ACTS, Kind.ADVERTISER_QUIET, Kind.WORDING_ENDED})))
+    rows = " ".join(map(str, rival.lines({*ACT_KINDS, Kind.ADVERTISER_QUIET, Kind.WORDING_ENDED})))
 
     assert all(words in rows for words in ("no ad since", "Socks", "Bargain Barn"))
     assert not any(words in rows for words in ("Boots", "Shoes Ltd"))

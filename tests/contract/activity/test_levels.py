@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.activity.counting import count_by_day
-from ppcfetch.activity.levels import Change
+from ppcfetch.activity.levels import LevelChange
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.content.summary import finish_queued, finish_walk
 from ppcfetch.tracking.events.activity import count_if_awaited
@@ -44,7 +44,7 @@ def test_a_domain_that_was_not_checked_lately_keeps_its_count_and_shows_no_fall(
     activity = rival.checked(-60, -20)
 
     assert (activity.running_ads, activity.checked_on) == (8, rival.day(-20))
-    assert rival.change(-30) == Change(8, 8)
+    assert rival.change(-30) == LevelChange(8, 8)
     assert rival.change(-19) is None
 
 
@@ -53,7 +53,7 @@ def test_a_replacement_on_the_last_day_is_no_change(rival):
     rival.runs(20, days(-1))
 
     assert rival.checked(0).totals[-2:] == [20, 40]
-    assert rival.change() == Change(20, 20, is_inferred=True)
+    assert rival.change() == LevelChange(20, 20, is_inferred=True)
 
 
 @pytest.mark.parametrize(("age", "is_provisional"), [(13, True), (14, False)])
@@ -63,7 +63,7 @@ def test_a_young_fall_is_provisional(rival, age, is_provisional):
 
     rival.checked(-50, 0)
 
-    assert rival.change() == Change(20, 10, is_provisional)
+    assert rival.change() == LevelChange(20, 10, is_provisional)
 
 
 def run_a_long_tail(rival, seed, *, is_halved):

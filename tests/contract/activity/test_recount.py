@@ -18,7 +18,7 @@ import pytest
 from lxml import html
 
 from ppcfetch.reporting.messages.rhythm import Rhythm
-from ppcfetch.reporting.messages.subscriptions import Choice
+from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions
 from tests.contract.activity.recount import DAY, Recount, period_before, whole, written
 from tests.contract.activity.statements import acts_in, check_act, check_fact_line, read_day
 from tests.contract.activity.stories import invent
@@ -277,7 +277,7 @@ def test_every_figure_equals_a_recount(empty_database_url, redis_url, receiver, 
             mails = player.play_day(today, listings, is_last=day == LAST_DAY)
             if not day:
                 hook = f"http://127.0.0.1:{receiver.server_port}/"
-                choice = Choice(rhythm=Rhythm.DAILY, hour=22)
+                choice = SubscriptionOptions(rhythm=Rhythm.DAILY, hour=22)
                 player.site.services.subscriptions.add(player.person.id, choice, hook)
             for listing in listings:
                 assert player.searches.pop(listing.domain), "each domain is checked"

@@ -6,21 +6,21 @@ from uuid import uuid4
 
 from ppcfetch.archive.pace import Lane, read_pace
 from ppcfetch.archive.rate_limit.billed import update_quota
-from ppcfetch.content.request import catch_up
+from ppcfetch.content.request import fill_preview_slots
 from ppcfetch.errors import PpcFetchError
 from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.infrastructure.embedded.running import Addresses
 from ppcfetch.infrastructure.redis.connections import connect
-from ppcfetch.infrastructure.redis.keys import PICTURES, SCRIPTS, Keys
+from ppcfetch.infrastructure.redis.keys import PICTURE_LANE_KEYS, SCRIPT_LANE_KEYS, Keys
 from ppcfetch.pool import Pool
-from ppcfetch.queue.outcome import decide
+from ppcfetch.queue.outcome import outcome_for_error
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.postgres.jobs import PostgresJobs
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.connections import open_client
 from ppcfetch.wiring.kinds import KINDS
 from ppcfetch.wiring.pacing import open_gate, open_limiters
-from ppcfetch.wiring.worker import Tools, all_kinds
+from ppcfetch.wiring.worker import Tools, build_handlers
 from tests.contract.database_rig import ANNA
 from tests.support.archives.emulated import InProcess, LoneRun
 from tests.support.logins import as_login
@@ -70,7 +70,7 @@ class PacedWorker(StageClock):
             database="", redis="", archive=self.settings.archive_url, emulated=False
         )
         parts = self.engine, self.redis, self
-        self.handlers = all_kinds(
+        self.handlers = build_handlers(
             Tools(
                 self.stack, self.settings, addresses, *parts, "bulk.1", KINDS, self.emulator.connect
             )
@@ -92,7 +92,7 @@ class PacedWorker(StageClock):
         self.now += seconds
         keys = [
             lane.pace(egress)
-            for lane in (Keys(), PICTURES, SCRIPTS)
+            for lane in (Keys(), PICTURE_LANE_KEYS, SCRIPT_LANE_KEYS)
             for egress in self.settings.egresses
         ]
         self.redis.rest.eval(MOVE, len(keys), *keys, f"{-seconds * 1000:.3f}")
@@ -108,7 +108,7 @@ class PacedWorker(StageClock):
 
     def work(self):
         """Run jobs until none is due; return when the next one is, None if there is none."""
-        catch_up(self.engine, 2)
+        fill_preview_slots(self.engine, 2)
         while self._run_next() or self._wait_for_permit():
             pass
         free = self.gate.call_next(self) and self.gate.buckets.free()
@@ -142,7 +142,7 @@ class PacedWorker(StageClock):
             try:
                 list(self.handlers[lease.job.kind](run))
             except PpcFetchError as error:
-                outcome = decide(error, run.lease.job, max_attempts=8, jitter=0.5)
+                outcome = outcome_for_error(error, run.lease.job, max_attempts=8, jitter=0.5)
                 self.jobs.settle([(run.lease, outcome)])
             return True
         return False

@@ -10,7 +10,7 @@ from fixtures.emulator.behaviour import Behaviour
 from fixtures.emulator.calls import QUESTIONS
 from ppcfetch.archive.ad import Advertiser, Query, TotalRange
 from ppcfetch.archive.client import ArchiveClient
-from ppcfetch.archive.suggestions import LIMIT, SuggestedAdvertiser, Suggestions
+from ppcfetch.archive.suggestions import SUGGESTION_LIMIT, SuggestedAdvertiser, Suggestions
 from ppcfetch.archive.wire.names import read_advertiser, read_suggestions
 from ppcfetch.archive.wire.page import request_body
 from ppcfetch.domains.domain_name import DomainName
@@ -168,12 +168,12 @@ def test_suggestions_find_the_namesake_and_the_look_alike(client):
 
 
 def test_suggestions_say_when_they_reach_the_limit(server, client):
-    for number in range(LIMIT + 1):
+    for number in range(SUGGESTION_LIMIT + 1):
         server.calls.archive.add(NewAd(domain=BRAND, advertiser=f"Wren {number}", headline="Hats"))
 
     found = client.suggestions("wren")
 
-    assert (len(found.advertisers), found.truncated) == (LIMIT, True)
+    assert (len(found.advertisers), found.truncated) == (SUGGESTION_LIMIT, True)
 
 
 def test_malformed_suggestions_are_left_out_or_repaired():

@@ -9,12 +9,12 @@ import pytest
 from ppcfetch.archive.postgres.country import choose_country
 from ppcfetch.archive.postgres.origin import AdKind, read_origin
 from ppcfetch.archive.sources import EMULATOR, GOOGLE, SERPAPI
-from ppcfetch.archive.verify import Check
+from ppcfetch.archive.verify import ProbeResult
 from ppcfetch.fetching.refresh.postgres.hold import GuardedPauses
 from ppcfetch.infrastructure.database.backup import restore
 from ppcfetch.operations.verification import last_verification, store_verification
 from ppcfetch.pool import Pool
-from ppcfetch.wiring.origin import start_with
+from ppcfetch.wiring.origin import register_source
 from tests.contract.database_rig import RealRig
 from tests.support.source import ROOT
 
@@ -35,8 +35,8 @@ def test_earlier_data_is_judged_by_its_domains_or_else_by_the_start(postgres, ad
     for domain, count in ads.items():
         postgres.run("INSERT INTO domains (domain, ads) VALUES (:one, :ads)", one=domain, ads=count)
 
-    first = start_with(postgres.engine, source)
-    later = [start_with(postgres.engine, one) for one in (EMULATOR, SERPAPI)]
+    first = register_source(postgres.engine, source)
+    later = [register_source(postgres.engine, one) for one in (EMULATOR, SERPAPI)]
 
     assert first.kind is (kind or AdKind.of(source))
     assert [one.kind for one in later] == [first.kind] * 2
@@ -44,7 +44,7 @@ def test_earlier_data_is_judged_by_its_domains_or_else_by_the_start(postgres, ad
 
 
 def test_a_database_without_ads_goes_from_invented_to_real_but_not_back(postgres):
-    kinds = [start_with(postgres.engine, one).kind for one in (EMULATOR, SERPAPI, EMULATOR)]
+    kinds = [register_source(postgres.engine, one).kind for one in (EMULATOR, SERPAPI, EMULATOR)]
 
     assert kinds == [AdKind.INVENTED, AdKind.REAL, AdKind.REAL]
 
@@ -57,7 +57,7 @@ def test_the_demo_of_an_earlier_release_is_not_checked_at_google(databases, rele
         restore(url, backup)
 
     with closing(RealRig(url)) as restored:
-        assert "holds invented ads" in start_with(restored.engine, GOOGLE).problem
+        assert "holds invented ads" in register_source(restored.engine, GOOGLE).problem
     databases.drop(url)
 
 
@@ -73,8 +73,8 @@ def test_the_warning_of_a_stopped_worker_ends_while_others_work(postgres):
         with postgres.engine.connect() as connection:
             return read_origin(connection).problem
 
-    start_with(postgres.engine, GOOGLE)
-    start_with(postgres.engine, EMULATOR)
+    register_source(postgres.engine, GOOGLE)
+    register_source(postgres.engine, EMULATOR)
 
     assert problem_after(timedelta(0))
     assert not problem_after(timedelta(minutes=1))
@@ -82,22 +82,22 @@ def test_the_warning_of_a_stopped_worker_ends_while_others_work(postgres):
 
 def test_a_verification_lasts_until_the_source_changes(postgres):
     def is_kept_by(source):
-        start_with(postgres.engine, source)
+        register_source(postgres.engine, source)
         with postgres.engine.connect() as connection:
             return last_verification(connection) is not None
 
-    store_verification(postgres.engine, [Check("order", "", "", "", holds=False, breaks="")])
+    store_verification(postgres.engine, [ProbeResult("order", "", "", "", holds=False, breaks="")])
 
     assert [is_kept_by(one) for one in (GOOGLE, GOOGLE, SERPAPI)] == [True, True, False]
 
 
 def test_a_running_worker_does_not_undo_a_return_to_all_countries(postgres):
     british = replace(GOOGLE, only_country="GB")
-    assert start_with(postgres.engine, british).only_country == "GB"
+    assert register_source(postgres.engine, british).only_country == "GB"
     with postgres.engine.begin() as connection:
         choose_country(connection, None, replaces=True)
 
     hold = GuardedPauses(postgres.engine, british).pause_of(Pool.BULK)
 
-    assert start_with(postgres.engine, GOOGLE).only_country is None
+    assert register_source(postgres.engine, GOOGLE).only_country is None
     assert "This database is for all countries" in hold.reason

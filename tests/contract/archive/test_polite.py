@@ -15,7 +15,7 @@ from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.pool import Pool
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE
-from ppcfetch.wiring.pacing import plan_of
+from ppcfetch.wiring.pacing import build_pace_limits
 from ppcfetch.wiring.verification import Verifier
 from tests.contract.archive.paced_rig import PacedWorker
 from tests.contract.operations.test_alarms import problems
@@ -263,7 +263,7 @@ def test_an_estimate_includes_the_days_that_the_budget_takes():
     ],
 )
 def test_settings_keep_their_meaning(settings, rate, minutes):
-    plan = plan_of(Settings(**settings))
+    plan = build_pace_limits(Settings(**settings))
 
     assert (plan.rates[Lane.SEARCHES], plan.first_rest) == (rate, minutes and minutes * MINUTE)
 

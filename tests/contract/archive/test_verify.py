@@ -7,11 +7,17 @@ import pytest
 from fixtures.emulator.behaviour import Behaviour
 from fixtures.emulator.calls import PICTURES, QUESTIONS, SCRIPTS, SEARCHES
 from fixtures.emulator.server import EmulatorServer
-from ppcfetch.archive.client import KNOWN_TO_ADVERTISE, ArchiveClient
+from ppcfetch.archive.client import DEFAULT_CONTROL_DOMAIN, ArchiveClient
 from ppcfetch.archive.egress import DIRECT
 from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.recording.journal import MAX_REQUESTS, Journal
-from ppcfetch.archive.verify import LINES, NOBODY, Check, Session, verify
+from ppcfetch.archive.verify import (
+    ARCHIVE_PROBES,
+    DOMAIN_WITHOUT_ADS,
+    ProbeContext,
+    ProbeResult,
+    verify,
+)
 from ppcfetch.archive.wire.names import read_suggestions
 from tests.support.archives.emulated import NOW, running_emulator
 from tests.support.tiers import first_only
@@ -48,8 +54,8 @@ BROKEN = [
     (QUESTIONS, "empty_object", "domains"),
 ]
 AIMED = {
-    "nothing": {"domain": NOBODY.name},
-    "domain": {"domain": KNOWN_TO_ADVERTISE.name},
+    "nothing": {"domain": DOMAIN_WITHOUT_ADS.name},
+    "domain": {"domain": DEFAULT_CONTROL_DOMAIN.name},
     "details": {"for_calls": 2},
     "by advertiser": {"after_calls": 6},
     "advertiser": {"after_calls": 1, "for_calls": 1},
@@ -65,13 +71,13 @@ def emulator() -> Iterator[EmulatorServer]:
         yield server
 
 
-def verified(server: EmulatorServer) -> tuple[list[Check], Journal]:
+def verified(server: EmulatorServer) -> tuple[list[ProbeResult], Journal]:
     journal = Journal()
     with (
         ArchiveClient(server.url, connect=journal.connect, now=lambda: NOW) as archive,
         PreviewClient(server.url, connect=journal.connect) as previews,
     ):
-        session = Session(archive, previews, KNOWN_TO_ADVERTISE, lambda: DIRECT)
+        session = ProbeContext(archive, previews, DEFAULT_CONTROL_DOMAIN, lambda: DIRECT)
         return verify(session), journal
 
 
@@ -88,7 +94,7 @@ def test_everything_holds_for_the_emulator(emulator: EmulatorServer, oddity) -> 
 
 @pytest.mark.quick
 def test_every_line_has_a_fault_that_breaks_it() -> None:
-    assert {line.name for line in LINES} == {name for _, _, name in BROKEN}
+    assert {line.name for line in ARCHIVE_PROBES} == {name for _, _, name in BROKEN}
 
 
 @pytest.mark.parametrize("case", first_only(BROKEN, 6), ids="-".join)

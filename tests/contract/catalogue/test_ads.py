@@ -9,10 +9,10 @@ import pytest
 from sqlalchemy import Engine
 
 from ppcfetch.archive.ad import Ad, AdFormat
-from ppcfetch.catalogue.ads import FEW, list_ads
+from ppcfetch.catalogue.ads import MAX_COLLECTED_ADS, list_ads
 from ppcfetch.catalogue.figures import Bounds
 from ppcfetch.catalogue.reader import Catalogue
-from ppcfetch.catalogue.views import AdList, AdQuery, AdSort, Counts
+from ppcfetch.catalogue.views import AdList, AdQuery, AdSort, CatalogueTotals
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.infrastructure.database.snapshot import snapshot
@@ -103,7 +103,9 @@ QUERIES = [
 ]
 
 
-@pytest.mark.parametrize("few", [pytest.param(FEW, id="few"), pytest.param(-1, id="many")])
+@pytest.mark.parametrize(
+    "few", [pytest.param(MAX_COLLECTED_ADS, id="few"), pytest.param(-1, id="many")]
+)
 def test_every_ad_is_listed_once_in_order_and_back_again(engine: Engine, few: int) -> None:
     def read(query: AdQuery) -> AdList:
         with snapshot(engine) as connection:
@@ -183,9 +185,9 @@ def test_an_advertiser_has_the_domains_it_pays_for(engine: Engine, catalogue: Ca
 
 
 def test_everything_is_counted(engine: Engine, catalogue: Catalogue) -> None:
-    assert catalogue.counts() == Counts(domains=0, advertisers=0, ads=0)
+    assert catalogue.counts() == CatalogueTotals(domains=0, advertisers=0, ads=0)
 
     fetched(engine, ad(1), ad(2, advertiser_id="AR02"))
     fetched(engine, ad(1), domain="hats.example")
 
-    assert catalogue.counts() == Counts(domains=2, advertisers=2, ads=3)
+    assert catalogue.counts() == CatalogueTotals(domains=2, advertisers=2, ads=3)

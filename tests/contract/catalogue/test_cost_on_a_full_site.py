@@ -13,12 +13,12 @@ from ppcfetch.catalogue.several import figures_of_all
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.operations.public_status import read_status
-from ppcfetch.reporting.inbox.decisions import PAGE
+from ppcfetch.reporting.inbox.decisions import REVIEW_PAGE_SIZE
 from ppcfetch.reporting.inbox.reviews import read_list_review
 from ppcfetch.retired.start_page import read_checks
 from ppcfetch.tracking.brands.companies import read_companies
 from ppcfetch.tracking.lists.choice import RowChoice
-from ppcfetch.tracking.lists.summary import store_missing
+from ppcfetch.tracking.lists.summary import store_missing_summaries
 from ppcfetch.tracking.lists.table import read_table
 from tests.contract.catalogue.test_cost import Watched, nodes
 
@@ -74,7 +74,7 @@ def watched(databases):
     with engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
         connection.exec_driver_sql(FILL)
         connection.exec_driver_sql("VACUUM ANALYZE")
-    store_missing(engine)
+    store_missing_summaries(engine)
     reader = make_engine(url, application="test", pool_size=1, read_only=True)
     found = Watched(Catalogue(reader), engine)
     event.listen(reader, "before_cursor_execute", lambda *sent: found.sent.append(sent[2:4]))
@@ -155,12 +155,12 @@ def test_only_a_persons_own_findings_are_reviewed(watched):
 def test_a_review_counts_only_the_active_ads_of_the_rows_on_its_page(watched):
     def review(catalogue):
         page = catalogue.read(read_list_review, 1, 1, "", page=2)
-        assert page.pages == ADVERTISERS / PAGE
+        assert page.pages == ADVERTISERS / REVIEW_PAGE_SIZE
         assert {one.payer.figures.active for row in page.rows for one in row.questions} <= {29, 30}
 
     read, _in_vain = rows_read(watched.plans(review), "ad_days")
 
-    assert read <= PAGE * 30
+    assert read <= REVIEW_PAGE_SIZE * 30
 
 
 @pytest.mark.parametrize("country", ["", "DE", "FR"])

@@ -10,7 +10,7 @@ import pytest
 from sqlalchemy import Engine, text
 
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.catalogue.export import COLUMNS, FileFormat, Selection, export_ads
+from ppcfetch.catalogue.export import COLUMNS, ExportSelection, FileFormat, export_ads
 from ppcfetch.catalogue.figures import Bounds
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import DatabaseUnavailable
@@ -23,7 +23,7 @@ WORDS = '=HYPERLINK("https://evil.example") says “hi”,\r\nand more'
 
 
 def exported(
-    engine: Engine, chosen: Selection, file_format: FileFormat
+    engine: Engine, chosen: ExportSelection, file_format: FileFormat
 ) -> list[Mapping[str, object]]:
     """Return the rows of a file."""
     written = b"".join(export_ads(engine, chosen, file_format)).decode()
@@ -53,7 +53,7 @@ def test_a_reader_who_stops_frees_the_connection_and_a_failed_query_begins_no_fi
     engine: Engine,
 ) -> None:
     store(engine)
-    parts = export_ads(engine, Selection(), FileFormat.CSV)
+    parts = export_ads(engine, ExportSelection(), FileFormat.CSV)
 
     assert next(parts).startswith(b"domain,")
     assert isinstance(parts, Generator)
@@ -62,7 +62,7 @@ def test_a_reader_who_stops_frees_the_connection_and_a_failed_query_begins_no_fi
     assert "Current Checked out connections: 0" in engine.pool.status()
     with engine.begin() as connection:
         connection.execute(text("ALTER TABLE ad_content RENAME TO moved"))
-    broken = export_ads(engine, Selection(), FileFormat.CSV)
+    broken = export_ads(engine, ExportSelection(), FileFormat.CSV)
     with pytest.raises(DatabaseUnavailable, match="ad_content"):
         next(broken)
 
@@ -82,15 +82,15 @@ def test_an_error_halfway_arrives_after_what_came_before_it() -> None:
 def test_a_file_has_each_chosen_ad_once(engine: Engine) -> None:
     store(engine)
     choices = [
-        (Selection(), 11),
-        (Selection(SHOES), 9),
-        (Selection(BOOTS, advertiser_id="AR02"), 1),
-        (Selection(SHOES, format=AdFormat.VIDEO), 4),
-        (Selection(DomainName("new.example")), 0),
-        (Selection(bounds=Bounds(last_after=NOON - DAY)), 10),
-        (Selection(bounds=Bounds(last_until=NOON - DAY)), 1),
-        (Selection(bounds=Bounds(first_after=NOON)), 0),
-        (Selection(SHOES, ads=["CR0003", "CR0004", "CR9999"]), 2),
+        (ExportSelection(), 11),
+        (ExportSelection(SHOES), 9),
+        (ExportSelection(BOOTS, advertiser_id="AR02"), 1),
+        (ExportSelection(SHOES, format=AdFormat.VIDEO), 4),
+        (ExportSelection(DomainName("new.example")), 0),
+        (ExportSelection(bounds=Bounds(last_after=NOON - DAY)), 10),
+        (ExportSelection(bounds=Bounds(last_until=NOON - DAY)), 1),
+        (ExportSelection(bounds=Bounds(first_after=NOON)), 0),
+        (ExportSelection(SHOES, ads=["CR0003", "CR0004", "CR9999"]), 2),
     ]
 
     for chosen, count in choices:
@@ -104,8 +104,10 @@ def test_a_file_has_each_chosen_ad_once(engine: Engine) -> None:
 def test_the_words_of_ads_arrive_unchanged_but_never_as_a_formula(engine: Engine) -> None:
     store(engine)
 
-    (sheet, *_), (record, *_) = (exported(engine, Selection(SHOES), kind) for kind in FileFormat)
-    (*_, boots) = exported(engine, Selection(BOOTS), FileFormat.CSV)
+    (sheet, *_), (record, *_) = (
+        exported(engine, ExportSelection(SHOES), kind) for kind in FileFormat
+    )
+    (*_, boots) = exported(engine, ExportSelection(BOOTS), FileFormat.CSV)
 
     assert list(sheet) == list(record) == [column.name for column in COLUMNS]
     assert (record["headline"], sheet["headline"]) == (WORDS, f"'{WORDS}")
@@ -126,7 +128,7 @@ def test_ads_are_written_by_domain_and_newest_first_with_pacific_days(engine):
         )
 
     for file_format in FileFormat:
-        rows = exported(engine, Selection(), file_format)
+        rows = exported(engine, ExportSelection(), file_format)
 
         assert [row["domain"] for row in rows] == [BOOTS.name] * 2 + [SHOES.name] * 9
         assert [row["ad_id"] for row in rows[2:]] == [f"CR{n:04}" for n in range(8, -1, -1)]

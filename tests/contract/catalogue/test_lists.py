@@ -6,7 +6,7 @@ from functools import partial
 import pytest
 from sqlalchemy import Engine, event, text
 
-from ppcfetch.catalogue.overview import read_rows
+from ppcfetch.catalogue.overview import read_domain_overviews
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.content.summary import finish_walk
 from ppcfetch.domains.domain_name import DomainName
@@ -65,7 +65,7 @@ def read(catalogue: Catalogue) -> dict[str, ListedDomain]:
 def test_the_end_of_a_check_stores_what_lists_show(engine: Engine, catalogue: Catalogue) -> None:
     stored = read(catalogue)
     summaries = rows(engine, "SELECT * FROM domain_summaries")
-    [overview] = catalogue.read(read_rows, [DomainName("shoes.example")])
+    [overview] = catalogue.read(read_domain_overviews, [DomainName("shoes.example")])
     with engine.begin() as connection:
         connection.execute(text("DELETE FROM domain_summaries"))
 

@@ -13,7 +13,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest, PostgresImports
 from ppcfetch.fetching.refresh.postgres.fetches import PostgresFetches
-from ppcfetch.fetching.refresh.request import Request
+from ppcfetch.fetching.refresh.request import RefreshRequest
 
 STORED = """
 INSERT INTO domains (domain, title, ads) VALUES
@@ -114,7 +114,7 @@ def test_a_requested_domain_is_stored_with_the_name_that_people_write(engine: En
     domains = [DomainName("xn--bcherstube-9db.example"), DomainName("shop.example")]
 
     for domain in domains:
-        PostgresFetches(engine, 10).request(Request(domain, FetchReason.COMMAND))
+        PostgresFetches(engine, 10).request(RefreshRequest(domain, FetchReason.COMMAND))
     more = [DomainName("xn--mnchen-3ya.example")]
     PostgresImports(engine, 10).ask(more, BulkRequest(FetchReason.IMPORT, timedelta(0), "list"))
 

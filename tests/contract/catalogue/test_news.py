@@ -15,8 +15,8 @@ from ppcfetch.days import PACIFIC
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.queue.job import JobState
 from ppcfetch.text.folding import wording_key
-from ppcfetch.tracking.news.reading.selection import Span, read_events
-from ppcfetch.tracking.news.rows.ranking import group, merge
+from ppcfetch.tracking.news.reading.selection import EventFilter, read_events
+from ppcfetch.tracking.news.rows.ranking import group_events, merge
 from ppcfetch.tracking.watches.news import DomainStatus
 from tests.contract.pages_rig import ad, fetched, lease_of, page, walk
 from tests.support.told import Told, read_told
@@ -232,10 +232,10 @@ def test_the_weightiest_news_come_first(engine: Engine, catalogue: Catalogue) ->
         " ('owner.example', 'AR08', 'own', 1, true)",
     )
 
-    ranked = merge(catalogue.read(read_events, second, Span(known_after=ago(5))))
+    ranked = merge(catalogue.read(read_events, second, EventFilter(known_after=ago(5))))
     found = [since(catalogue, 5, DomainName(name)) for name in reversed(second)]
 
-    assert list(group(ranked, lambda one: one.domain.name)) == list(reversed(second))[:5]
+    assert list(group_events(ranked, lambda one: one.domain.name)) == list(reversed(second))[:5]
     assert [news.data["is_warning"] for news in found] == [True] + [False] * 5
     weekday = ago(2).strftime("%A")
     assert [headline(news) for news in found] == [

@@ -10,8 +10,8 @@ from sqlalchemy import create_engine, text
 from ppcfetch.catalogue.search.ads import find_ads
 from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.text.comparing.index import vector_of
-from ppcfetch.tracking.brands.matching import parse_words, says
+from ppcfetch.text.comparing.index import build_tsvector
+from ppcfetch.tracking.brands.matching import has_brand_word, parse_words
 from tests.contract.pages_rig import ad, fetched
 
 SAME = {
@@ -86,7 +86,7 @@ def finds(connection, typed, headline, description=None):
         {
             "headline": headline,
             "description": description,
-            "search": vector_of(headline, description),
+            "search": build_tsvector(headline, description),
         },
     )
     return find_ads(connection, SearchWords.parse(typed), 1).count == 1
@@ -99,7 +99,7 @@ def test_alerts_searches_exclusions_and_marks_agree(connection, cases, expected)
     for word, texts in cases.items():
         for said in texts.split("/"):
             answers = {
-                "alert": says(said, word),
+                "alert": has_brand_word(said, word),
                 "search": finds(connection, f'"{word}"', said),
                 "in text": finds(connection, f'"{word}" in:text', said),
                 "left out": not finds(connection, f'sale -"{word}"', said, "sale"),
@@ -175,7 +175,7 @@ def test_search_finds_whatever_an_alert_matches(connection, pair):
     typed, said = pair
     with suppress(NotAllowedNow):
         for word in parse_words(typed):
-            if says(said, word) and not {*word} & {*'"“”„«»'}:
+            if has_brand_word(said, word) and not {*word} & {*'"“”„«»'}:
                 assert finds(connection, f'"{word}"', said)
                 search = SearchWords.parse(word)
                 assert search.excluded or search.filters or finds(connection, word, said)

@@ -11,8 +11,8 @@ from ppcfetch.cli import entry
 from ppcfetch.infrastructure.redis.connections import Connections, connect
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.pool import Pool
-from ppcfetch.queue.lease import Holder
-from ppcfetch.queue.redis.consumers import take_name
+from ppcfetch.queue.lease import LeaseHolder
+from ppcfetch.queue.redis.consumers import lock_consumer_name
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
 from ppcfetch.queue.redis.stream import RedisDeliveries, RedisPublisher
 from tests.contract.database_rig import LEASE, RealRig
@@ -68,9 +68,11 @@ class Commands:
         """Add a message for each job."""
         RedisPublisher(self.redis.rest, Keys()).publish([(job, pool) for job in jobs])
 
-    def start_worker(self, process: str = "p1", pool: Pool = Pool.INTERACTIVE) -> Holder:
+    def start_worker(self, process: str = "p1", pool: Pool = Pool.INTERACTIVE) -> LeaseHolder:
         """Take a consumer name, as a worker does."""
-        return take_name(self.redis.rest, Keys(), pool=pool, process=process, lease=LEASE).holder
+        return lock_consumer_name(
+            self.redis.rest, Keys(), pool=pool, process=process, lease=LEASE
+        ).holder
 
     def receive(self, consumer: str, pool: Pool = Pool.INTERACTIVE) -> None:
         """Let a consumer receive one message."""

@@ -5,7 +5,7 @@ import pytest
 from ppcfetch.errors import LeaseLost
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import NewJob
-from ppcfetch.queue.postgres.kinds import put
+from ppcfetch.queue.postgres.kinds import enqueue_jobs
 from tests.contract.cli.commands_rig import NOWHERE
 
 
@@ -31,7 +31,7 @@ def test_jobs_of_other_kinds_are_cancelled_once_and_each_refusal_is_named(comman
     rig = commands.database
     with rig.engine.begin() as connection:
         jobs = [NewJob(kind, {}, "a", "ann", Pool.BULK) for kind in ("message", "previews")]
-        first, second = map(str, put(connection, jobs))
+        first, second = map(str, enqueue_jobs(connection, jobs))
     commands.run("cancel", first)
 
     result = commands.run("cancel", first, "999", second, second)

@@ -9,7 +9,7 @@ from ppcfetch.archive.ad import ArchivePage
 from ppcfetch.content.ocr.engine import Transcript
 from ppcfetch.content.transcribe import transcribe_next
 from ppcfetch.errors import NotFound
-from ppcfetch.queue.outcome import Rest, Stopped
+from ppcfetch.queue.outcome import Postpone, Stopped
 from tests.contract.cli.commands_rig import NOWHERE, Commands
 from tests.contract.content.content_rig import Content, image, text_ad
 from tests.contract.database_rig import an_ad
@@ -131,7 +131,7 @@ def test_a_checked_domain_says_how_many_of_its_ads_are_still_to_be_read(commands
     content = Content(commands.database)
     content.walked(text_ad(1), text_ad(2))
     content.jobs.settle(
-        [(content.leased().lease, Rest(timedelta(days=3650), "for the rate limit"))]
+        [(content.leased().lease, Postpone(timedelta(days=3650), "for the rate limit"))]
     )
 
     found = explained(commands, "shop.example")

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.pool import Pool
 from tests.contract.cli.commands_rig import Commands
 
@@ -38,8 +38,10 @@ def test_scripts_and_waiting_users_hear_that_a_domain_is_fresh(commands: Command
 
 
 def test_a_paused_pool_is_named_on_standard_error(commands: Commands) -> None:
-    commands.database.pauses.pause(Pool.INTERACTIVE, OperatorAction("ann", Action.PAUSE, "a look"))
-    commands.database.pauses.pause(Pool.BULK, OperatorAction("bob", Action.PAUSE))
+    commands.database.pauses.pause(
+        Pool.INTERACTIVE, OperatorAction("ann", AuditAction.PAUSE, "a look")
+    )
+    commands.database.pauses.pause(Pool.BULK, OperatorAction("bob", AuditAction.PAUSE))
 
     for result in (commands.run("fetch", SHOP), commands.run("fetch", SHOP, "--json")):
         assert result.exit_code == 0

@@ -14,17 +14,17 @@ from ppcfetch.accounts.first_operator import set_up_operator
 from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.cli.preparation import _prepare
-from ppcfetch.cli.terminal import by_this_user
+from ppcfetch.cli.terminal import audit_entry
 from ppcfetch.cli.up import DEMO_LOGIN
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import DatabaseUnavailable, PpcFetchError
-from ppcfetch.infrastructure.audit import Action
+from ppcfetch.infrastructure.audit import AuditAction
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.busy import retry_while_busy
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.embedded import folder as files
 from ppcfetch.infrastructure.embedded import running
-from ppcfetch.reporting.messages.subscriptions import Choice, Subscriptions
+from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions, Subscriptions
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import DEMO_CLIENT, DEMO_EMAIL, DEMO_LIST, DEMO_RIVALS
 from tests.contract.cli.commands_rig import Commands
@@ -129,7 +129,7 @@ def test_a_demo_that_becomes_real_before_its_first_ads_keeps_only_added_domains(
     database, owner = folder.commands.database, EmailAddress("ann@agency.example")
     [(list_id, user_id)] = folder.run("SELECT id, user_id FROM lists")
     database.lists.add(list_id, user_id, list(map(DomainName, added)))
-    action = by_this_user(Action.ADD_USER, "ppcfetch setup")
+    action = audit_entry(AuditAction.ADD_USER, "ppcfetch setup")
     set_up_operator(database.engine, owner, "a plain sentence of words", action, demo=DEMO_EMAIL)
     (folder.path / DEMO_LOGIN).unlink()
 
@@ -171,7 +171,9 @@ def test_an_emptied_list_stays_if_it_has_something_of_its_owners(folder, work):
     if work:
         database.run(work)
     else:
-        Subscriptions(database.engine, Bell(), window=8).add(user_id, Choice(list_id=list_id))
+        Subscriptions(database.engine, Bell(), window=8).add(
+            user_id, SubscriptionOptions(list_id=list_id)
+        )
 
     folder.start(is_real=True)
 
@@ -206,7 +208,7 @@ def test_waiting_ends_with_the_cause(commands, limit, statement, cause):
     engine, said = commands.database.engine, []
 
     def step():
-        with translated(), engine.begin() as connection:
+        with translate_db_errors(), engine.begin() as connection:
             connection.execute(text(f"SET LOCAL {limit} = 10; {statement}"))
 
     with engine.begin() as holder:

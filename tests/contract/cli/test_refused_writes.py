@@ -12,7 +12,7 @@ from sqlalchemy import make_url
 
 from ppcfetch.errors import StreamUnavailable
 from ppcfetch.infrastructure.redis.keys import Keys
-from ppcfetch.operations.servers import findings_of_redis, redis_facts, require_writes
+from ppcfetch.operations.servers import diagnose_redis, redis_facts, require_writes
 from ppcfetch.pool import Pool
 from tests.contract.cli.commands_rig import Commands
 from tests.support.servers.embedded import Databases, libpq
@@ -126,7 +126,7 @@ def test_a_full_redis_is_named_with_what_to_do(commands: Commands, redis: Redis)
 def test_an_almost_full_redis_is_named_with_what_to_do(commands: Commands) -> None:
     commands.report_memory(0.95)
 
-    findings = findings_of_redis(redis_facts(commands.redis.rest, Keys()), epoch=None)
+    findings = diagnose_redis(redis_facts(commands.redis.rest, Keys()), epoch=None)
 
     [finding] = [one for one in findings if one.check == "memory"]
     assert "95% of maxmemory is used" in finding.found

@@ -4,15 +4,15 @@ from datetime import timedelta
 from typing import Any
 
 from ppcfetch.infrastructure import counts
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.monitoring.shared_counts import share_counts
-from ppcfetch.operations.shared_settings import note_settings
-from ppcfetch.operations.status import MAX_COUNTED
+from ppcfetch.operations.shared_settings import record_shared_settings
+from ppcfetch.operations.status import MAX_COUNTED_JOBS
 from ppcfetch.pool import Pool
-from ppcfetch.queue.lease import Holder
-from ppcfetch.queue.outcome import Dead, Rest
-from ppcfetch.queue.postgres.sweep import note_worker
+from ppcfetch.queue.lease import LeaseHolder
+from ppcfetch.queue.outcome import Dead, Postpone
+from ppcfetch.queue.postgres.sweep import register_worker
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.worker import open_worker
 from tests.contract.cli.commands_rig import NOWHERE, Commands
@@ -29,7 +29,7 @@ def test_rows_and_messages_that_match_have_no_difference(commands: Commands) -> 
     published, postponed = (commands.database.queued(name) for name in ("a.example", "b.example"))
     commands.publish(published)
     lease = commands.database.lease(postponed)
-    commands.database.jobs.settle([(lease, Rest(timedelta(hours=1), "429"))])
+    commands.database.jobs.settle([(lease, Postpone(timedelta(hours=1), "429"))])
 
     row = interactive(commands)
 
@@ -46,7 +46,7 @@ def test_a_line_that_is_counted_in_part_says_so_although_few_are_due(commands: C
         FROM generate_series(1, :count)
     """
     commands.database.run(add_jobs, count=7, wait=timedelta(0))
-    commands.database.run(add_jobs, count=MAX_COUNTED - 8, wait=timedelta(days=1))
+    commands.database.run(add_jobs, count=MAX_COUNTED_JOBS - 8, wait=timedelta(days=1))
     assert "or more" not in commands.run("status").stdout
 
     commands.database.run(add_jobs, count=2, wait=timedelta(days=1))
@@ -82,7 +82,9 @@ def test_without_redis_the_rows_are_shown_alone(commands: Commands) -> None:
 
 def test_a_pause_and_workers_are_shown(commands: Commands) -> None:
     commands.start_worker("host1 pid 7 release 0.9 uuid")
-    commands.database.pauses.pause(Pool.INTERACTIVE, OperatorAction("ann", Action.PAUSE, "a look"))
+    commands.database.pauses.pause(
+        Pool.INTERACTIVE, OperatorAction("ann", AuditAction.PAUSE, "a look")
+    )
 
     row = interactive(commands)
 
@@ -100,7 +102,9 @@ def test_a_worker_whose_job_beats_is_not_gone_after_both_servers_restarted(comma
     rig = commands.database
     rig.lease(rig.queued())
     [(name,)] = rig.run("SELECT holder FROM jobs")
-    note_worker(rig.engine, Holder(name, "host pid 7 uuid"), -LEASE, threads=4, lease=LEASE)
+    register_worker(
+        rig.engine, LeaseHolder(name, "host pid 7 uuid"), -LEASE, threads=4, lease=LEASE
+    )
 
     assert f"{name}: busy" in commands.run("status", "--workers").stdout
     rig.passes(LEASE)
@@ -188,8 +192,10 @@ def test_doctor_sees_a_worker_that_an_emptied_redis_forgot(commands: Commands) -
 
 def test_doctor_names_settings_on_which_site_and_workers_disagree(commands: Commands) -> None:
     ours = load_settings().shared
-    note_settings(commands.database.engine, "workers", {**ours, "PPCFETCH_STALE_HOURS": 48.0})
-    note_settings(commands.database.engine, "the site", ours)
+    record_shared_settings(
+        commands.database.engine, "workers", {**ours, "PPCFETCH_STALE_HOURS": 48.0}
+    )
+    record_shared_settings(commands.database.engine, "the site", ours)
 
     found = commands.findings()["settings"]["found"]
 
@@ -200,10 +206,12 @@ def test_doctor_names_settings_on_which_site_and_workers_disagree(commands: Comm
 
 def test_doctor_does_not_need_the_source_of_the_site(commands: Commands) -> None:
     theirs = load_settings(source="serpapi").shared
-    note_settings(commands.database.engine, "the site", theirs)
+    record_shared_settings(commands.database.engine, "the site", theirs)
     assert "ASK_ABOVE_PAGES" not in commands.findings()["settings"]["found"]
 
-    note_settings(commands.database.engine, "workers", {**theirs, "PPCFETCH_ASK_ABOVE_PAGES": 5})
+    record_shared_settings(
+        commands.database.engine, "workers", {**theirs, "PPCFETCH_ASK_ABOVE_PAGES": 5}
+    )
 
     found = commands.findings()["settings"]["found"]
     assert found == "PPCFETCH_ASK_ABOVE_PAGES is 20 for the site, 5 for workers"
@@ -224,8 +232,8 @@ def test_a_worker_tells_with_which_settings_it_started(commands: Commands) -> No
 
 def test_doctor_notices_a_proxy_that_the_settings_do_not_mention(commands: Commands) -> None:
     counts.take()
-    counts.count(counts.FORWARDED)
-    counts.count("http_requests", "2xx")
+    counts.count_metric(counts.UNKNOWN_PROXY_METRIC)
+    counts.count_metric("http_requests", "2xx")
     share_counts(commands.redis.rest, Keys())
 
     unknown = commands.findings()["visitors"]
@@ -239,7 +247,7 @@ def test_doctor_notices_a_proxy_that_the_settings_do_not_mention(commands: Comma
 def test_doctor_finds_nothing_wrong_with_a_queue_that_works(commands: Commands) -> None:
     for pool in Pool:
         commands.start_worker(pool=pool)
-    commands.database.due.take_turn(Holder("bulk.1", "p1"), LEASE)
+    commands.database.due.take_turn(LeaseHolder("bulk.1", "p1"), LEASE)
 
     findings = commands.findings()
 

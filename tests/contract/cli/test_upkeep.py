@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.operations.alarms import Alarms, causes
+from ppcfetch.operations.alarms import Alarms, build_alarm_causes
 from ppcfetch.operations.idleness import quiet_alarms
 from ppcfetch.wiring.terminal_alarms import TerminalAlarms
 from tests.support.source import ROOT
@@ -78,7 +78,9 @@ def test_after_a_first_backup_a_failed_or_overdue_one_is_an_alarm(commands, tmp_
 def test_the_terminal_prints_a_refused_key_once_and_its_end(commands):
     engine, lines = commands.database.engine, []
     lease = timedelta(days=1)
-    cause = causes(engine, commands.redis.rest, lease=lease, egresses=[])["provider_refuses"]
+    cause = build_alarm_causes(engine, commands.redis.rest, lease=lease, egresses=[])[
+        "provider_refuses"
+    ]
     alarms = Alarms(engine, {"provider_refuses": cause}, patience=lease)
     terminal = TerminalAlarms(commands.database_url, timedelta(0), lines.append)
 

@@ -21,13 +21,13 @@ from ppcfetch.content.request import (
     queue_previews,
 )
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.postgres.ends import KINDS
+from ppcfetch.fetching.refresh.postgres.ends import JOB_HOOKS
 from ppcfetch.fetching.walk.postgres.page_write import PostgresPages
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.postgres.jobs import PostgresJobs
-from ppcfetch.queue.postgres.kinds import Steps
+from ppcfetch.queue.postgres.kinds import JobStepStore
 from tests.contract.database_rig import ANNA, RealRig
 from tests.support.archives.emulated import LoneRun
 from tests.support.builders import an_ad
@@ -100,9 +100,9 @@ class Content:
         self.archive = PreviewArchive()
         self.pictures, self.scripts = StageRateLimiter(), StageRateLimiter()
         self.clock = StageClock()
-        self.steps = Steps(postgres.engine, self.clock, KINDS)
+        self.steps = JobStepStore(postgres.engine, self.clock, JOB_HOOKS)
         self.jobs = PostgresJobs(
-            postgres.engine, LIMITS, KINDS, runs={PREVIEWS, COUNTRIES, DETAILS, PROFILE}
+            postgres.engine, LIMITS, JOB_HOOKS, runs={PREVIEWS, COUNTRIES, DETAILS, PROFILE}
         )
         self.patience = timedelta(0)
         after_walk = (

@@ -9,14 +9,14 @@ import pytest
 from sqlalchemy import text
 
 from ppcfetch.archive.content import AdContent, Words
-from ppcfetch.catalogue.export import FileFormat, Selection
+from ppcfetch.catalogue.export import ExportSelection, FileFormat
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.catalogue.search.results import look_up_words
 from ppcfetch.catalogue.views import DomainQuery
 from ppcfetch.content.countries import Placements, add_placements
-from ppcfetch.content.previews import STEP
+from ppcfetch.content.previews import SAVE_BATCH_SIZE
 from ppcfetch.content.transcribe import transcribe_next
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotYet, PreviewGone
@@ -46,7 +46,7 @@ def page_of(content, target):
 
 
 def exported(content, target):
-    parts = catalogue_of(content).export(Selection(DomainName(target)), FileFormat.CSV)
+    parts = catalogue_of(content).export(ExportSelection(DomainName(target)), FileFormat.CSV)
     rows = csv.DictReader(StringIO(b"".join(parts).decode("utf-8-sig")))
     return [(row["domain"], row["headline"]) for row in rows]
 
@@ -175,7 +175,7 @@ def test_a_picture_is_transcribed_once_and_corrected_by_the_domain(content, firs
 
 
 def test_two_jobs_at_once_divide_the_ads_between_them(content):
-    ads = [text_ad(number) for number in range(1, 2 * STEP + 1)]
+    ads = [text_ad(number) for number in range(1, 2 * SAVE_BATCH_SIZE + 1)]
     for target in (DOMAIN, ADVERTISER):
         content.walked(*ads, domain=target)
     one, other = run_of(content, DOMAIN), run_of(content, ADVERTISER)
@@ -184,7 +184,9 @@ def test_two_jobs_at_once_divide_the_ads_between_them(content):
     content.read(one)
     content.read_all()
 
-    assert sorted(content.archive.asked) == sorted(asked(n) for n in range(1, 2 * STEP + 1))
+    assert sorted(content.archive.asked) == sorted(
+        asked(n) for n in range(1, 2 * SAVE_BATCH_SIZE + 1)
+    )
     assert page_of(content, ADVERTISER).choice.with_words == len(ads)
     assert content.postgres.run("SELECT FROM preview_claims") == []
 

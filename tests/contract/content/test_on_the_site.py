@@ -7,7 +7,7 @@ import pytest
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.content.ocr.engine import Transcript
-from ppcfetch.content.transcribe import announced, transcribe_next
+from ppcfetch.content.transcribe import sending_heartbeats, transcribe_next
 from ppcfetch.operations.retention import Pruner
 from tests.contract.content.content_rig import Content, image, text_ad
 from tests.contract.content.test_transcribe import OFFER, reads
@@ -82,7 +82,7 @@ def test_status_and_about_say_what_is_left_and_whether_pictures_are_read(site, c
 
     assert "1 ad is a picture whose words nothing is reading" in visitor.get("/status").text
     assert "nothing is reading their words" in visitor.get("/about/data").text
-    with announced(content.postgres.engine, "RapidOCR"):
+    with sending_heartbeats(content.postgres.engine, "RapidOCR"):
         wait_until(content.backlog, describe="the transcriber has reported")
         assert "pictures of 1 ad are still to be read." in visitor.get("/status").text
         assert "RapidOCR, is reading their words" in visitor.get("/about/data").text

@@ -5,15 +5,15 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.archive.pace import Lane, Plan, note_plan
-from ppcfetch.archive.postgres.blocks import note_block
-from ppcfetch.catalogue.backlog import describe
-from ppcfetch.content.line import LANES
-from ppcfetch.content.previews import STEP
-from ppcfetch.content.request import catch_up
-from ppcfetch.content.window import SCREEN
+from ppcfetch.archive.pace import Lane, PaceLimits, record_pace_limits
+from ppcfetch.archive.postgres.blocks import record_block
+from ppcfetch.catalogue.backlog import describe_ad_backlog
+from ppcfetch.content.line import PREVIEW_SLOTS
+from ppcfetch.content.previews import SAVE_BATCH_SIZE
+from ppcfetch.content.request import fill_preview_slots
+from ppcfetch.content.window import SCREEN_ADS
 from ppcfetch.errors import ArchiveUnavailable
-from ppcfetch.queue.outcome import Dead, Rest
+from ppcfetch.queue.outcome import Dead, Postpone
 from tests.contract.content.content_rig import DOMAIN, Content, image, text_ad
 from tests.contract.content.test_previews import asked
 from tests.support.builders import NOON
@@ -58,41 +58,41 @@ def test_a_new_advertiser_comes_first_even_with_the_name_of_the_owner(content):
 
 
 def test_new_ads_of_a_large_domain_are_read_even_if_others_were_shown_later(postgres):
-    content = Content(postgres, window=SCREEN + 4)
-    content.walked(*ads(1, SCREEN + 9), *ads(99, 1, last_shown=NOON - timedelta(days=9)))
+    content = Content(postgres, window=SCREEN_ADS + 4)
+    content.walked(*ads(1, SCREEN_ADS + 9), *ads(99, 1, last_shown=NOON - timedelta(days=9)))
     postgres.run("UPDATE ads SET first_shown = now() WHERE creative_id LIKE '%99'")
 
     content.read_all()
 
-    assert order(content)[SCREEN:] == [99, SCREEN + 1, SCREEN + 2, SCREEN + 3]
+    assert order(content)[SCREEN_ADS:] == [99, SCREEN_ADS + 1, SCREEN_ADS + 2, SCREEN_ADS + 3]
 
 
 @pytest.mark.proof
 def test_every_domain_gets_a_first_screen_before_any_gets_more(content):
     for number in range(4):
-        content.walked(*ads(100 * number, SCREEN + 13), domain=f"{number}.example")
-    assert len(content.queued()) == LANES
+        content.walked(*ads(100 * number, SCREEN_ADS + 13), domain=f"{number}.example")
+    assert len(content.queued()) == PREVIEW_SLOTS
 
     content.read_all()
 
-    is_first = [number % 100 < SCREEN for number in order(content)]
-    assert is_first == [True] * 4 * SCREEN + [False] * 52
+    is_first = [number % 100 < SCREEN_ADS for number in order(content)]
+    assert is_first == [True] * 4 * SCREEN_ADS + [False] * 52
 
 
 def test_half_a_screen_more_does_not_wait_behind_a_large_domain(postgres):
     content = Content(postgres)
     content.walked(*ads(100, 60), domain="large.example")
-    content.walked(*ads(200, SCREEN + 12), domain="small.example")
+    content.walked(*ads(200, SCREEN_ADS + 12), domain="small.example")
 
     content.read_all()
 
-    assert order(content)[2 * SCREEN + 12 :] == [*range(100 + SCREEN, 160)]
+    assert order(content)[2 * SCREEN_ADS + 12 :] == [*range(100 + SCREEN_ADS, 160)]
     assert not content.backlog()
 
 
 def test_an_earlier_ad_is_only_read_when_it_is_opened(content):
     [old] = ads(99, 1, last_shown=LONG_AGO)
-    content.walked(*ads(1, SCREEN), old)
+    content.walked(*ads(1, SCREEN_ADS), old)
     content.read_all()
     assert "99" not in content.stored()
 
@@ -123,7 +123,7 @@ def test_an_ad_that_is_opened_while_its_domain_is_read_comes_next(content):
     list(steps)
     content.read_all()
 
-    assert order(content) == [*range(1, STEP + 1), 30, *range(STEP + 1, 30)]
+    assert order(content) == [*range(1, SAVE_BATCH_SIZE + 1), 30, *range(SAVE_BATCH_SIZE + 1, 30)]
 
 
 def test_a_deleted_picture_is_requested_again_for_the_opened_ad_only(content):
@@ -166,10 +166,10 @@ def test_a_preview_without_a_response_is_retried_without_another_check(content):
     content.walked(text_ad(1))
     content.read_all()
     content.archive.answers.clear()
-    assert catch_up(content.postgres.engine) == 0
+    assert fill_preview_slots(content.postgres.engine) == 0
 
     content.postgres.passes(timedelta(minutes=11))
-    catch_up(content.postgres.engine)
+    fill_preview_slots(content.postgres.engine)
     content.read_all()
 
     assert content.stored()["1"]["headline"] == "Offer I"
@@ -178,21 +178,23 @@ def test_a_preview_without_a_response_is_retried_without_another_check(content):
 def test_a_domain_whose_job_died_is_read_hours_later(content):
     content.walked(text_ad(1))
     content.jobs.settle([(content.leased().lease, Dead("a bug"))])
-    assert catch_up(content.postgres.engine) == 0
+    assert fill_preview_slots(content.postgres.engine) == 0
 
     content.postgres.passes(timedelta(hours=7))
 
-    assert catch_up(content.postgres.engine) == 1
+    assert fill_preview_slots(content.postgres.engine) == 1
 
 
 def test_the_backlog_counts_one_several_or_all_domains_and_shrinks_step_by_step(content):
     with content.postgres.engine.begin() as connection:
-        note_plan(connection, Plan(("direct",), {Lane.PICTURES: 1, Lane.SCRIPTS: 0.1}))
+        record_pace_limits(
+            connection, PaceLimits(("direct",), {Lane.PICTURES: 1, Lane.SCRIPTS: 0.1})
+        )
     content.walked(*ads(1, 20))
     content.walked(*ads(100, 5), domain="a.example")
     content.walked(*ads(200, 5), domain="b.example")
 
-    assert describe(content.backlog()) == (
+    assert describe_ad_backlog(content.backlog()) == (
         "The words and pictures of 30 ads are still to be read."
         " That takes about 5 minutes, longer if others add work."
     )
@@ -200,28 +202,28 @@ def test_the_backlog_counts_one_several_or_all_domains_and_shrinks_step_by_step(
     assert (small.ads, small.time) == (10, timedelta(seconds=150))
     assert not content.backlog("unknown.example")
     next(content.reading(content.leased()))
-    assert content.backlog(DOMAIN).ads == 20 - STEP
+    assert content.backlog(DOMAIN).ads == 20 - SAVE_BATCH_SIZE
 
 
 def test_the_backlog_says_when_reading_continues(content):
     content.walked(text_ad(1))
 
-    content.jobs.settle([(content.leased().lease, Rest(timedelta(hours=2), "blocked"))])
+    content.jobs.settle([(content.leased().lease, Postpone(timedelta(hours=2), "blocked"))])
 
     assert content.backlog().time > timedelta(hours=1)
-    assert "Reading continues on" in describe(content.backlog())
+    assert "Reading continues on" in describe_ad_backlog(content.backlog())
 
 
 def test_domains_stay_in_line_during_a_block(content):
     engine, rest = content.postgres.engine, timedelta(hours=12)
     with engine.begin() as connection:
-        note_plan(connection, Plan(("direct",), {}, first_rest=rest))
-        note_block(connection, "direct", of_previews=True, first=rest, asked=rest, reason="403")
+        record_pace_limits(connection, PaceLimits(("direct",), {}, first_rest=rest))
+        record_block(connection, "direct", of_previews=True, first=rest, asked=rest, reason="403")
     content.walked(text_ad(1))
 
-    catch_up(engine)
+    fill_preview_slots(engine)
 
     assert content.queued() == []
     assert content.backlog().resumes_at is not None
     content.postgres.run("UPDATE blocks SET rest_until = now()")
-    assert catch_up(engine) == 1
+    assert fill_preview_slots(engine) == 1

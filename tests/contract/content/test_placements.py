@@ -9,8 +9,8 @@ from ppcfetch.archive.ad import ArchivePage
 from ppcfetch.archive.details import AdDetails, Exposure, Impressions, Platform
 from ppcfetch.content.countries import read_countries
 from ppcfetch.content.details import read_details, read_many_details, store_details
-from ppcfetch.content.placements import most_pages
-from ppcfetch.content.request import COUNTRIES, JOBS_AT_ONCE, queue_countries
+from ppcfetch.content.placements import max_search_pages
+from ppcfetch.content.request import COUNTRIES, MAX_JOBS_PER_USER, queue_countries
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveRejected, ArchiveUnreadable, NotAllowedNow
 from ppcfetch.fetching.refresh.postgres.budget import BudgetUsed, pages_read
@@ -149,7 +149,7 @@ def test_ads_that_a_search_did_not_get_back_to_stay_unknown(content):
 
     requests = work(content, youtube=[text_ad(number) for number in range(2, 40)])
 
-    assert requests == most_pages(2)
+    assert requests == max_search_pages(2)
     assert stored(content, "platforms") == {"1": ([],)}
 
 
@@ -212,7 +212,7 @@ def test_each_page_counts_against_the_budget_for_a_day(content):
 
 def test_nobody_has_more_than_a_few_jobs_at_once(content):
     content.walked(*ADS)
-    for ads in range(1, JOBS_AT_ONCE + 1):
+    for ads in range(1, MAX_JOBS_PER_USER + 1):
         ask(content, "search", ads=ads)
 
     with pytest.raises(NotAllowedNow, match="still being worked on"):

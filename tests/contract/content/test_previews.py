@@ -7,7 +7,7 @@ import pytest
 
 from ppcfetch.archive.ad import Preview, PreviewKind
 from ppcfetch.archive.content import AdContent, Words
-from ppcfetch.content.previews import STEP
+from ppcfetch.content.previews import SAVE_BATCH_SIZE
 from ppcfetch.content.window import MAX_TRIES
 from ppcfetch.errors import (
     ArchiveBlocked,
@@ -79,7 +79,7 @@ def test_a_domain_has_one_job_however_often_it_is_walked(content: Content) -> No
 
 
 def test_a_killed_worker_repeats_one_step_at_most(content: Content) -> None:
-    content.walked(*map(text_ad, range(1, 2 * STEP + 1)))
+    content.walked(*map(text_ad, range(1, 2 * SAVE_BATCH_SIZE + 1)))
     run = content.leased()
     steps = content.reading(run)
     next(steps)
@@ -91,8 +91,10 @@ def test_a_killed_worker_repeats_one_step_at_most(content: Content) -> None:
     content.postgres.passes(LEASE + MOMENT)
     content.read()
 
-    assert before <= 2 * STEP
-    assert content.archive.asked[before:] == [asked(n) for n in range(STEP + 1, 2 * STEP + 1)]
+    assert before <= 2 * SAVE_BATCH_SIZE
+    assert content.archive.asked[before:] == [
+        asked(n) for n in range(SAVE_BATCH_SIZE + 1, 2 * SAVE_BATCH_SIZE + 1)
+    ]
 
 
 @pytest.mark.parametrize(

@@ -5,11 +5,11 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.content.request import JOBS_AT_ONCE, queue_previews
+from ppcfetch.content.request import MAX_JOBS_PER_USER, queue_previews
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.pool import Pool
-from ppcfetch.queue.outcome import Rest
+from ppcfetch.queue.outcome import Postpone
 from tests.contract.at_once import waiting_behind
 from tests.contract.content.content_rig import DOMAIN, Content, text_ad
 
@@ -35,7 +35,7 @@ def test_opening_a_domain_has_its_previews_read(content: Content) -> None:
 def test_a_job_that_rests_continues_at_once_for_a_person(content: Content) -> None:
     content.walked(AD)
     run = content.leased()
-    content.jobs.settle([(run.lease, Rest(timedelta(hours=1), "slowly"))])
+    content.jobs.settle([(run.lease, Postpone(timedelta(hours=1), "slowly"))])
 
     assert content.requests.request_previews(SHOP, 7)
 
@@ -59,14 +59,14 @@ def test_pictures_that_made_room_for_others_are_read_again_for_a_person(content:
 
 
 def test_a_person_may_have_a_limited_number_of_requests(content: Content) -> None:
-    for number in range(JOBS_AT_ONCE + 1):
+    for number in range(MAX_JOBS_PER_USER + 1):
         content.postgres.ask(f"{number}.example")
         content.walked(AD, domain=f"{number}.example")
     content.postgres.run("DELETE FROM jobs WHERE kind = 'previews'")
-    for number in range(JOBS_AT_ONCE):
+    for number in range(MAX_JOBS_PER_USER):
         assert content.requests.request_previews(DomainName(f"{number}.example"), 7)
 
-    last = DomainName(f"{JOBS_AT_ONCE}.example")
+    last = DomainName(f"{MAX_JOBS_PER_USER}.example")
     with pytest.raises(NotAllowedNow):
         content.requests.request_previews(last, 7)
     assert content.requests.request_previews(last, 8)

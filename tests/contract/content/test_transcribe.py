@@ -10,7 +10,7 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.content import AdContent, Words
 from ppcfetch.content import transcribe
 from ppcfetch.content.transcribe import transcribe_all, transcribe_next
-from ppcfetch.content.transcript import corrected
+from ppcfetch.content.transcript import correct_display_url
 from ppcfetch.infrastructure.database.engine import make_engine
 from tests.contract.content.content_rig import Content, image, picture, text_ad
 from tests.contract.content.test_previews import asked
@@ -54,7 +54,7 @@ def test_all_ads_with_a_picture_get_the_words_in_it(content: Content) -> None:
 def test_an_address_has_the_domain_that_was_nearly_read(
     read: str | None, shown: str | None
 ) -> None:
-    assert corrected(read, "flights70.example") == shown
+    assert correct_display_url(read, "flights70.example") == shown
 
 
 def test_banners_come_after_text_ads_and_their_words_are_searchable_but_no_wording(content):

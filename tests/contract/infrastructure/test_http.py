@@ -18,7 +18,7 @@ LONG = timedelta(seconds=30)
 
 @pytest.fixture
 def client():
-    made = http.Client(certificates=str(CERTIFICATE))
+    made = http.HttpClient(certificates=str(CERTIFICATE))
     yield made
     made.close()
 
@@ -44,7 +44,7 @@ def test_a_checked_address_is_connected_under_its_name(client):
 
     with serving(script) as server:
         url = server.address.replace("http://127.0.0.1", "https://localhost")
-        request = http.Request(url, body=b"a", allow=lambda address: address.is_loopback)
+        request = http.HttpRequest(url, body=b"a", allow=lambda address: address.is_loopback)
         assert client.send(request, within=LONG).body == b"ok"
         client.close()
 
@@ -61,9 +61,9 @@ def test_the_authority_in_ssl_cert_file_is_trusted(monkeypatch):
         with tls.wrap_socket(connection.socket, server_side=True) as connection.socket:
             recording([])(connection)
 
-    with serving(script) as server, closing(http.Client()) as client:
+    with serving(script) as server, closing(http.HttpClient()) as client:
         url = server.address.replace("http://127.0.0.1", "https://localhost")
-        assert client.send(http.Request(url, body=b"a"), within=LONG).body == b"ok"
+        assert client.send(http.HttpRequest(url, body=b"a"), within=LONG).body == b"ok"
 
 
 @pytest.mark.parametrize(("name", "why"), [("gone.pem", "No such file"), ("Makefile", "no cert")])
@@ -71,13 +71,13 @@ def test_an_unusable_ssl_cert_file_is_named(monkeypatch, name, why):
     monkeypatch.setenv("SSL_CERT_FILE", str(ROOT / name))
 
     with pytest.raises(ConfigurationError, match=f"SSL_CERT_FILE: .*{name}: {why}"):
-        http.Client()
+        http.HttpClient()
 
 
 def test_credentials_in_the_address_are_sent_and_cookies_are_not(client):
     requests = []
     with serving(recording(requests)) as server:
-        request = http.Request(server.address.replace("//", "//ada:p%40ss@"), body=b"a")
+        request = http.HttpRequest(server.address.replace("//", "//ada:p%40ss@"), body=b"a")
         client.send(request, within=LONG)
         client.send(request, within=LONG)
         client.close()
@@ -93,7 +93,7 @@ def test_a_kept_connection_that_is_closed_under_a_request_is_replaced(client):
         connection.request()
 
     with serving(script) as server:
-        request = http.Request(server.address, body=b"a")
+        request = http.HttpRequest(server.address, body=b"a")
         bodies = [client.send(request, within=LONG).body for _ in range(2)]
         client.close()
 
@@ -105,7 +105,7 @@ def test_an_echo_of_the_request_is_not_repeated_in_the_error():
         serving(lambda connection: connection.send(connection.request())) as server,
         pytest.raises(http.RequestFailed, match="not HTTP") as failed,
     ):
-        http.send(http.Request(f"{server.address}/canary", body=b"a"), within=LONG)
+        http.send(http.HttpRequest(f"{server.address}/canary", body=b"a"), within=LONG)
 
     assert "canary" not in str(failed.value)
 
@@ -115,4 +115,4 @@ def test_an_echo_of_the_request_is_not_repeated_in_the_error():
 )
 def test_an_impossible_address_is_a_failed_request(url):
     with pytest.raises(http.RequestFailed, match="not valid"):
-        http.send(http.Request(url), within=LONG)
+        http.send(http.HttpRequest(url), within=LONG)

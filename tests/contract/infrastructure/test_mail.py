@@ -21,7 +21,7 @@ from ppcfetch.infrastructure.mail import (
     send,
 )
 from ppcfetch.settings import load_settings
-from ppcfetch.wiring.connections import poster
+from ppcfetch.wiring.connections import make_alarm_sender
 from tests.support.servers.mail import CERTIFICATE, PASSWORD, USER, mailbox
 from tests.support.servers.raw_server import serving
 
@@ -259,6 +259,6 @@ def test_an_alarm_reaches_every_address_of_a_list(typed):
     news = {"alarm": "idle", "state": "firing", "since": "2026-01-05T08:00:00", "text": "Idle"}
     with mailbox() as box:
         server = {"mail_url": f"smtp://127.0.0.1:{box.port}", "mail_from": SENDER}
-        poster(load_settings(**server, alarm_mail=typed.format(*both)))(news)
+        make_alarm_sender(load_settings(**server, alarm_mail=typed.format(*both)))(news)
 
     assert box.recipients == both

@@ -7,7 +7,7 @@ from datetime import timedelta
 import pytest
 from structlog.testing import capture_logs
 
-from ppcfetch.operations.monitoring.alarm_news import AlarmWebhook, by_all
+from ppcfetch.operations.monitoring.alarm_news import AlarmWebhook, combine_senders
 from tests.support.servers.raw_server import Connection, serving
 
 
@@ -18,10 +18,10 @@ def test_news_that_was_received_in_one_way_is_not_repeated_because_of_another() 
         received.append(news["alarm"])
         return True
 
-    broken_first = by_all([lambda _: False, hear])
+    broken_first = combine_senders([lambda _: False, hear])
 
     assert broken_first({"alarm": "cause"})
-    assert not by_all([lambda _: False])({})
+    assert not combine_senders([lambda _: False])({})
     assert received == ["cause"]
 
 

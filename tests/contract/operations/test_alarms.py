@@ -15,21 +15,21 @@ from structlog.testing import capture_logs
 
 from ppcfetch.archive.egress import DIRECT
 from ppcfetch.errors import StreamUnavailable, WaitReason
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.infrastructure.database.engine import NO_ROOM, make_engine
-from ppcfetch.infrastructure.database.restored import go_live, note_restore
-from ppcfetch.infrastructure.redis.keys import GROUP, Keys
-from ppcfetch.operations.alarms import Alarms, Cause, Problem, causes
-from ppcfetch.operations.alarms.lifecycle import POSTING_TURN
+from ppcfetch.infrastructure.database.restored import go_live, record_restore
+from ppcfetch.infrastructure.redis.keys import CONSUMER_GROUP, Keys
+from ppcfetch.operations.alarms import AlarmProblem, Alarms, Cause, build_alarm_causes
+from ppcfetch.operations.alarms.lifecycle import POSTING_LOCK_TTL
 from ppcfetch.operations.alarms.queue import MAX_DEAD_PER_HOUR, MAX_DELIVERIES, STANDSTILL_LEASES
 from ppcfetch.operations.database_alarm import NAME, DatabaseAlarm
 from ppcfetch.operations.idleness import quiet_alarms
-from ppcfetch.operations.monitoring.alarm_news import Post
+from ppcfetch.operations.monitoring.alarm_news import AlarmSender
 from ppcfetch.operations.monitoring.background import watch_without_workers
 from ppcfetch.pool import Pool
-from ppcfetch.queue.lease import Holder
-from ppcfetch.queue.outcome import Dead, Done, Rest
-from ppcfetch.queue.postgres.sweep import take_turn
+from ppcfetch.queue.lease import LeaseHolder
+from ppcfetch.queue.outcome import Dead, Done, Postpone
+from ppcfetch.queue.postgres.sweep import acquire_named_lock
 from ppcfetch.queue.redis.stream import FIELD, encode
 from tests.contract.cli.commands_rig import Commands
 from tests.contract.database_rig import LEASE, MOMENT, RealRig
@@ -40,7 +40,7 @@ STREAM = Keys().stream(Pool.INTERACTIVE)
 
 def all_causes(commands: Commands) -> dict[str, Cause]:
     engine = commands.database.engine
-    return causes(engine, commands.redis.rest, lease=LEASE, egresses=[DIRECT])
+    return build_alarm_causes(engine, commands.redis.rest, lease=LEASE, egresses=[DIRECT])
 
 
 def problems(commands: Commands) -> dict[str, str]:
@@ -55,10 +55,10 @@ def deliver(commands: Commands, job_id: int, *, idle: timedelta) -> None:
     """Let a consumer receive the message of a job and hold it without renewing it."""
     commands.publish(job_id)
     client = commands.redis.rest
-    received: Any = client.xreadgroup(GROUP, "gone", {STREAM: ">"})
+    received: Any = client.xreadgroup(CONSUMER_GROUP, "gone", {STREAM: ">"})
     message = received[0][1][0][0]
     milliseconds = round(idle / timedelta(milliseconds=1))
-    client.xclaim(STREAM, GROUP, "gone", 0, [message], idle=milliseconds, justid=True)
+    client.xclaim(STREAM, CONSUMER_GROUP, "gone", 0, [message], idle=milliseconds, justid=True)
 
 
 def test_every_alarm_is_explained_to_operators(commands: Commands) -> None:
@@ -93,7 +93,7 @@ def test_a_job_that_workers_take_from_each_other(commands: Commands) -> None:
 
     def claim(times: int) -> dict[str, str]:
         for _ in range(times):
-            client.xautoclaim(STREAM, GROUP, "another", 0)
+            client.xautoclaim(STREAM, CONSUMER_GROUP, "another", 0)
         return problems(commands)
 
     few, more = claim(MAX_DELIVERIES - 1), claim(1)
@@ -111,7 +111,7 @@ def test_a_running_job_may_have_any_number_of_deliveries_and_no_message(
     busy, alone = rig.queued("busy.example"), rig.queued("alone.example")
     deliver(commands, busy, idle=MOMENT)
     for _ in range(MAX_DELIVERIES):
-        commands.redis.rest.xautoclaim(STREAM, GROUP, "another", 0)
+        commands.redis.rest.xautoclaim(STREAM, CONSUMER_GROUP, "another", 0)
     rig.lease(busy)
     rig.lease(alone)
     looking = all_causes(commands)
@@ -156,7 +156,7 @@ def test_a_pool_that_has_work_and_no_worker(commands: Commands) -> None:
     renewed = problems(commands)
     rig.passes(LEASE + MOMENT)
     silent = problems(commands)
-    rig.pauses.pause(Pool.INTERACTIVE, OperatorAction("ann", Action.PAUSE))
+    rig.pauses.pause(Pool.INTERACTIVE, OperatorAction("ann", AuditAction.PAUSE))
     paused = problems(commands)
 
     assert renewed == {}
@@ -185,9 +185,9 @@ def test_jobs_that_waited_through_a_drill_get_time_to_start(commands: Commands) 
     rig.queued()
     rig.passes(LEASE * 5)
     with rig.engine.begin() as connection:
-        record = OperatorAction("ann", Action.RESTORE_DRILL).record
-        note_restore(connection, datetime.now(UTC), record, as_drill=True)
-        go_live(connection, OperatorAction("ann", Action.GO_LIVE).record)
+        record = OperatorAction("ann", AuditAction.RESTORE_DRILL).record
+        record_restore(connection, datetime.now(UTC), record, as_drill=True)
+        go_live(connection, OperatorAction("ann", AuditAction.GO_LIVE).record)
 
     at_once = problems(commands)
     rig.passes(LEASE * STANDSTILL_LEASES + MOMENT)
@@ -262,7 +262,9 @@ def test_a_disk_that_is_nearly_full(commands: Commands) -> None:
     without_room = Path("/proc")
     engine, redis = commands.database.engine, commands.redis.rest
 
-    look = causes(engine, redis, lease=LEASE, egresses=[DIRECT], folder=without_room)["disk_full"]
+    look = build_alarm_causes(engine, redis, lease=LEASE, egresses=[DIRECT], folder=without_room)[
+        "disk_full"
+    ]
 
     found = look()
     assert found is not None
@@ -275,7 +277,7 @@ def test_a_disk_that_is_full(commands: Commands) -> None:
         [
             (
                 rig.lease(rig.queued()),
-                Rest(MOMENT, f"{NO_ROOM}: no space left", reason=WaitReason.DISK_FULL),
+                Postpone(MOMENT, f"{NO_ROOM}: no space left", reason=WaitReason.DISK_FULL),
             )
         ]
     )
@@ -332,20 +334,20 @@ class Watched:
             return received
 
         self.problem = problem
-        self.postgres.due.take_turn(Holder("bulk.1", "p1"), LEASE)
+        self.postgres.due.take_turn(LeaseHolder("bulk.1", "p1"), LEASE)
         with capture_logs() as logged:
             self.alarms(post_news).watch()
         levels = {(one["event"], one["log_level"]) for one in logged}
         assert levels <= {("alarm.began", "error"), ("alarm.ended", "info")}
         return [str(one["event"]) for one in logged]
 
-    def alarms(self, post_news: Post | None = None) -> Alarms:
+    def alarms(self, post_news: AlarmSender | None = None) -> Alarms:
         return Alarms(self.postgres.engine, {"cause": self.look}, patience=LEASE, post=post_news)
 
-    def look(self) -> Problem | None:
+    def look(self) -> AlarmProblem | None:
         if self.problem == "unknown":
             raise StreamUnavailable("no answer")
-        return Problem(self.problem, self.lasted) if self.problem else None
+        return AlarmProblem(self.problem, self.lasted) if self.problem else None
 
     def current(self) -> list[str]:
         return [one.message for one in self.alarms().current()]
@@ -423,11 +425,13 @@ def test_news_is_sent_once_though_another_process_watches_during_the_post(watche
 
 def test_news_is_sent_though_a_process_has_died_while_posting(watched):
     watched.lasted = LEASE
-    take_turn(watched.postgres.engine, "alarm news", Holder("alarms", "dead"), POSTING_TURN)
+    acquire_named_lock(
+        watched.postgres.engine, "alarm news", LeaseHolder("alarms", "dead"), POSTING_LOCK_TTL
+    )
 
     watched.watch(PROBLEM)
     early = list(watched.news)
-    watched.postgres.passes(POSTING_TURN)
+    watched.postgres.passes(POSTING_LOCK_TTL)
     watched.watch(PROBLEM)
 
     assert (early, watched.news) == ([], ["ppcfetch alarm began: disk full"])
@@ -448,11 +452,15 @@ def test_the_site_looks_for_alarms_only_while_no_worker_does_and_in_one_process(
     def look(process: str) -> list[str]:
         watched.problem = PROBLEM
         watch_without_workers(
-            rig.engine, watched.alarms(), heard.append, holder=Holder("site", process), turn=LEASE
+            rig.engine,
+            watched.alarms(),
+            heard.append,
+            holder=LeaseHolder("site", process),
+            turn=LEASE,
         )
         return [row.name for row in rig.run("DELETE FROM alarms RETURNING name")]
 
-    rig.due.take_turn(Holder("bulk.1", "p1"), LEASE)
+    rig.due.take_turn(LeaseHolder("bulk.1", "p1"), LEASE)
     beside_worker = look("s1")
     rig.passes(LEASE)
     alone = [look(process) for process in ("s1", "s2", "s1")]
@@ -465,7 +473,7 @@ def test_the_site_notes_a_database_that_does_not_answer() -> None:
     heard: list[str | None] = []
     engine = make_engine("postgresql://127.0.0.1:1/none", application="test", pool_size=1)
 
-    site = Holder("site", "s1")
+    site = LeaseHolder("site", "s1")
     watch_without_workers(
         engine, Alarms(engine, {}, patience=LEASE), heard.append, holder=site, turn=LEASE
     )

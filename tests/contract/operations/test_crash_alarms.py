@@ -7,15 +7,15 @@ from itertools import count
 import pytest
 
 from ppcfetch.archive.egress import DIRECT
-from ppcfetch.infrastructure.redis.keys import GROUP, Keys
+from ppcfetch.infrastructure.redis.keys import CONSUMER_GROUP, Keys
 from ppcfetch.operations.alarms import Alarms
 from ppcfetch.operations.monitoring.metrics import Metrics
 from ppcfetch.operations.servers.postgres import database_facts
 from ppcfetch.operations.stream_inspector import RedisInspector
-from ppcfetch.queue.lease import Holder
+from ppcfetch.queue.lease import LeaseHolder
 from ppcfetch.queue.outcome import Done, HandBack
-from ppcfetch.queue.postgres.sweep import note_worker
-from ppcfetch.queue.postgres.worker_runs import begin_run, forget_run, note_deaths
+from ppcfetch.queue.postgres.sweep import register_worker
+from ppcfetch.queue.postgres.worker_runs import begin_run, forget_run, mark_dead_workers
 from tests.contract.database_rig import LEASE, MOMENT
 from tests.contract.operations.test_alarms import STREAM, problems
 from tests.contract.queue.postgres.test_crash_loops import crash
@@ -26,9 +26,9 @@ MINUTE = timedelta(minutes=1)
 
 def start(rig, name="interactive.1", *, threads=4, silent_after=timedelta(days=9)):
     """Store what a worker stores at its start. Taking a name shows that its last owner is gone."""
-    holder = Holder(name, f"alder pid {next(PIDS)} uuid")
-    note_deaths(rig.engine, name)
-    note_worker(rig.engine, holder, silent_after, threads=threads)
+    holder = LeaseHolder(name, f"alder pid {next(PIDS)} uuid")
+    mark_dead_workers(rig.engine, name)
+    register_worker(rig.engine, holder, silent_after, threads=threads)
     begin_run(rig.engine, holder.process, Keys.pool_of(name))
     return holder
 
@@ -157,9 +157,11 @@ def hold(commands, consumer, job, idle):
     """Let a consumer hold the message of a job, without having renewed it for so long."""
     commands.publish(job)
     client = commands.redis.rest
-    client.xreadgroup(GROUP, consumer, {STREAM: ">"})
+    client.xreadgroup(CONSUMER_GROUP, consumer, {STREAM: ">"})
     message = RedisInspector(client, Keys()).where(job).message_id
-    client.xclaim(STREAM, GROUP, consumer, 0, [message], idle=idle.seconds * 1000, justid=True)
+    client.xclaim(
+        STREAM, CONSUMER_GROUP, consumer, 0, [message], idle=idle.seconds * 1000, justid=True
+    )
 
 
 @pytest.fixture

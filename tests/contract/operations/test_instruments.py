@@ -13,7 +13,7 @@ from sqlalchemy import make_url
 
 from ppcfetch.archive.egress import DIRECT, Permit
 from ppcfetch.archive.rate_limit.shared import RedisRateLimiter
-from ppcfetch.archive.verify import Check
+from ppcfetch.archive.verify import ProbeResult
 from ppcfetch.errors import (
     ArchiveChanged,
     ArchiveUnavailable,
@@ -21,16 +21,16 @@ from ppcfetch.errors import (
     NotYet,
     WaitReason,
 )
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.infrastructure.clock import SystemClock
 from ppcfetch.infrastructure.database.engine import NO_ROOM, make_engine
 from ppcfetch.infrastructure.redis.connections import connect
 from ppcfetch.infrastructure.redis.keys import Keys
-from ppcfetch.operations.alarms import Alarms, causes
+from ppcfetch.operations.alarms import Alarms, build_alarm_causes
 from ppcfetch.operations.database_alarm import DatabaseAlarm
 from ppcfetch.operations.verification import store_verification
 from ppcfetch.pool import Pool
-from ppcfetch.queue.outcome import decide
+from ppcfetch.queue.outcome import outcome_for_error
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
 from tests.contract.cli.commands_rig import NOWHERE, Commands
 from tests.contract.database_rig import LEASE, MOMENT, RealRig
@@ -41,7 +41,7 @@ from tests.support.tiers import first_only
 DOMAIN = "shop.example"
 HOUR = timedelta(hours=1)
 """How long rests last, so that none ends during a test."""
-CHECK = Check("search", "", "", "", holds=False, breaks="")
+CHECK = ProbeResult("search", "", "", "", holds=False, breaks="")
 BOX = re.compile("[│┃]")
 STATUS = re.compile("ALARM|paused (by|reason) [^–]|database:|redis:|sweep:|direct [^w–]")
 TEST_SERVERS = {"durability"}
@@ -86,7 +86,7 @@ class Scene:
     def end(self, error: Exception) -> None:
         """Let a run of the job end with this error."""
         lease = self.rig.lease(self.job)
-        outcome = decide(error, lease.job, max_attempts=8, jitter=1)
+        outcome = outcome_for_error(error, lease.job, max_attempts=8, jitter=1)
         self.rig.jobs.settle([(lease, outcome)])
         self.start_workers()
 
@@ -120,7 +120,7 @@ class Scene:
 
         engine = make_engine(self.commands.database_url, application="test", pool_size=2)
         redis = connect(self.commands.redis_url, block=MOMENT)
-        looking = causes(engine, redis.rest, lease=LEASE, egresses=[DIRECT])
+        looking = build_alarm_causes(engine, redis.rest, lease=LEASE, egresses=[DIRECT])
         now = timedelta(0)
         try:
             Alarms(engine, looking, patience=now, post=hear).watch()
@@ -187,7 +187,7 @@ def change_archive(scene: Scene) -> None:
 
 
 def pause(scene: Scene) -> None:
-    scene.rig.pauses.pause(Pool.INTERACTIVE, OperatorAction("ann", Action.PAUSE, "new proxy"))
+    scene.rig.pauses.pause(Pool.INTERACTIVE, OperatorAction("ann", AuditAction.PAUSE, "new proxy"))
 
 
 def forget_database(scene: Scene) -> None:

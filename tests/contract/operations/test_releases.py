@@ -18,8 +18,8 @@ from ppcfetch.operations.alarms import Alarms
 from ppcfetch.operations.idleness import quiet_alarms
 from ppcfetch.operations.public_status import read_status
 from ppcfetch.operations.running_releases import SITE_CONNECTION
-from ppcfetch.queue.lease import Holder
-from ppcfetch.queue.postgres.sweep import forget_worker, note_worker
+from ppcfetch.queue.lease import LeaseHolder
+from ppcfetch.queue.postgres.sweep import register_worker, unregister_worker
 from ppcfetch.queue.redis.consumers import this_process
 from tests.contract.database_rig import LEASE
 from tests.contract.operations.test_alarms import all_causes, problems
@@ -32,16 +32,16 @@ INSERT INTO facts VALUES ('oldest release', '{"version": "99.0.0", "revision": "
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
 """
 NEEDS_0_9 = NEEDS_A_LATER_RELEASE.replace("99.0.0", "0.9.0").replace("9999", "0068")
-OURS = Holder("bulk.1", this_process("alder"))
+OURS = LeaseHolder("bulk.1", this_process("alder"))
 
 
 def worker_of(release):
-    return Holder("bulk.2", f"birch pid 7 release {release} 0123abcd")
+    return LeaseHolder("bulk.2", f"birch pid 7 release {release} 0123abcd")
 
 
 def start(commands, *workers):
     for worker in workers:
-        note_worker(commands.database.engine, worker, LEASE)
+        register_worker(commands.database.engine, worker, LEASE)
 
 
 def site(url, name=SITE_CONNECTION):
@@ -100,7 +100,7 @@ def test_mixed_releases_become_an_alarm_after_a_day(commands):
     with database.engine.connect() as connection:
         assert not read_status(connection).has_alarm, "checks take no longer"
 
-    forget_worker(database.engine, old)
+    unregister_worker(database.engine, old)
     assert after("0 hours") == []
 
 

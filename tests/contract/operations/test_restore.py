@@ -9,9 +9,9 @@ from io import BytesIO
 import pytest
 
 from ppcfetch.accounts.users import EmailAddress
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.infrastructure.database.backup import back_up, restore
-from ppcfetch.infrastructure.database.restored import RestoreNotice, is_drill, note_restore
+from ppcfetch.infrastructure.database.restored import RestoreNotice, is_drill, record_restore
 from tests.contract.database_rig import RealRig
 from tests.contract.reporting.messages.messages_rig import Reader, new_ad
 from tests.support.servers.mail import mailbox
@@ -38,8 +38,11 @@ def mark_restored(engine, *, as_drill=False):
     """Do what a restore does after it has loaded a backup of three days ago."""
     made_at = datetime.now(UTC) - timedelta(days=3)
     with engine.begin() as connection:
-        note_restore(
-            connection, made_at, OperatorAction("ann", Action.RESTORE).record, as_drill=as_drill
+        record_restore(
+            connection,
+            made_at,
+            OperatorAction("ann", AuditAction.RESTORE).record,
+            as_drill=as_drill,
         )
 
 

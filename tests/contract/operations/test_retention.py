@@ -4,10 +4,10 @@ from dataclasses import replace
 from datetime import timedelta
 
 from ppcfetch.archive.ad import ArchivePage
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from ppcfetch.queue.outcome import Dead
-from ppcfetch.queue.postgres.sweep import PostgresDue
+from ppcfetch.queue.postgres.sweep import PostgresSweepStore
 from tests.contract.database_rig import KEEPING, LEASE, MOMENT, RealRig, an_ad
 from tests.support.builders import NOON
 from tests.support.fakes.tables import LIMITS
@@ -187,9 +187,9 @@ def test_an_unwatched_domain_without_ads_is_deleted_with_its_last_fetch(
 
 
 def test_old_entries_of_the_audit_log_are_deleted(postgres: RealRig) -> None:
-    postgres.audit.note(OperatorAction("ann", Action.RETRY), "job 1")
+    postgres.audit.note(OperatorAction("ann", AuditAction.RETRY), "job 1")
     postgres.passes(KEEPING.fetches + MOMENT)
-    postgres.audit.note(OperatorAction("ann", Action.RETRY), "job 2")
+    postgres.audit.note(OperatorAction("ann", AuditAction.RETRY), "job 2")
 
     pruned = postgres.due.prune()
 
@@ -212,7 +212,7 @@ def test_pruning_continues_while_there_is_time_and_something_to_delete(postgres:
         complete(postgres, f"shop-{number}.example")
     postgres.passes(KEEPING.page_log + MOMENT)
     batch = replace(KEEPING, batch=1)
-    due = PostgresDue(postgres.engine, LIMITS, Pruner(postgres.engine, batch).prune)
+    due = PostgresSweepStore(postgres.engine, LIMITS, Pruner(postgres.engine, batch).prune)
 
     at_once, in_an_hour = due.prune(), due.prune(timedelta(hours=1))
 
@@ -226,7 +226,7 @@ def test_a_call_looks_at_one_batch_and_the_next_call_continues_after_it(postgres
     complete(postgres, "moves.example")
     postgres.passes(KEEPING.fetches + MOMENT)
     batch = RetentionPolicy(KEEPING.fetches, KEEPING.fetches * 2, KEEPING.fetches * 2, batch=2)
-    due = PostgresDue(postgres.engine, LIMITS, Pruner(postgres.engine, batch).prune)
+    due = PostgresSweepStore(postgres.engine, LIMITS, Pruner(postgres.engine, batch).prune)
 
     first_round = [due.prune() for _ in range(4)]
     complete(postgres, "stays-0.example")

@@ -4,7 +4,7 @@ import pytest
 
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.queue.liveness import find_dead
-from ppcfetch.queue.postgres.sweep import note_worker
+from ppcfetch.queue.postgres.sweep import register_worker
 from ppcfetch.queue.redis.consumers import this_process
 from ppcfetch.queue.redis.signs_of_life import RedisSignsOfLife
 from tests.contract.database_rig import BERT, LEASE, MOMENT
@@ -14,7 +14,7 @@ from tests.contract.queue.postgres.test_presence import Process
 @pytest.fixture
 def worker(commands):
     process = Process(commands.database, commands.start_worker(this_process("alder")))
-    note_worker(process.engine, process.holder, LEASE, threads=1, lease=LEASE)
+    register_worker(process.engine, process.holder, LEASE, threads=1, lease=LEASE)
     commands.redis.rest.expire(Keys().consumer(process.holder.consumer), 10 * LEASE)
     yield process
     process.engine.pool.dispose()

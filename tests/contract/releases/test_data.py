@@ -11,7 +11,7 @@ import pytest
 from click.testing import CliRunner
 
 from ppcfetch.cli import entry
-from ppcfetch.content.request import catch_up
+from ppcfetch.content.request import fill_preview_slots
 from ppcfetch.errors import PpcFetchError
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.backup import restore, verify
@@ -77,7 +77,7 @@ def test_every_row_is_restored_and_shown(empty_database_url, redis_url):
     with open_test_site(empty_database_url, redis_url) as site:
         assert site.visitor().get("/domains/ads-24.example").status_code == 200
         assert site.visitor().get("/domains/ads-24.example/ads.jsonl").text.count("\n") == 24
-        assert catch_up(site.engine) > 0, "ads that the release did not read get a job"
+        assert fill_preview_slots(site.engine) > 0, "ads that the release did not read get a job"
 
 
 @pytest.mark.proof

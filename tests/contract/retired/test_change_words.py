@@ -3,7 +3,7 @@
 from importlib import import_module
 
 from ppcfetch.reporting.reports.facts import Facts
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.period import ReportPeriod
 from tests.unit.activity.test_comparison import OLD, STILL, TODAY, activity_of, ago
 
 words = import_module("ppcfetch.activity.change_words")
@@ -33,7 +33,7 @@ def test_a_count_that_has_both_sets_of_replaced_ads_says_so():
 
 
 def test_the_new_ads_of_rivals_are_added_up():
-    rival = Facts(activity_of((20, ago(20), STILL)), Period.until(TODAY))
+    rival = Facts(activity_of((20, ago(20), STILL)), ReportPeriod.until(TODAY))
     sum_up = import_module("web.rendering.facts").sum_up_rivals
 
     assert sum_up([rival, rival]) == "Together, 2 rivals had 40 new ads in the period."

@@ -7,26 +7,26 @@ from typing import Any
 import pytest
 
 from ppcfetch.catalogue.figures import Figures
-from ppcfetch.catalogue.payers import Payer
+from ppcfetch.catalogue.payers import PayingAdvertiser
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.messages.notice import Notice
-from ppcfetch.reporting.messages.writing import Places, write_text
+from ppcfetch.reporting.messages.writing import NoticeUrls, write_text
 from ppcfetch.retired.messages import compose, is_worth_telling
 from ppcfetch.retired.news import DomainNews
 from ppcfetch.verdicts import Verdict
 
 NOW = datetime(2026, 12, 14, 7, tzinfo=UTC)
 THEN = NOW - timedelta(days=7)
-PLACES = Places("https://ads.example", "https://ads.example/messages/stop/x")
+PLACES = NoticeUrls("https://ads.example", "https://ads.example/messages/stop/x")
 
 
 def news(domain: str = "shop.example", **values: Any) -> DomainNews:
     return DomainNews(DomainName(domain), NOW, THEN, **values)
 
 
-def payer(name: str, verdict: Verdict | None = None) -> Payer:
+def payer(name: str, verdict: Verdict | None = None) -> PayingAdvertiser:
     figures = Figures(active=2)
-    return Payer(name, name, 2, figures, NOW - timedelta(days=4), NOW, verdict=verdict)
+    return PayingAdvertiser(name, name, 2, figures, NOW - timedelta(days=4), NOW, verdict=verdict)
 
 
 def said(*every: DomainNews) -> Notice:

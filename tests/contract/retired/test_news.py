@@ -10,8 +10,8 @@ from ppcfetch.retired.inbox import read_followed, read_own_feed
 from ppcfetch.retired.messages import domain_data
 from ppcfetch.retired.news import Window, read_news
 from ppcfetch.retired.news_words import headline, is_warning
-from ppcfetch.tracking.events.kinds import ACTS, Kind
-from ppcfetch.tracking.news.reading.selection import Span, read_ads_by_key, read_events
+from ppcfetch.tracking.events.kinds import ACT_KINDS, Kind
+from ppcfetch.tracking.news.reading.selection import EventFilter, read_ads_by_key, read_events
 from ppcfetch.tracking.watches.news import read_now
 from tests.contract.catalogue.test_news import (
     SHOES,
@@ -54,7 +54,7 @@ def test_the_old_form_of_a_webhook_equals_the_one_made_of_events(engine):
 
     moves = [said.pop("move") for one in data for said in one["new_wordings"]]
     added = ("ads_back", "more_ads_back", "ended_wordings", "more_ended_wordings")
-    added += ("running_ads", *ACTS, *(f"more_{kind}" for kind in ACTS))
+    added += ("running_ads", *ACT_KINDS, *(f"more_{kind}" for kind in ACT_KINDS))
     assert all(said.pop("sentence") for one in data for said in one["new_wordings"])
     data = [{key: value for key, value in one.items() if key not in added} for one in data]
     assert (list(map(domain_data, old)), set(moves)) == (data, {"price_cut", "new_phrase"})
@@ -117,6 +117,6 @@ def test_the_steps_that_compared_headlines_write_moves(engine):
         wordings.write_past(
             connection, list(ads), {"domain": SHOES.name, "fetch": 1, "known_at": ago(0)}
         )
-        changed = read_events(connection, [SHOES], Span(), kinds=[Kind.WORDING_CHANGED])
+        changed = read_events(connection, [SHOES], EventFilter(), kinds=[Kind.WORDING_CHANGED])
 
     assert [one.move.kind for one in changed] == ["also_advertised"]

@@ -4,7 +4,7 @@ import pytest
 
 from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.retired.offer_tables import read_offers_with, read_shops
 from ppcfetch.retired.predecessors import predecessor
 from tests.contract.tracking.events.events_rig import SHOES, Shop
@@ -49,7 +49,7 @@ def test_shops_are_still_built_from_offers(engine):
     shop.sweep()
 
     with engine.connect() as connection:
-        asked = connection, [DomainName(SHOES)], Period.until(shop.at(0).date())
+        asked = connection, [DomainName(SHOES)], ReportPeriod.until(shop.at(0).date())
         [found] = read_shops(*asked, read_offers_with(*asked, None, events=()))
 
     assert [(one.written, one.rank) for one in found.offers] == [("$5", 1), ("$80", 2)]

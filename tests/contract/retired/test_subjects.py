@@ -3,9 +3,9 @@
 from datetime import date
 from importlib import import_module
 
-from ppcfetch.tracking.phrases.findings import Findings
-from ppcfetch.tracking.phrases.history import History, Version
-from ppcfetch.tracking.phrases.judging import Judge
+from ppcfetch.tracking.phrases.findings import MoveLog
+from ppcfetch.tracking.phrases.history import AdVersion, PhraseHistory
+from ppcfetch.tracking.phrases.judging import MoveDetector
 from ppcfetch.tracking.phrases.phrasebook import Phrasebook
 from ppcfetch.tracking.phrases.splitting import split_ad
 
@@ -21,12 +21,15 @@ def test_named_offers_are_judged_and_paired():
             pieces := [("AR1", one) for one in split_ad(headline, "", (), is_exact=True)]
         )
         ids = [read[one][0].id for one in pieces]
-        versions.append(Version("AR1", headline, ids, date(2026, 1, first), date(2026, 1, last)))
-    history, found = History({one.id: one for one in book.added}, date(2026, 1, 20)), Findings(())
+        versions.append(AdVersion("AR1", headline, ids, date(2026, 1, first), date(2026, 1, last)))
+    history, found = (
+        PhraseHistory({one.id: one for one in book.added}, date(2026, 1, 20)),
+        MoveLog(()),
+    )
     names = released("naming", "Names")(history, versions, "oak.example")
     named = released("naming", "name_offers")(history, names, book, versions)
 
-    [cut] = Judge(history, found, date(2026, 1, 5), names).judge(named, is_inferred=True)
+    [cut] = MoveDetector(history, found, date(2026, 1, 5), names).judge(named, is_inferred=True)
 
     [new], [old] = history.sample(cut.move.topic), history.sample(cut.move.old_topic)
     filed = released("filed_offers", "FiledOffers")(history)

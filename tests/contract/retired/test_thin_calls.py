@@ -7,7 +7,7 @@ import pytest
 from ppcfetch.archive.egress import DIRECT, Permit
 from ppcfetch.days import archive_today
 from ppcfetch.errors import NotFound
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.reporting.messages.notice import Notice
 from ppcfetch.retired.brands import read_brand_news
 from ppcfetch.retired.catalogue import look_up, searchable
@@ -36,7 +36,7 @@ def test_readers_and_writers(engine):
         assert (forecast_of_list(connection, 1), affordable(connection, [], 1)) == (None, [])
     assert searchable("Winter", None, "SALE!") == "winter sale"
     with pytest.raises(NotFound):
-        unmark_advertiser(engine, "AR01", OperatorAction("root", Action.REMOVE_VERDICT))
+        unmark_advertiser(engine, "AR01", OperatorAction("root", AuditAction.REMOVE_VERDICT))
 
 
 def test_the_archive_is_verified_only_with_a_permit(postgres):

@@ -4,7 +4,7 @@ from importlib import import_module
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.request import Request
+from ppcfetch.fetching.refresh.request import RefreshRequest
 from tests.contract.database_rig import stop_at_ceiling
 
 SHOP = DomainName("shop.example")
@@ -17,7 +17,7 @@ def test_join_free_continues_a_stopped_check(postgres):
     join_free = import_module("ppcfetch.fetching.refresh.postgres.agreement").join_free
 
     with postgres.engine.begin() as connection:
-        join_free(connection, Request(SHOP, FetchReason.COMMAND), job)
+        join_free(connection, RefreshRequest(SHOP, FetchReason.COMMAND), job)
 
     assert postgres.run("SELECT state, pages FROM fetches") == [("active", 1)]
 
@@ -29,8 +29,12 @@ def test_stays_in_bulk_goes_by_the_person_s_limit(postgres):
     stays_in_bulk = import_module("ppcfetch.fetching.refresh.postgres.promotion").stays_in_bulk
 
     with postgres.engine.begin() as connection:
-        assert stays_in_bulk(connection, Request(SHOP, FetchReason.PERSON, person, limit=1), fetch)
-        assert not stays_in_bulk(connection, Request(SHOP, FetchReason.PERSON, person), fetch)
+        assert stays_in_bulk(
+            connection, RefreshRequest(SHOP, FetchReason.PERSON, person, limit=1), fetch
+        )
+        assert not stays_in_bulk(
+            connection, RefreshRequest(SHOP, FetchReason.PERSON, person), fetch
+        )
 
 
 def test_describe_waiting_still_takes_sentences():

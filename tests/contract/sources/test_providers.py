@@ -10,7 +10,7 @@ import pytest
 from fixtures.emulator.faults import Reply
 from fixtures.emulator.providers.faults import PROVIDER_FAULTS
 from ppcfetch.archive.ad import Query
-from ppcfetch.archive.sources.source import Account
+from ppcfetch.archive.sources.source import ProviderAccount
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import (
     ArchiveBlocked,
@@ -65,13 +65,13 @@ def test_the_account_is_free_and_follows_the_searches(client, server):
     set_plan(server, per_month=250, left=2, renews_on=date(2999, 1, 4))
     client.page(SHOP, None)
 
-    assert client.account() == client.account() == Account(1, 250, 50, date(2999, 1, 4), 1)
+    assert client.account() == client.account() == ProviderAccount(1, 250, 50, date(2999, 1, 4), 1)
 
 
 def test_credits_that_never_renew_have_no_month(client, server):
     set_plan(server, per_month=100, renews=False)
 
-    assert client.account() == Account(100, None, 20, None, 0)
+    assert client.account() == ProviderAccount(100, None, 20, None, 0)
 
 
 @pytest.mark.parametrize(

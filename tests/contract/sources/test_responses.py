@@ -9,8 +9,8 @@ from ppcfetch.archive.ad import AdFormat, Preview, PreviewKind, TotalRange
 from ppcfetch.archive.details import Exposure, Impressions
 from ppcfetch.archive.sources.searchapi import responses as searchapi
 from ppcfetch.archive.sources.serpapi import responses as serpapi
-from ppcfetch.archive.sources.source import Account
-from ppcfetch.archive.wire.page import MAX_CURSOR_LENGTH, MAX_ROWS, says_nothing
+from ppcfetch.archive.sources.source import ProviderAccount
+from ppcfetch.archive.wire.page import MAX_CURSOR_LENGTH, MAX_ROWS, is_empty_response
 from ppcfetch.archive.wire.rows import MAX_NAME_LENGTH
 from ppcfetch.errors import ArchiveUnavailable, ArchiveUnreadable
 from tests.support.archives.emulated import NOW
@@ -75,7 +75,7 @@ def test_an_unknown_response_is_never_no_ads(provider, response):
     ],
 )
 def test_a_known_way_to_say_nothing_still_has_to_be_confirmed(provider, response):
-    assert says_nothing(provider.read_page(response, now=NOW))
+    assert is_empty_response(provider.read_page(response, now=NOW))
 
 
 @both
@@ -146,8 +146,8 @@ def test_days_of_a_country_may_be_numbers_or_unix_times():
 
 def test_an_account_needs_only_its_searches_left():
     odd = {"total_searches_left": -3, "plan_renewal_date": "soon", "searches_per_month": 0}
-    assert serpapi.read_account(json.dumps(odd).encode()) == Account(0)
-    assert searchapi.read_account(b'{"account": {"remaining_credits": "7"}}') == Account(7)
+    assert serpapi.read_account(json.dumps(odd).encode()) == ProviderAccount(0)
+    assert searchapi.read_account(b'{"account": {"remaining_credits": "7"}}') == ProviderAccount(7)
     for provider in (serpapi, searchapi):
         with pytest.raises(ArchiveUnreadable, match="has no"):
             provider.read_account(b"{}")

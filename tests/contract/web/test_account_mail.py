@@ -7,7 +7,7 @@ from functools import partial
 import pytest
 from structlog.testing import capture_logs
 
-from ppcfetch.accounts.account_mail import lasting_failure
+from ppcfetch.accounts.account_mail import read_mail_failure
 from ppcfetch.accounts.registration import Registration
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.errors import MessageNotSent
@@ -77,9 +77,9 @@ def test_after_an_outage_one_mail_arrives_with_a_link_that_works(site):
         )
         box.refusal = ""
         work()
-        assert (box.mails, lasting_failure(site.engine)) == ([], None)
+        assert (box.mails, read_mail_failure(site.engine)) == ([], None)
         passes(site, "3 hours")
-        assert "451 down" in lasting_failure(site.engine)
+        assert "451 down" in read_mail_failure(site.engine)
         work()
 
     (received,) = box.mails
@@ -95,12 +95,12 @@ def test_an_oddly_refused_address_is_an_alarm_only_until_other_mail_goes_out(sit
         queue.request(EmailAddress(ADA.email), is_new=False)
         work()
         passes(site, "11 minutes")
-        assert box.refusal in lasting_failure(site.engine)
+        assert box.refusal in read_mail_failure(site.engine)
 
         queue.request(EmailAddress("eve@new.example"), is_new=True)
         work()
 
-    assert (box.recipients, lasting_failure(site.engine)) == (["eve@new.example"], None)
+    assert (box.recipients, read_mail_failure(site.engine)) == (["eve@new.example"], None)
 
 
 def test_a_link_is_neither_stored_nor_logged_and_a_request_ends_after_a_day(site):

@@ -9,7 +9,7 @@ from bs4 import BeautifulSoup
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.days import archive_day
 from ppcfetch.reporting.messages.finding import prepare
-from ppcfetch.reporting.messages.subscriptions import Choice, Subscriptions
+from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions, Subscriptions
 from ppcfetch.reporting.messages.writing import write_html, write_json, write_text
 from tests.contract.activity.rival import Rival, days
 from tests.contract.content.content_rig import Bell
@@ -36,7 +36,7 @@ def ada(site):
     site.run("UPDATE list_domains SET is_rival = domain = :rival", rival=SHOES)
     browser = site.signed_in()
     send(browser, "/lists/5/watch", "/lists/5")
-    Subscriptions(site.engine, Bell(), window=8).add(ADA.id, Choice())
+    Subscriptions(site.engine, Bell(), window=8).add(ADA.id, SubscriptionOptions())
     return browser
 
 

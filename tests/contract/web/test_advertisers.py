@@ -7,7 +7,7 @@ import pytest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from ppcfetch.reporting.messages.finding import prepare
-from ppcfetch.reporting.messages.subscriptions import Choice
+from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions
 from tests.support.site import ADA, ADVERTISER, DOMAIN, NAME, a_fetch, an_ad
 
 TARGET = DomainName(ADVERTISER)
@@ -72,7 +72,7 @@ def test_a_notification_does_not_call_it_a_domain_or_a_newcomer(site, age, subje
     site.run(
         "INSERT INTO watches (user_id, domain) VALUES (:user, :id)", user=ADA.id, id=ADVERTISER
     )
-    site.services.subscriptions.add(ADA.id, Choice(), "https://program.example/hook")
+    site.services.subscriptions.add(ADA.id, SubscriptionOptions(), "https://program.example/hook")
     [subscription] = site.services.subscriptions.of(ADA.id)
 
     assert prepare(site.engine, subscription, is_test=True).notice.subject == subject

@@ -8,7 +8,7 @@ from bs4 import BeautifulSoup, Tag
 from flask.testing import FlaskClient
 
 from ppcfetch.archive.ad import TotalRange
-from ppcfetch.catalogue.pages.check import LOOKED_AT
+from ppcfetch.catalogue.pages.check import MAX_SCANNED_PER_FORMAT
 from ppcfetch.fetching.refresh.fetch import FetchKind, FetchState
 from tests.support.site import ADDRESS, NOW, Site, a_fetch, an_ad, send
 
@@ -96,7 +96,11 @@ def test_the_ads_of_a_stopped_check_are_still_new_when_the_next_one_ends(site: S
 
 
 @pytest.mark.parametrize(
-    ("new", "found"), [(LOOKED_AT, ": 5,000 new ads"), (LOOKED_AT + 1, ": at least 5,000 new ads")]
+    ("new", "found"),
+    [
+        (MAX_SCANNED_PER_FORMAT, ": 5,000 new ads"),
+        (MAX_SCANNED_PER_FORMAT + 1, ": at least 5,000 new ads"),
+    ],
 )
 def test_a_count_beyond_its_limit_says_at_least(site: Site, new: int, found: str) -> None:
     site.store(a_fetch(new=new), PREVIOUS, ads=[an_ad(9)], new=[an_ad(1)])

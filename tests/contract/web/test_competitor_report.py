@@ -9,8 +9,8 @@ from werkzeug.datastructures import MultiDict
 
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.reports.period import Period
-from ppcfetch.reporting.reports.report import NAMED
+from ppcfetch.reporting.reports.period import ReportPeriod
+from ppcfetch.reporting.reports.report import MAX_UNCHECKED_SHOWN
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_offers import CLIENT, GONE, RIVAL, ago, store_agency, texts
 from tests.support.links import store_as_earlier
@@ -186,7 +186,9 @@ def test_a_note_that_was_changed_while_the_form_was_open_is_shown_before_it_is_s
 
 def test_a_saved_ad_stays_however_many_rivals_are_unchecked(site, ada):
     save(ada, SALE, "Watch this")
-    site.services.lists.add(5, ADA.id, [DomainName(f"a{n}.example") for n in range(NAMED)])
+    site.services.lists.add(
+        5, ADA.id, [DomainName(f"a{n}.example") for n in range(MAX_UNCHECKED_SHOWN)]
+    )
     site.run("UPDATE list_domains SET is_rival = domain <> :client", client=CLIENT)
     site.run("UPDATE domains SET checked_at = :long WHERE domain = :it", long=ago(40), it=RIVAL)
 
@@ -219,7 +221,7 @@ def test_a_reader_of_a_shared_list_gets_neither_notes_nor_alerts(site, ada):
 
 def test_it_remembers_the_choices_for_each_client_and_offers_last_month(site, ada):
     site.services.lists.add(5, ADA.id, [DomainName("ash.example")])
-    month, chosen = Period.month_before(datetime.now(UTC).date()), f"{FORM}?client={CLIENT}"
+    month, chosen = ReportPeriod.month_before(datetime.now(UTC).date()), f"{FORM}?client={CLIENT}"
     assert texts(ada, FORM, "#client option") == ["ash.example", CLIENT]
     assert texts(ada, chosen, ".rivals label:has([checked])") == [GONE, RIVAL]
 

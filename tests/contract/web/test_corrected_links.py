@@ -8,7 +8,7 @@ from ppcfetch.days import archive_day, archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.corrections import correct_page
 from ppcfetch.reporting.reports.stored_page import StoredPage
-from ppcfetch.reporting.reports.withdrawals import Losses, ToldClaim
+from ppcfetch.reporting.reports.withdrawals import InvalidatedParts, ReportedClaim
 from ppcfetch.words import day_in_words
 from tests.contract.pages_rig import fetched
 from tests.contract.web.test_competitor_report import FORM, link_of, row_key
@@ -212,9 +212,11 @@ def test_the_figures_that_0_9_0_has_stored_lose_their_stop_too(look):
       <p class="tally"><b>0</b> running ads<span class="vh">;</span>
       <span class="{look}">none since 10 December</span><span class="dim"> (provisional)</span></p>
     </li></body>"""
-    stop = ToldClaim(STOPPED, "ads_stopped", withdrawn_on=archive_today())
+    stop = ReportedClaim(STOPPED, "ads_stopped", withdrawn_on=archive_today())
 
-    page, [correction] = correct_page(StoredPage(markup, [""]), Losses(claims={"event:1": stop}))
+    page, [correction] = correct_page(
+        StoredPage(markup, [""]), InvalidatedParts(claims={"event:1": stop})
+    )
 
     assert page.read_body().text_content().split() == ["Elm", "0", "running", "ads"]
     assert "more ads of Elm" in correction.words

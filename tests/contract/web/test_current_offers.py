@@ -7,9 +7,9 @@ from bs4 import BeautifulSoup
 
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.operations.hidden_names import hide_name
-from ppcfetch.reporting.reports.report import RIVALS
+from ppcfetch.reporting.reports.report import MAX_DETAILED_RIVALS
 from ppcfetch.tracking.events.activity import count_queued
 from ppcfetch.tracking.phrases.postgres.rules_upgrade import queue_outdated
 from ppcfetch.verdicts import Verdict
@@ -200,7 +200,7 @@ def test_a_hidden_name_leaves_stored_offers_at_once(site, ada):
     store_shop(site, (said.format(40), 90, 11), (said.format(30), 10, 0))
     site.run("UPDATE advertisers SET name = 'Mara Quill' WHERE advertiser_id = :id", id=PAYER)
 
-    hide_name(site.engine, PAYER, OperatorAction("root", Action.HIDE_NAME), hidden=True)
+    hide_name(site.engine, PAYER, OperatorAction("root", AuditAction.HIDE_NAME), hidden=True)
 
     for page in (ada.get(one).text for one in (LIST, FORM, f"{LIST}/offers.csv")):
         assert "Lessons With […]" in page
@@ -242,7 +242,10 @@ def test_a_shop_that_was_not_checked_or_read_says_so_and_further_shops_are_count
     add_rivals(site, SHOP, *(f"z{number:02}.example" for number in range(12)))
     site.run("UPDATE domains SET checked_at = :then WHERE domain = :one", then=ago(2), one=RIVAL)
 
-    for page, more in ((LIST, "1 more site is"), (FORM, f"{15 - RIVALS} more sites are")):
+    for page, more in (
+        (LIST, "1 more site is"),
+        (FORM, f"{15 - MAX_DETAILED_RIVALS} more sites are"),
+    ):
         assert said(row_of(ada, page).td) == "We do not know what its ads say."
         assert said(row_of(ada, page, "z00.example").td) == "We have no data for this period."
         assert said(row_of(ada, page, RIVAL).th) == f"{name_of(RIVAL)} as of {on(2)}"

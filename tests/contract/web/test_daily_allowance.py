@@ -10,7 +10,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchReason, FetchState
 from ppcfetch.fetching.refresh.postgres.budget import checks_left, describe_next_check, pages_read
 from ppcfetch.tracking.watches.watches import PostgresWatches
-from ppcfetch.words import moment
+from ppcfetch.words import format_moment
 from tests.contract.web.test_lists import words
 from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, NOW, Site, a_fetch, an_ad, send
 
@@ -36,7 +36,9 @@ def look_up(site: Site, hours_ago: int, pages: int = 251, **changes: Any) -> dat
 
 
 def next_check(charged_at: datetime) -> str:
-    return f"The next check is possible on {moment(charged_at + timedelta(days=1, minutes=1))}."
+    return (
+        f"The next check is possible on {format_moment(charged_at + timedelta(days=1, minutes=1))}."
+    )
 
 
 def request_by_api(site: Site, domain: str) -> tuple[int, str]:

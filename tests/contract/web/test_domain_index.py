@@ -7,7 +7,7 @@ from bs4 import BeautifulSoup
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchState
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.operations.unlisting import set_unlisted
 from tests.contract.web.test_lists import words
@@ -15,7 +15,7 @@ from tests.support.shops import store_shops
 from tests.support.site import ADDRESS, ADVERTISER, DOMAIN, NAME, a_fetch, an_ad
 
 LISTS = ("/", "/domains", "/domains?by=name", "/sitemap.xml", "/sitemap-first.xml")
-ACTION = OperatorAction("root", Action.OTHER)
+ACTION = OperatorAction("root", AuditAction.OTHER)
 # Only the rows that put a domain into the sitemap: whole domains take ten times as long to store.
 LIST_50_001_SHOPS = """
 SET LOCAL session_replication_role = replica;

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.catalogue.words import HIDDEN
+from ppcfetch.catalogue.words import HIDDEN_ERROR
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchKind, FetchState
@@ -374,5 +374,5 @@ def test_pages_do_not_show_unexpected_errors(site: Site) -> None:
 
     pages = [site.visitor().get(address).text for address in addresses]
 
-    assert [HIDDEN in page for page in pages] == [True] * 3
+    assert [HIDDEN_ERROR in page for page in pages] == [True] * 3
     assert not any("SELECT" in page or "RuntimeError" in page for page in pages)

@@ -7,9 +7,9 @@ from bs4 import BeautifulSoup
 
 from ppcfetch.news_kinds import NEWS, Kind, MoveKind, Weight
 from ppcfetch.reporting.messages.finding import prepare
-from ppcfetch.reporting.messages.subscriptions import Choice, Subscriptions
-from ppcfetch.reporting.messages.writing import Places, write_html, write_json, write_text
-from ppcfetch.tracking.news.reading.selection import REPORTED
+from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions, Subscriptions
+from ppcfetch.reporting.messages.writing import NoticeUrls, write_html, write_json, write_text
+from ppcfetch.tracking.news.reading.selection import REPORTED_KINDS
 from ppcfetch.tracking.phrases.moves import ENDINGS, MANY
 from tests.contract.content.content_rig import Bell
 from tests.contract.pages_rig import ad, fetched
@@ -23,7 +23,7 @@ pytestmark = pytest.mark.proof
 
 CLIENT, RIVAL, OAK, STRANGER = "fir.example", "oak.example", f"AR{1:020}", f"AR{2:020}"
 WAS, NOW = "<i>Tents $80", "<i>Tents $60"
-PLACES = Places("https://ppc.example", "https://ppc.example/stop")
+PLACES = NoticeUrls("https://ppc.example", "https://ppc.example/stop")
 # These are only worked out when events are read, from the stored kind and number beside them.
 DERIVED = {
     MoveKind.SMALL_CHANGES: (MoveKind.PRICE_CUT, 5),
@@ -35,7 +35,7 @@ IN_A_ROW = {
     Kind.ADS_MOVED: "in another account",
     Kind.ADVERTISER_QUIET: "was last seen with an ad",
 }
-TOLD = [kind for kind in NEWS if kind in REPORTED or isinstance(kind, MoveKind)]
+TOLD = [kind for kind in NEWS if kind in REPORTED_KINDS or isinstance(kind, MoveKind)]
 
 
 def test_the_table_has_every_kind():
@@ -100,7 +100,7 @@ def is_told(kind, text):
 def test_a_kind_reaches_every_reader(site, ada, kind):
     store(site, kind)
     row, subscriptions = NEWS[kind], Subscriptions(site.engine, Bell(), window=8)
-    subscriptions.add(ADA.id, Choice())
+    subscriptions.add(ADA.id, SubscriptionOptions())
     key = {"Authorization": f"Bearer {site.services.keys.create(ADA.id, 't', may_request=False)}"}
 
     notice = prepare(site.engine, subscriptions.of(ADA.id)[0], is_test=True).notice

@@ -10,7 +10,7 @@ import pytest
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.ads import list_ads
-from ppcfetch.catalogue.export import Selection
+from ppcfetch.catalogue.export import ExportSelection
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.reader import Catalogue
@@ -146,7 +146,7 @@ def test_a_platform_says_for_how_many_ads_it_is_known(site, platform, known):
 
     assert sentence in browser.get(f"{ADDRESS}?{query}").text
     assert sentence in browser.get(f"{ADDRESS}/ads?{query}").text
-    assert sentence in site.services.catalogue.export_gaps([Selection(platform=platform)])[0]
+    assert sentence in site.services.catalogue.export_gaps([ExportSelection(platform=platform)])[0]
     coverage = browser.get(f"/api/v1{ADDRESS}/ads?{query}").json["coverage"]
     assert (coverage["platform_known"], coverage["ads"]) == (known, 12)
 

@@ -15,12 +15,12 @@ from ppcfetch.archive.ad import Advertiser
 from ppcfetch.archive.content import AdContent, Picture, Words
 from ppcfetch.archive.details import AdDetails
 from ppcfetch.catalogue.views import ContentState
-from ppcfetch.content.store import Reading, store_readings
+from ppcfetch.content.store import PreviewResult, store_readings
 from ppcfetch.content.transcribe import transcribe_next
 from ppcfetch.content.window import DueAd, unread_among
 from ppcfetch.errors import DatabaseUnfit
 from ppcfetch.fetching.walk.postgres.profile_write import store_profile
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.operations.retention import Pruner
@@ -44,7 +44,7 @@ OTHER_FORMS = (
     "/api/v1/search?q=quist",
     "/api/v1/search?q=tents",
 )
-"""Of routes whose example in `ROUTES` does not show all that they can."""
+"""Of routes whose example in `ENDPOINT_LIMITS` does not show all that they can."""
 _NAMED_ELSEWHERE = (
     """
     INSERT INTO suggestions (text, read_at, advertisers) VALUES ('blue', now(), :suggested)
@@ -74,7 +74,7 @@ def store_words(connection, number, words=None, *, picture=None):
     due = DueAd(ad.advertiser_id, ad.creative_id, ad.format, ad.preview, ad.preview.url)
     shown = picture and Picture(b"x", 1, 1, picture.to_bytes(32), picture)
     store_readings(
-        connection, str(DOMAIN), [Reading(due, ContentState.READ, AdContent(words, shown))]
+        connection, str(DOMAIN), [PreviewResult(due, ContentState.READ, AdContent(words, shown))]
     )
 
 
@@ -242,7 +242,7 @@ def test_a_picture_with_the_name_goes_and_is_read_again_when_the_name_is_shown(s
 
 def test_words_that_are_being_stored_while_the_name_is_hidden_are_not_missed(site, workers):
     site.store(a_fetch(), ads=[an_ad(1, advertiser_name=NAME)])
-    action = OperatorAction("root", Action.HIDE_NAME)
+    action = OperatorAction("root", AuditAction.HIDE_NAME)
     waiting = (
         "SELECT FROM pg_stat_activity"
         " WHERE datname = current_database() AND wait_event = 'advisory'"

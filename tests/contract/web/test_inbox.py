@@ -7,8 +7,8 @@ from bs4 import BeautifulSoup
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchState
-from ppcfetch.reporting.inbox.waiting import read_waiting
-from ppcfetch.tracking.lists.summary import PER_ROUND, store_missing
+from ppcfetch.reporting.inbox.waiting import read_pending_decisions
+from ppcfetch.tracking.lists.summary import SUMMARY_BATCH_SIZE, store_missing_summaries
 from tests.support.followed import store_followed
 from tests.support.long_lists import store_long_list
 from tests.support.routes import store_list
@@ -166,10 +166,10 @@ def test_an_agency_has_one_row_for_all_clients_with_its_ad_and_other_domains(sit
 
 def test_the_inbox_counts_whom_the_review_of_a_list_counts(site):
     store_long_list(site, 5, 70, ADA)
-    counted = [site.services.catalogue.read(read_waiting, ADA.id).count]
+    counted = [site.services.catalogue.read(read_pending_decisions, ADA.id).count]
     site.run("DELETE FROM domain_summaries")
-    counted.append(site.services.catalogue.read(read_waiting, ADA.id).count)
-    store_missing(site.engine)
+    counted.append(site.services.catalogue.read(read_pending_decisions, ADA.id).count)
+    store_missing_summaries(site.engine)
 
     heading = page_of(site.signed_in(), "/lists/5/review").h1.text
 
@@ -328,8 +328,10 @@ def test_every_partly_read_client_has_its_strangers_to_decide(site):
         )
         INSERT INTO watches (user_id, domain) SELECT :user, domain FROM named
         """,
-        most=PER_ROUND,
+        most=SUMMARY_BATCH_SIZE,
         user=ADA.id,
     )
 
-    assert site.services.catalogue.read(read_waiting, ADA.id).count == PER_ROUND + 1
+    assert (
+        site.services.catalogue.read(read_pending_decisions, ADA.id).count == SUMMARY_BATCH_SIZE + 1
+    )

@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from ppcfetch.accounts.users import EmailAddress
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.wiring.addresses import is_local_link
 from tests.support.routes import NEW_PASSWORD, store_examples
 from tests.support.site import ADA, DOMAIN, OPERATOR, PASSWORD, send, token_in
@@ -104,7 +104,7 @@ def test_a_corrected_invitation_reaches_the_right_person_and_the_stranger_hears_
     site.services.account_mail.request(EmailAddress(EVE), is_new=False, is_invitation=True)
     invited = site.services.users.by_email(EmailAddress(EVE)).user
 
-    action = OperatorAction("root", Action.CHANGE_ADDRESS)
+    action = OperatorAction("root", AuditAction.CHANGE_ADDRESS)
     site.services.address_changes.change(invited, right, action)
     site.services.account_mail.work(mails.append, "")
 

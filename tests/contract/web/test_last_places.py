@@ -8,7 +8,7 @@ import pytest
 from ppcfetch.accounts.keys import MAX_KEYS
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.reporting.messages.subscriptions import MAX_SUBSCRIPTIONS, Choice
+from ppcfetch.reporting.messages.subscriptions import MAX_SUBSCRIPTIONS, SubscriptionOptions
 from ppcfetch.tracking.lists.lists import MAX_LISTS
 from ppcfetch.tracking.watches.watches import MAX_WATCHES
 from ppcfetch.wiring.site import Services
@@ -30,7 +30,7 @@ PLACES: dict[str, tuple[int, str, Callable[[Services, int], object]]] = {
     "subscriptions": (
         MAX_SUBSCRIPTIONS,
         "(user_id, channel, address, rhythm, stop_token) SELECT 7, 'mail', '', 'daily', n",
-        lambda of_site, _: of_site.subscriptions.add(ADA.id, Choice()),
+        lambda of_site, _: of_site.subscriptions.add(ADA.id, SubscriptionOptions()),
     ),
     "watches": (
         MAX_WATCHES,

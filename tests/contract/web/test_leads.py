@@ -12,7 +12,7 @@ from ppcfetch.reporting.messages.held_events import store_held_events
 from ppcfetch.reporting.messages.subscriptions import Subscriptions
 from ppcfetch.reporting.messages.writing import write_html, write_text
 from ppcfetch.tracking.events.activity import count_queued
-from ppcfetch.tracking.events.past import fill_past
+from ppcfetch.tracking.events.past import backfill_events
 from tests.contract.activity.recount import DAY
 from tests.contract.activity.rival import days
 from tests.contract.content.content_rig import Bell
@@ -74,7 +74,7 @@ def test_an_arrival_and_a_return_have_one_number_in_every_period(site, ada, riva
     rival.runs(2, days(-20), **AGENCY)
     rival.runs(3, days(-10), **AGENCY)
     rival.checked(0)
-    fill_past(site.engine, DAY)
+    backfill_events(site.engine, DAY)
 
     for last in (-200, -100, 0):
         period = f"?from={rival.day(-210)}&to={rival.day(last)}"

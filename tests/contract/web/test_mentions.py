@@ -9,8 +9,8 @@ from sqlalchemy import create_engine, text
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.reporting.inbox.waiting import read_waiting
-from ppcfetch.reporting.messages.due_facts import read_news
+from ppcfetch.reporting.inbox.waiting import read_pending_decisions
+from ppcfetch.reporting.messages.due_facts import read_due_facts
 from ppcfetch.reporting.messages.finding import prepare
 from ppcfetch.reporting.messages.subscriptions import read_subscription
 from ppcfetch.tracking.brands.alerts import Alerts
@@ -18,7 +18,7 @@ from ppcfetch.tracking.brands.chore import update_alerts
 from ppcfetch.tracking.brands.findings import Review
 from ppcfetch.tracking.brands.mentions import read_mentions
 from ppcfetch.tracking.lists.rivalries import MAX_SOUGHT_CLIENTS
-from ppcfetch.tracking.news.reading.selection import Span
+from ppcfetch.tracking.news.reading.selection import EventFilter
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_competitor_report import FORM, link_of
 from tests.contract.web.test_inbox import key_of
@@ -60,7 +60,7 @@ def say(site, number, headline=SAID, payer=OAK):
 
 
 def quoted(site, user=ADA, **span):
-    found = site.services.catalogue.read(read_mentions, user.id, Span(**span))
+    found = site.services.catalogue.read(read_mentions, user.id, EventFilter(**span))
     return [(one.quote.text, one.ads) for one in found]
 
 
@@ -86,9 +86,9 @@ def test_it_makes_a_subscription_due_and_is_sent(site, ada):
         " VALUES (7, 'mail', 'at once', now(), '', 'x', NULL) RETURNING id"
     )
     with site.engine.connect() as connection:
-        assert not read_news(connection, [key])[key].has_untold
+        assert not read_due_facts(connection, [key])[key].has_untold
         say(site, 1)
-        assert read_news(connection, [key])[key].has_untold
+        assert read_due_facts(connection, [key])[key].has_untold
         subscription = read_subscription(connection, key)
 
     [finding] = prepare(site.engine, subscription, is_test=False).notice.findings
@@ -176,11 +176,11 @@ def test_a_rival_is_up_for_review_only_if_it_pays_for_the_client(site, ada):
     Alerts(site.engine).save(ADA.id, DomainName(CLIENT), "Fernhill", {})
     say(site, 1)
     say(site, 6, payer=RESELLER)
-    assert site.services.catalogue.read(read_waiting, ADA.id).suspects == 1
+    assert site.services.catalogue.read(read_pending_decisions, ADA.id).suspects == 1
 
     fetched(site.engine, shown(8), shown(9, FERN), domain=CLIENT)
 
-    assert site.services.catalogue.read(read_waiting, ADA.id).suspects == 2
+    assert site.services.catalogue.read(read_pending_decisions, ADA.id).suspects == 2
 
 
 def test_clients_beyond_the_limit_are_said(site, ada):

@@ -10,7 +10,7 @@ from ppcfetch.infrastructure import counts
 from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.monitoring.shared_counts import share_counts
-from ppcfetch.operations.status import MAX_COUNTED
+from ppcfetch.operations.status import MAX_COUNTED_JOBS
 from tests.support.routes import METRICS
 from tests.support.site import Site, open_test_site
 
@@ -87,9 +87,9 @@ EXPECTED = {
 
 
 def test_a_scrape_counts_no_more_than_a_part_of_a_long_line(site: Site) -> None:
-    site.run(MANY, count=MAX_COUNTED + 5)
+    site.run(MANY, count=MAX_COUNTED_JOBS + 5)
 
-    assert read(site)["ppcfetch_jobs_waiting bulk"] == MAX_COUNTED
+    assert read(site)["ppcfetch_jobs_waiting bulk"] == MAX_COUNTED_JOBS
     site.run("DELETE FROM jobs")
 
 
@@ -97,10 +97,10 @@ def test_counters_add_up_what_processes_have_counted(site: Site, redis_url: str)
     counts.take()
     with redis.from_url(redis_url) as client:
         for seconds in (0.2, 0.3, 60):
-            counts.count("jobs", "done", "bulk")
+            counts.count_metric("jobs", "done", "bulk")
             counts.observe("http_request_seconds", seconds)
             share_counts(client, Keys())
-        counts.count("jobs", "lost", "bulk")
+        counts.count_metric("jobs", "lost", "bulk")
         share_counts(client, Keys())
 
     found = read(site)
@@ -114,7 +114,7 @@ def test_counters_add_up_what_processes_have_counted(site: Site, redis_url: str)
 
 def test_what_could_not_be_shared_is_shared_later(redis_url: str) -> None:
     counts.take()
-    counts.count("jobs", "done", "bulk")
+    counts.count_metric("jobs", "done", "bulk")
     with redis.from_url("redis://127.0.0.1:1") as away:
         share_counts(away, Keys())
 

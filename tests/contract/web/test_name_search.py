@@ -10,11 +10,11 @@ from fixtures.emulator.behaviour import Behaviour
 from fixtures.emulator.calls import QUESTIONS
 from ppcfetch.accounts.tokens import token_hash
 from ppcfetch.accounts.users import EmailAddress
-from ppcfetch.archive.suggestions import LIMIT
+from ppcfetch.archive.suggestions import SUGGESTION_LIMIT
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.fetching.refresh.postgres.budget import checks_left
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
-from ppcfetch.tracking.suggestions.request import SEARCHES_AT_ONCE, request_suggestions
+from ppcfetch.tracking.suggestions.request import MAX_WAITING_SEARCHES, request_suggestions
 from tests.contract.archive.paced_rig import PacedWorker
 from tests.contract.at_once import blocked, waiting_behind
 from tests.contract.database_rig import RealRig
@@ -153,10 +153,10 @@ def test_a_search_costs_a_page_and_a_kept_answer_nothing(site, worker):
 def test_only_a_few_searches_of_a_person_wait(site):
     ada = site.signed_in()
 
-    answers = [ask(ada, f"name{number}") for number in range(SEARCHES_AT_ONCE + 1)]
+    answers = [ask(ada, f"name{number}") for number in range(MAX_WAITING_SEARCHES + 1)]
 
     assert "of your searches are waiting" in answers[-1].text
-    assert len(pools(site)) == SEARCHES_AT_ONCE
+    assert len(pools(site)) == MAX_WAITING_SEARCHES
 
 
 def test_a_search_that_is_leaving_the_bulk_pool_counts_as_waiting(site):
@@ -165,7 +165,7 @@ def test_a_search_that_is_leaving_the_bulk_pool_counts_as_waiting(site):
 
     with site.engine.begin() as sweep:
         request_suggestions(sweep, "Bluebird", user_id=BOB.id)
-    for number in range(SEARCHES_AT_ONCE - 1):
+    for number in range(MAX_WAITING_SEARCHES - 1):
         request(f"name{number}")
 
     with (
@@ -179,7 +179,7 @@ def test_a_search_that_is_leaving_the_bulk_pool_counts_as_waiting(site):
         admission.commit()
         last.result()
 
-    assert pools(site) == ["interactive"] * SEARCHES_AT_ONCE
+    assert pools(site) == ["interactive"] * MAX_WAITING_SEARCHES
     assert isinstance(extra.exception(), NotAllowedNow)
 
 
@@ -221,7 +221,7 @@ def test_a_failure_is_shown_beside_the_older_answer(site, worker, fault, sentenc
 
 
 def test_names_stay_text_and_a_cut_list_says_so(site, worker):
-    for number in range(LIMIT + 1):
+    for number in range(SUGGESTION_LIMIT + 1):
         new = NewAd(domain="x.example", advertiser=f'"><img src=wren{number}>', headline="Hats")
         worker.emulator.calls.archive.add(new)
     ada = site.signed_in()

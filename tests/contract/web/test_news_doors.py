@@ -10,9 +10,9 @@ from sqlalchemy import text
 from ppcfetch.accounts.administration import change_user
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.days import archive_today
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.tracking.events.kinds import Kind
-from ppcfetch.tracking.scope import alerts_of
+from ppcfetch.tracking.scope import user_alerts_sql
 from tests.contract.web.test_inbox import key_of, page_of, words
 from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, NOW, OPERATOR, a_fetch, an_ad, send
 from tests.support.stored_events import store_event
@@ -345,9 +345,11 @@ def test_the_alert_of_a_disabled_colleague_gives_way_to_one_that_still_runs(site
     )
     site.services.lists.set_attached(1, OPERATOR.id, DOMAIN, is_attached=True)
 
-    change_user(site.engine, EmailAddress(ADA.email), OperatorAction("root", Action.DISABLE_USER))
+    change_user(
+        site.engine, EmailAddress(ADA.email), OperatorAction("root", AuditAction.DISABLE_USER)
+    )
 
-    assert site.run(alerts_of(":user"), user=BOB.id) == [(2,)]
+    assert site.run(user_alerts_sql(":user"), user=BOB.id) == [(2,)]
     assert ADA.email not in site.signed_in(BOB).get("/lists/1/edit").text
 
 

@@ -11,8 +11,8 @@ from bs4 import BeautifulSoup
 from ppcfetch.accounts.administration import change_user
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.days import archive_day, archive_today
-from ppcfetch.infrastructure.audit import Action, OperatorAction
-from ppcfetch.reporting.reports.report import COMPARED
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
+from ppcfetch.reporting.reports.report import MAX_COMPARED
 from ppcfetch.tracking.events.activity import count_queued
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.words import day
@@ -216,15 +216,15 @@ def test_a_secret_address_works_until_it_is_replaced_or_its_owner_leaves(site, a
     assert "spreadsheet" not in bob.get("/lists/5").text
     assert send(bob, "/lists/5/offers/address", "/account").status_code == 409
     for user in (ADA, BOB):
-        change(user, Action.MAKE_COLLEAGUE)
+        change(user, AuditAction.MAKE_COLLEAGUE)
     send(ada, "/lists/5/team", "/account", team="yes")
     old, new, bobs = address(ada), address(ada), address(bob)
 
     assert [load(one).status_code for one in (old, new, bobs)] == [404, 200, 200]
     assert rows_in(load(new)) == rows_in(ada.get("/lists/5/offers.csv"))
-    change(BOB, Action.REMOVE_COLLEAGUE)
-    change(BOB, Action.MAKE_COLLEAGUE)
-    change(ADA, Action.DISABLE_USER)
+    change(BOB, AuditAction.REMOVE_COLLEAGUE)
+    change(BOB, AuditAction.MAKE_COLLEAGUE)
+    change(ADA, AuditAction.DISABLE_USER)
     assert [load(one).status_code for one in (new, bobs)] == [404, 404]
 
 
@@ -235,7 +235,7 @@ def test_what_is_beyond_a_limit_is_counted_or_on_the_next_page(site, ada):
     for number, one in enumerate(ads):
         site.say(one, domain="a.example", headline=f"Tent {number} for £{number + 9}")
     judge_now(site.engine)
-    names = [f"z{number:03}.example" for number in range(COMPARED - 3)]
+    names = [f"z{number:03}.example" for number in range(MAX_COMPARED - 3)]
     site.run(
         "INSERT INTO list_domains (list_id, domain, is_rival)"
         " SELECT 5, unnest(CAST(:names AS text[])), true",

@@ -8,7 +8,7 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.messages.writing import write_text
 from ppcfetch.reporting.reports.changes import read_changes
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.tracking.events.kinds import Kind
 from tests.contract.activity.rival import days
 from tests.contract.tracking.events.events_rig import SHOES
@@ -61,7 +61,7 @@ def change(words, was, now, *, on=-5, ads=1):
 
 
 def reported(rival, **choices):
-    asked = [DomainName(SHOES)], Period(rival.day(-29), rival.day(0)), ADA.id
+    asked = [DomainName(SHOES)], ReportPeriod(rival.day(-29), rival.day(0)), ADA.id
     with rival.engine.connect() as connection:
         found = read_changes(connection, *asked, in_detail=asked[0], **choices)
     return [row for own in found for row in (*own.listed, *own.further)]

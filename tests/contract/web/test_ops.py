@@ -8,14 +8,14 @@ from html import unescape
 import pytest
 from redis import Redis
 
-from ppcfetch.archive.pace import Lane, Plan, note_plan
-from ppcfetch.archive.postgres.blocks import note_block
-from ppcfetch.infrastructure.redis.keys import GROUP, Keys
-from ppcfetch.operations.alarms import Alarms, causes
-from ppcfetch.operations.console.activity import LastHour
+from ppcfetch.archive.pace import Lane, PaceLimits, record_pace_limits
+from ppcfetch.archive.postgres.blocks import record_block
+from ppcfetch.infrastructure.redis.keys import CONSUMER_GROUP, Keys
+from ppcfetch.operations.alarms import Alarms, build_alarm_causes
+from ppcfetch.operations.console.activity import ThroughputReader
 from ppcfetch.pool import Pool
-from ppcfetch.queue.postgres.sweep import note_worker
-from ppcfetch.queue.redis.consumers import ensure_group, take_name
+from ppcfetch.queue.postgres.sweep import register_worker
+from ppcfetch.queue.redis.consumers import ensure_group, lock_consumer_name
 from ppcfetch.verdicts import Verdict
 from tests.support.jobs import store_jobs
 from tests.support.site import (
@@ -71,8 +71,8 @@ def audited(site):
 
 def announce_worker(site, redis_url, pool):
     with Redis.from_url(redis_url) as redis:
-        name = take_name(redis, Keys(), pool=pool, process="host-a pid 7 uuid", lease=DAY)
-    note_worker(site.engine, name.holder, DAY)
+        name = lock_consumer_name(redis, Keys(), pool=pool, process="host-a pid 7 uuid", lease=DAY)
+    register_worker(site.engine, name.holder, DAY)
 
 
 def routes(site, method):
@@ -117,7 +117,7 @@ def test_the_overview_says_what_is_wrong_until_nothing_is(site, operator, redis_
     with Redis.from_url(redis_url) as redis:
         Alarms(
             site.engine,
-            causes(site.engine, redis, lease=DAY, egresses=["direct"]),
+            build_alarm_causes(site.engine, redis, lease=DAY, egresses=["direct"]),
             patience=timedelta(0),
         ).watch()
 
@@ -152,10 +152,12 @@ def test_a_job_is_stopped_on_its_page_once(site, operator):
 
 
 def test_each_egress_shows_its_pace_and_rest(site, operator):
-    plan = Plan(("one:3128", "two:3128"), dict.fromkeys(Lane, 0.5), per_day=9000, first_rest=DAY)
+    plan = PaceLimits(
+        ("one:3128", "two:3128"), dict.fromkeys(Lane, 0.5), per_day=9000, first_rest=DAY
+    )
     with site.engine.begin() as connection:
-        note_plan(connection, plan)
-        note_block(connection, "two:3128", of_previews=False, first=DAY, asked=DAY, reason="429")
+        record_pace_limits(connection, plan)
+        record_block(connection, "two:3128", of_previews=False, first=DAY, asked=DAY, reason="429")
 
     page = words(operator.get("/ops"))
 
@@ -167,12 +169,12 @@ def test_each_egress_shows_its_pace_and_rest(site, operator):
 def test_remembered_minutes_equal_a_new_count(site):
     store_jobs(site, 300, "done")
     site.run("UPDATE jobs SET finished_at = :start + turn * interval '30 s'", start=NOW)
-    hour = LastHour()
+    hour = ThroughputReader()
 
     for minutes, jobs in ((1, 2), (1.5, 3), (20, 40), (10, 20), (65, 119), (140, 119), (300, 0)):
         now = NOW + timedelta(minutes=minutes)
         found = site.services.catalogue.read(hour.read, now)
-        assert found == site.services.catalogue.read(LastHour().read, now)
+        assert found == site.services.catalogue.read(ThroughputReader().read, now)
         assert [sum(found[pool].jobs) for pool in (Pool.BULK, Pool.INTERACTIVE)] == [jobs, 0]
 
 
@@ -182,7 +184,7 @@ def test_workers_show_their_leases_and_only_unused_names_can_be_removed(site, op
     store_jobs(site, 1, "running", holder="bulk.1")
     with Redis.from_url(redis_url) as redis:
         ensure_group(redis, Keys().stream(Pool.BULK))
-        redis.xgroup_createconsumer(Keys().stream(Pool.BULK), GROUP, "bulk.2")
+        redis.xgroup_createconsumer(Keys().stream(Pool.BULK), CONSUMER_GROUP, "bulk.2")
 
     page = submit(operator, "/ops/workers/remove", name="bulk.1")
 

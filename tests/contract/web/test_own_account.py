@@ -9,7 +9,7 @@ from dataclasses import replace
 import pytest
 from structlog.testing import capture_logs
 
-from ppcfetch.accounts.own_data import SECRET, TABLES
+from ppcfetch.accounts.own_data import SECRET_COLUMNS, TABLES
 from ppcfetch.infrastructure.mail import Mail
 from tests.support.routes import KEY, LINK, store_examples
 from tests.support.site import ADA, BOB, OPERATOR, PASSWORD, Site, send, token_in
@@ -118,7 +118,9 @@ def test_people_can_download_everything_about_them_but_no_secret(site: Site) -> 
     assert found["watches"][0]["domain"] == "bluebird-outdoor.example"
     assert found["requested_checks"][0]["domain"] == "busy.example"
     assert found["api_keys"][0]["name"] == "example"
-    assert not {name for rows in found.values() for row in rows for name in row} & set(SECRET)
+    assert not {name for rows in found.values() for row in rows for name in row} & set(
+        SECRET_COLUMNS
+    )
 
 
 def test_every_table_about_people_is_in_their_data(site: Site) -> None:

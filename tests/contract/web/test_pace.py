@@ -5,11 +5,11 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.archive.egress import DIRECT
-from ppcfetch.archive.pace import Lane, Plan, note_plan
-from ppcfetch.archive.postgres.blocks import note_block
+from ppcfetch.archive.pace import Lane, PaceLimits, record_pace_limits
+from ppcfetch.archive.postgres.blocks import record_block
 from ppcfetch.days import RECORDS_BEGIN
 from ppcfetch.fetching.refresh.fetch import FetchState
-from ppcfetch.words import moment
+from ppcfetch.words import format_moment
 from tests.contract.web.test_lists import words
 from tests.support.site import ADA, ADDRESS, BOB, OPERATOR, a_fetch, an_ad, send
 
@@ -20,8 +20,8 @@ REST = timedelta(minutes=15)
 def blocked(site):
     """Return when the next request will be sent."""
     with site.engine.begin() as connection:
-        note_plan(connection, Plan((DIRECT,), {Lane.SEARCHES: 0.2}, None, REST))
-        note_block(connection, DIRECT, of_previews=False, first=REST, asked=REST, reason="403")
+        record_pace_limits(connection, PaceLimits((DIRECT,), {Lane.SEARCHES: 0.2}, None, REST))
+        record_block(connection, DIRECT, of_previews=False, first=REST, asked=REST, reason="403")
     return site.run("SELECT rest_until FROM blocks")[0][0]
 
 
@@ -29,7 +29,7 @@ def test_a_look_up_and_the_status_name_the_next_try(site, blocked):
     send(site.signed_in(), f"{ADDRESS}/refresh", ADDRESS)
 
     for path in (ADDRESS, "/status"):
-        assert f"try again on {moment(blocked)}." in site.visitor().get(path).text
+        assert f"try again on {format_moment(blocked)}." in site.visitor().get(path).text
 
 
 @pytest.mark.usefixtures("blocked")
@@ -56,7 +56,7 @@ def test_an_ad_from_before_the_records_is_not_given_a_first_day(site):
 def in_line(site):
     """Return a function that has all jobs wait for a rate of one search in 100 seconds."""
     with site.engine.begin() as connection:
-        note_plan(connection, Plan((DIRECT,), {Lane.SEARCHES: 0.01}))
+        record_pace_limits(connection, PaceLimits((DIRECT,), {Lane.SEARCHES: 0.01}))
     site.run(
         "INSERT INTO workers (consumer, process, expires_at)"
         " VALUES ('interactive.1', 'p', now() + interval '1 day')"

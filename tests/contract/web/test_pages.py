@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 from structlog.testing import capture_logs
 
-from ppcfetch.archive.verify import Check
+from ppcfetch.archive.verify import ProbeResult
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.operations.verification import store_verification
@@ -199,7 +199,7 @@ def test_every_page_says_whether_its_data_is_invented(site: Site, path: str) -> 
 
 
 def test_the_last_verification_of_the_archive_is_shown(site: Site) -> None:
-    check = Check("order", "first page", "last shown first", "100 ads", holds=True, breaks="")
+    check = ProbeResult("order", "first page", "last shown first", "100 ads", holds=True, breaks="")
     before = site.visitor().get("/about/data").text
     store_verification(site.engine, [check, replace(check, holds=False)])
 

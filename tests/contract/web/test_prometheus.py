@@ -14,10 +14,10 @@ from prometheus_client.parser import text_string_to_metric_families
 from redis import Redis
 
 from ppcfetch.infrastructure import counts
-from ppcfetch.infrastructure.redis.keys import GROUP, Keys
+from ppcfetch.infrastructure.redis.keys import CONSUMER_GROUP, Keys
 from ppcfetch.operations.monitoring.shared_counts import share_counts
 from ppcfetch.pool import Pool
-from ppcfetch.queue.redis.consumers import take_name
+from ppcfetch.queue.redis.consumers import lock_consumer_name
 from tests.contract.database_rig import LEASE
 from tests.support.routes import METRICS
 from tests.support.servers.embedded import require
@@ -46,7 +46,7 @@ class Situation:
         self.site = site
         self.redis = client
         for pool in Pool:
-            take_name(client, Keys(), pool=pool, process="p1", lease=LEASE)
+            lock_consumer_name(client, Keys(), pool=pool, process="p1", lease=LEASE)
 
     def scrape(self) -> dict[str, float]:
         """Return the value of each series, by its name with labels."""
@@ -66,10 +66,10 @@ class Situation:
 
     def leave_message(self) -> None:
         stream = Keys().stream(Pool.BULK)
-        self.redis.xgroup_create(stream, GROUP, "0", mkstream=True)
+        self.redis.xgroup_create(stream, CONSUMER_GROUP, "0", mkstream=True)
         message = self.redis.xadd(stream, {"job": "1"})
-        self.redis.xreadgroup(GROUP, "gone", {stream: ">"})
-        self.redis.xclaim(stream, GROUP, "gone", 0, [message], idle=3_600_000, justid=True)
+        self.redis.xreadgroup(CONSUMER_GROUP, "gone", {stream: ">"})
+        self.redis.xclaim(stream, CONSUMER_GROUP, "gone", 0, [message], idle=3_600_000, justid=True)
 
     def refuse_writes(self) -> None:
         self.redis.config_set("maxmemory", 1)
@@ -93,11 +93,11 @@ SITUATIONS: dict[str, Callable[[Situation], object]] = {
     "PpcfetchStandstill": lambda it: it.job("bulk", "queued", "1 s"),
     "PpcfetchMessagesOverdue": Situation.leave_message,
     "PpcfetchWorkersMissing": Situation.forget_workers,
-    "PpcfetchLeasesLost": lambda _: times(9, lambda: counts.count("jobs", "lost", "bulk")),
+    "PpcfetchLeasesLost": lambda _: times(9, lambda: counts.count_metric("jobs", "lost", "bulk")),
     "PpcfetchWorkersCrash": lambda it: it.site.run(RECOVERY),
     "PpcfetchJobsDie": lambda it: it.job("bulk", "dead", "1 s"),
-    "PpcfetchArchiveRefuses": lambda _: counts.count("archive_requests", "blocked"),
-    "PpcfetchArchiveUnreadable": lambda _: counts.count("archive_requests", "unreadable"),
+    "PpcfetchArchiveRefuses": lambda _: counts.count_metric("archive_requests", "blocked"),
+    "PpcfetchArchiveUnreadable": lambda _: counts.count_metric("archive_requests", "unreadable"),
     "PpcfetchPagesSlow": lambda _: counts.observe("http_request_seconds", 0.7),
     "PpcfetchBacklog": lambda it: it.job("bulk", "queued", "25 hours"),
 }

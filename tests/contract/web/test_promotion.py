@@ -9,8 +9,8 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.fetching.refresh.postgres.budget import pages_read
 from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest
-from ppcfetch.fetching.refresh.request import Request
-from ppcfetch.operations.imports import call_off, read_imported_checks
+from ppcfetch.fetching.refresh.request import RefreshRequest
+from ppcfetch.operations.imports import cancel_imported_checks, read_imported_checks
 from ppcfetch.tracking.lists.cancelling import cancel_list, requester_of
 from tests.contract.web.test_lists import words
 from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, NOW, OPERATOR, a_fetch, an_ad, send
@@ -45,7 +45,9 @@ def pools(site):
 
 
 def call_off_imports(site):
-    *_, (_, count) = call_off(site.engine, site.services.catalogue.read(read_imported_checks))
+    *_, (_, count) = cancel_imported_checks(
+        site.engine, site.services.catalogue.read(read_imported_checks)
+    )
     return count
 
 
@@ -188,7 +190,7 @@ def test_calling_off_a_repeated_import_spares_what_others_want(site):
     visit(site, domain=opened)
     site.services.lists.create(BOB.id, "Shops", [listed])
     site.services.watches.add(BOB.id, watched)
-    site.services.fetches.request(Request(fetched, FetchReason.COMMAND))
+    site.services.fetches.request(RefreshRequest(fetched, FetchReason.COMMAND))
     visit(site, domain=left)
     post(site, domain=left, form="stop")
 

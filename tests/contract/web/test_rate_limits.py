@@ -8,7 +8,7 @@ import redis
 from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from tests.support.site import ADA, PASSWORD, Site, send
 from web.api import OPERATIONS
-from web.http.rate_limits import KEYS, ROUTES
+from web.http.rate_limits import ENDPOINT_LIMITS, LIMITER_KEY_PREFIX
 
 pytestmark = pytest.mark.proof
 
@@ -73,7 +73,7 @@ def test_counters_use_our_prefix_and_expire(site: Site, redis_url: str) -> None:
     with redis.from_url(redis_url) as client:
         keys = list(client.scan_iter("*"))
         assert keys
-        assert all(key.decode().startswith(f"{KEYS}:") for key in keys)
+        assert all(key.decode().startswith(f"{LIMITER_KEY_PREFIX}:") for key in keys)
         assert all(client.ttl(key) > 0 for key in keys)
         assert not any(b"ada" in key for key in keys)
 
@@ -90,4 +90,4 @@ def test_without_redis_each_process_counts_on_its_own(
 
 
 def test_every_operation_of_the_api_has_a_limit():
-    assert {f"api.{one.name}" for one in OPERATIONS} <= {route for route, _, _ in ROUTES}
+    assert {f"api.{one.name}" for one in OPERATIONS} <= {route for route, _, _ in ENDPOINT_LIMITS}

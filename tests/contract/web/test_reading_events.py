@@ -7,7 +7,7 @@ import pytest
 from ppcfetch.days import archive_today
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.reading.selection import (
-    Span,
+    EventFilter,
     read_events,
     read_last_position,
     with_details,
@@ -36,7 +36,7 @@ def store(site, kind, ad=NEW, **columns):
 
 def sentences(site, span=None, viewer=None, **options):
     with site.engine.connect() as connection:
-        events = merge(read_events(connection, [DOMAIN], span or Span(), viewer, **options))
+        events = merge(read_events(connection, [DOMAIN], span or EventFilter(), viewer, **options))
         return [str(describe(event)) for event in with_details(connection, events)]
 
 
@@ -107,7 +107,10 @@ def test_ads_that_are_back_stand_for_the_advertisers_that_returned_with_them(sit
 
     assert sentences(site) == [back, "4 new ads"]
     with site.engine.connect() as connection:
-        assert [one.count for one in merge(read_events(connection, [DOMAIN], Span()))] == [3, 1]
+        assert [one.count for one in merge(read_events(connection, [DOMAIN], EventFilter()))] == [
+            3,
+            1,
+        ]
 
     mark(site, THEIRS.advertiser_id)
     warning, *others = sentences(site, viewer=ADA.id)
@@ -150,9 +153,11 @@ def test_positions_select_news_and_days_also_the_past(site):
     store(site, Kind.NEW_ADS, days_ago=9, ads=10)
     store(site, Kind.NEW_ADS, days_ago=3, ads=100, is_news=False)
 
-    assert sentences(site, Span(after=seen)) == ["10 new ads"]
-    assert sentences(site, Span(until=seen)) == ["1 new ad"]
-    assert sentences(site, Span(first_day=archive_today() - timedelta(days=5))) == ["101 new ads"]
+    assert sentences(site, EventFilter(after=seen)) == ["10 new ads"]
+    assert sentences(site, EventFilter(until=seen)) == ["1 new ad"]
+    assert sentences(site, EventFilter(first_day=archive_today() - timedelta(days=5))) == [
+        "101 new ads"
+    ]
 
 
 def test_summing_in_the_database_changes_no_sentence(site):

@@ -7,10 +7,10 @@ import pytest
 
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.operations.hidden_names import hide_name
-from ppcfetch.reporting.reports.drafts import MAX_DRAFTS, MAX_REPLACED, Draft
-from ppcfetch.reporting.reports.period import DAY, Period
+from ppcfetch.reporting.reports.drafts import MAX_DRAFTS, MAX_REPLACED, ReportDraft
+from ppcfetch.reporting.reports.period import DAY, ReportPeriod
 from ppcfetch.reporting.reports.saved_form import FormEdit, FormKey
 from tests.contract.web.test_competitor_report import FORM, OAK, link_of, press, row_key
 from tests.contract.web.test_offers import CLIENT, GONE, RIVAL, store_agency, texts, texts_in
@@ -106,7 +106,7 @@ def test_a_box_that_was_unticked_in_a_refused_form_stays_so(ada):
 @pytest.mark.parametrize(("days", "is_kept"), [(4, True), (5, False)])
 def test_the_last_30_days_keep_a_draft_for_four_days_and_then_offer_it(site, ada, days, is_kept):
     write(ada, comment="Hold", **edits(ada.get(FORM)))
-    then = Period.until(archive_today() - days * DAY)
+    then = ReportPeriod.until(archive_today() - days * DAY)
     site.run(_MOVE_BACK, age=timedelta(days=days), first=then.first, last=then.last)
 
     page = ada.get(FORM)
@@ -174,7 +174,7 @@ def test_a_link_from_an_older_form_says_what_that_form_showed(site, ada):
 
 
 def test_one_more_replaced_text_than_is_kept_is_refused(site, ada):
-    older, key = ada.get(FORM), key_of(Period.until(archive_today()))
+    older, key = ada.get(FORM), key_of(ReportPeriod.until(archive_today()))
     for n in range(MAX_REPLACED + 1):
         site.services.report_choices.save_form(key, FormEdit({}, {"comment": f"Text {n}."}))
 
@@ -188,7 +188,7 @@ def test_one_more_replaced_text_than_is_kept_is_refused(site, ada):
 
 def test_one_more_draft_than_is_kept_replaces_the_oldest_after_a_warning(site, ada):
     last_days = [archive_today() - (40 + n) * DAY for n in range(MAX_DRAFTS)]
-    periods = [Period(last - DAY, last) for last in last_days]
+    periods = [ReportPeriod(last - DAY, last) for last in last_days]
     for period in periods:
         site.services.report_choices.save_form(key_of(period), FormEdit({}, {"comment": "Old"}))
     site.run("UPDATE report_drafts SET edited_at = edited_at - interval '3 years'")
@@ -232,7 +232,7 @@ def test_a_hidden_name_leaves_drafts_offers_and_replaced_texts(site, ada):
     write(ada, older, comment="Oak\N{NO-BREAK SPACE}Ltd is dear.")
     write(ada, press(ada, ada.get(FORM), "Last month"), comment="Oak\u200f Ltd was new.")
 
-    hide_name(site.engine, OAK, OperatorAction("root", Action.HIDE_NAME), hidden=True)
+    hide_name(site.engine, OAK, OperatorAction("root", AuditAction.HIDE_NAME), hidden=True)
 
     page = ada.get(FORM)
     assert (comment_in(page), replaced_in(page)) == ("[…] is dear.", ["[…] is cheap."])
@@ -268,7 +268,7 @@ def test_the_released_methods_store_a_whole_brief(site, ada):
     site.run("DELETE FROM report_presets")
 
     choices.remember(link.brief, {"7"})
-    choices.change_presets(link.brief, Draft.of_fields(link.brief.period, {}).edits)
+    choices.change_presets(link.brief, ReportDraft.of_fields(link.brief.period, {}).edits)
 
     [saved] = choices.of_list(5, ADA.id)
     assert (saved.title, saved.unticked, saved.draft.comment) == ("Rivals", {"7"}, "Linked")

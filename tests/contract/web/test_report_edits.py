@@ -3,7 +3,7 @@
 import pytest
 from bs4 import BeautifulSoup
 
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.reporting.reports.edits import MAX_NAME, MAX_PINS, MAX_WORDING
 from ppcfetch.tracking.phrases.postgres.rules_upgrade import queue_outdated
@@ -153,7 +153,7 @@ def test_a_reworded_row_loses_a_hidden_name_and_goes_with_its_evidence(site, ada
     typed = edits(ada.get(FORM), "OAK Ltd sells for less.") | {NAME: "Oak Ltd"}
     link, client = link_of(ada, **typed), site.visitor()
 
-    hide_name(site.engine, OAK, OperatorAction("root", Action.HIDE_NAME), hidden=True)
+    hide_name(site.engine, OAK, OperatorAction("root", AuditAction.HIDE_NAME), hidden=True)
     for browser, address in ((client, link), (ada, FORM)):
         assert texts(browser, address, ".lead") == ["[…] sells for less."]
         assert "oak ltd" not in browser.get(address).text.lower()

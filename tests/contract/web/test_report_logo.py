@@ -11,7 +11,7 @@ from werkzeug.test import encode_multipart
 
 from ppcfetch.accounts.administration import change_user
 from ppcfetch.accounts.users import EmailAddress
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.reporting.reports.logos import LOGO_RULE, MAX_LOGO_BYTES
 from tests.contract.web.test_competitor_report import FORM, link_of, press
 from tests.contract.web.test_offers import store_agency, texts
@@ -163,9 +163,9 @@ def test_it_belongs_to_one_account_and_goes_with_it(site, ada):
     assert logo_on(site.signed_in(BOB), FORM) is None
     [own] = ada.get("/account/data.json").json["logo"]
     assert b64decode(own["webp_base64"]) == client.get(address).data
-    change(Action.DISABLE_USER)
+    change(AuditAction.DISABLE_USER)
     assert client.get(address).status_code == 404
-    change(Action.ENABLE_USER)
+    change(AuditAction.ENABLE_USER)
     assert client.get(address).status_code == 200
     send(site.signed_in(), "/account/delete", "/account", current=PASSWORD)
     assert site.run("SELECT FROM logos") == []

@@ -6,7 +6,7 @@ import pytest
 from bs4 import BeautifulSoup
 
 from ppcfetch.accounts.users import EmailAddress
-from ppcfetch.reporting.evidence.kept import KEPT_PICTURES, MAX_KEPT
+from ppcfetch.reporting.evidence.kept import KEPT_PICTURES, MAX_KEPT_PICTURES
 from ppcfetch.reporting.reports.saved_ads import MAX_SAVED
 from tests.support.routes import store_list
 from tests.support.site import ADA, ADDRESS, ADVERTISER, BOB, DOMAIN, a_fetch, an_ad, send
@@ -111,7 +111,7 @@ def test_evidence_comes_first_within_an_accounts_limit_and_the_excess_is_said(si
         "WITH stored AS (INSERT INTO pictures (hash, body, width, height)"
         " SELECT sha256(int4send(n)), '', 1, 1 FROM generate_series(1, :count) n RETURNING hash)"
         " INSERT INTO earlier_pictures SELECT :advertiser, 'CR1', hash, now(), now() FROM stored",
-        count=MAX_KEPT,
+        count=MAX_KEPT_PICTURES,
         advertiser=STRANGER.advertiser_id,
     )
     site.run("ANALYZE pictures, earlier_pictures")
@@ -120,4 +120,4 @@ def test_evidence_comes_first_within_an_accounts_limit_and_the_excess_is_said(si
     page = ada.get(save(ada).location).text
 
     assert "your account already keeps 10,000 pictures" in page
-    assert kept(site) == [b""] * MAX_KEPT
+    assert kept(site) == [b""] * MAX_KEPT_PICTURES

@@ -6,7 +6,7 @@ from html import unescape
 import pytest
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.text.comparing.index import vector_of
+from ppcfetch.text.comparing.index import build_tsvector
 from tests.support.site import ADVERTISER, DOMAIN, a_fetch, an_ad
 
 pytestmark = pytest.mark.proof
@@ -34,7 +34,7 @@ def browser(shared_site):
         site.say(ad, domain=domain.name, headline=headline, countries=countries)
         site.run(
             "UPDATE ad_content SET search = CAST(:words AS tsvector) WHERE creative_id = :id",
-            words=vector_of(headline, domain.name),
+            words=build_tsvector(headline, domain.name),
             id=ad.creative_id,
         )
     site.run("UPDATE ad_content SET looked_up = '{*}' WHERE 'DE' = ANY(countries)")

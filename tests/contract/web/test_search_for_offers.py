@@ -2,7 +2,7 @@
 
 import pytest
 
-from ppcfetch.text.comparing.index import vector_of
+from ppcfetch.text.comparing.index import build_tsvector
 from tests.contract.web.test_search import RIVAL, found, search
 from tests.support.routes import store_list
 from tests.support.site import ADA, BOB, DOMAIN, a_fetch, an_ad
@@ -30,7 +30,7 @@ def shop(shared_site):
         site.say(ad, domain=domain.name, headline=headline)
         site.run(
             "UPDATE ad_content SET search = CAST(:words AS tsvector) WHERE creative_id = :id",
-            words=vector_of(headline),
+            words=build_tsvector(headline),
             id=ad.creative_id,
         )
     store_list(site, RIVAL.name)

@@ -62,7 +62,7 @@ def test_a_proxy_that_the_settings_do_not_mention_is_counted(site: Site) -> None
     for made in (site, site.variant(proxy_hops=1)):
         made.visitor().get("/", headers={"X-Forwarded-For": "192.0.2.1"})
 
-    assert counts.take()[counts.FORWARDED] == 1
+    assert counts.take()[counts.UNKNOWN_PROXY_METRIC] == 1
 
 
 @pytest.mark.parametrize("method", ["GET", "HEAD"])

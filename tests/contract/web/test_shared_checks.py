@@ -4,7 +4,7 @@ import pytest
 
 from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.fetching.refresh.postgres.budget import pages_read
-from ppcfetch.fetching.refresh.request import Request
+from ppcfetch.fetching.refresh.request import RefreshRequest
 from tests.contract.database_rig import stop_at_ceiling
 from tests.contract.web.test_promotion import SHOPS, call_off_imports, post, queue, visit
 from tests.support.site import ADA, BOB, DOMAIN, OPERATOR
@@ -79,7 +79,7 @@ def want(site, way, user):
     if reads_all:
         reach_ceiling(site)
     if way.startswith("command"):
-        request = Request(DOMAIN, FetchReason.COMMAND, gives_consent=reads_all or None)
+        request = RefreshRequest(DOMAIN, FetchReason.COMMAND, gives_consent=reads_all or None)
         site.services.fetches.request(request)
         return None
     if way == "import":

@@ -6,9 +6,12 @@ import pytest
 from bs4 import BeautifulSoup
 
 from ppcfetch.days import archive_day
-from ppcfetch.reporting.reports.report import RIVALS
+from ppcfetch.reporting.reports.report import MAX_DETAILED_RIVALS
 from ppcfetch.tracking.events.activity import count_queued
-from ppcfetch.tracking.news.reading.shown_payers import read_payers_of_moves, read_payers_of_period
+from ppcfetch.tracking.news.reading.shown_payers import (
+    read_move_advertisers,
+    read_period_advertisers,
+)
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_competitor_report import (
     FORM,
@@ -129,7 +132,7 @@ def test_the_same_moves_are_shown_however_many_accounts_have_moved(site, ada, ac
     moves = [(key, day) for key in keys for day in (before, after)]
 
     with site.engine.connect() as connection:
-        shown = read_payers_of_moves(connection, moves, dict.fromkeys(keys), None)
+        shown = read_move_advertisers(connection, moves, dict.fromkeys(keys), None)
 
     assert shown == {keys[0]: (AGENCY, {after})}
 
@@ -152,7 +155,7 @@ def test_small_accounts_with_a_real_part_are_found_however_many_accounts_pay(sit
 
         def shown(first, last):
             days = archive_day(ago(first)), archive_day(ago(last))
-            found = read_payers_of_period(connection, [(SHOP, f"AR{9:020}")], days, None)
+            found = read_period_advertisers(connection, [(SHOP, f"AR{9:020}")], days, None)
             return {payer for _domain, payer in found}
 
         assert (shown(29, 0), shown(89, 60), shown(89, 0)) == ({newest}, {past}, {past, newest})
@@ -175,13 +178,16 @@ def test_a_chapter_has_the_newest_and_the_longest_running_ad_of_its_period(site,
 
 
 def test_each_of_many_rivals_has_a_sentence_and_two_ads_even_if_none_was_read(site, ada):
-    for number in range(RIVALS + 1):
+    for number in range(MAX_DETAILED_RIVALS + 1):
         store_rival(
             site, (OWNER, 1, "", 200, 0), (OWNER, 1, "", 90, 0), domain=f"shop{number}.example"
         )
 
     report = ada.get(FORM)
-    assert len(texts_in(report, ".moves:has(.standing):has(.unread + .unread)")) == RIVALS + 1
+    assert (
+        len(texts_in(report, ".moves:has(.standing):has(.unread + .unread)"))
+        == MAX_DETAILED_RIVALS + 1
+    )
     assert not texts_in(report, ".newest")
 
 

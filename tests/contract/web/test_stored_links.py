@@ -14,7 +14,7 @@ from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.read_ads import format_codes
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.infrastructure.database.backup import back_up, restore
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
@@ -81,7 +81,7 @@ def start(site, number, *, first=1, format=AdFormat.TEXT, **content):  # noqa: A
 
 
 def hide(site, advertiser):
-    hide_name(site.engine, advertiser, OperatorAction("root", Action.HIDE_NAME), hidden=True)
+    hide_name(site.engine, advertiser, OperatorAction("root", AuditAction.HIDE_NAME), hidden=True)
 
 
 def stored(site):

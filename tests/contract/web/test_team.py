@@ -6,7 +6,7 @@ from bs4 import BeautifulSoup
 from ppcfetch.accounts.administration import change_user, delete_user
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.reporting.inbox.followed import read_domains
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_accounts
@@ -53,7 +53,7 @@ def shop(site):
 def team(shop):
     """Ada and Bob are colleagues, and her list is open to the team."""
     for user in (ADA, BOB):
-        change(shop, user, Action.MAKE_COLLEAGUE)
+        change(shop, user, AuditAction.MAKE_COLLEAGUE)
     assert post(shop, ADA, "/lists/5/team", team="yes").status_code == 303
     return shop
 
@@ -116,10 +116,10 @@ def test_the_latest_verdict_counts_for_the_team_on_its_domains_only(team):
 @pytest.mark.quick
 def test_verdicts_count_from_before_joining_but_not_from_after_leaving(shop):
     say(shop, BOB, "partner")
-    change(shop, ADA, Action.MAKE_COLLEAGUE)
+    change(shop, ADA, AuditAction.MAKE_COLLEAGUE)
     post(shop, ADA, "/lists/5/team", team="yes")
     seen = [verdict_for(shop, ADA)]
-    for action in (Action.MAKE_COLLEAGUE, Action.REMOVE_COLLEAGUE):
+    for action in (AuditAction.MAKE_COLLEAGUE, AuditAction.REMOVE_COLLEAGUE):
         change(shop, BOB, action)
         seen.append(verdict_for(shop, ADA))
     say(shop, ADA, "other")
@@ -152,11 +152,11 @@ def test_losing_access_ends_links_subscriptions_and_alerts_for_good(team, how):
     assert len(site.run("SELECT FROM subscriptions WHERE list_id = 5")) == 2
 
     if how == "removed":
-        change(site, BOB, Action.REMOVE_COLLEAGUE)
+        change(site, BOB, AuditAction.REMOVE_COLLEAGUE)
     else:
         post(site, ADA, "/lists/5/team", team="no")
     assert site.signed_in(BOB).get("/lists/5").status_code == 404
-    change(site, BOB, Action.MAKE_COLLEAGUE)
+    change(site, BOB, AuditAction.MAKE_COLLEAGUE)
     post(site, ADA, "/lists/5/team", team="yes")
 
     assert site.visitor().get(f"/reports/{secret}").status_code == 404
@@ -168,7 +168,7 @@ def test_losing_access_ends_links_subscriptions_and_alerts_for_good(team, how):
 @pytest.mark.quick
 def test_only_the_team_sees_and_reviews_an_attached_alert(team):
     store_suspects(team)
-    change(team, OPERATOR, Action.REMOVE_OPERATOR)
+    change(team, OPERATOR, AuditAction.REMOVE_OPERATOR)
     post(team, ADA, "/lists/5/change", shared="yes")
     bob, outsider = team.signed_in(BOB), team.signed_in(OPERATOR)
     case = f"/brands/{DOMAIN}/suspects/{RESELLER}"
@@ -193,7 +193,7 @@ def test_ending_public_sharing_keeps_the_links_of_colleagues(team):
     assert team.run("SELECT user_id FROM reports") == [(BOB.id,)]
 
 
-@pytest.mark.parametrize("action", [Action.REMOVE_COLLEAGUE, Action.DISABLE_USER, None])
+@pytest.mark.parametrize("action", [AuditAction.REMOVE_COLLEAGUE, AuditAction.DISABLE_USER, None])
 def test_the_team_keeps_the_list_of_an_owner_who_leaves(team, action):
     team.services.lists.create(BOB.id, "Shops")
 
@@ -204,14 +204,14 @@ def test_the_team_keeps_the_list_of_an_owner_who_leaves(team, action):
 
     kept = team.services.lists.get(5, OPERATOR.id)
     assert (kept.user_id, kept.for_team, kept.name[:7]) == (BOB.id, True, "Shops (")
-    if action is Action.REMOVE_COLLEAGUE:
+    if action is AuditAction.REMOVE_COLLEAGUE:
         assert team.signed_in(ADA).get("/lists/5").status_code == 404
 
 
 def test_a_list_is_closed_when_the_last_member_leaves(team):
-    change(team, OPERATOR, Action.REMOVE_OPERATOR)
+    change(team, OPERATOR, AuditAction.REMOVE_OPERATOR)
     for user in (BOB, ADA):
-        change(team, user, Action.REMOVE_COLLEAGUE)
+        change(team, user, AuditAction.REMOVE_COLLEAGUE)
 
     kept = team.services.lists.get(5, ADA.id)
     assert (kept.user_id, kept.for_team) == (ADA.id, False)
@@ -227,7 +227,7 @@ def test_the_team_watches_a_list_as_one_and_the_watch_outlasts_its_owner(team):
     assert followers() == [ADA, BOB, OPERATOR]
     assert "Unwatch all" in team.signed_in(OPERATOR).get("/lists/5").text
 
-    change(team, ADA, Action.REMOVE_COLLEAGUE)
+    change(team, ADA, AuditAction.REMOVE_COLLEAGUE)
     assert followers() == [BOB, OPERATOR]
     post(team, OPERATOR, "/lists/5/watch", watch="no")
     assert followers() == []
@@ -246,7 +246,7 @@ def test_a_watched_list_with_a_schedule_of_its_own_has_only_that_one(team):
 @pytest.mark.parametrize("later", ["own", "unknown"])
 def test_the_team_keeps_a_verdict_that_its_author_changes_after_leaving(team, later):
     say(team, BOB, "other")
-    change(team, BOB, Action.REMOVE_COLLEAGUE)
+    change(team, BOB, AuditAction.REMOVE_COLLEAGUE)
 
     say(team, BOB, later)
 

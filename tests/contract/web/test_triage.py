@@ -10,9 +10,9 @@ from secrets import token_hex
 import pytest
 from bs4 import BeautifulSoup
 
-from ppcfetch.tracking.lists.choice import RowChoice, Sort, Tab, choose
+from ppcfetch.tracking.lists.choice import RowChoice, Sort, Tab, filter_and_sort
 from ppcfetch.tracking.lists.rows import read_list_rows
-from ppcfetch.tracking.lists.summary import store_missing
+from ppcfetch.tracking.lists.summary import store_missing_summaries
 from ppcfetch.tracking.lists.table import read_table, totals_of
 from ppcfetch.verdicts import Verdict
 from tests.contract.web.test_lists import words
@@ -127,7 +127,7 @@ def test_an_operator_reviews_for_everybody_also_in_a_brand_alert(site, ada):
 
 def test_another_users_warning_is_a_hint_in_review_and_changes_no_figure(site, ada):
     says(site, ADA, "partner")
-    store_missing(site.engine)
+    store_missing_summaries(site.engine)
     before = lines(ada), words(ada.get(ADDRESS), "#running, .figure, .news")
 
     site.services.verdicts.set(DOMAIN, ADVERTISER, Verdict.OTHER, BOB.id)
@@ -262,7 +262,7 @@ def test_the_database_chooses_and_counts_as_the_rows_do(site):
     for choice in choices + [RowChoice(5, tab) for tab in Tab]:
         table, rows = (
             read(read_table, choice, ADA.id, DAY, count=35),
-            read(choose, every.rows, choice),
+            read(filter_and_sort, every.rows, choice),
         )
         assert table.rows == rows[(choice.page - 1) * 35 : choice.page * 35], choice
         assert (table.count, replace(table.totals, now=every.now)) == (len(rows), totals)
@@ -275,7 +275,7 @@ def test_summaries_of_an_earlier_release_are_not_believed_and_are_stored_again(s
     site.run("UPDATE domain_summaries SET attempted_at = NULL, new = 0, strangers = DEFAULT")
 
     assert words(ada.get("/lists/5"), "tbody") == table
-    store_missing(site.engine)
+    store_missing_summaries(site.engine)
     assert site.run(summaries) == stored
 
 

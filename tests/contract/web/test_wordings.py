@@ -10,7 +10,7 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.views import DomainQuery
-from ppcfetch.catalogue.wordings import fold_ads, wordings
+from ppcfetch.catalogue.wordings import group_into_cards, wordings
 from ppcfetch.days import archive_today
 from tests.support.site import ADDRESS, DOMAIN, NOW, a_fetch, an_ad
 
@@ -46,7 +46,7 @@ def tabs(site, shown):
 
 
 def said(choice):
-    groups = [*wordings(choice.counted), *fold_ads(choice.counted)]
+    groups = [*wordings(choice.counted), *group_into_cards(choice.counted)]
     return {
         (frozenset(same.ids), same.count, same.first_shown, same.last_shown, same.days_shown)
         for same in groups

@@ -8,7 +8,7 @@ import psycopg
 import pytest
 
 from ppcfetch.errors import StreamUnavailable
-from ppcfetch.infrastructure.redis.connections import ANSWER, connect, translated
+from ppcfetch.infrastructure.redis.connections import REDIS_TIMEOUT, connect, translate_redis_errors
 from tests.e2e.availability.drill import Drill
 from tests.e2e.deployment import assert_truth
 from tests.e2e.loopback import ask
@@ -99,8 +99,8 @@ def test_work_follows_a_sentinel_failover_with_passwords_and_tls(prepare, instal
     deployment = install(database_url, redis.url, PPCFETCH_LEASE_SECONDS="6")
     deployment.start_worker()
     drill = Drill(deployment, ads=1450, page_ms=400)
-    clients = connect(redis.url, block=ANSWER)
-    strangers = connect(redis.url.replace(SENTINEL_PASSWORD, "opensesame"), block=ANSWER)
+    clients = connect(redis.url, block=REDIS_TIMEOUT)
+    strangers = connect(redis.url.replace(SENTINEL_PASSWORD, "opensesame"), block=REDIS_TIMEOUT)
 
     def fault():
         deployment.behave(latency_ms=3000)
@@ -110,7 +110,10 @@ def test_work_follows_a_sentinel_failover_with_passwords_and_tls(prepare, instal
     drill.run(fault, redis.is_promoted, then=deployment.behave)
 
     assert clients.rest.keys("*LIMITER*"), "the site counts its rate limits there too"
-    with pytest.raises(StreamUnavailable, match=r"refuse our sentinel_password$"), translated():
+    with (
+        pytest.raises(StreamUnavailable, match=r"refuse our sentinel_password$"),
+        translate_redis_errors(),
+    ):
         strangers.rest.ping()
     clients.close()
     strangers.close()

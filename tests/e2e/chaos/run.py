@@ -10,7 +10,7 @@ from time import monotonic
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import Unavailable
 from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.request import Request, request_refresh
+from ppcfetch.fetching.refresh.request import RefreshRequest, request_refresh
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.site import Services, open_site
 from tests.e2e.chaos import books
@@ -86,7 +86,7 @@ class Player:
         self.figures.unclear += 1
         with suppress(Unavailable):
             request_refresh(
-                Request(DomainName.parse(domain), FetchReason.COMMAND),
+                RefreshRequest(DomainName.parse(domain), FetchReason.COMMAND),
                 fetches=self.site.fetches,
                 publisher=self.site.publisher,
             )

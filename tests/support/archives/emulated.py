@@ -18,7 +18,7 @@ from fixtures.emulator.cursor import Position
 from fixtures.emulator.directory import Directory
 from fixtures.emulator.providers.gateway import Gateway
 from fixtures.emulator.server import EmulatorServer
-from ppcfetch.archive.transport import Reply
+from ppcfetch.archive.transport import ArchiveResponse
 from ppcfetch.errors import LeaseLost
 from ppcfetch.queue.job import Job
 from ppcfetch.queue.lease import Lease
@@ -113,7 +113,7 @@ class InProcess:
         self.requests.append(request)
         reply = self.answer(request)
         headers = {name.lower(): value for name, value in reply.headers}
-        yield Reply(reply.status, {"content-type": reply.kind, **headers}, reply.body)
+        yield ArchiveResponse(reply.status, {"content-type": reply.kind, **headers}, reply.body)
 
     def close(self):
         pass

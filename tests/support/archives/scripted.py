@@ -9,7 +9,7 @@ from typing import Any
 from urllib.parse import parse_qs
 
 from ppcfetch.archive.egress import Proxy
-from ppcfetch.archive.transport import Reply, Request, Transport, decompress
+from ppcfetch.archive.transport import ArchiveRequest, ArchiveResponse, Transport, decompress
 
 URL = "https://archive.example"
 
@@ -18,7 +18,7 @@ URL = "https://archive.example"
 class Script:
     """Answers in order, the last one again and again; remembers what was requested."""
 
-    answers: list[Reply | Exception]
+    answers: list[ArchiveResponse | Exception]
     requests: list[Any] = field(default_factory=list)
     urls: list[str] = field(default_factory=list)
     limits: list[timedelta] = field(default_factory=list)
@@ -34,7 +34,7 @@ class _ScriptedTransport(Transport):
         self._script = script
 
     @contextmanager
-    def exchange(self, request: Request, *, within: timedelta) -> Iterator[Reply]:
+    def exchange(self, request: ArchiveRequest, *, within: timedelta) -> Iterator[ArchiveResponse]:
         """Return the next answer."""
         script = self._script
         script.urls.append(request.url)
@@ -46,4 +46,4 @@ class _ScriptedTransport(Transport):
             raise answer
         encoding = answer.headers.get("content-encoding", "")
         body = decompress(answer.body, encoding, request.max_bytes)
-        yield Reply(answer.status, answer.headers, body)
+        yield ArchiveResponse(answer.status, answer.headers, body)

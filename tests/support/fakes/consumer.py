@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ppcfetch.errors import NameLost
 from ppcfetch.pool import Pool
-from ppcfetch.queue.lease import Delivery, Holder, PendingDelivery, Token
+from ppcfetch.queue.lease import Delivery, DeliveryToken, LeaseHolder, PendingDelivery
 from ppcfetch.queue.redis.stream import encode
 from tests.support.fakes.stream import parse
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 class FakeName:
     """A consumer name, which may be taken."""
 
-    def __init__(self, server: "FakeRedis", holder: Holder, lease: timedelta) -> None:
+    def __init__(self, server: "FakeRedis", holder: LeaseHolder, lease: timedelta) -> None:
         self.holder = holder
         self._server = server
         self._lease = lease.total_seconds()
@@ -87,7 +87,7 @@ class FakeAcknowledger:
         self._server = server
         self._pool = pool
 
-    def renew(self, tokens: Sequence[Token]) -> frozenset[str]:
+    def renew(self, tokens: Sequence[DeliveryToken]) -> frozenset[str]:
         with self._server.step() as state:
             stream, now = state.streams[self._pool], self._server.now()
             return frozenset(one.message_id for one in tokens if stream.touch(one, now))

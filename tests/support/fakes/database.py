@@ -9,7 +9,7 @@ from ppcfetch.archive.ad import ArchivePage
 from ppcfetch.errors import DatabaseFull, LeaseLost
 from ppcfetch.fetching.refresh.fetch import FetchKind, WalkTask
 from ppcfetch.fetching.walk.checkpoint import Checkpoint
-from ppcfetch.fetching.walk.page_changes import Known, PageChanges, changes
+from ppcfetch.fetching.walk.page_changes import PageChanges, StoredPageData, compute_changes
 from ppcfetch.fetching.walk.run_job import Progress
 from ppcfetch.infrastructure.audit import OperatorAction
 from ppcfetch.pool import Pool
@@ -86,7 +86,7 @@ class FakeDatabase(FakeDue):
         task = WalkTask.from_json(lease.job.task)
         domain = task.domain.name
         known = {key[1:]: stored for key, stored in self.ads.items() if key[0] == domain}
-        stored = changes(page.ads, Known(ads=known), task.fetch_id)
+        stored = compute_changes(page.ads, StoredPageData(ads=known), task.fetch_id)
         for one in stored.ads:
             self.ads[domain, one.ad.advertiser_id, one.ad.creative_id] = one
         self.domains[domain].ads += stored.new

@@ -1,4 +1,4 @@
-"""Fetch rows in memory, and what a sweeper asks (ports `Fetches` and `Due`)."""
+"""Fetch rows in memory, and what a sweeper asks (ports `Fetches` and `SweepStore`)."""
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
@@ -13,15 +13,15 @@ from ppcfetch.fetching.refresh.fetch import (
     FetchState,
     Freshness,
     WalkTask,
-    kind_of,
+    choose_fetch_kind,
 )
 from ppcfetch.fetching.refresh.postgres.fetches import POOLS
-from ppcfetch.fetching.refresh.request import AlreadyFresh, RefreshResult, Request
+from ppcfetch.fetching.refresh.request import AlreadyFresh, RefreshRequest, RefreshResult
 from ppcfetch.fetching.walk.checkpoint import Checkpoint
 from ppcfetch.infrastructure.audit import OperatorAction
 from ppcfetch.pool import Pool
-from ppcfetch.queue.job import ACTIVE, Job, JobState, NewJob
-from ppcfetch.queue.lease import Holder
+from ppcfetch.queue.job import ACTIVE_JOB_STATES, Job, JobState, NewJob
+from ppcfetch.queue.lease import LeaseHolder
 from ppcfetch.queue.ports import RetryResult
 from tests.support.fakes.jobs import FakeJobs
 from tests.support.fakes.tables import DomainRow, JobRow
@@ -32,7 +32,7 @@ RANKS = {Pool.INTERACTIVE: 0, Pool.BULK: 1}
 class FakeFetches(FakeJobs):
     """The ports `Fetches` and `DeadJobs`."""
 
-    def request(self, request: Request) -> RefreshResult:
+    def request(self, request: RefreshRequest) -> RefreshResult:
         with self.call():
             active = self._active(request.domain)
             if active is not None:
@@ -60,7 +60,7 @@ class FakeFetches(FakeJobs):
             if fetch is None or fetch.state is not FetchState.ACTIVE:
                 return False
             row = self.job_of(fetch)
-            if row is not None and row.job.state in ACTIVE:
+            if row is not None and row.job.state in ACTIVE_JOB_STATES:
                 row.change(state=JobState.CANCELLED, fence=row.job.fence + 1)
                 row.request, row.finished_at = None, self.moment()
             return bool(self.close([fetch.job_id or 0]))
@@ -98,7 +98,7 @@ class FakeFetches(FakeJobs):
         active = (f for f in self.fetches.values() if f.state is FetchState.ACTIVE)
         return next((fetch for fetch in active if fetch.domain == domain), None)
 
-    def _promote(self, row: JobRow, request: Request) -> None:
+    def _promote(self, row: JobRow, request: RefreshRequest) -> None:
         if row.job.state is not JobState.QUEUED:
             return
         row.due_at = min(row.due_at, self.moment())
@@ -107,7 +107,7 @@ class FakeFetches(FakeJobs):
             row.requester = request.requester
             self.line_up(row)
 
-    def _refuse_if_needless(self, request: Request) -> None:
+    def _refuse_if_needless(self, request: RefreshRequest) -> None:
         domain = self.domains.get(request.domain.name)
         if domain is not None and not request.force:
             freshness = Freshness(domain.checked_at, domain.attempted_at)
@@ -119,7 +119,7 @@ class FakeFetches(FakeJobs):
         if sum(fetch.asked_by == request.asked_by for fetch in active) >= request.limit:
             raise NotAllowedNow(f"the limit is {request.limit} active fetches")
 
-    def _make(self, request: Request) -> Fetch:
+    def _make(self, request: RefreshRequest) -> Fetch:
         self.domains.setdefault(request.domain.name, DomainRow())
         fetch = _new_fetch(self.next("fetches"), self.next("jobs"), request, self)
         self.fetches[fetch.id] = fetch
@@ -156,10 +156,12 @@ class FakeFetches(FakeJobs):
         self.line_up(self.jobs[job.id])
 
 
-def _new_fetch(fetch_id: int, job_id: int, request: Request, tables: FakeJobs) -> Fetch:
+def _new_fetch(fetch_id: int, job_id: int, request: RefreshRequest, tables: FakeJobs) -> Fetch:
     domain, reach, now = tables.domains[request.domain.name], request.reach, tables.moment()
     mark = domain.mark
-    kind = kind_of(mark, domain.walked_at, now=now, full_every=reach.full_every, full=reach.full)
+    kind = choose_fetch_kind(
+        mark, domain.walked_at, now=now, full_every=reach.full_every, full=reach.full
+    )
     return Fetch(
         id=fetch_id,
         job_id=job_id,
@@ -184,9 +186,9 @@ def _new_fetch(fetch_id: int, job_id: int, request: Request, tables: FakeJobs) -
 
 
 class FakeDue(FakeFetches):
-    """The port `Due`."""
+    """The port `SweepStore`."""
 
-    def take_turn(self, holder: Holder, length: timedelta) -> bool:
+    def take_turn(self, holder: LeaseHolder, length: timedelta) -> bool:
         with self.call():
             if self.turn is not None:
                 other, expires = self.turn

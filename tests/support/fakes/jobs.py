@@ -4,15 +4,15 @@ from collections.abc import Collection, Mapping, Sequence
 from datetime import timedelta
 
 from ppcfetch.pool import Pool
-from ppcfetch.queue.job import ACTIVE, JobState
-from ppcfetch.queue.lease import Absence, Holder, Lease, LeaseRefusal, RefusalReason
+from ppcfetch.queue.job import ACTIVE_JOB_STATES, JobState
+from ppcfetch.queue.lease import Lease, LeaseHolder, LeaseRefusal, RefusalReason, SessionlessLease
 from ppcfetch.queue.outcome import (
     Dead,
     Done,
     HandBack,
     Leave,
     Outcome,
-    Rest,
+    Postpone,
     RetryLater,
     Spill,
     Stopped,
@@ -29,7 +29,7 @@ class FakeJobs(Tables):
         self,
         takings: Sequence[LeaseRequest],
         *,
-        holder: Holder,
+        holder: LeaseHolder,
         pool: Pool,
         suspects: bool = False,
     ) -> Mapping[int, Lease | LeaseRefusal]:
@@ -71,10 +71,10 @@ class FakeJobs(Tables):
             rows = {job_id: self.jobs[job_id] for job_id in job_ids if job_id in self.jobs}
             return frozenset(job_id for job_id, row in rows.items() if self.is_held(row))
 
-    def absences(self, job_ids: Collection[int]) -> Sequence[Absence]:
+    def absences(self, job_ids: Collection[int]) -> Sequence[SessionlessLease]:
         with self.call(writes=False):
             return [
-                Absence(
+                SessionlessLease(
                     job_id,
                     row.holder.consumer,
                     row.request,
@@ -88,14 +88,14 @@ class FakeJobs(Tables):
                 if not self._recent_recoveries(row)
             ]
 
-    def expire(self, absences: Sequence[Absence]) -> None:
+    def expire(self, absences: Sequence[SessionlessLease]) -> None:
         with self.call():
             for absence in absences:
                 row = self.jobs.get(absence.job_id)
                 if row and (row.request, row.beat_at) == (absence.request, absence.beat_at):
                     self._expire(row)
 
-    def expire_dropped(self, holder: Holder, held: Sequence[Lease]) -> None:
+    def expire_dropped(self, holder: LeaseHolder, held: Sequence[Lease]) -> None:
         with self.call():
             kept = self._held(held)
             for job_id, row in self.jobs.items():
@@ -137,7 +137,7 @@ class FakeJobs(Tables):
         }
 
     def _take(
-        self, job_id: int, request: str, *, holder: Holder, pool: Pool, suspects: bool
+        self, job_id: int, request: str, *, holder: LeaseHolder, pool: Pool, suspects: bool
     ) -> Lease | LeaseRefusal:
         row = self.jobs.get(job_id)
         if row is None:
@@ -171,7 +171,7 @@ class FakeJobs(Tables):
         return self._lease(row, request, holder)
 
     def _refusal(self, row: JobRow, pool: Pool) -> RefusalReason | None:
-        if row.job.state not in ACTIVE:
+        if row.job.state not in ACTIVE_JOB_STATES:
             return RefusalReason.SETTLED
         if row.job.state is JobState.QUEUED and not row.admitted:
             return RefusalReason.NOT_DUE
@@ -181,7 +181,7 @@ class FakeJobs(Tables):
             return RefusalReason.NOT_DUE if row.due_at > self.moment() else None
         return RefusalReason.HELD if self.is_held(row) else None
 
-    def _lease(self, row: JobRow, request: str, holder: Holder) -> Lease | LeaseRefusal:
+    def _lease(self, row: JobRow, request: str, holder: LeaseHolder) -> Lease | LeaseRefusal:
         last = row.holder if row.job.state is JobState.RUNNING else None
         row.recovered_from = last.consumer if last else None
         row.holder, row.request, row.beat_at = holder, request, self.moment()
@@ -211,9 +211,9 @@ class FakeJobs(Tables):
 
     def _write_outcome(self, row: JobRow, outcome: Outcome) -> None:
         state, delay = _state_after(outcome), timedelta(0)
-        if isinstance(outcome, RetryLater | Rest):
+        if isinstance(outcome, RetryLater | Postpone):
             delay = outcome.delay
-        if isinstance(outcome, RetryLater | Rest | Stopped | Dead):
+        if isinstance(outcome, RetryLater | Postpone | Stopped | Dead):
             row.change(error=outcome.error, wait_reason=getattr(outcome, "reason", None))
         row.at_ceiling = isinstance(outcome, Stopped)
         if isinstance(outcome, RetryLater):
@@ -221,7 +221,7 @@ class FakeJobs(Tables):
         if isinstance(outcome, Spill):
             row.change(pool=Pool.BULK)
         row.change(state=state)
-        if isinstance(outcome, RetryLater | Rest | Spill | WaitForPermit):
+        if isinstance(outcome, RetryLater | Postpone | Spill | WaitForPermit):
             self.line_up(row)
         if state is JobState.QUEUED:
             row.due_at = self.moment() + delay
@@ -234,7 +234,7 @@ class FakeJobs(Tables):
     def line_up(self, row: JobRow) -> None:
         """Put a job at the end of its requester's line, which is not behind other lines."""
         pool = [r for r in self.jobs.values() if r is not row and r.job.pool is row.job.pool]
-        active = [r for r in pool if r.job.state in ACTIVE]
+        active = [r for r in pool if r.job.state in ACTIVE_JOB_STATES]
         own = [r.turn + 1 for r in active if r.requester == row.requester]
         served = [r.turn for r in active if r.admitted]
         waiting = [r.turn for r in active if not r.admitted]
@@ -282,7 +282,7 @@ def _state_after(outcome: Outcome) -> JobState:
             return JobState.CANCELLED
         case Dead():
             return JobState.DEAD
-        case RetryLater() | Rest() | HandBack() | Spill() | WaitForPermit():
+        case RetryLater() | Postpone() | HandBack() | Spill() | WaitForPermit():
             return JobState.QUEUED
         case Leave(why):
             raise ValueError(f"a lease that is left has no outcome to write: {why}")

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 
 from ppcfetch.archive.egress import DIRECT, Permit
-from ppcfetch.archive.rate_limit.shared import MIN_PART, RateRules, burst_of
+from ppcfetch.archive.rate_limit.shared import MIN_RATE_FRACTION, RateRules, burst_of
 from ppcfetch.errors import (
     ArchiveBlocked,
     ArchiveThrottled,
@@ -141,4 +141,4 @@ class FakeRateLimiter:
         breaker.opens += 1
         refused = isinstance(error, ArchiveThrottled | ArchiveBlocked)
         if refused and not isinstance(error, ProxyFailed):
-            way.factor = max(way.factor / 2, MIN_PART)
+            way.factor = max(way.factor / 2, MIN_RATE_FRACTION)

@@ -15,7 +15,7 @@ from threading import RLock
 from ppcfetch.errors import StreamUnavailable
 from ppcfetch.operations.stream_inspector import MessageLocation, PoolCounts
 from ppcfetch.pool import Pool
-from ppcfetch.queue.lease import Delivery, Holder
+from ppcfetch.queue.lease import Delivery, LeaseHolder
 from ppcfetch.queue.redis.stream import encode
 from tests.support.fakes.consumer import FakeAcknowledger, FakeDeliveries, FakeName
 from tests.support.fakes.stream import FakeGroup, FakeStream, Id, parse, show
@@ -92,7 +92,7 @@ class FakeRedis:
     def take_name(self, pool: Pool, process: str, lease: timedelta) -> FakeName:
         number = 1
         while True:
-            holder = Holder(f"{pool}.{number}", process)
+            holder = LeaseHolder(f"{pool}.{number}", process)
             name = FakeName(self, holder, lease)
             if name.taken():
                 return name

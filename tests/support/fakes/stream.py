@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 from operator import itemgetter
 
 from ppcfetch.pool import Pool
-from ppcfetch.queue.lease import Delivery, Token
+from ppcfetch.queue.lease import Delivery, DeliveryToken
 from ppcfetch.queue.redis.stream import decode
 
 Id = tuple[int, int]
@@ -80,7 +80,7 @@ class FakeStream:
     def entry(self, message_id: Id) -> Pending | None:
         return self.group.pending.get(message_id) if self.group else None
 
-    def owns(self, token: Token) -> bool:
+    def owns(self, token: DeliveryToken) -> bool:
         entry = self.entry(parse(token.message_id))
         return entry is not None and (entry.consumer, entry.deliveries) == (
             token.consumer,
@@ -95,7 +95,7 @@ class FakeStream:
     def read_up_to(self) -> Id:
         return self.group.last if self.group else (0, 0)
 
-    def touch(self, token: Token, now: float) -> bool:
+    def touch(self, token: DeliveryToken, now: float) -> bool:
         """Reset the idle time if the token is still valid."""
         entry = self.entry(parse(token.message_id))
         if entry is None or not self.owns(token) or parse(token.message_id) not in self.entries:
@@ -103,7 +103,7 @@ class FakeStream:
         entry.since = now
         return True
 
-    def claim(self, consumer: str, token: Token, now: float) -> Delivery | None:
+    def claim(self, consumer: str, token: DeliveryToken, now: float) -> Delivery | None:
         """Claim under a new counter, if the token is still the one seen."""
         message_id = parse(token.message_id)
         if self.group is None or not self.owns(token) or message_id not in self.entries:
@@ -119,7 +119,7 @@ class FakeStream:
     def delivery(self, message_id: Id) -> Delivery:
         entry = self.entry(message_id)
         assert entry is not None
-        token = Token(show(message_id), entry.consumer, entry.deliveries)
+        token = DeliveryToken(show(message_id), entry.consumer, entry.deliveries)
         return decode(self.pool, token, [b"d", self.entries[message_id]])
 
     def orphans(self) -> list[Id]:

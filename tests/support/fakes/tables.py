@@ -16,10 +16,10 @@ from ppcfetch.archive.ad import TotalRange
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.fetching.refresh.ending import EndedCheck, decide_ending
 from ppcfetch.fetching.refresh.fetch import WALK, Fetch, FetchKind, FetchState, WalkTask
-from ppcfetch.fetching.walk.page_changes import StoredAd
+from ppcfetch.fetching.walk.page_changes import AdRow
 from ppcfetch.pool import Pool
-from ppcfetch.queue.job import ACTIVE, Job
-from ppcfetch.queue.lease import Holder, Lease, Limits
+from ppcfetch.queue.job import ACTIVE_JOB_STATES, Job
+from ppcfetch.queue.lease import Lease, LeaseHolder, LeaseLimits
 from ppcfetch.queue.pause import Pause
 from tests.support.builders import a_limits
 
@@ -33,7 +33,7 @@ class JobRow:
 
     job: Job
     due_at: datetime
-    holder: Holder | None = None
+    holder: LeaseHolder | None = None
     request: str | None = None
     recovered_from: str | None = None
     recoveries: tuple[datetime, ...] = ()
@@ -78,7 +78,7 @@ class LoggedPage:
     """A line of the page log."""
 
     fence: int
-    holder: Holder
+    holder: LeaseHolder
     new: int
     changed: int
     written_at: datetime
@@ -95,7 +95,7 @@ STORED = (
 class Tables:
     """Everything that is stored, and the server's faults."""
 
-    limits: Limits = LIMITS
+    limits: LeaseLimits = LIMITS
     runs: frozenset[str] = frozenset({WALK})
     now: Callable[[], float] = lambda: 0.0
     """Return seconds; `advance` adds to them."""
@@ -110,10 +110,10 @@ class Tables:
     """By fetch, the pages since the last one with an ad that was new to it."""
     start_marks: dict[int, datetime | None] = field(default_factory=dict)
     domains: dict[str, DomainRow] = field(default_factory=dict)
-    ads: dict[tuple[str, str, str], StoredAd] = field(default_factory=dict)
+    ads: dict[tuple[str, str, str], AdRow] = field(default_factory=dict)
     page_log: dict[tuple[int, int], LoggedPage] = field(default_factory=dict)
     window: int = 8
-    turn: tuple[Holder, datetime] | None = None
+    turn: tuple[LeaseHolder, datetime] | None = None
     errors: dict[str, str] = field(default_factory=dict)
     pauses: dict[Pool, Pause] = field(default_factory=dict)
     numbers: Counter[str] = field(default_factory=Counter)
@@ -177,7 +177,7 @@ class Tables:
             for fetch in self.fetches.values()
             if fetch.job_id in job_ids
             and fetch.state is FetchState.ACTIVE
-            and not ((row := self.job_of(fetch)) and row.job.state in ACTIVE)
+            and not ((row := self.job_of(fetch)) and row.job.state in ACTIVE_JOB_STATES)
         ]
         for fetch in over:
             self._note_end(fetch, saw_all=saw_all)

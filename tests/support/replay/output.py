@@ -6,7 +6,12 @@ from lxml import html
 
 from ppcfetch.days import archive_day
 from ppcfetch.tracking.events.kinds import Kind
-from ppcfetch.tracking.news.reading.selection import REPORTED, Span, read_events, with_details
+from ppcfetch.tracking.news.reading.selection import (
+    REPORTED_KINDS,
+    EventFilter,
+    read_events,
+    with_details,
+)
 from ppcfetch.tracking.news.words.descriptions import describe
 from ppcfetch.tracking.watches.news import read_now
 
@@ -45,8 +50,10 @@ def page_text(response):
 def event_lines(player, shop):
     """Yield a shop's stored events, takedowns among them, but not the routine new ads."""
     with player.site.engine.connect() as connection:
-        kinds, now = REPORTED - {Kind.NEW_ADS}, read_now(connection)
-        events = read_events(connection, [shop.domain], Span(), player.person.id, kinds=kinds)
+        kinds, now = REPORTED_KINDS - {Kind.NEW_ADS}, read_now(connection)
+        events = read_events(
+            connection, [shop.domain], EventFilter(), player.person.id, kinds=kinds
+        )
         events = with_details(connection, sorted(events, key=lambda one: (one.day, one.id)))
     for event in events:
         told = f"news on {archive_day(event.known_at) - shop.moved}" if event.position else "past"

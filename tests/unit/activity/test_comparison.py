@@ -6,16 +6,16 @@ from random import Random
 
 import pytest
 
-from ppcfetch.activity.comparison import compare, days_before, rounded
+from ppcfetch.activity.comparison import baseline_period, compare, rounded
 from ppcfetch.activity.levels import Activity
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.reporting.reports.facts import Facts
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.period import ReportPeriod
 from web.rendering.facts import show_facts
 
 TODAY, DAY = date(2026, 8, 20), timedelta(days=1)
 OLD, STILL = date(2024, 1, 1), date(2030, 1, 1)
-MAY, JUNE, JULY = (Period.month_before(date(2026, month, 1)) for month in (6, 7, 8))
+MAY, JUNE, JULY = (ReportPeriod.month_before(date(2026, month, 1)) for month in (6, 7, 8))
 
 
 def activity_of(*batches, checked=TODAY, removed=None):
@@ -43,7 +43,7 @@ def activity_of(*batches, checked=TODAY, removed=None):
 
 
 def line(activity, period=None, today=TODAY):
-    facts = Facts(activity, period or Period.until(today), is_over=period is not None)
+    facts = Facts(activity, period or ReportPeriod.until(today), is_over=period is not None)
     shown = show_facts(facts, today)
     return {1: "▲ ", 0: "", -1: "▼ "}[shown.direction] + shown.count + shown.change
 
@@ -203,7 +203,7 @@ def test_half_of_a_short_period_is_enough_and_the_horizon_leaves_one_number():
     shop = activity_of((9, OLD, STILL), checked=ago(10))
 
     assert [shop.average(ago(first), ago(first - 9)) for first in (14, 13)] == [9, None]
-    assert line(shop, Period(ago(365), ago(11))) == "9 running ads on average"
+    assert line(shop, ReportPeriod(ago(365), ago(11))) == "9 running ads on average"
 
 
 @pytest.mark.parametrize(
@@ -219,7 +219,7 @@ def test_half_of_a_short_period_is_enough_and_the_horizon_leaves_one_number():
 def test_the_period_before(first, last, is_over, earlier):
     first, last, *earlier = (date.fromisoformat(f"2026-{day}") for day in (first, last, *earlier))
 
-    assert days_before(first, last, is_over=is_over) == tuple(earlier)
+    assert baseline_period(first, last, is_over=is_over) == tuple(earlier)
 
 
 @pytest.mark.parametrize("seed", range(20))

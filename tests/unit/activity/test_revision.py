@@ -8,10 +8,10 @@ from random import Random
 
 import pytest
 
-from ppcfetch.activity.acts import FALLS
+from ppcfetch.activity.acts import FALL_KINDS
 from ppcfetch.activity.counts import TODAY, Series
 from ppcfetch.activity.revision import revise_acts
-from ppcfetch.activity.thresholds import LATE, RUNNING
+from ppcfetch.activity.thresholds import LAG_DAYS, LOOKBACK_DAYS
 from ppcfetch.archive.ad import AdFormat
 
 OLD, STILL = -500, 500
@@ -24,7 +24,7 @@ def listed_on(today, batches):
         if listed <= today:
             start, end = max(first - today + TODAY, 0), last - today + TODAY + 1
             starts[start] += ads * bool(start)
-            for series, grace in ((changes, 0), (counted, RUNNING)):
+            for series, grace in ((changes, 0), (counted, LAG_DAYS)):
                 series[start] += ads
                 series[end + grace] -= ads
     levels, running = (list(accumulate(series[: TODAY + 1])) for series in (changes, counted))
@@ -37,7 +37,7 @@ def follow(batches, checks):
     acts, denied, ids, previous = {}, [], count(), 0
     for today in checks:
         known = {key: act._replace(day=act.day - today + TODAY) for key, act in acts.items()}
-        since = TODAY - (today - previous) - LATE
+        since = TODAY - (today - previous) - LOOKBACK_DAYS
         kept, withdrawn, new = revise_acts(listed_on(today, batches), known, since)
         denied += sorted(known[key].kind for key in withdrawn)
         holding = {**kept, **{next(ids): act for act in new}}
@@ -67,7 +67,7 @@ def test_the_fall_of_a_first_check_is_neither_missing_nor_denied_after_delays(se
     for seed in seeds:
         random = Random(seed)
         batches = history_with_a_fall(random)
-        at_once = {act.kind for act in follow(batches, [40])[0]} & FALLS
+        at_once = {act.kind for act in follow(batches, [40])[0]} & FALL_KINDS
 
         acts, denied = follow(batches, [*range(14, 24, random.choice([1, 3, 7])), 40])
 

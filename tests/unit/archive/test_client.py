@@ -6,7 +6,7 @@ import pytest
 
 from ppcfetch.archive.ad import ArchivePage, Query, TotalRange
 from ppcfetch.archive.client import ArchiveClient
-from ppcfetch.archive.transport import Reply
+from ppcfetch.archive.transport import ArchiveResponse
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import (
     ArchiveBlocked,
@@ -27,10 +27,10 @@ CONTROL = DomainName("busy.example")
 NO_ADS = ArchivePage((), None, TotalRange(0, 0))
 PAGE = wire(answer(row()))
 
-ROWS = Reply(200, {}, PAGE)
-NOTHING = Reply(200, {}, b"{}")
-ZERO_ADS = Reply(200, {}, b'{"4":"0","5":"0"}')
-ZERO_BYTES = Reply(200)
+ROWS = ArchiveResponse(200, {}, PAGE)
+NOTHING = ArchiveResponse(200, {}, b"{}")
+ZERO_ADS = ArchiveResponse(200, {}, b'{"4":"0","5":"0"}')
+ZERO_BYTES = ArchiveResponse(200)
 
 
 def client(script: Script, *, memory: timedelta = timedelta(hours=1)) -> ArchiveClient:
@@ -39,7 +39,7 @@ def client(script: Script, *, memory: timedelta = timedelta(hours=1)) -> Archive
     )
 
 
-def page_of(*answers: Reply, cursor: str | None = None) -> ArchivePage:
+def page_of(*answers: ArchiveResponse, cursor: str | None = None) -> ArchivePage:
     """Return what the client makes of these answers."""
     return client(Script(list(answers))).page(ASKED, cursor)
 
@@ -51,36 +51,36 @@ HTML = "the archive answers with a web page instead of data"
 @pytest.mark.parametrize(
     ("reply", "kind", "says"),
     [
-        (Reply(302, {"location": "https://me:pw@www.google.com/sorry/index?continue=x"}),
+        (ArchiveResponse(302, {"location": "https://me:pw@www.google.com/sorry/index?continue=x"}),
          ArchiveBlocked, f"{ELSEWHERE} (302 to www.google.com)"),
-        (Reply(301, {"location": "/other"}), ArchiveBlocked, f"{ELSEWHERE} (301)"),
-        (Reply(307), ArchiveBlocked, f"{ELSEWHERE} (307)"),
-        (Reply(401), ArchiveBlocked, "the archive refuses this address (401)"),
-        (Reply(403), ArchiveBlocked, "the archive refuses this address (403)"),
-        (Reply(200, {}, b" \n<!doctype html>"), ArchiveBlocked, HTML),
-        (Reply(200, {}, b"\xef\xbb\xbf<!doctype html>"), ArchiveBlocked, HTML),
-        (Reply(200, {"content-type": "text/html; charset=utf-8"}, b"Unusual traffic"),
+        (ArchiveResponse(301, {"location": "/other"}), ArchiveBlocked, f"{ELSEWHERE} (301)"),
+        (ArchiveResponse(307), ArchiveBlocked, f"{ELSEWHERE} (307)"),
+        (ArchiveResponse(401), ArchiveBlocked, "the archive refuses this address (401)"),
+        (ArchiveResponse(403), ArchiveBlocked, "the archive refuses this address (403)"),
+        (ArchiveResponse(200, {}, b" \n<!doctype html>"), ArchiveBlocked, HTML),
+        (ArchiveResponse(200, {}, b"\xef\xbb\xbf<!doctype html>"), ArchiveBlocked, HTML),
+        (ArchiveResponse(200, {"content-type": "text/html; charset=utf-8"}, b"Unusual traffic"),
          ArchiveBlocked, HTML),
-        (Reply(429), ArchiveThrottled, "the archive asks for fewer calls (429)"),
-        (Reply(404), ArchiveUnavailable, "the archive answers with status 404"),
-        (Reply(503), ArchiveUnavailable, "the archive answers with status 503"),
-        (Reply(204), ArchiveUnavailable, "the archive answers with status 204"),
-        (Reply(400, {}, b'{"2":"com.x.BadRequestException: no\\u0000 ","5":400,"9":3}'),
+        (ArchiveResponse(429), ArchiveThrottled, "the archive asks for fewer calls (429)"),
+        (ArchiveResponse(404), ArchiveUnavailable, "the archive answers with status 404"),
+        (ArchiveResponse(503), ArchiveUnavailable, "the archive answers with status 503"),
+        (ArchiveResponse(204), ArchiveUnavailable, "the archive answers with status 204"),
+        (ArchiveResponse(400, {}, b'{"2":"com.x.BadRequestException: no\\u0000 ","5":400,"9":3}'),
          ArchiveRejected, "the archive rejects the request: com.x.BadRequestException: no"),
-        (Reply(400, {}, b"<p>Bad\x1b[31m\r\n request \xff</p>"),
+        (ArchiveResponse(400, {}, b"<p>Bad\x1b[31m\r\n request \xff</p>"),
          ArchiveRejected, "the archive rejects the request: <p>Bad [31m request \ufffd</p>"),
-        (Reply(200, {}, PAGE[:-5]), ArchiveUnavailable,
+        (ArchiveResponse(200, {}, PAGE[:-5]), ArchiveUnavailable,
          "the archive's answer is cut or damaged JSON"),
-        (Reply(200, {"content-encoding": "br"}, PAGE), ArchiveUnreadable,
+        (ArchiveResponse(200, {"content-encoding": "br"}, PAGE), ArchiveUnreadable,
          'the archive answered in encoding "br", which we did not ask for'),
-        (Reply(200, {"content-encoding": "gzip"}, PAGE), ArchiveUnavailable,
+        (ArchiveResponse(200, {"content-encoding": "gzip"}, PAGE), ArchiveUnavailable,
          "the archive's answer is damaged gzip"),
-        (Reply(200, {}, b" " * (8 * 1024 * 1024 + 1)), ArchiveUnreadable,
+        (ArchiveResponse(200, {}, b" " * (8 * 1024 * 1024 + 1)), ArchiveUnreadable,
          "the archive's answer is larger than 8,388,608 bytes"),
     ],
 )  # fmt: skip
 def test_each_refusal_raises_the_error_that_says_what_to_do(
-    reply: Reply, kind: type[PpcFetchError], says: str
+    reply: ArchiveResponse, kind: type[PpcFetchError], says: str
 ) -> None:
     with pytest.raises(PpcFetchError) as refused:
         page_of(reply)
@@ -113,7 +113,7 @@ def test_the_delay_that_the_archive_asks_for_is_respected_up_to_an_hour(
     status: int, value: str | None, delay: timedelta | None
 ) -> None:
     with pytest.raises(Retryable) as refused:
-        page_of(Reply(status, {} if value is None else {"retry-after": value}))
+        page_of(ArchiveResponse(status, {} if value is None else {"retry-after": value}))
 
     assert refused.value.retry_after == delay
 
@@ -138,7 +138,7 @@ def test_without_time_left_nothing_is_sent() -> None:
 
 
 def test_data_after_a_byte_order_mark_is_read_whatever_its_content_type() -> None:
-    page = page_of(Reply(200, {"content-type": "text/html"}, b"\xef\xbb\xbf" + PAGE))
+    page = page_of(ArchiveResponse(200, {"content-type": "text/html"}, b"\xef\xbb\xbf" + PAGE))
 
     assert len(page.ads) == 1
 
@@ -146,7 +146,7 @@ def test_data_after_a_byte_order_mark_is_read_whatever_its_content_type() -> Non
 def test_impossible_dates_are_found_by_the_clients_clock() -> None:
     shown = {"1": str(int(datetime(2027, 6, 1, tzinfo=UTC).timestamp()))}
 
-    page = page_of(Reply(200, {}, wire(answer(row(k7=shown)))))
+    page = page_of(ArchiveResponse(200, {}, wire(answer(row(k7=shown)))))
 
     assert page.warnings == ("1 × impossible last-shown date",)
 
@@ -180,7 +180,7 @@ def domains(script: Script) -> list[str]:
     ],
 )  # fmt: skip
 def test_no_ads_is_believed_while_the_control_query_finds_some(
-    answers: list[Reply | Exception], requests: list[DomainName]
+    answers: list[ArchiveResponse | Exception], requests: list[DomainName]
 ) -> None:
     script = Script(answers)
 
@@ -197,7 +197,7 @@ def test_an_empty_body_that_was_an_accident_hides_no_ads(cursor: str | None) -> 
 @pytest.mark.parametrize("control", [NOTHING, ZERO_BYTES, ZERO_ADS])
 @pytest.mark.parametrize("empty", [NOTHING, ZERO_BYTES])
 def test_an_archive_that_is_empty_for_every_domain_blocks_us(
-    empty: Reply, control: Reply, cursor: str | None
+    empty: ArchiveResponse, control: ArchiveResponse, cursor: str | None
 ) -> None:
     with pytest.raises(ArchiveBlocked, match="not even for busy"):
         page_of(empty, control, cursor=cursor)
@@ -205,7 +205,7 @@ def test_an_archive_that_is_empty_for_every_domain_blocks_us(
 
 def test_a_refused_control_query_raises_its_own_error() -> None:
     with pytest.raises(ArchiveThrottled):
-        page_of(NOTHING, Reply(429))
+        page_of(NOTHING, ArchiveResponse(429))
 
 
 def test_a_good_control_query_is_remembered_for_a_while() -> None:
@@ -224,7 +224,7 @@ def test_a_good_control_query_is_remembered_for_a_while() -> None:
     ],
 )
 def test_a_control_query_that_is_old_or_failed_is_repeated(
-    answers: list[Reply | Exception], memory: timedelta
+    answers: list[ArchiveResponse | Exception], memory: timedelta
 ) -> None:
     archive = client(Script(answers), memory=memory)
     for _ in answers[2:3]:

@@ -6,8 +6,8 @@ import pytest
 
 from ppcfetch.archive.egress import EgressFacts, egress_names, parse_proxies
 from ppcfetch.errors import ConfigurationError
-from ppcfetch.operations.doctor import finding_of_egresses
-from ppcfetch.operations.servers import Verdict
+from ppcfetch.operations.doctor import diagnose_egresses
+from ppcfetch.operations.servers import Severity
 from ppcfetch.settings import load_settings
 
 CANARY = "hunter2-hunter2"
@@ -95,10 +95,10 @@ def test_the_doctor_warns_of_an_egress_that_rests_and_says_why() -> None:
     slowed = EgressFacts("three:3", timedelta(0), trying=False, rate=0.5, why="429")
     trying = EgressFacts("four:4", timedelta(0), trying=True, rate=1, why="refused")
 
-    found = finding_of_egresses([well, resting, slowed, trying])
+    found = diagnose_egresses([well, resting, slowed, trying])
 
-    assert found.verdict is Verdict.WARN
+    assert found.verdict is Severity.WARN
     assert found.found == (
         "two:2 is resting: status 407; three:3 is slowed: 429; four:4 is on trial: refused"
     )
-    assert finding_of_egresses([well]).verdict is Verdict.GOOD
+    assert diagnose_egresses([well]).verdict is Severity.GOOD

@@ -13,7 +13,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from PIL import Image, ImageDraw, ImageFilter, PngImagePlugin
 
-from ppcfetch.archive.preview.picture import save_picture
+from ppcfetch.archive.preview.picture import reencode_picture
 from ppcfetch.errors import PreviewUnreadable
 
 
@@ -46,7 +46,7 @@ def opened(body: bytes) -> Image.Image:
 
 
 def test_a_text_ad_keeps_every_pixel() -> None:
-    picture = save_picture(packed(screenshot()), has_text=True)
+    picture = reencode_picture(packed(screenshot()), has_text=True)
 
     assert opened(picture.body).format == "WEBP"
     assert opened(picture.body).convert("RGB").tobytes() == screenshot().tobytes()
@@ -59,7 +59,7 @@ def test_a_text_ad_keeps_every_pixel() -> None:
 def test_a_photograph_takes_little_room(has_text: bool) -> None:  # noqa: FBT001 - a parameter of the test
     body = packed(photo(), "PNG")
 
-    picture = save_picture(body, has_text=has_text)
+    picture = reencode_picture(body, has_text=has_text)
 
     assert len(picture.body) < len(body) / 10
 
@@ -71,7 +71,7 @@ def test_a_photograph_takes_little_room(has_text: bool) -> None:  # noqa: FBT001
 def test_the_longest_side_has_at_most_800_pixels(
     size: tuple[int, int], kept: tuple[int, int]
 ) -> None:
-    picture = save_picture(packed(Image.new("RGB", size)), has_text=False)
+    picture = reencode_picture(packed(Image.new("RGB", size)), has_text=False)
 
     assert (picture.width, picture.height) == kept
     assert opened(picture.body).size == kept
@@ -92,7 +92,7 @@ def test_the_longest_side_has_at_most_800_pixels(
     ids=["rgba", "grey", "palette", "gif", "cmyk", "bits", "jpeg", "webp"],
 )
 def test_what_can_be_seen_through_is_white(body: bytes) -> None:
-    picture = save_picture(body, has_text=True)
+    picture = reencode_picture(body, has_text=True)
 
     assert opened(picture.body).convert("RGB").getpixel((4, 4)) == (255, 255, 255)
 
@@ -104,7 +104,7 @@ def test_nothing_that_cannot_be_seen_is_kept() -> None:
     exif[0x010E] = "SECRET"
     body = packed(screenshot(), pnginfo=notes, exif=exif, icc_profile=b"SECRET" * 40) + b"SECRET"
 
-    picture = save_picture(body, has_text=True)
+    picture = reencode_picture(body, has_text=True)
 
     assert {"exif", "icc_profile", "Comment"} <= set(opened(body).info)
     assert b"SECRET" not in picture.body
@@ -115,7 +115,9 @@ def test_similar_pictures_look_similar() -> None:
     one, other = photo(), photo(seed=2)
     copy = packed(one.resize((300, 200)), "JPEG", quality=60)
 
-    looks = [save_picture(body, has_text=False).look for body in (packed(one), copy, packed(other))]
+    looks = [
+        reencode_picture(body, has_text=False).look for body in (packed(one), copy, packed(other))
+    ]
 
     assert all(-(2**63) <= look < 2**63 for look in looks)
     assert _different_bits(looks[0], looks[1]) <= 2
@@ -125,8 +127,8 @@ def test_similar_pictures_look_similar() -> None:
 def test_a_look_uses_all_64_bits() -> None:
     rising = Image.linear_gradient("L").rotate(90)
 
-    assert save_picture(packed(rising), has_text=False).look == -1
-    assert save_picture(packed(rising.rotate(180)), has_text=False).look == 0
+    assert reencode_picture(packed(rising), has_text=False).look == -1
+    assert reencode_picture(packed(rising.rotate(180)), has_text=False).look == 0
 
 
 def _different_bits(one: int, other: int) -> int:
@@ -184,14 +186,14 @@ ATTACKS: dict[str, tuple[Callable[[], bytes], str]] = {
 @pytest.mark.proof
 def test_hostile_files_are_refused(make: Callable[[], bytes], says: str) -> None:
     with pytest.raises(PreviewUnreadable, match=says):
-        save_picture(make(), has_text=True)
+        reencode_picture(make(), has_text=True)
 
 
 def test_only_the_first_of_many_frames_is_read() -> None:
     frames = [Image.new("RGB", (90, 90), (shade % 256, 0, 0)) for shade in range(500)]
     body = packed(frames[0], "GIF", save_all=True, append_images=frames[1:])
 
-    picture = save_picture(body, has_text=True)
+    picture = reencode_picture(body, has_text=True)
 
     assert opened(picture.body).convert("RGB").getpixel((4, 4)) == (0, 0, 0)
 
@@ -207,7 +209,7 @@ def test_any_damage_ends_in_a_picture_or_in_an_error_of_ours(
     body = GOOD[form][:place] + damage + GOOD[form][place + len(damage) :]
 
     try:
-        picture = save_picture(body, has_text=True)
+        picture = reencode_picture(body, has_text=True)
     except PreviewUnreadable:
         return
     assert opened(picture.body).size == (picture.width, picture.height)

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from ppcfetch.archive.wire.preview import Picture, read_img, read_usual_img
+from ppcfetch.archive.wire.preview import ImgAttributes, read_img, read_usual_img
 from tests.support.archives.answers import IMG, PICTURE
 
 """Slow machines must not fail."""
@@ -31,7 +31,7 @@ from tests.support.archives.answers import IMG, PICTURE
         ("<img " + "x" * 70_000 + " src=a>", None),
     ],
 )
-def test_the_first_visible_picture_is_found(markup: str, picture: Picture | None) -> None:
+def test_the_first_visible_picture_is_found(markup: str, picture: ImgAttributes | None) -> None:
     assert read_img(markup) == picture
 
 

@@ -8,7 +8,7 @@ from ppcfetch.archive.ad import Preview, PreviewKind
 from ppcfetch.archive.content import AdContent, Words
 from ppcfetch.archive.egress import DIRECT
 from ppcfetch.archive.preview.client import PreviewClient
-from ppcfetch.archive.transport import Reply
+from ppcfetch.archive.transport import ArchiveResponse
 from ppcfetch.errors import (
     ArchiveBlocked,
     ArchiveThrottled,
@@ -25,9 +25,11 @@ from tests.unit.archive.test_picture import opened, packed, photo, screenshot
 
 OF_PICTURE = Preview(PreviewKind.IMAGE, PICTURE, 348, 209)
 OF_SCRIPT = Preview(PreviewKind.SCRIPT, SCRIPT)
-AD = Reply(200, {}, page_script(display_page({}, {"headline": "Tents", "squareImage": PHOTO})))
-DRAWN = Reply(200, {"content-type": "text/plain"}, packed(screenshot()))
-PHOTOGRAPHED = Reply(200, {}, packed(photo()))
+AD = ArchiveResponse(
+    200, {}, page_script(display_page({}, {"headline": "Tents", "squareImage": PHOTO}))
+)
+DRAWN = ArchiveResponse(200, {"content-type": "text/plain"}, packed(screenshot()))
+PHOTOGRAPHED = ArchiveResponse(200, {}, packed(photo()))
 
 
 def read(preview: Preview, script: Script, emulator: str | None = None) -> AdContent:
@@ -98,28 +100,30 @@ def test_nothing_else_is_requested(preview: Preview, emulator: str | None) -> No
     assert script.urls == []
 
 
-WALL = Reply(200, {"content-type": "text/html"}, b"\n<!DOCTYPE html><title>Sorry...</title>")
-ANSWERS: list[tuple[Reply | Exception, type[PpcFetchError]]] = [
-    (Reply(404), PreviewGone),
-    (Reply(410), PreviewGone),
-    (Reply(400, {}, b"Invalid signature"), PreviewGone),
-    (Reply(302, {"location": "https://www.google.com/sorry/index"}), ArchiveBlocked),
-    (Reply(403), PreviewForbidden),
+WALL = ArchiveResponse(
+    200, {"content-type": "text/html"}, b"\n<!DOCTYPE html><title>Sorry...</title>"
+)
+ANSWERS: list[tuple[ArchiveResponse | Exception, type[PpcFetchError]]] = [
+    (ArchiveResponse(404), PreviewGone),
+    (ArchiveResponse(410), PreviewGone),
+    (ArchiveResponse(400, {}, b"Invalid signature"), PreviewGone),
+    (ArchiveResponse(302, {"location": "https://www.google.com/sorry/index"}), ArchiveBlocked),
+    (ArchiveResponse(403), PreviewForbidden),
     (WALL, ArchiveBlocked),
-    (Reply(429), ArchiveThrottled),
-    (Reply(503), ArchiveUnavailable),
-    (Reply(200), ArchiveUnavailable),
-    (Reply(200, {"content-encoding": "gzip"}, b"cut"), ArchiveUnavailable),
-    (Reply(200, {"content-encoding": "br"}, b"x"), PreviewUnreadable),
-    (Reply(200, {}, b"GIF89a"), PreviewUnreadable),
-    (Reply(200, {}, b"x" * (5 * 1024 * 1024 + 1)), PreviewUnreadable),
+    (ArchiveResponse(429), ArchiveThrottled),
+    (ArchiveResponse(503), ArchiveUnavailable),
+    (ArchiveResponse(200), ArchiveUnavailable),
+    (ArchiveResponse(200, {"content-encoding": "gzip"}, b"cut"), ArchiveUnavailable),
+    (ArchiveResponse(200, {"content-encoding": "br"}, b"x"), PreviewUnreadable),
+    (ArchiveResponse(200, {}, b"GIF89a"), PreviewUnreadable),
+    (ArchiveResponse(200, {}, b"x" * (5 * 1024 * 1024 + 1)), PreviewUnreadable),
 ]
 
 
 @pytest.mark.parametrize("preview", [OF_PICTURE, OF_SCRIPT])
 @pytest.mark.parametrize(("answer", "error"), ANSWERS)
 def test_each_answer_raises_the_error_that_says_what_to_do(
-    preview: Preview, answer: Reply, error: type[PpcFetchError]
+    preview: Preview, answer: ArchiveResponse, error: type[PpcFetchError]
 ) -> None:
     with pytest.raises(PpcFetchError) as refused:
         read(preview, Script([answer]))
@@ -129,7 +133,7 @@ def test_each_answer_raises_the_error_that_says_what_to_do(
 
 @pytest.mark.parametrize(("answer", "error"), ANSWERS)
 def test_words_are_kept_without_a_picture_that_will_never_come(
-    answer: Reply, error: type[PpcFetchError]
+    answer: ArchiveResponse, error: type[PpcFetchError]
 ) -> None:
     script = Script([AD, answer])
 
@@ -142,4 +146,7 @@ def test_words_are_kept_without_a_picture_that_will_never_come(
 
 def test_a_scripted_picture_that_is_gone_leaves_nothing() -> None:
     with pytest.raises(PreviewGone):
-        read(OF_SCRIPT, Script([Reply(200, {}, picture_script(PHOTO)), Reply(404)]))
+        read(
+            OF_SCRIPT,
+            Script([ArchiveResponse(200, {}, picture_script(PHOTO)), ArchiveResponse(404)]),
+        )

@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ppcfetch.archive.ad import ArchivePage, Query
-from ppcfetch.archive.wire.page import read_page, request_body, says_nothing
+from ppcfetch.archive.wire.page import is_empty_response, read_page, request_body
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import (
     ArchiveChanged,
@@ -49,7 +49,7 @@ def test_a_request_is_one_form_field_with_numbered_keys(
 def test_an_answer_without_rows_cursor_and_total_says_nothing(body: bytes) -> None:
     page = read(body)
 
-    assert says_nothing(page)
+    assert is_empty_response(page)
 
 
 @pytest.mark.parametrize("body", [b"", b" \n", b")]}'\n", b"\xef\xbb\xbf"])
@@ -64,7 +64,7 @@ def test_an_empty_body_can_be_tried_again(body: bytes) -> None:
 def test_an_answer_with_rows_cursor_or_total_says_something(body: bytes) -> None:
     page = read(body)
 
-    assert not says_nothing(page)
+    assert not is_empty_response(page)
 
 
 def test_more_rows_than_requested_are_kept_with_a_warning() -> None:

@@ -8,11 +8,11 @@ import pytest
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.content import Words
-from ppcfetch.catalogue.views import Content, ContentState, StoredAd
+from ppcfetch.catalogue.views import ContentState, StoredAd, StoredContent
 from ppcfetch.catalogue.wordings import (
     SameAds,
-    changes,
-    fold_ads,
+    diff_words,
+    group_into_cards,
     landing_page,
     wordings,
 )
@@ -29,7 +29,7 @@ def stored(
     headline: str | None = None,
     description: str | None = None,
     *,
-    content: Content | None = None,
+    content: StoredContent | None = None,
     landing_url: str | None = None,
     **ad: Any,
 ) -> StoredAd:
@@ -37,12 +37,12 @@ def stored(
     if content is None and headline:
         words = Words(headline=headline, description=description, landing_url=landing_url)
         key = wording_key(headline, description)
-        content = Content(ContentState.READ, words=words, wording=key)
-    return StoredAd(DOMAIN, an_ad(number, **ad), 1, 1, None, content or Content())
+        content = StoredContent(ContentState.READ, words=words, wording=key)
+    return StoredAd(DOMAIN, an_ad(number, **ad), 1, 1, None, content or StoredContent())
 
 
 def looking_like(number: int, look: int, **ad: Any) -> StoredAd:
-    return stored(number, content=Content(ContentState.READ, look=look), **ad)
+    return stored(number, content=StoredContent(ContentState.READ, look=look), **ad)
 
 
 def counts(groups: Any) -> list[int]:
@@ -59,7 +59,7 @@ def test_one_card_stands_for_ads_that_say_the_same() -> None:
         stored(6, "Winter – Jackets", format=AdFormat.IMAGE),
     ]
 
-    assert counts(fold_ads(ads)) == [2, 1, 1, 1, 1]
+    assert counts(group_into_cards(ads)) == [2, 1, 1, 1, 1]
     assert counts(wordings(ads)) == [5, 1]
 
 
@@ -78,14 +78,14 @@ def test_similar_pictures_of_one_advertiser_are_one_card() -> None:
         looking_like(5, LOOK, advertiser_id="AR9"),
     ]
 
-    assert counts(fold_ads(ads)) == [2, 1, 1, 1]
+    assert counts(group_into_cards(ads)) == [2, 1, 1, 1]
 
 
 def test_ads_that_were_not_read_are_one_card() -> None:
-    gone = Content(ContentState.GONE)
+    gone = StoredContent(ContentState.GONE)
     ads = [stored(1), stored(2), stored(3, content=gone), stored(4, format=AdFormat.TEXT)]
 
-    assert counts(fold_ads(ads)) == [2, 1, 1]
+    assert counts(group_into_cards(ads)) == [2, 1, 1]
 
 
 def test_dates_of_equal_ads_are_those_of_all_and_unknown_if_one_is() -> None:
@@ -114,7 +114,7 @@ def test_dates_of_equal_ads_are_those_of_all_and_unknown_if_one_is() -> None:
 def test_a_change_is_shown_word_by_word(old: str, new: str, shown: str) -> None:
     marks = {(True, True): "", (True, False): "-", (False, True): "+"}
 
-    pieces = [(marks[piece.was, piece.now], piece.text) for piece in changes(old, new)]
+    pieces = [(marks[piece.was, piece.now], piece.text) for piece in diff_words(old, new)]
 
     assert "".join(f"{mark}{text}{mark}" for mark, text in pieces).replace(" -+", "-+") == shown
 
@@ -145,4 +145,4 @@ def test_an_advertisers_ads_for_another_domain_are_no_copies(domain, is_same):
     new = of_advertiser(0, "Sale, up to 60% off", "boots.example", first_shown=NOW - 9 * DAY)
     copy = of_advertiser(1, "Sale, up to 60% off", domain)
 
-    assert counts(fold_ads([new, copy])) == ([2] if is_same else [1, 1])
+    assert counts(group_into_cards([new, copy])) == ([2] if is_same else [1, 1])

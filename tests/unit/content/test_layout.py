@@ -2,14 +2,14 @@
 
 import pytest
 
-from ppcfetch.content.layout import Line, Word, fields_of
+from ppcfetch.content.layout import OcrLine, Word, fields_of
 
 BLACK, GREY, PALE = 40, 85, 120
 
 
 def line(text, top=0, *, shade=GREY, is_blue=False, **more):
     words = [Word(word, 0, 0) for word in text.split()]
-    return Line(words, is_blue, top, top + 27, shade, **more)
+    return OcrLine(words, is_blue, top, top + 27, shade, **more)
 
 
 def ad(*below, headline=("Lamps",)):

@@ -8,7 +8,7 @@ import pytest
 from PIL import Image, ImageDraw, ImageFont
 
 from ppcfetch.archive.content import Words
-from ppcfetch.content.layout import Line, Word, fields_of
+from ppcfetch.content.layout import OcrLine, Word, fields_of
 from ppcfetch.content.model import RAPID, TESSERACT, installed_engines
 from ppcfetch.content.screenshots import PictureReader
 from tests.support.programs import require
@@ -65,7 +65,7 @@ def test_each_part_of_an_ad_is_found(reader: PictureReader) -> None:
 def test_a_long_dash_that_was_read_as_two_is_one() -> None:
     words = [Word(word, 0, 0) for word in ("Desk", "—-", "Lamps", "-", "From", "$29")]
 
-    assert Line(words, is_blue=True).text == "Desk – Lamps - From $29"
+    assert OcrLine(words, is_blue=True).text == "Desk – Lamps - From $29"
 
 
 def test_an_ad_may_lack_business_description_and_sitelinks(reader: PictureReader) -> None:
@@ -142,10 +142,10 @@ def test_a_picture_of_any_shape_can_be_read(reader, size):
 
 def test_dots_that_stick_to_sitelinks_part_them_and_a_misread_arrow_is_none():
     lines = [
-        Line([Word("shop.example", 0, 90)], is_blue=False),
-        Line([Word("Coats", 0, 90)], is_blue=True),
-        Line([Word("Warm.", 0, 90)], is_blue=False),
-        Line([Word("Men·Women", 0, 90), Word("7", 600, 610)], is_blue=True),
+        OcrLine([Word("shop.example", 0, 90)], is_blue=False),
+        OcrLine([Word("Coats", 0, 90)], is_blue=True),
+        OcrLine([Word("Warm.", 0, 90)], is_blue=False),
+        OcrLine([Word("Men·Women", 0, 90), Word("7", 600, 610)], is_blue=True),
     ]
 
     assert fields_of(lines).sitelinks == ("Men", "Women")

@@ -16,10 +16,10 @@ from fixtures.emulator.market.script import LAST_DAY
 from ppcfetch.activity.counts import TODAY as LAST
 from ppcfetch.activity.counts import Series
 from ppcfetch.activity.rules import find_acts
-from ppcfetch.activity.thresholds import BIG_SHARE, RUNNING
+from ppcfetch.activity.thresholds import BIG_SHARE, LAG_DAYS
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.news_kinds import Kind
-from ppcfetch.wiring.addresses import DEMO_CLIENT, DEMO_RIVALS, EXAMPLES
+from ppcfetch.wiring.addresses import DEMO_CLIENT, DEMO_RIVALS, EXAMPLE_DOMAINS
 from tests.support.archives.emulated import SEED, TODAY
 from tests.support.tiers import first_only
 
@@ -74,8 +74,8 @@ def test_on_every_date_a_big_fall_is_a_cutback_or_a_stop(domain):
     assert bool(falls) == (domain in {"cobblecrow.example", "stout-welt.example"})
 
     for today in ROUND:
-        *earlier, now = year_of(spans_on(domain, today), RUNNING)[-MONTH - 1 :]
-        if not any(0 < (today - day).days <= MONTH + 2 * RUNNING for day in falls):
+        *earlier, now = year_of(spans_on(domain, today), LAG_DAYS)[-MONTH - 1 :]
+        if not any(0 < (today - day).days <= MONTH + 2 * LAG_DAYS for day in falls):
             assert now >= (1 - BIG_SHARE) * max(earlier[0], *earlier[-7:]), today
 
 
@@ -98,7 +98,7 @@ def test_every_year_has_launches_a_cutback_a_stop_and_a_return():
 
 @pytest.mark.parametrize("domain", BY_DOMAIN)
 def test_a_curve_is_uneven_and_has_every_format(domain):
-    counts = year_of(spans_on(domain, TODAY), RUNNING)
+    counts = year_of(spans_on(domain, TODAY), LAG_DAYS)
     ads = ads_of(Archive(SEED, TODAY, is_demo=True), domain).values()
 
     assert len(list(groupby(counts))) > 60
@@ -127,10 +127,10 @@ def test_an_ad_keeps_its_id_words_and_first_day_as_the_days_pass(domain):
 def test_no_computed_company_ends_in_a_fall():
     archive = Archive(SEED, TODAY, is_demo=True)
 
-    for domain in {*EXAMPLES, *(one.domain for one in COMPANIES)} - BY_DOMAIN.keys():
+    for domain in {*EXAMPLE_DOMAINS, *(one.domain for one in COMPANIES)} - BY_DOMAIN.keys():
         dated = (ad for ad in archive.all_ads(domain) if ad.first_us and ad.last_us)
         spans = [[(TODAY - day_of(us)).days for us in (ad.first_us, ad.last_us)] for ad in dated]
-        counts = year_of(spans, RUNNING)
+        counts = year_of(spans, LAG_DAYS)
 
         assert counts[-1] >= 0.95 * max(counts[-MONTH:]), domain
 

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from ppcfetch.fetching.refresh.ending import EndedCheck, Ending, Tells, decide_ending
+from ppcfetch.fetching.refresh.ending import EndedCheck, Ending, EventScope, decide_ending
 from ppcfetch.fetching.refresh.fetch import FetchKind, FetchState, Shrinkage
 from ppcfetch.fetching.refresh.list_end import ListEnd
 from ppcfetch.queue.job import JobState
@@ -26,31 +26,31 @@ CANCELLED = {"job_state": JobState.CANCELLED, "error": "why"}
 AT_CEILING = CANCELLED | {"needs_consent": True}
 SHORT, BROKEN = {"kind": FetchKind.REFRESH}, {"list_end": ListEnd.BROKEN_OFF}
 BROKE_OFF = "the archive’s list broke off after 200 of at least 1,000 ads"
-COMPLETE = Ending(DONE, None, Tells.EVERYTHING, NOON)
+COMPLETE = Ending(DONE, None, EventScope.EVERYTHING, NOON)
 
 TABLE = {
-    "a first check": ({}, Ending(DONE, None, Tells.EVERYTHING)),
-    "the rest of a first check": (PARTLY_READ, Ending(DONE, None, Tells.EVERYTHING)),
+    "a first check": ({}, Ending(DONE, None, EventScope.EVERYTHING)),
+    "the rest of a first check": (PARTLY_READ, Ending(DONE, None, EventScope.EVERYTHING)),
     "a short check": (KNOWN | SHORT, COMPLETE),
     "a list that stays short": (KNOWN | {"list_end": ListEnd.STAYS_SHORT}, COMPLETE),
     "a confirmed takedown": (KNOWN | {"shrinkage": Shrinkage(lost=9000)}, COMPLETE),
     "next to no known ad": (KNOWN | {"shrinkage": Shrinkage(shrunk=True)}, Ending(DONE)),
-    "broken off": (KNOWN | BROKEN, Ending(PARTIAL, BROKE_OFF, Tells.ARRIVALS, NOON)),
+    "broken off": (KNOWN | BROKEN, Ending(PARTIAL, BROKE_OFF, EventScope.ARRIVALS, NOON)),
     "broken off, partly read": (
         PARTLY_READ | BROKEN,
-        Ending(PARTIAL, BROKE_OFF, Tells.ARRIVALS, NOON),
+        Ending(PARTIAL, BROKE_OFF, EventScope.ARRIVALS, NOON),
     ),
     "broken off, with nothing to compare": (BROKEN, Ending(PARTIAL, BROKE_OFF)),
     "at the ceiling": (AT_CEILING, Ending(PARTIAL, "why")),
     "at the ceiling again": (
         AT_CEILING | PARTLY_READ,
-        Ending(PARTIAL, "why", Tells.ARRIVALS, NOON),
+        Ending(PARTIAL, "why", EventScope.ARRIVALS, NOON),
     ),
     "Read all at its ceiling": (
         AT_CEILING | PARTLY_READ | {"is_read_all": True},
         Ending(PARTIAL, "why"),
     ),
-    "short, partly read": (PARTLY_READ | SHORT, Ending(PARTIAL, None, Tells.ARRIVALS, NOON)),
+    "short, partly read": (PARTLY_READ | SHORT, Ending(PARTIAL, None, EventScope.ARRIVALS, NOON)),
     "dead after a page": (KNOWN | DEAD, Ending(PARTIAL, "why")),
     "dead before a page": (DEAD | {"pages": 0}, Ending(FetchState.FAILED, "why")),
     "stopped by a person": (PARTLY_READ | SHORT | CANCELLED, Ending(FetchState.CANCELLED)),

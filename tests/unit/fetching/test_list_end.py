@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.fetching.refresh.list_end import ListEnd, judge_list_end
+from ppcfetch.fetching.refresh.list_end import ListEnd, classify_list_end
 
 
 @pytest.mark.parametrize(
@@ -26,7 +26,7 @@ from ppcfetch.fetching.refresh.list_end import ListEnd, judge_list_end
 )
 def test_a_list_breaks_off_far_below_its_total_and_its_past(found, total, had, *, days, expected):
     broken_for = timedelta(days=days)
-    judged = judge_list_end(found, total, had=had, broken_for=broken_for, stayed_short=False)
+    judged = classify_list_end(found, total, had=had, broken_for=broken_for, stayed_short=False)
     assert judged is expected
 
 
@@ -35,5 +35,5 @@ def test_a_list_breaks_off_far_below_its_total_and_its_past(found, total, had, *
     [(200, ListEnd.STAYS_SHORT), (5, ListEnd.BROKEN_OFF), (950, ListEnd.ORDINARY)],
 )
 def test_a_believed_list_can_break_off_again_or_recover(found, expected):
-    judged = judge_list_end(found, 900, had=200, broken_for=timedelta(0), stayed_short=True)
+    judged = classify_list_end(found, 900, had=200, broken_for=timedelta(0), stayed_short=True)
     assert judged is expected

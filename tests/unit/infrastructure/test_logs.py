@@ -79,7 +79,7 @@ def test_batched_lines_are_whole_in_order_and_written_even_after_an_error():
     writes = []
     logs.configure(stream=SimpleNamespace(write=writes.append, flush=lambda: None))
 
-    with suppress(ZeroDivisionError), logs.batched():
+    with suppress(ZeroDivisionError), logs.batched_logs():
         for number in range(100):
             structlog.get_logger().info("job.done", job=number)
         _ = 1 / 0

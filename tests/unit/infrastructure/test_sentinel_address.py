@@ -3,11 +3,11 @@
 import pytest
 
 from ppcfetch.errors import ConfigurationError
-from ppcfetch.infrastructure.redis.connections import ANSWER, make_pool
+from ppcfetch.infrastructure.redis.connections import REDIS_TIMEOUT, make_pool
 
 
 def pool_of(rest):
-    return make_pool(f"redis+sentinel://{rest}", answer=ANSWER, connecting=ANSWER)
+    return make_pool(f"redis+sentinel://{rest}", answer=REDIS_TIMEOUT, connecting=REDIS_TIMEOUT)
 
 
 def test_redis_and_sentinels_each_get_their_own_login():

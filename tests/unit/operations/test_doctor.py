@@ -8,16 +8,16 @@ from typing import Any
 import pytest
 
 from ppcfetch.errors import ConfigurationError, DatabaseUnavailable, StreamUnavailable
-from ppcfetch.operations.doctor import findings_of_queue
+from ppcfetch.operations.doctor import diagnose_queue
 from ppcfetch.operations.servers import (
     LOADING,
     DatabaseFacts,
-    Finding,
+    Diagnosis,
     RedisFacts,
-    Verdict,
+    Severity,
+    diagnose_database,
+    diagnose_redis,
     examine_servers,
-    findings_of_database,
-    findings_of_redis,
 )
 from ppcfetch.operations.status import PoolState
 from ppcfetch.operations.stream_inspector import PoolCounts
@@ -27,7 +27,7 @@ from ppcfetch.queue.pause import Pause
 from ppcfetch.queue.sweep import SweepReport
 from tests.support.builders import NOON
 
-GOOD, WARN, BAD = Verdict
+GOOD, WARN, BAD = Severity
 HEALTHY = DatabaseFacts(
     "18.4", "0002", "0002", timedelta(0), ahead=False, reader_role=True, durable=True
 )
@@ -38,15 +38,15 @@ POOL = PoolState(
 TURN = SweeperTurn("bulk.1", timedelta(seconds=40))
 
 
-def judged(facts: DatabaseFacts | RedisFacts | PoolState, **changes: Any) -> list[Finding]:
+def judged(facts: DatabaseFacts | RedisFacts | PoolState, **changes: Any) -> list[Diagnosis]:
     """Return the findings about changed facts, each with advice unless it is good."""
     facts = replace(facts, **changes)
     if isinstance(facts, DatabaseFacts):
-        findings = list(findings_of_database(facts))
+        findings = list(diagnose_database(facts))
     elif isinstance(facts, RedisFacts):
-        findings = list(findings_of_redis(facts, epoch="e"))
+        findings = list(diagnose_redis(facts, epoch="e"))
     else:
-        findings = list(findings_of_queue([facts], TURN, patience=timedelta(seconds=60)))
+        findings = list(diagnose_queue([facts], TURN, patience=timedelta(seconds=60)))
     assert all(bool(one.advice) is (one.verdict is not GOOD) for one in findings)
     return findings
 
@@ -78,7 +78,7 @@ def test_nothing_is_wrong_with_what_works(facts: DatabaseFacts | RedisFacts | Po
         ({"encoding": "LATIN1"}, "encoding", BAD),
     ],
 )
-def test_the_database_is_judged(change: dict[str, Any], check: str, verdict: Verdict) -> None:
+def test_the_database_is_judged(change: dict[str, Any], check: str, verdict: Severity) -> None:
     assert {one.check: one.verdict for one in judged(HEALTHY, **change)}[check] is verdict
 
 
@@ -104,7 +104,7 @@ def test_the_database_is_judged(change: dict[str, Any], check: str, verdict: Ver
         ({"lost": 3}, "pending", WARN),
     ],
 )
-def test_redis_is_judged(change: dict[str, Any], check: str, verdict: Verdict) -> None:
+def test_redis_is_judged(change: dict[str, Any], check: str, verdict: Severity) -> None:
     assert {one.check: one.verdict for one in judged(REDIS, **change)}[check] is verdict
 
 
@@ -169,7 +169,7 @@ def test_a_pool_is_judged(change: dict[str, Any], check: str, found: str, advice
 def test_without_sweeps_a_worker_is_missing_unless_one_is_alive(
     turn: SweeperTurn | None, found: str, worker: dict[str, Any], advice: str
 ) -> None:
-    findings = findings_of_queue([replace(POOL, **worker)], turn, patience=timedelta(seconds=60))
+    findings = diagnose_queue([replace(POOL, **worker)], turn, patience=timedelta(seconds=60))
 
     (finding,) = (one for one in findings if one.check == "sweeper")
 
@@ -210,6 +210,6 @@ def test_every_chore_of_a_sweep_has_a_name_for_people() -> None:
 
 @pytest.mark.parametrize("locale", ["", "C", "C.UTF-8", "POSIX", "en_GB.utf8", "English_US.1252"])
 def test_english_database_messages_need_no_warning(locale: str) -> None:
-    findings = findings_of_database(replace(HEALTHY, message_locale=locale))
+    findings = diagnose_database(replace(HEALTHY, message_locale=locale))
 
     assert {finding.verdict for finding in findings} == {GOOD}

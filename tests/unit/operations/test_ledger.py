@@ -4,15 +4,15 @@ from collections.abc import Iterator, Sequence
 
 import pytest
 
-from ppcfetch.operations.ledger import Books, Difference, Kind, differences
+from ppcfetch.operations.ledger import Difference, DifferenceKind, LedgerSnapshot, differences
 from ppcfetch.pool import Pool
-from ppcfetch.queue.lease import Delivery, Token
+from ppcfetch.queue.lease import Delivery, DeliveryToken
 
 BULK, FAST = Pool.BULK, Pool.INTERACTIVE
 
 
 def message(pool: Pool, message_id: str, job: int | None) -> Delivery:
-    return Delivery(pool, Token(message_id, "", 0), job)
+    return Delivery(pool, DeliveryToken(message_id, "", 0), job)
 
 
 @pytest.mark.parametrize(
@@ -20,23 +20,26 @@ def message(pool: Pool, message_id: str, job: int | None) -> Delivery:
     [
         ([], [], []),
         ([(1, BULK)], [message(BULK, "1-0", 1)], []),
-        ([(1, BULK)], [], [Difference(Kind.MISSING, BULK, 1)]),
-        ([], [message(BULK, "1-0", 1)], [Difference(Kind.STRAY, BULK, 1, "1-0")]),
-        ([], [message(FAST, "1-0", None)], [Difference(Kind.STRAY, FAST, None, "1-0")]),
+        ([(1, BULK)], [], [Difference(DifferenceKind.MISSING, BULK, 1)]),
+        ([], [message(BULK, "1-0", 1)], [Difference(DifferenceKind.STRAY, BULK, 1, "1-0")]),
+        ([], [message(FAST, "1-0", None)], [Difference(DifferenceKind.STRAY, FAST, None, "1-0")]),
         (
             [(1, BULK)],
             [message(FAST, "1-0", 1)],
-            [Difference(Kind.ELSEWHERE, BULK, 1, "1-0")],
+            [Difference(DifferenceKind.ELSEWHERE, BULK, 1, "1-0")],
         ),
         (
             [(1, BULK)],
             [message(BULK, "1-0", 1), message(BULK, "2-0", 1)],
-            [Difference(Kind.TWICE, BULK, 1, "2-0")],
+            [Difference(DifferenceKind.TWICE, BULK, 1, "2-0")],
         ),
         (
             [],
             [message(BULK, "1-0", 1), message(BULK, "2-0", 1)],
-            [Difference(Kind.STRAY, BULK, 1, "1-0"), Difference(Kind.STRAY, BULK, 1, "2-0")],
+            [
+                Difference(DifferenceKind.STRAY, BULK, 1, "1-0"),
+                Difference(DifferenceKind.STRAY, BULK, 1, "2-0"),
+            ],
         ),
     ],
 )
@@ -47,9 +50,9 @@ def test_each_difference_is_named(
 
 
 def test_what_only_one_of_two_looks_sees_was_on_its_way() -> None:
-    looks: Iterator[Books] = iter([({1: BULK, 2: BULK}, []), ({2: BULK, 3: BULK}, [])])
+    looks: Iterator[LedgerSnapshot] = iter([({1: BULK, 2: BULK}, []), ({2: BULK, 3: BULK}, [])])
 
-    assert differences(lambda: next(looks)) == [Difference(Kind.MISSING, BULK, 2)]
+    assert differences(lambda: next(looks)) == [Difference(DifferenceKind.MISSING, BULK, 2)]
 
 
 def test_a_ledger_in_order_is_looked_at_once() -> None:

@@ -51,7 +51,7 @@ def test_the_first_row_that_names_an_operation_has_its_rate_limit(operation):
     )
     limit = f"{minute} per minute" + (f";{hour} per hour" if hour else "")
 
-    applied = [row[1:] for row in rate_limits.ROUTES if row[0] == f"api.{operation.name}"]
+    applied = [row[1:] for row in rate_limits.ENDPOINT_LIMITS if row[0] == f"api.{operation.name}"]
     assert applied == [(limit, COUNTED_PER[per])]
 
 

@@ -6,7 +6,7 @@ import pytest
 
 from ppcfetch.fetching.refresh.fetch import FetchState, Freshness, outcome_of
 from ppcfetch.queue.job import JobState
-from ppcfetch.queue.lease import Budget
+from ppcfetch.queue.lease import RunBudget
 from tests.support.builders import NOON, a_job
 
 DAY = timedelta(days=1)
@@ -61,6 +61,6 @@ def test_a_page_requests_a_fetch_once_a_window(
 )
 def test_a_budget_is_used_up_by_pages_or_time(pages: int, seconds: float, *, used_up: bool) -> None:
     """Whichever comes first."""
-    budget = Budget(pages=20, time=timedelta(seconds=20))
+    budget = RunBudget(pages=20, time=timedelta(seconds=20))
 
     assert budget.is_exhausted(pages=pages, spent=timedelta(seconds=seconds)) is used_up

@@ -22,17 +22,17 @@ from ppcfetch.infrastructure.clock import SystemClock
 from ppcfetch.queue.job import Job
 from ppcfetch.queue.lease import RefusalReason
 from ppcfetch.queue.outcome import (
-    ANSWERS,
     MAX_DELAY,
+    REFUSAL_ACTIONS,
     Dead,
     Leave,
     Outcome,
-    Rest,
+    Postpone,
     RetryLater,
     backoff,
-    decide,
+    outcome_for_error,
 )
-from ppcfetch.queue.worker_ports import until_answered
+from ppcfetch.queue.worker_ports import retry_while_leased
 from tests.support.archives.emulated import LoneRun
 from tests.support.builders import a_job
 
@@ -46,12 +46,12 @@ HOUR = timedelta(hours=1)
         (
             ArchiveThrottled("slow down", retry_after=HOUR),
             99,
-            Rest(HOUR + timedelta(seconds=30), "slow down"),
+            Postpone(HOUR + timedelta(seconds=30), "slow down"),
         ),
         (
             ArchiveBlocked("captcha", retry_after=HOUR),
             99,
-            Rest(HOUR + timedelta(seconds=30), "captcha"),
+            Postpone(HOUR + timedelta(seconds=30), "captcha"),
         ),
         # errors are retried until the attempts are used up, for hours if a server of others is down
         (ArchiveUnavailable("503"), 0, RetryLater(timedelta(seconds=1), "503")),
@@ -79,7 +79,7 @@ def test_the_error_decides_the_outcome(error: Exception, attempts: int, outcome:
     """Each class of error has one meaning."""
     job = a_job(attempts=attempts)
 
-    decided = decide(error, job, max_attempts=8, jitter=0.5)
+    decided = outcome_for_error(error, job, max_attempts=8, jitter=0.5)
 
     assert decided == outcome
 
@@ -87,10 +87,12 @@ def test_the_error_decides_the_outcome(error: Exception, attempts: int, outcome:
 def test_an_answer_that_cannot_be_read_is_permanent_when_it_comes_again() -> None:
     unreadable = ArchiveUnreadable("odd", field="1[0].2")
 
-    first = decide(unreadable, a_job(attempts=0), max_attempts=8, jitter=0.5)
+    first = outcome_for_error(unreadable, a_job(attempts=0), max_attempts=8, jitter=0.5)
     assert first == RetryLater(timedelta(seconds=1), "odd", WaitReason.UNREADABLE)
 
-    second = decide(unreadable, a_job(attempts=1, error="odd"), max_attempts=8, jitter=0.5)
+    second = outcome_for_error(
+        unreadable, a_job(attempts=1, error="odd"), max_attempts=8, jitter=0.5
+    )
     assert second == Dead("odd")
 
 
@@ -104,7 +106,9 @@ def test_an_answer_that_cannot_be_read_is_permanent_when_it_comes_again() -> Non
     ],
 )
 def test_an_answer_that_cannot_be_read_is_new_after_anything_else(job: Job) -> None:
-    outcome = decide(ArchiveUnreadable("odd", field="1"), job, max_attempts=8, jitter=0.5)
+    outcome = outcome_for_error(
+        ArchiveUnreadable("odd", field="1"), job, max_attempts=8, jitter=0.5
+    )
 
     assert isinstance(outcome, RetryLater)
 
@@ -112,7 +116,9 @@ def test_an_answer_that_cannot_be_read_is_new_after_anything_else(job: Job) -> N
 def test_an_answer_that_cannot_be_read_gets_no_attempt_more_than_others() -> None:
     unreadable = ArchiveUnreadable("odd", field="1")
 
-    outcome = decide(unreadable, a_job(attempts=7, error="503"), max_attempts=8, jitter=0.5)
+    outcome = outcome_for_error(
+        unreadable, a_job(attempts=7, error="503"), max_attempts=8, jitter=0.5
+    )
 
     assert outcome == Dead("gave up after 8 attempts: odd")
 
@@ -122,7 +128,7 @@ def test_an_answer_that_cannot_be_read_gets_no_attempt_more_than_others() -> Non
 )
 @pytest.mark.parametrize("attempts", [0, 99])
 def test_what_any_error_says_can_be_stored(error: Exception, attempts: int) -> None:
-    outcome = decide(error, a_job(attempts=attempts), max_attempts=8, jitter=0.5)
+    outcome = outcome_for_error(error, a_job(attempts=attempts), max_attempts=8, jitter=0.5)
 
     assert isinstance(outcome, RetryLater | Dead)
     assert "\0" not in outcome.error
@@ -141,7 +147,7 @@ def test_waiting_grows_but_never_beyond_its_limit(attempts: int) -> None:
 
 def test_every_refusal_has_an_answer() -> None:
     """A new kind of refusal must say what happens to its delivery."""
-    assert set(ANSWERS) == set(RefusalReason)
+    assert set(REFUSAL_ACTIONS) == set(RefusalReason)
 
 
 @pytest.mark.parametrize("lack", [DatabaseFull("no room"), DatabaseUnfit("no such table")])
@@ -150,4 +156,4 @@ def test_a_job_rests_with_the_reason_while_an_operator_has_to_help(lack: Excepti
         raise lack
 
     with pytest.raises(NotYet, match=str(lack)):
-        until_answered(LoneRun(a_job()), SystemClock(), write)
+        retry_while_leased(LoneRun(a_job()), SystemClock(), write)

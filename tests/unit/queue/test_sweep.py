@@ -8,7 +8,7 @@ import pytest
 
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.pool import Pool
-from ppcfetch.queue.sweep import TURN_IN_ROUNDS, longest_gap, rebuild_after_loss, sweep
+from ppcfetch.queue.sweep import SWEEP_LOCK_ROUNDS, max_sweep_gap, rebuild_after_loss, sweep
 from tests.support.stage import Stage
 
 
@@ -45,17 +45,17 @@ def test_a_sweeper_that_sleeps_hands_its_turn_on() -> None:
 def test_a_dead_sweeper_is_replaced_within_the_longest_gap() -> None:
     stage, every = Stage(), timedelta(seconds=15)
     dead, other = stage.worker(), stage.worker()
-    stage.sweep(dead, turn=every * TURN_IN_ROUNDS)
+    stage.sweep(dead, turn=every * SWEEP_LOCK_ROUNDS)
 
-    just_before = every * TURN_IN_ROUNDS - timedelta(milliseconds=1)
+    just_before = every * SWEEP_LOCK_ROUNDS - timedelta(milliseconds=1)
     stage.pass_time(just_before)
     early = stage.sweep(other)
-    stage.pass_time(longest_gap(every) - just_before)
+    stage.pass_time(max_sweep_gap(every) - just_before)
     late = stage.sweep(other)
 
     assert early is None
     assert late is not None
-    assert longest_gap(every) == timedelta(seconds=46.5)
+    assert max_sweep_gap(every) == timedelta(seconds=46.5)
 
 
 def test_without_redis_the_other_chores_run_and_the_errors_are_stored() -> None:

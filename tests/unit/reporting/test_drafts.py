@@ -4,8 +4,14 @@ from datetime import date
 
 import pytest
 
-from ppcfetch.reporting.reports.drafts import Draft, SavedDraft, draft_for, first_to_go, merge
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.drafts import (
+    ReportDraft,
+    SavedDraft,
+    draft_for,
+    draft_to_evict,
+    merge_fields,
+)
+from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.reporting.reports.typed import clean_line, clean_lines, direction_of
 
 SCOTLAND = "\U0001f3f4\U000e0067\U000e0062\U000e0073\U000e0063\U000e0074\U000e007f"
@@ -21,24 +27,36 @@ def dec(day):
 
 
 def saved(period, edited_on, comment="Hold"):
-    return SavedDraft(Draft.of_fields(period, {"comment": comment}), edited_on)
+    return SavedDraft(ReportDraft.of_fields(period, {"comment": comment}), edited_on)
 
 
 @pytest.mark.parametrize(
     "case",
     [
-        (Period.until(nov(10)), nov(10), Period.until(nov(14)), nov(14), True),
-        (Period.until(nov(10)), nov(10), Period.until(nov(15)), nov(15), False),
-        (Period.until(nov(10)), nov(13), Period.until(nov(17)), nov(17), True),
-        (Period.until(nov(10)), nov(20), Period.until(nov(20)), nov(20), False),
-        (Period.until(nov(10)), nov(10), Period.until(nov(9)), nov(10), False),
-        (Period.until(nov(10)), nov(10), Period.month_until(nov(11)), nov(11), False),
-        (Period.month_until(nov(10)), nov(10), Period.month_until(nov(14)), nov(14), True),
-        (Period.month_until(nov(29)), nov(29), Period.month_until(dec(1)), dec(1), False),
+        (ReportPeriod.until(nov(10)), nov(10), ReportPeriod.until(nov(14)), nov(14), True),
+        (ReportPeriod.until(nov(10)), nov(10), ReportPeriod.until(nov(15)), nov(15), False),
+        (ReportPeriod.until(nov(10)), nov(13), ReportPeriod.until(nov(17)), nov(17), True),
+        (ReportPeriod.until(nov(10)), nov(20), ReportPeriod.until(nov(20)), nov(20), False),
+        (ReportPeriod.until(nov(10)), nov(10), ReportPeriod.until(nov(9)), nov(10), False),
+        (ReportPeriod.until(nov(10)), nov(10), ReportPeriod.month_until(nov(11)), nov(11), False),
+        (
+            ReportPeriod.month_until(nov(10)),
+            nov(10),
+            ReportPeriod.month_until(nov(14)),
+            nov(14),
+            True,
+        ),
+        (
+            ReportPeriod.month_until(nov(29)),
+            nov(29),
+            ReportPeriod.month_until(dec(1)),
+            dec(1),
+            False,
+        ),
         # November has 30 days, but "Last month" and "Last 30 days" do not share a draft.
-        (Period.month_before(dec(1)), dec(1), Period.until(dec(1)), dec(1), False),
-        (Period.until(nov(29)), nov(29), Period.month_before(dec(1)), dec(1), False),
-        (Period.until(nov(30)), nov(30), Period.until(dec(1)), dec(1), True),
+        (ReportPeriod.month_before(dec(1)), dec(1), ReportPeriod.until(dec(1)), dec(1), False),
+        (ReportPeriod.until(nov(29)), nov(29), ReportPeriod.month_before(dec(1)), dec(1), False),
+        (ReportPeriod.until(nov(30)), nov(30), ReportPeriod.until(dec(1)), dec(1), True),
     ],
 )
 def test_only_a_period_that_has_moved_on_inherits_a_draft(case):
@@ -48,15 +66,15 @@ def test_only_a_period_that_has_moved_on_inherits_a_draft(case):
 
 
 def test_a_draft_that_is_empty_or_lives_on_goes_before_the_oldest():
-    monday, friday = (saved(Period.until(dec(day)), dec(day)) for day in (14, 11))
+    monday, friday = (saved(ReportPeriod.until(dec(day)), dec(day)) for day in (14, 11))
     oldest, empty = (
-        saved(Period.month_before(dec(1)), dec(1)),
-        saved(Period(dec(2), dec(3)), dec(3), ""),
+        saved(ReportPeriod.month_before(dec(1)), dec(1)),
+        saved(ReportPeriod(dec(2), dec(3)), dec(3), ""),
     )
 
-    assert first_to_go([monday, friday, oldest]) == friday.draft
-    assert first_to_go([monday, empty, oldest]) == empty.draft
-    assert first_to_go([monday, oldest]) == oldest.draft
+    assert draft_to_evict([monday, friday, oldest]) == friday.draft
+    assert draft_to_evict([monday, empty, oldest]) == empty.draft
+    assert draft_to_evict([monday, oldest]) == oldest.draft
 
 
 @pytest.mark.parametrize(
@@ -73,13 +91,16 @@ def test_a_draft_that_is_empty_or_lives_on_goes_before_the_oldest():
 def test_only_an_unseen_text_counts_as_replaced(case):
     *texts, merged, replaced = case
 
-    result = merge(*({"comment": one} for one in texts))
+    result = merge_fields(*({"comment": one} for one in texts))
 
     assert [one.get("comment") for one in result] == [merged, replaced]
 
 
 def test_boxes_are_merged_one_by_one():
-    assert merge({"rival": "a b c"}, {"rival": "a b"}, {"rival": "b d"}) == ({"rival": "b c d"}, {})
+    assert merge_fields({"rival": "a b c"}, {"rival": "a b"}, {"rival": "b d"}) == (
+        {"rival": "b c d"},
+        {},
+    )
 
 
 @pytest.mark.parametrize(

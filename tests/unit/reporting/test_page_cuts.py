@@ -6,7 +6,7 @@ import pytest
 
 from ppcfetch.reporting.reports.corrections import correct_page
 from ppcfetch.reporting.reports.stored_page import StoredPage
-from ppcfetch.reporting.reports.withdrawals import Losses, ToldClaim
+from ppcfetch.reporting.reports.withdrawals import InvalidatedParts, ReportedClaim
 
 PAGE = """<body><div class="moves" data-rests-on="oak.example"><h3><bdi>Oak</bdi></h3>
 <div class="changes"><ul>
@@ -38,14 +38,14 @@ CLAIMS = (
 def test_a_row_loses_only_the_words_of_a_withdrawn_claim(withdrawn, lost):
     page, day = StoredPage(PAGE, [""]), date(2026, 6, 1)
     claims = {
-        f"event:{key}": ToldClaim("oak.example", *claim, day if key == withdrawn else None)
+        f"event:{key}": ReportedClaim("oak.example", *claim, day if key == withdrawn else None)
         for key, claim in enumerate(CLAIMS, 1)
     }
     expected = page.read_body().text_content()
     for words in lost:
         expected = expected.replace(words, "")
 
-    corrected, [correction] = correct_page(page, Losses(claims=claims))
+    corrected, [correction] = correct_page(page, InvalidatedParts(claims=claims))
 
     assert corrected.read_body().text_content() == expected
     assert correction.words.endswith(f"“{CLAIMS[withdrawn - 1][1]}”.")

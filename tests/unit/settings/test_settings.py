@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 
 from ppcfetch.errors import ConfigurationError
-from ppcfetch.operations.doctor import finding_of_settings
-from ppcfetch.operations.servers import Verdict
+from ppcfetch.operations.doctor import diagnose_settings
+from ppcfetch.operations.servers import Severity
 from ppcfetch.settings import load_settings, unknown_settings
 
 CANARY = "canary-d41d8cd98f00b204"
@@ -127,8 +127,8 @@ def test_unknown_settings_are_named_with_what_was_perhaps_meant(
         "unknown setting PPCFETCH_LEESE_SECONDS: did you mean PPCFETCH_LEASE_SECONDS?",
         "unknown setting PPCFETCH_QUARTZ: nothing reads it",
     ]
-    assert finding_of_settings(found).verdict is Verdict.WARN
-    assert finding_of_settings([]).verdict is Verdict.GOOD
+    assert diagnose_settings(found).verdict is Severity.WARN
+    assert diagnose_settings([]).verdict is Severity.GOOD
 
 
 def test_settings_can_be_printed_without_showing_secrets() -> None:

@@ -2,16 +2,24 @@
 
 import pytest
 
-from ppcfetch.text.languages import fingerprint, language_of
-from ppcfetch.text.languages.loader import ENGLISH, FURTHER, files, pattern, plain
+from ppcfetch.text.languages import language_of, vocab_checksum
+from ppcfetch.text.languages.loader import (
+    ENGLISH,
+    OTHER_LANGUAGES,
+    lower_unaccented,
+    vocab_pattern,
+    vocabularies,
+)
 from ppcfetch.text.prices.terms import OfferKind, read_terms
 
-KNOWN = [code for code in files() if code != FURTHER]
+KNOWN = [code for code in vocabularies() if code != OTHER_LANGUAGES]
 OPTIONAL = {"hints", "bare_price", "large_sums", "models", "abbreviations"}
 OPTIONAL |= {"earned_fee", "by_the", "units", "amenities", "jobs", "jobs_and_prizes", "journeys"}
 NO_PATTERNS = {"has_alphabet", "letters", "own_words", "hints", "symbols", "examples"}
 NO_PATTERNS |= {"numerals", "multiples", "currencies", "large"}
-EXAMPLES = [(code, *one) for code, parts in files().items() for one in parts["examples"].items()]
+EXAMPLES = [
+    (code, *one) for code, parts in vocabularies().items() for one in parts["examples"].items()
+]
 
 
 def reading_of(text, **options):
@@ -29,7 +37,7 @@ def test_twelve_languages_are_known():
 
 @pytest.mark.parametrize("code", KNOWN)
 def test_a_language_has_every_part(code):
-    english, parts = files()[ENGLISH], files()[code]
+    english, parts = vocabularies()[ENGLISH], vocabularies()[code]
 
     assert {*parts} - OPTIONAL == {*english} - OPTIONAL
     assert all(value or value is False for value in parts.values())
@@ -39,15 +47,15 @@ def test_a_language_has_every_part(code):
 
 @pytest.mark.parametrize("code", KNOWN)
 def test_a_language_has_an_example_of_every_role_and_kind(code):
-    shown = {word for one in files()[code]["examples"].values() for word in one.split(" ")}
+    shown = {word for one in vocabularies()[code]["examples"].values() for word in one.split(" ")}
 
     assert {"price", "discount", "threshold", "", *OfferKind} - {OfferKind.AMOUNT} <= shown
 
 
-@pytest.mark.parametrize("code", files())
+@pytest.mark.parametrize("code", vocabularies())
 def test_every_part_compiles_and_needs_words_to_match(code):
-    for part in {*files()[code]} - NO_PATTERNS:
-        assert not pattern(code, part).search(""), part
+    for part in {*vocabularies()[code]} - NO_PATTERNS:
+        assert not vocab_pattern(code, part).search(""), part
 
 
 @pytest.mark.parametrize(("code", "text", "reading"), EXAMPLES)
@@ -136,8 +144,8 @@ def test_one_shared_word_does_not_give_a_long_ad_its_language():
 
 
 def test_a_plain_text_keeps_each_character_in_its_place():
-    assert plain("İndirim ÉTÉ ５０％ 할인 バッグ") == "indirim ete 50% 할인 バッグ"
+    assert lower_unaccented("İndirim ÉTÉ ５０％ 할인 バッグ") == "indirim ete 50% 할인 バッグ"
 
 
 def test_the_fingerprint_fits_32_bits():
-    assert 0 < fingerprint() < 2**32
+    assert 0 < vocab_checksum() < 2**32

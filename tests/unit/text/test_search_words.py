@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ppcfetch.catalogue.search.query import ArchiveReference, SearchWords
-from ppcfetch.text.folding import distance, fold, folded_words
+from ppcfetch.text.folding import edit_distance, fold_text, folded_words
 
 
 @pytest.mark.parametrize(
@@ -78,8 +78,8 @@ def test_folded_words_are_found_where_they_stand(text: str) -> None:
 
     found = list(folded_words(text))
 
-    assert [word for word, _begin, _end in found] == fold(text).split()
-    assert all(word in fold(text[begin:end]).split() for word, begin, end in found)
+    assert [word for word, _begin, _end in found] == fold_text(text).split()
+    assert all(word in fold_text(text[begin:end]).split() for word, begin, end in found)
 
 
 @pytest.mark.parametrize(
@@ -121,4 +121,4 @@ def test_other_texts_are_no_references(typed: str) -> None:
     ],
 )
 def test_the_distance_counts_wrong_letters(one: str, other: str, wrong: int) -> None:
-    assert distance(one, other) == distance(other, one) == wrong
+    assert edit_distance(one, other) == edit_distance(other, one) == wrong

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.tracking.brands.matching import is_named, parse_words, says
+from ppcfetch.tracking.brands.matching import domain_has_word, has_brand_word, parse_words
 from ppcfetch.tracking.brands.suspects import searches_for
 
 USES = {
@@ -46,12 +46,12 @@ OTHER_WORDS = {
 
 @pytest.mark.parametrize("word", USES)
 def test_a_word_is_found_in_any_spelling(word):
-    assert [text for text in USES[word].split("/") if not says(text, word)] == []
+    assert [text for text in USES[word].split("/") if not has_brand_word(text, word)] == []
 
 
 @pytest.mark.parametrize("word", OTHER_WORDS)
 def test_other_words_are_not_the_brand(word):
-    assert [text for text in OTHER_WORDS[word].split("/") if says(text, word)] == []
+    assert [text for text in OTHER_WORDS[word].split("/") if has_brand_word(text, word)] == []
 
 
 @pytest.mark.parametrize(
@@ -69,7 +69,7 @@ def test_other_words_are_not_the_brand(word):
 )
 def test_longer_words_may_be_run_together_in_a_domain(word, named, others):
     labels = f"{named} {others}".split()
-    found = [one for one in labels if is_named(DomainName.parse(f"{one}.example"), word)]
+    found = [one for one in labels if domain_has_word(DomainName.parse(f"{one}.example"), word)]
     assert found == named.split()
 
 
@@ -87,4 +87,4 @@ def test_each_word_is_kept_once():
 def test_any_word_is_refused_or_found_as_it_was_saved(typed):
     with suppress(NotAllowedNow):
         for word in parse_words(typed):
-            assert says(f"Buy {word} now", word)
+            assert has_brand_word(f"Buy {word} now", word)

@@ -9,10 +9,10 @@ from datetime import date, timedelta
 
 import pytest
 
-from ppcfetch.days import RECENT
-from ppcfetch.tracking.phrases.findings import Findings
-from ppcfetch.tracking.phrases.history import History, Version
-from ppcfetch.tracking.phrases.judging import Judge
+from ppcfetch.days import RECENT_PERIOD
+from ppcfetch.tracking.phrases.findings import MoveLog
+from ppcfetch.tracking.phrases.history import AdVersion, PhraseHistory
+from ppcfetch.tracking.phrases.judging import MoveDetector
 from ppcfetch.tracking.phrases.phrasebook import Phrasebook
 from ppcfetch.tracking.phrases.splitting import split_ad
 
@@ -32,13 +32,13 @@ def judge(*ads, is_exact=True, with_messages=False):
         ids = [phrase.id for one in pieces for phrase in read[one]]
         days, picture = (TODAY + first * DAY, TODAY + last * DAY), str(number).encode()
         versions.append(
-            Version("AR1", str(number), ids, *days, picture=None if is_exact else picture)
+            AdVersion("AR1", str(number), ids, *days, picture=None if is_exact else picture)
         )
-    history, found = History({one.id: one for one in book.added}, TODAY), Findings(())
-    rules = Judge(history, found, TODAY - 60 * DAY)
+    history, found = PhraseHistory({one.id: one for one in book.added}, TODAY), MoveLog(())
+    rules = MoveDetector(history, found, TODAY - 60 * DAY)
     rules.judge(versions, is_inferred=True)
     rules.offers.find_returns()
-    rules.find_endings(RECENT)
+    rules.find_endings(RECENT_PERIOD)
     rules.revise()
     moves = ((one.move, history.phrases[one.move.phrase_id]) for one in found.every)
     major = ((move, phrase) for move, phrase in moves if not move.is_minor)

@@ -7,7 +7,7 @@ from random import Random
 import pytest
 
 from ppcfetch.tracking.shares.domain_shares import Demand, DomainShares
-from ppcfetch.tracking.shares.first_checks import Rest, Start, forecast_first_checks
+from ppcfetch.tracking.shares.first_checks import RemainingSearches, Start, forecast_first_checks
 from ppcfetch.tracking.shares.plan_share import Shares
 
 
@@ -54,7 +54,7 @@ def test_a_first_check_fits_up_to_the_weekly_checks_of_clients_and_a_day_s_allow
     shares = DomainShares(demands, 100, days=14, ordinary=20, whole=200)
 
     def start(searches, per_day=None):
-        rests = {"rival": Rest(searches, searches, 5)}
+        rests = {"rival": RemainingSearches(searches, searches, 5)}
         return forecast_first_checks(shares, rests, per_day)[0]["rival"]
 
     assert (start(96), start(97)) == (Start.NOW, Start.AFTER_RENEWAL)

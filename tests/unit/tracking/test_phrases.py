@@ -7,9 +7,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ppcfetch.tracking.phrases.findings import Findings
-from ppcfetch.tracking.phrases.history import History, Version
-from ppcfetch.tracking.phrases.judging import Judge
+from ppcfetch.tracking.phrases.findings import MoveLog
+from ppcfetch.tracking.phrases.history import AdVersion, PhraseHistory
+from ppcfetch.tracking.phrases.judging import MoveDetector
 from ppcfetch.tracking.phrases.moves import PRICE_MOVES, Move, MoveKind, weigh_move
 from ppcfetch.tracking.phrases.phrasebook import Phrasebook
 from ppcfetch.tracking.phrases.splitting import split_ad
@@ -22,7 +22,7 @@ def moves_of(*days, is_exact=True):
 
     Words are a headline, or a tuple of headline, description and further titles.
     """
-    phrases, versions, findings, current = {}, [], Findings(()), {}
+    phrases, versions, findings, current = {}, [], MoveLog(()), {}
     for number, ads in enumerate(days):
         today, judged, book = START + number * DAY, len(versions), Phrasebook(phrases.values())
         named = (
@@ -37,15 +37,15 @@ def moves_of(*days, is_exact=True):
             ids = [phrase.id for one in pieces for phrase in found[one]]
             picture = None if is_exact else bytes([len(versions)])
             versions.append(
-                Version("AR1", ad, ids, today, today, is_edit=ad in current, picture=picture)
+                AdVersion("AR1", ad, ids, today, today, is_edit=ad in current, picture=picture)
             )
             current[ad] = len(versions) - 1
         phrases |= {one.id: one for one in book.added}
         versions = [replace(one, last_day=today) if one.is_current else one for one in versions]
-        history = History(phrases, today)
+        history = PhraseHistory(phrases, today)
         for version in versions[:judged]:
             history.add(version)
-        judge = Judge(history, findings, START)
+        judge = MoveDetector(history, findings, START)
         new = judge.judge(versions[judged:], is_inferred=not number)
         judge.revise()
     return [one.move for one in new]

@@ -10,8 +10,8 @@ from ppcfetch.text.prices.terms import read_terms
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.words.descriptions import describe
 from ppcfetch.tracking.news.words.move_words import describe_move
-from ppcfetch.tracking.phrases.changes import name_change
-from ppcfetch.tracking.phrases.moves import SETTLED, Move
+from ppcfetch.tracking.phrases.changes import classify_change
+from ppcfetch.tracking.phrases.moves import CONFIRMED_KINDS, Move
 from ppcfetch.tracking.phrases.phrase import Phrase
 from ppcfetch.tracking.phrases.splitting import Place
 from ppcfetch.verdicts.names import brand_name
@@ -23,7 +23,7 @@ def phrase(text):
 
 def change(was, now, **more):
     old, new = phrase(was), phrase(now)
-    kind, size = name_change(old.terms, new.terms)
+    kind, size = classify_change(old.terms, new.terms)
     return Event(
         Kind.WORDING_CHANGED,
         DomainName("quillbase.example"),
@@ -31,7 +31,7 @@ def change(was, now, **more):
         datetime(2027, 1, 12, tzinfo=UTC),
         title="quillbase.example",
         brand="Quillbase",
-        move=Move(SETTLED.get(kind, kind), 1, 1, 2, 2, size=size),
+        move=Move(CONFIRMED_KINDS.get(kind, kind), 1, 1, 2, 2, size=size),
         phrase=new.quote,
         old_phrase=old.quote,
         phrases=[new, old],

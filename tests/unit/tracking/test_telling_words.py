@@ -5,17 +5,17 @@ import pytest
 from ppcfetch.text.languages import language_of
 from ppcfetch.text.prices.terms import read_terms
 from ppcfetch.tracking.phrases.keys import (
+    content_words,
     has_stop_word,
     is_message,
     shape_of,
-    telling_words,
     without_amounts,
 )
 from ppcfetch.tracking.phrases.splitting import split_ad
 
 
 def own_words(text):
-    return telling_words(without_amounts(text, read_terms(text)), language_of(text))
+    return content_words(without_amounts(text, read_terms(text)), language_of(text))
 
 
 @pytest.mark.parametrize(
@@ -31,7 +31,7 @@ def test_a_phrase_that_names_no_thing_has_no_own_words(text):
 
 
 def test_a_name_has_the_same_keys_with_and_without_a_price():
-    assert telling_words("Oak Side Table", "en") == own_words("Oak Side Table £71") != frozenset()
+    assert content_words("Oak Side Table", "en") == own_words("Oak Side Table £71") != frozenset()
 
 
 @pytest.mark.parametrize(
@@ -40,7 +40,7 @@ def test_a_name_has_the_same_keys_with_and_without_a_price():
 )
 def test_a_call_to_action_names_no_thing(text):
     assert has_stop_word(text, language_of(text))
-    assert not telling_words(text)
+    assert not content_words(text)
 
 
 def test_a_message_speaks_to_the_reader_and_a_name_does_not():

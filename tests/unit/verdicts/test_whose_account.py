@@ -7,7 +7,7 @@ import pytest
 from ppcfetch.catalogue.payers import has_name_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.verdicts.names import Likeness, likeness
-from ppcfetch.verdicts.rule import Record, Verdict, suggest
+from ppcfetch.verdicts.rule import AccountRecord, Verdict, suggest_verdict
 from tests.support.builders import NOON
 
 NAMES = {
@@ -92,6 +92,6 @@ def test_only_legal_forms_articles_and_places_say_nothing(label, name, wanted):
 )
 def test_the_suggestion_follows_share_years_and_other_domains(name, history, wanted):
     share, days, other_domains = history
-    record = Record(name, share, NOON - timedelta(days), NOON, NOON - timedelta(800))
+    record = AccountRecord(name, share, NOON - timedelta(days), NOON, NOON - timedelta(800))
 
-    assert (record.proof, suggest(record, other_domains)) == (None, wanted)
+    assert (record.proof, suggest_verdict(record, other_domains)) == (None, wanted)

@@ -9,7 +9,7 @@ import pytest
 from ppcfetch.activity.levels import Activity
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.reporting.reports.facts import Facts
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.period import ReportPeriod
 from web.http.assets import FOLDER
 from web.rendering.activity_chart import ActivityChart, ChartMark, TimeAxis
 from web.rendering.facts import axis_of_report, show_facts
@@ -24,7 +24,7 @@ def shown(recent, running, *, checked=TODAY, axis=AXIS):
     text = AdFormat.TEXT
     counts = [max(levels[max(day - 3, 0) : day + 1]) for day in range(365)]
     activity = Activity(checked, AXIS.first, checked, {text: running}, {text: counts}, {}, levels)
-    return show_facts(Facts(activity, Period.until(TODAY)), TODAY, axis)
+    return show_facts(Facts(activity, ReportPeriod.until(TODAY)), TODAY, axis)
 
 
 @pytest.mark.parametrize(
@@ -82,8 +82,8 @@ def test_this_months_mark_is_labelled_before_a_bigger_old_one():
 
 
 def test_a_report_shows_the_months_before_its_period_and_labels_only_its_marks():
-    june = Period.month_before(TODAY)
-    year = Period(TODAY - 300 * DAY, TODAY)
+    june = ReportPeriod.month_before(TODAY)
+    year = ReportPeriod(TODAY - 300 * DAY, TODAY)
 
     marks = crowded((200, 90), (14, 5)).marks_for(june.first, june.after)
 

@@ -11,7 +11,7 @@ from ppcfetch.infrastructure.embedded.running import Addresses
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE
 from ppcfetch.wiring.site_server import gunicorn_arguments
-from web.config import config_of
+from web.config import build_site_config
 from web.http.permissions import is_trusted
 
 
@@ -44,7 +44,7 @@ def test_other_addresses_than_the_public_archives_are_emulators_unless_a_setting
 ) -> None:
     settings = settings_of(tmp_path, archive_url=address, archive_emulated=said)
 
-    site = config_of(settings, "memory://")
+    site = build_site_config(settings, "memory://")
 
     assert site.invented is invented
     assert (site.archive_site is None) is invented
@@ -55,7 +55,7 @@ def test_the_embedded_emulator_is_always_recognised(tmp_path: Path) -> None:
     with (tmp_path / "lock").open("wb") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
 
-        site = config_of(
+        site = build_site_config(
             settings_of(tmp_path, archive_emulated=False, schedule_hours=6), "memory://"
         )
 
@@ -85,7 +85,7 @@ def test_the_site_answers_to_its_names(
 ) -> None:
     settings = settings_of(tmp_path, host=host, trusted_hosts=names)
 
-    assert is_trusted(asked, config_of(settings, "memory://").trusted_hosts) is answers
+    assert is_trusted(asked, build_site_config(settings, "memory://").trusted_hosts) is answers
 
 
 @pytest.mark.parametrize(("host", "bind"), [("127.0.0.1", "127.0.0.1:8000"), ("::1", "[::1]:8000")])

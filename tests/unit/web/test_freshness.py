@@ -7,12 +7,12 @@ import pytest
 
 from ppcfetch.accounts.users import User
 from ppcfetch.archive.ad import TotalRange
-from ppcfetch.catalogue.views import DomainPage, PreviewProgress, Waiting
+from ppcfetch.catalogue.views import DomainPage, PreviewProgress, WaitStatus
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchKind, FetchState, Freshness
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
 from tests.support.site import ADA, DOMAIN, NOW, OPERATOR, a_fetch
-from web.domain_page.bar import Action, Bar
+from web.domain_page.bar import BarAction, FreshnessBar
 from web.domain_page.freshness import bar_for
 
 HOUR = timedelta(hours=1)
@@ -32,7 +32,7 @@ def bar(
     requested: bool = False,
     tried: timedelta | None = None,
     **page: Any,
-) -> Bar:
+) -> FreshnessBar:
     """Return the bar of a domain with these fetches, newest first."""
     complete = next((fetch for fetch in fetches if fetch.state is FetchState.DONE), None)
     checked = complete.finished_at if complete else None
@@ -155,20 +155,20 @@ def test_a_check_that_did_not_end_well_hides_nothing_that_is_known(
 @pytest.mark.parametrize(
     ("user", "age", "action", "label"),
     [
-        (None, HOUR, Action.NOTHING, ""),
-        (ADA, HOUR, Action.NOTHING, ""),
-        (OPERATOR, HOUR, Action.CHECK, "Check now"),
-        (None, 2 * DAY, Action.SIGN_IN, "Sign in to check"),
-        (ADA, 2 * DAY, Action.CHECK, "Check now"),
+        (None, HOUR, BarAction.NOTHING, ""),
+        (ADA, HOUR, BarAction.NOTHING, ""),
+        (OPERATOR, HOUR, BarAction.CHECK, "Check now"),
+        (None, 2 * DAY, BarAction.SIGN_IN, "Sign in to check"),
+        (ADA, 2 * DAY, BarAction.CHECK, "Check now"),
     ],
 )
 def test_a_stale_domain_can_be_checked(
-    user: User | None, age: timedelta, action: Action, label: str
+    user: User | None, age: timedelta, action: BarAction, label: str
 ) -> None:
     shown = bar(done(age), user=user)
 
     assert (shown.action, shown.label) == (action, label)
-    assert shown.submits is (user is ADA and action is Action.CHECK)
+    assert shown.submits is (user is ADA and action is BarAction.CHECK)
 
 
 @pytest.mark.parametrize(("tried", "submits"), [(HOUR, False), (2 * DAY, True)])
@@ -183,24 +183,24 @@ def test_a_page_does_not_request_again_what_was_tried_recently(
 @pytest.mark.parametrize(
     ("user", "requested", "action", "label"),
     [
-        (None, False, Action.NOTHING, ""),
-        (ADA, False, Action.CHECK, "Keep it running"),
-        (ADA, True, Action.STOP, "Stop and keep results"),
-        (OPERATOR, True, Action.STOP, "Stop and keep results"),
-        (OPERATOR, False, Action.END, "Stop for everyone"),
+        (None, False, BarAction.NOTHING, ""),
+        (ADA, False, BarAction.CHECK, "Keep it running"),
+        (ADA, True, BarAction.STOP, "Stop and keep results"),
+        (OPERATOR, True, BarAction.STOP, "Stop and keep results"),
+        (OPERATOR, False, BarAction.END, "Stop for everyone"),
     ],
 )
 def test_an_active_fetch_can_be_requested_as_well_or_stopped(
-    user: User | None, action: Action, label: str, *, requested: bool
+    user: User | None, action: BarAction, label: str, *, requested: bool
 ) -> None:
     shown = bar(a_fetch(ACTIVE), done(HOUR), user=user, requested=requested)
 
     assert (shown.action, shown.label, shown.submits) == (action, label, False)
 
 
-def queued(ahead: int, workers: int, *, for_seconds: float = 0) -> Waiting:
+def queued(ahead: int, workers: int, *, for_seconds: float = 0) -> WaitStatus:
     since = NOW - timedelta(seconds=for_seconds)
-    return Waiting(since=since, ahead=ahead, workers=workers, typical=MOMENT)
+    return WaitStatus(since=since, ahead=ahead, workers=workers, typical=MOMENT)
 
 
 PAUSE = Pause(Pool.INTERACTIVE, NOW - HOUR, "root@host", "maintenance until 7")
@@ -209,7 +209,7 @@ PAUSE = Pause(Pool.INTERACTIVE, NOW - HOUR, "root@host", "maintenance until 7")
 @pytest.mark.parametrize(
     ("waiting", "sentence"),
     [
-        (Waiting(), "Asking the archive. The first ads appear in a moment."),
+        (WaitStatus(), "Asking the archive. The first ads appear in a moment."),
         (queued(0, 1), "Next in the queue."),
         (
             queued(0, 1, for_seconds=100),
@@ -228,16 +228,16 @@ PAUSE = Pause(Pool.INTERACTIVE, NOW - HOUR, "root@host", "maintenance until 7")
         ),
         (queued(0, 0), "Next in the queue. No worker is available, so this check has to wait."),
         (
-            Waiting(pause=PAUSE, since=NOW, ahead=0, workers=1),
+            WaitStatus(pause=PAUSE, since=NOW, ahead=0, workers=1),
             ("Checks are paused. Reason: maintenance until 7. This check continues afterwards."),
         ),
         (
-            Waiting(resumes_at=NOW + timedelta(minutes=4), error="the archive is busy"),
+            WaitStatus(resumes_at=NOW + timedelta(minutes=4), error="the archive is busy"),
             "Waiting for the archive. Trying again in 4 minutes. Reason: the archive is busy.",
         ),
     ],
 )
-def test_a_waiting_fetch_says_what_it_waits_for(waiting: Waiting, sentence: str) -> None:
+def test_a_waiting_fetch_says_what_it_waits_for(waiting: WaitStatus, sentence: str) -> None:
     shown = bar(a_fetch(ACTIVE, pages=0, found=0), waiting=waiting)
 
     assert (shown.spoken, shown.is_live) == (sentence, True)
@@ -245,7 +245,7 @@ def test_a_waiting_fetch_says_what_it_waits_for(waiting: Waiting, sentence: str)
 
 def test_only_operators_read_who_has_paused_checks() -> None:
     pages = [
-        bar(a_fetch(ACTIVE), user=user, waiting=Waiting(pause=PAUSE)).spoken
+        bar(a_fetch(ACTIVE), user=user, waiting=WaitStatus(pause=PAUSE)).spoken
         for user in (None, ADA, OPERATOR)
     ]
 
@@ -313,7 +313,7 @@ def test_a_large_domain_waits_until_somebody_wants_the_rest() -> None:
     fetch = a_fetch(
         ACTIVE, pages=200, found=20_000, started_at=NOW - DAY, total=TotalRange(900_000, 10**6)
     )
-    waiting = Waiting(for_consent=True, stored_at=NOW - DAY + timedelta(minutes=4))
+    waiting = WaitStatus(for_consent=True, stored_at=NOW - DAY + timedelta(minutes=4))
 
     visitor, ada = (bar(fetch, user=user, ads=20_000, waiting=waiting) for user in (None, ADA))
 
@@ -321,8 +321,8 @@ def test_a_large_domain_waits_until_somebody_wants_the_rest() -> None:
         "The newest 20,000 ads have been found."
         " The rest takes about 8,800 pages, 3 hours at the current rate."
     )
-    assert (ada.action, ada.label, ada.is_live) == (Action.CHECK, "Read all", False)
-    assert visitor.action is Action.SIGN_IN
+    assert (ada.action, ada.label, ada.is_live) == (BarAction.CHECK, "Read all", False)
+    assert visitor.action is BarAction.SIGN_IN
 
 
 def test_a_refresh_promises_no_first_ads_above_those_that_are_there() -> None:

@@ -4,7 +4,7 @@ import pytest
 from flask import Flask
 from jinja2 import Environment
 
-from ppcfetch.words import CATALOGUED
+from ppcfetch.words import TRANSLATIONS
 from web.rendering import template_globals
 
 
@@ -19,7 +19,7 @@ from web.rendering import template_globals
 def test_sentences_give_the_same_html(source):
     template_globals.install(app := Flask(__name__))
     usual = Environment(autoescape=True, extensions=["jinja2.ext.i18n"])
-    usual.install_gettext_translations(CATALOGUED, newstyle=True)
+    usual.install_gettext_translations(TRANSLATIONS, newstyle=True)
 
     ours, theirs = (one.from_string(source).render(text="<i>%s") for one in (app.jinja_env, usual))
 

@@ -11,7 +11,7 @@ from structlog.testing import capture_logs
 from ppcfetch.errors import DatabaseUnavailable, StreamUnavailable
 from ppcfetch.operations.servers import DatabaseFacts
 from tests.support.waiting import wait_until
-from web.http.health import Checks, Health
+from web.http.health import Health, HealthChecker
 
 FACTS = DatabaseFacts(
     version="18.4",
@@ -47,11 +47,13 @@ def test_each_problem_is_reported_on_its_own() -> None:
     newer = replace(FACTS, revision="0004", ahead=True)
     standby = replace(FACTS, standby=True)
 
-    assert Checks(lambda: newer, lambda: "e")() == GOOD
-    assert Checks(unavailable, lambda: "e")() == Health(database=False, schema=False, stream=True)
-    assert Checks(lambda: FACTS, silent)() == replace(GOOD, stream=False)
-    assert Checks(lambda: old, lambda: "e")() == replace(GOOD, schema=False)
-    assert Checks(lambda: standby, lambda: "e")() == replace(GOOD, takes_writes=False)
+    assert HealthChecker(lambda: newer, lambda: "e")() == GOOD
+    assert HealthChecker(unavailable, lambda: "e")() == Health(
+        database=False, schema=False, stream=True
+    )
+    assert HealthChecker(lambda: FACTS, silent)() == replace(GOOD, stream=False)
+    assert HealthChecker(lambda: old, lambda: "e")() == replace(GOOD, schema=False)
+    assert HealthChecker(lambda: standby, lambda: "e")() == replace(GOOD, takes_writes=False)
 
 
 def test_a_server_that_hangs_is_asked_once_and_its_late_answer_is_used(hung: Event) -> None:
@@ -62,7 +64,7 @@ def test_a_server_that_hangs_is_asked_once_and_its_late_answer_is_used(hung: Eve
         hung.wait()
         return FACTS
 
-    checks = Checks(hangs, lambda: "epoch", patience=A_MOMENT, now=lambda: 100.0)
+    checks = HealthChecker(hangs, lambda: "epoch", patience=A_MOMENT, now=lambda: 100.0)
 
     with capture_logs() as logs:
         found = [checks() for _ in range(5)]
@@ -82,7 +84,7 @@ def test_an_answer_is_reused_for_seconds_and_a_failure_is_not() -> None:
         asked.append(now[0])
         return FACTS if now[0] < 102 else unavailable()
 
-    checks = Checks(answers_at_first, lambda: "epoch", now=lambda: now[0])
+    checks = HealthChecker(answers_at_first, lambda: "epoch", now=lambda: now[0])
     found = []
 
     for now[0] in (100.0, 102.9, 103.1, 103.2):
@@ -95,14 +97,14 @@ def test_an_answer_is_reused_for_seconds_and_a_failure_is_not() -> None:
 def test_the_log_says_why_the_site_is_not_ready_but_not_at_every_check() -> None:
     now = [100.0]
     old = replace(FACTS, revision="0002")
-    gone = Checks(unavailable, silent, now=lambda: now[0])
-    unfit = Checks(lambda: old, lambda: "epoch", now=lambda: now[0])
+    gone = HealthChecker(unavailable, silent, now=lambda: now[0])
+    unfit = HealthChecker(lambda: old, lambda: "epoch", now=lambda: now[0])
 
     with capture_logs() as logs:
         for now[0] in (100.0, 110.0, 131.0):
             gone()
         unfit()
-        Checks(lambda: FACTS, silent)()
+        HealthChecker(lambda: FACTS, silent)()
 
     assert [(log["event"], log["log_level"]) for log in logs] == [("site.not_ready", "warning")] * 3
     assert [log["database"] for log in logs] == [

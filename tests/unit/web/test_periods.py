@@ -5,10 +5,10 @@ from datetime import date
 import pytest
 
 from ppcfetch.days import archive_today
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.period import ReportPeriod
 from web.lists.periods import named_periods
 
-DECEMBER = Period(date(2030, 12, 1), date(2030, 12, 31))
+DECEMBER = ReportPeriod(date(2030, 12, 1), date(2030, 12, 31))
 MIDDLE = date(2030, 12, 14)
 
 
@@ -18,10 +18,10 @@ MIDDLE = date(2030, 12, 14)
         (DECEMBER, date(2030, 12, 31), date(2030, 12, 31), False),
         (DECEMBER, date(2031, 1, 1), date(2030, 12, 31), True),
         (DECEMBER, date(2030, 12, 31), date(2031, 1, 1), False),
-        (Period.until(MIDDLE), date(2030, 12, 15), MIDDLE, False),
-        (Period.month_until(MIDDLE), date(2030, 12, 15), MIDDLE, False),
-        (Period.until(MIDDLE), date(2030, 12, 15), date(2030, 12, 15), True),
-        (Period(date(2030, 12, 8), MIDDLE), date(2030, 12, 15), MIDDLE, True),
+        (ReportPeriod.until(MIDDLE), date(2030, 12, 15), MIDDLE, False),
+        (ReportPeriod.month_until(MIDDLE), date(2030, 12, 15), MIDDLE, False),
+        (ReportPeriod.until(MIDDLE), date(2030, 12, 15), date(2030, 12, 15), True),
+        (ReportPeriod(date(2030, 12, 8), MIDDLE), date(2030, 12, 15), MIDDLE, True),
     ],
 )
 def test_when_a_period_is_over(period, reader, archive, is_over):
@@ -43,5 +43,5 @@ def test_a_reader_on_the_archives_date_gets_this_month_too():
 
     periods = named_periods(today)
 
-    assert periods["This month"] == Period(today.replace(day=1), today)
+    assert periods["This month"] == ReportPeriod(today.replace(day=1), today)
     assert periods["Last month"].after == today.replace(day=1)

@@ -12,7 +12,7 @@ from web.rendering.formatting import (
     exact_time_tag,
     language_tag,
     name_or,
-    plain,
+    sanitise_text,
     time_tag,
     video_address,
 )
@@ -31,7 +31,7 @@ from web.rendering.formatting import (
     ],
 )
 def test_external_text_loses_its_invisible_characters(text: str | None, shown: str) -> None:
-    assert plain(text) == shown
+    assert sanitise_text(text) == shown
 
 
 def test_an_external_name_is_isolated_and_an_empty_one_replaced() -> None:

@@ -5,7 +5,7 @@ from datetime import date
 import pytest
 
 from ppcfetch.reporting.messages.layout import _cut
-from ppcfetch.words import days_in_words, plain
+from ppcfetch.words import days_in_words, sanitise_text
 
 
 @pytest.mark.parametrize(
@@ -28,13 +28,13 @@ from ppcfetch.words import days_in_words, plain
 )
 def test_a_number_is_whole_or_absent(amount):
     text = f"From {amount} today"
-    cuts = [plain(text, longest) for longest in range(7, 7 + len(amount))]
+    cuts = [sanitise_text(text, longest) for longest in range(7, 7 + len(amount))]
     assert cuts == ["From…"] * (len(amount) - 1) + [f"From {amount}…"]
 
 
 def test_a_word_after_a_number_is_no_part_of_it():
-    assert plain("Save 5 minutes", 10) == "Save 5 mi…"
-    assert plain("1" + "a" * 20, 6) == "1aaaa…"
+    assert sanitise_text("Save 5 minutes", 10) == "Save 5 mi…"
+    assert sanitise_text("1" + "a" * 20, 6) == "1aaaa…"
 
 
 @pytest.mark.parametrize("amount", ["£5bn", "£5 million", "1 299"])

@@ -8,7 +8,7 @@ import pytest
 
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.domains.domain_name import DomainName
-from web.domain_page.watching import MOMENT, SharedProgress, update_interval
+from web.domain_page.watching import PROGRESS_TTL_SECONDS, SharedProgress, update_interval
 
 SHOES, HATS = DomainName("shoes.example"), DomainName("hats.example")
 
@@ -30,7 +30,7 @@ def test_a_hundred_people_who_ask_at_once_cost_one_look() -> None:
     shared(HATS)
     assert (len(answers), looks) == (1, [SHOES, HATS])
 
-    now[0] += MOMENT
+    now[0] += PROGRESS_TTL_SECONDS
     shared(SHOES)
     assert looks == [SHOES, HATS, SHOES]
 

@@ -7,7 +7,7 @@ import pytest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import LeaseLost
 from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.request import Request, request_refresh
+from ppcfetch.fetching.refresh.request import RefreshRequest, request_refresh
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.outcome import Done, HandBack
@@ -20,7 +20,7 @@ UNKNOWN_JOB = 999
 def request(stage: Stage, count: int) -> None:
     """Request this many domains."""
     for number in range(count):
-        wanted = Request(DomainName(f"shop-{number}.example"), FetchReason.PERSON)
+        wanted = RefreshRequest(DomainName(f"shop-{number}.example"), FetchReason.PERSON)
         request_refresh(wanted, fetches=stage.database, publisher=stage.redis)
 
 

@@ -7,15 +7,15 @@ from types import SimpleNamespace
 import pytest
 from structlog.testing import capture_logs
 
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.outcome import Done, HandBack
 from tests.support.stage import Stage
 from workers.pause_watcher import PauseWatcher
 
-PAUSE = OperatorAction("ann", Action.PAUSE, "archive is being moved")
-RESUME = OperatorAction("ann", Action.RESUME)
+PAUSE = OperatorAction("ann", AuditAction.PAUSE, "archive is being moved")
+RESUME = OperatorAction("ann", AuditAction.RESUME)
 
 
 @pytest.fixture

@@ -12,7 +12,7 @@ from tests.simulation.process import ActorMailbox, ProcessClock
 from tests.simulation.scheduler import Scheduler, Signal
 from tests.support.stage import Stage
 from workers.heartbeat import EXIT_STUCK
-from workers.pool import EXIT_OK, EXIT_THREAD_DIED, Work, WorkerPool
+from workers.pool import EXIT_OK, EXIT_THREAD_DIED, WorkerConfig, WorkerPool
 
 
 class Port:
@@ -43,7 +43,7 @@ class Worker:
         name = self.stage.redis.take_name(Pool.INTERACTIVE, "process", limits.lease)
         clock = ProcessClock(self.scheduler, lambda: 0.5)
         own = replace(self.stage.ports(name, Pool.INTERACTIVE), clock=clock, **ports)  # type: ignore[arg-type]
-        pool = WorkerPool(own, Work(Pool.INTERACTIVE, 1, limits, sweep=limits.renew), self)
+        pool = WorkerPool(own, WorkerConfig(Pool.INTERACTIVE, 1, limits, sweep=limits.renew), self)
         self.scheduler.spawn(lambda: self.codes.append(pool.run()))
         self.scheduler.run(lambda: until(pool), limit=3600)
         return pool

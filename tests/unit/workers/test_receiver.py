@@ -5,18 +5,18 @@ import pytest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.request import Request, request_refresh
+from ppcfetch.fetching.refresh.request import RefreshRequest, request_refresh
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.outcome import Done
 from tests.support.stage import Stage
-from workers.receiver import LOOK
+from workers.receiver import PENDING_BATCH_SIZE
 
 
 def ask_for(stage: Stage, count: int) -> None:
     """Request this many domains."""
     for number in range(count):
-        request = Request(DomainName(f"shop-{number}.example"), FetchReason.PERSON)
+        request = RefreshRequest(DomainName(f"shop-{number}.example"), FetchReason.PERSON)
         request_refresh(request, fetches=stage.database, publisher=stage.redis)
 
 
@@ -46,17 +46,17 @@ def test_a_delivery_whose_row_is_beaten_is_not_claimed() -> None:
 def test_an_abandoned_job_is_found_behind_any_number_of_vetoed_ones() -> None:
     """A search of the first batch alone would never find it."""
     stage = Stage()
-    stage.database.window = LOOK + 1
-    ask_for(stage, LOOK + 1)
+    stage.database.window = PENDING_BATCH_SIZE + 1
+    ask_for(stage, PENDING_BATCH_SIZE + 1)
     owner = stage.worker()
-    owner.lease(LOOK + 1)
+    owner.lease(PENDING_BATCH_SIZE + 1)
     beat_without_redis(stage)
-    last = stage.database.jobs[LOOK + 1]
+    last = stage.database.jobs[PENDING_BATCH_SIZE + 1]
     last.beat_at -= stage.limits.lease
 
     found = stage.worker().receiver.receive(1)
 
-    assert [delivery.job_id for delivery in found] == [LOOK + 1]
+    assert [delivery.job_id for delivery in found] == [PENDING_BATCH_SIZE + 1]
 
 
 def test_no_more_is_claimed_than_there_are_free_slots() -> None:

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.outcome import Leave, RetryLater
-from ppcfetch.queue.settle import Ended
+from ppcfetch.queue.settle import EndedRun
 from tests.support.stage import Stage
 
 
@@ -31,7 +31,7 @@ def test_an_outcome_whose_answer_was_lost_is_written_again_and_counts_once() -> 
     later = RetryLater(timedelta(minutes=1), "the body was cut")
     stage.database.lose_next_reply = True
 
-    worker.settler.settle([(held, Ended(held.lease, held.delivery, later))])
+    worker.settler.settle([(held, EndedRun(held.lease, held.delivery, later))])
 
     row = stage.database.jobs[1].job
     assert (row.state, row.attempts) == (JobState.QUEUED, 1)

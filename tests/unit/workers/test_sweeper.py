@@ -8,7 +8,7 @@ from unittest.mock import Mock
 
 from structlog.testing import capture_logs
 
-from ppcfetch.queue.lease import Holder
+from ppcfetch.queue.lease import LeaseHolder
 from tests.support.stage import Stage
 from tests.support.waiting import wait_until
 from workers.sweeper import Sweeper
@@ -80,7 +80,7 @@ def test_a_process_without_the_turn_refills_an_emptied_redis() -> None:
     stage = Stage()
     stage.request()
     ports = stage.worker().ports
-    assert ports.due.take_turn(Holder("bulk.1", "another"), timedelta(days=1))
+    assert ports.due.take_turn(LeaseHolder("bulk.1", "another"), timedelta(days=1))
     stops = iter([False, True])
 
     def pause(_seconds):

@@ -6,20 +6,20 @@ import pytest
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchReason, FetchState
-from ppcfetch.fetching.refresh.request import Request, request_refresh
+from ppcfetch.fetching.refresh.request import RefreshRequest, request_refresh
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
-from ppcfetch.queue.lease import Budget
+from ppcfetch.queue.lease import RunBudget
 from ppcfetch.queue.outcome import Done, Outcome, Spill, WaitForPermit
-from ppcfetch.queue.settle import Ended
+from ppcfetch.queue.settle import EndedRun
 from tests.support.stage import Seat, Stage
 
-SHORT = Budget(pages=2, time=timedelta(hours=1))
+SHORT = RunBudget(pages=2, time=timedelta(hours=1))
 
 
 def ask(stage: Stage, domain: str, reason: FetchReason = FetchReason.IMPORT) -> int:
     """Request a domain; return the fetch."""
-    request = Request(DomainName(domain), reason, force=True)
+    request = RefreshRequest(DomainName(domain), reason, force=True)
     asked = request_refresh(request, fetches=stage.database, publisher=stage.redis)
     return asked.fetch.id
 
@@ -119,7 +119,7 @@ def test_a_job_admitted_again_before_its_old_message_was_settled_is_published(
     [held] = worker.lease()
     stage.database.settle([(held.lease, outcome)])
     stage.redis.publish(stage.database.admit())
-    worker.settler.settle([(held, Ended(held.lease, held.delivery, outcome))])
+    worker.settler.settle([(held, EndedRun(held.lease, held.delivery, outcome))])
     silent = published(stage)
 
     worker.admitter.look()

@@ -7,7 +7,7 @@ from ppcfetch.archive.ad import ArchivePage, Query
 from ppcfetch.archive.details import Platform
 from ppcfetch.archive.sources.client import Get, Parameters, ProviderClient
 from ppcfetch.archive.sources.searchapi import responses
-from ppcfetch.archive.sources.source import Account
+from ppcfetch.archive.sources.source import ProviderAccount
 from ppcfetch.archive.sources.values import require_cursor
 from ppcfetch.archive.suggestions import Suggestions
 from ppcfetch.archive.wire.page import PAGE_SIZE
@@ -17,7 +17,7 @@ _ENGINE = "google_ads_transparency_center"
 _PLATFORMS = {str(name): f"google_{name}" for name in Platform} | {"youtube": "youtube"}
 
 
-class Client(ProviderClient):
+class SearchApiClient(ProviderClient):
     """The client of SearchApi, which documents neither a cache nor a way to bypass one."""
 
     def suggestions(
@@ -37,7 +37,7 @@ class Client(ProviderClient):
             self._rule_out_block(egress, deadline, afresh=expects_some)
         return suggestions or Suggestions()
 
-    def _account(self, get: Get[Account]) -> Account:
+    def _account(self, get: Get[ProviderAccount]) -> ProviderAccount:
         return get("/api/v1/me", {}, responses.read_account)
 
     def _search(

@@ -14,21 +14,21 @@ import msgspec
 from ppcfetch.archive.ad import ArchivePage, Query
 from ppcfetch.archive.sources.failures import Envelope
 from ppcfetch.archive.sources.searchapi import SEARCHAPI
-from ppcfetch.archive.sources.source import Account
+from ppcfetch.archive.sources.source import ProviderAccount
 from ppcfetch.archive.sources.values import (
-    NOTHING,
+    NO_ADS_PAGE,
     ListedAd,
-    count_of,
-    day_of,
+    build_provider_page,
+    clamp_count,
     format_code,
-    moment_of,
-    page_of,
+    parse_iso_moment,
+    parse_utc_day,
     preview_of,
 )
 from ppcfetch.archive.suggestions import Suggestions
 from ppcfetch.archive.wire.anomalies import Anomalies
 from ppcfetch.archive.wire.answer import decode_as
-from ppcfetch.archive.wire.names import suggested_advertiser, suggestions_of
+from ppcfetch.archive.wire.names import build_suggestions, suggested_advertiser
 
 MAX_SUGGESTIONS = SEARCHAPI.max_suggestions
 _PROVIDER = SEARCHAPI.title
@@ -141,9 +141,9 @@ def read_page(body: bytes, *, now: datetime, query: Query | None = None) -> Arch
     if response.ad_creatives is None or not (response.ad_creatives or cursor):
         has_zero_count = total == 0 or (total is None and response.ad_creatives == [])
         if response.says_no_results or (has_zero_count and response.status and not response.error):
-            return NOTHING
+            return NO_ADS_PAGE
         raise response.unknown(_PROVIDER, "ad_creatives")
-    return page_of(
+    return build_provider_page(
         [_to_listed_ad(ad) if ad else None for ad in response.ad_creatives or ()],
         next_cursor=cursor or None,
         total=total,
@@ -172,23 +172,23 @@ def read_suggestions(body: bytes) -> Suggestions | None:
         for ad_count in [entry.ads_count or _Range()]
     ]
     domains = [domain.name for domain in response.domains or () if domain and domain.name]
-    return suggestions_of(advertisers, domains, limit=MAX_SUGGESTIONS)
+    return build_suggestions(advertisers, domains, limit=MAX_SUGGESTIONS)
 
 
-def read_account(body: bytes) -> Account:
+def read_account(body: bytes) -> ProviderAccount:
     """Parse the account's limits and usage. Raises: ArchiveUnavailable, ArchiveUnreadable."""
     response = decode_as(_AccountResponse, body, Anomalies())
     plan, usage = response.account or _Credits(), response.api_usage or _Usage()
-    searches_left = count_of(plan.searches_left)
+    searches_left = clamp_count(plan.searches_left)
     if searches_left is None:
         raise response.unknown(_PROVIDER, "account.remaining_credits")
-    renews_on = day_of((response.subscription or _Subscription()).period_end)
-    return Account(
+    renews_on = parse_utc_day((response.subscription or _Subscription()).period_end)
+    return ProviderAccount(
         searches_left,
-        per_month=count_of(plan.monthly_allowance) or None,
-        per_hour=count_of(usage.hourly_rate_limit) or None,
+        per_month=clamp_count(plan.monthly_allowance) or None,
+        per_hour=clamp_count(usage.hourly_rate_limit) or None,
         renews_on=renews_on,
-        used_this_hour=count_of(usage.searches_this_hour),
+        used_this_hour=clamp_count(usage.searches_this_hour),
         renews_early=bool(plan.has_automatic_early_renewal_enabled),
     )
 
@@ -199,8 +199,8 @@ def _to_listed_ad(ad: _Ad) -> ListedAd:
         advertiser=advertiser.id,
         creative=ad.id,
         format=format_code(ad.format),
-        first_shown=moment_of(ad.first_shown_datetime),
-        last_shown=moment_of(ad.last_shown_datetime),
+        first_shown=parse_iso_moment(ad.first_shown_datetime),
+        last_shown=parse_iso_moment(ad.last_shown_datetime),
         name=advertiser.name,
         days=ad.total_days_shown,
         domain=ad.target_domain,

@@ -11,7 +11,7 @@ from ppcfetch.archive.details import AdDetails
 from ppcfetch.archive.regions import REGIONS
 from ppcfetch.archive.sources.client import Get, Parameters, ProviderClient
 from ppcfetch.archive.sources.serpapi import responses
-from ppcfetch.archive.sources.source import Account
+from ppcfetch.archive.sources.source import ProviderAccount
 from ppcfetch.archive.sources.values import require_cursor
 from ppcfetch.archive.wire.page import PAGE_SIZE
 from ppcfetch.errors import DetailsFailed
@@ -21,7 +21,7 @@ _SEARCH_PATH = "/search.json"
 _ENGINE = "google_ads_transparency_center"
 
 
-class Client(ProviderClient):
+class SerpApiClient(ProviderClient):
     """The client of SerpApi, which caches responses for an hour and serves them again for free."""
 
     def details(self, advertiser_id: str, creative_id: str, *, via: str | None = None) -> AdDetails:
@@ -59,7 +59,7 @@ class Client(ProviderClient):
             self._rule_out_block(egress, deadline)
         return profile
 
-    def _account(self, get: Get[Account]) -> Account:
+    def _account(self, get: Get[ProviderAccount]) -> ProviderAccount:
         return get("/account.json", {}, responses.read_account)
 
     def _search(

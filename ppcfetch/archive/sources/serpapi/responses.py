@@ -16,20 +16,20 @@ from ppcfetch.archive.details import AdDetails, Exposure, Impressions
 from ppcfetch.archive.regions import COUNTRIES
 from ppcfetch.archive.sources.failures import Envelope
 from ppcfetch.archive.sources.serpapi import SERPAPI
-from ppcfetch.archive.sources.source import Account
+from ppcfetch.archive.sources.source import ProviderAccount
 from ppcfetch.archive.sources.values import (
-    NOTHING,
+    NO_ADS_PAGE,
     ListedAd,
-    count_of,
-    day_of,
+    build_provider_page,
+    clamp_count,
     format_code,
-    page_of,
+    parse_utc_day,
     preview_of,
 )
 from ppcfetch.archive.wire.anomalies import Anomalies
 from ppcfetch.archive.wire.answer import Moment, decode_as
-from ppcfetch.archive.wire.details import numbered_day
-from ppcfetch.archive.wire.names import country_code, stored_name
+from ppcfetch.archive.wire.details import parse_yyyymmdd
+from ppcfetch.archive.wire.names import country_code, sanitise_name
 from ppcfetch.errors import ArchiveUnreadable
 
 _PROVIDER = SERPAPI.title
@@ -127,9 +127,9 @@ def read_page(body: bytes, *, now: datetime, query: Query | None = None) -> Arch
     cursor = response.serpapi_pagination and response.serpapi_pagination.next_page_token
     if response.ad_creatives is None or not (response.ad_creatives or cursor):
         if response.found_nothing:
-            return NOTHING
+            return NO_ADS_PAGE
         raise response.unknown(_PROVIDER, "ad_creatives")
-    return page_of(
+    return build_provider_page(
         [_to_listed_ad(ad) if ad else None for ad in response.ad_creatives or ()],
         next_cursor=cursor or None,
         total=(response.search_information or _SearchInfo()).total_results,
@@ -164,7 +164,7 @@ def read_details(body: bytes) -> AdDetails | None:
     }
     return AdDetails(
         countries=None if info.regions is None else countries,
-        payer=stored_name(info.ad_funded_by),
+        payer=sanitise_name(info.ad_funded_by),
         lacks_country=any(region.region is None for region in info.regions or ()),
         warnings=anomalies.warnings(),
     )
@@ -188,24 +188,24 @@ def read_advertiser(body: bytes, *, advertiser_id: str) -> Advertiser | None:
         raise ArchiveUnreadable(message, field="advertiser.id")
     return Advertiser(
         advertiser_id,
-        stored_name(profile.name),
+        sanitise_name(profile.name),
         country_code(profile.country_code),
-        legal_name=stored_name(profile.legal_name),
+        legal_name=sanitise_name(profile.legal_name),
     )
 
 
-def read_account(body: bytes) -> Account:
+def read_account(body: bytes) -> ProviderAccount:
     """Parse the account's limits and usage. Raises: ArchiveUnavailable, ArchiveUnreadable."""
     account = decode_as(_AccountResponse, body, Anomalies())
-    searches_left = count_of(account.total_searches_left)
+    searches_left = clamp_count(account.total_searches_left)
     if searches_left is None:
         raise account.unknown(_PROVIDER, "total_searches_left")
-    return Account(
+    return ProviderAccount(
         searches_left,
-        per_month=count_of(account.searches_per_month) or None,
-        per_hour=count_of(account.account_rate_limit_per_hour) or None,
-        renews_on=day_of(account.plan_renewal_date),
-        used_this_hour=count_of(account.this_hour_searches),
+        per_month=clamp_count(account.searches_per_month) or None,
+        per_hour=clamp_count(account.account_rate_limit_per_hour) or None,
+        renews_on=parse_utc_day(account.plan_renewal_date),
+        used_this_hour=clamp_count(account.this_hour_searches),
     )
 
 
@@ -243,4 +243,4 @@ def _parse_day(number: int | None) -> date | None:
     """Parse a date given as 20261130 (seen in recordings) or as a Unix time (as documented)."""
     if number is not None and number in _UNIX_TIMES:
         return datetime.fromtimestamp(number, UTC).date()
-    return numbered_day(number)
+    return parse_yyyymmdd(number)

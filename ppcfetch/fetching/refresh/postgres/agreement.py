@@ -15,13 +15,13 @@ from ppcfetch.fetching.refresh.postgres.budget import (
     BudgetUsed,
     checks_left,
     describe_next_check,
-    keep_budget,
+    require_allowance,
 )
 from ppcfetch.fetching.refresh.postgres.continuing import Continuation, continue_check
 from ppcfetch.fetching.refresh.postgres.requesters import add_consent, is_requester
 from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS, read_allowance, read_price
-from ppcfetch.fetching.refresh.price import Price
-from ppcfetch.fetching.refresh.request import Request
+from ppcfetch.fetching.refresh.price import CheckCost
+from ppcfetch.fetching.refresh.request import RefreshRequest
 from ppcfetch.pool import Pool
 from ppcfetch.words import _, number
 
@@ -43,10 +43,10 @@ WHERE id = :job
 
 
 @dataclass(frozen=True, slots=True)
-class Rest:
+class RemainingCost:
     """The remaining cost of a running or stopped check, and whether a user may take it over."""
 
-    price: Price
+    price: CheckCost
     searches_left: int
     """The searches left before the check reaches its ceiling."""
     is_asking: bool
@@ -57,16 +57,16 @@ class Rest:
     """How many searches the user can pay for; None for no limit."""
 
 
-def read_rest(
+def read_remaining_cost(
     connection: Connection, quota: Quota, fetch: Fetch, *, user_id: int | None, per_day: int | None
-) -> Rest | None:
+) -> RemainingCost | None:
     """Return a check's remaining cost, with the user's allowance; None if its job was deleted."""
     job = connection.execute(_SELECT_JOB_SPENDING, {"job": fetch.job_id}).one_or_none()
     if job is None:
         return None
     price = read_price(connection, fetch.domain.name, WalkScope(), fetch)
     allowance = read_allowance(connection, quota, user_id, per_day)
-    return Rest(
+    return RemainingCost(
         price,
         searches_left=max(job.max_searches or 0, price.ordinary) - job.searches,
         is_asking=job.needs_consent,
@@ -75,14 +75,16 @@ def read_rest(
     )
 
 
-def join_billed(connection: Connection, quota: Quota, request: Request, fetch: Fetch) -> bool:
+def join_billed(
+    connection: Connection, quota: Quota, request: RefreshRequest, fetch: Fetch
+) -> bool:
     """Return whether a request may join a running check, and transfer the cost if necessary.
 
     Joining makes a check urgent, so a scheduled check would leave the budget for automatic checks.
     Raises: BudgetUsed if the allowance is too small and the user agreed, or a program is calling.
     """
     connection.execute(_LOCK_JOB, {"job": fetch.job_id})
-    cost = read_rest(
+    cost = read_remaining_cost(
         connection, quota, fetch, user_id=request.asked_by, per_day=request.pages_per_day
     )
     if cost is None or not cost.is_on_offer:
@@ -103,11 +105,11 @@ def join_billed(connection: Connection, quota: Quota, request: Request, fetch: F
     keeps_ceiling = accepted is None and request.is_unattended
     searches = None if keeps_ceiling else price.allowed(accepted)
     is_revocable = price.needs_agreement and not keeps_ceiling
-    agree(connection, fetch.job_id, request.asked_by, searches, is_revocable=is_revocable)
+    agree_to_pay(connection, fetch.job_id, request.asked_by, searches, is_revocable=is_revocable)
     return True
 
 
-def agree(
+def agree_to_pay(
     connection: Connection,
     job_id: int | None,
     user_id: int | None,
@@ -122,7 +124,9 @@ def agree(
         add_consent(connection, job_id, user_id)
 
 
-def read_all(connection: Connection, quota: Quota | None, request: Request, fetch: Fetch) -> bool:
+def continue_for_user(
+    connection: Connection, quota: Quota | None, request: RefreshRequest, fetch: Fetch
+) -> bool:
     """Continue a stopped check at the user's cost; return False if it cannot be continued.
 
     Raises: BudgetUsed.
@@ -130,23 +134,23 @@ def read_all(connection: Connection, quota: Quota | None, request: Request, fetc
     user_id, per_day = request.asked_by, request.pages_per_day
     searches = pages = None
     if quota is None:
-        keep_budget(connection, user_id, per_day)
+        require_allowance(connection, user_id, per_day)
         # A check that the user started counts as at most a quarter of their allowance anyway.
         is_own_check = fetch.reason is FetchReason.PERSON and fetch.asked_by == user_id
         pages_left = None if is_own_check else checks_left(connection, user_id, per_day)
         if pages_left is not None:
             pages = max(pages_left, 1)
-    elif cost := read_rest(connection, quota, fetch, user_id=user_id, per_day=per_day):
+    elif cost := read_remaining_cost(connection, quota, fetch, user_id=user_id, per_day=per_day):
         if cost.allowance == 0:
             raise _allowance_error(connection, request, 0)
         searches = cost.price.allowed(request.accepts or cost.price.ceiling)
     continuation = Continuation(Pool.INTERACTIVE, request.requester, pages=pages)
     if (job_id := continue_check(connection, fetch, continuation)) is not None:
-        agree(connection, job_id, user_id, searches)
+        agree_to_pay(connection, job_id, user_id, searches)
     return job_id is not None
 
 
-def _allowance_error(connection: Connection, request: Request, allowance: int) -> BudgetUsed:
+def _allowance_error(connection: Connection, request: RefreshRequest, allowance: int) -> BudgetUsed:
     template = _("Your allowance has {} searches left, too few for this check.")
     next_check = describe_next_check(connection, request.asked_by, request.pages_per_day)
     return BudgetUsed(f"{template.format(number(allowance))} {next_check}".rstrip())

@@ -14,9 +14,9 @@ from datetime import UTC, datetime, timedelta
 from sqlalchemy import Connection, text
 
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.fetching.refresh.postgres.spending import LIMIT_CODES
+from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMIT_CODES
 from ppcfetch.fetching.refresh.request import TooManyActive
-from ppcfetch.words import _, moment, plural
+from ppcfetch.words import _, format_moment, plural
 
 # The maximum charge for one look-up. It is null for no limit, which `least` ignores.
 _LOOK_UP_CAP = """(
@@ -119,7 +119,7 @@ def pages_read(connection: Connection, user_id: int, per_day: int | None = None)
     return pages
 
 
-def pages_used(person: str, per_day: str = "NULL") -> str:
+def pages_used_sql(person: str, per_day: str = "NULL") -> str:
     """Return SQL that selects a user's number of `active` checks and of charged `pages`.
 
     The arguments are SQL expressions for the user's ID and daily allowance. A check that has not
@@ -136,12 +136,12 @@ def checks_left(connection: Connection, user_id: int | None, most: int | None) -
     """Return how many more one-page checks fit the daily allowance `most`; None if unlimited."""
     if user_id is None or most is None:
         return None
-    statement = text(pages_used(":user", ":per_day"))
+    statement = text(pages_used_sql(":user", ":per_day"))
     used: int = connection.execute(statement, {"user": user_id, "per_day": most}).one().pages
     return max(0, most - used)
 
 
-def keep_budget(connection: Connection, user_id: int | None, most: int | None) -> None:
+def require_allowance(connection: Connection, user_id: int | None, most: int | None) -> None:
     """Raise BudgetUsed if the daily allowance `most` is used up. Running checks may exceed it."""
     if refusal := describe_used_allowance(connection, user_id, most):
         raise BudgetUsed(refusal)
@@ -177,8 +177,8 @@ def describe_next_check(connection: Connection, user_id: int | None, per_day: in
     until = max(filter(None, times), default=None)
     if until is None:
         return ""
-    next_minute = until + timedelta(minutes=1)  # `moment` drops the seconds.
-    return _("The next check is possible on {}.").format(moment(next_minute))
+    next_minute = until + timedelta(minutes=1)  # `format_moment` drops the seconds.
+    return _("The next check is possible on {}.").format(format_moment(next_minute))
 
 
 def _used_up_until(charges: Iterable[tuple[datetime, int]], per_day: int) -> datetime | None:
@@ -193,7 +193,7 @@ def _used_up_until(charges: Iterable[tuple[datetime, int]], per_day: int) -> dat
 
 def waits_for_other_payer(connection: Connection, fetch_id: int, user_id: int) -> bool:
     """Return whether a check is blocked by the spending limit of a different user."""
-    parameters = {"fetch": fetch_id, "payer": str(user_id), "limits": LIMIT_CODES}
+    parameters = {"fetch": fetch_id, "payer": str(user_id), "limits": PAYER_LIMIT_CODES}
     return bool(connection.scalar(_SELECT_WAITS_FOR_OTHER_PAYER, parameters))
 
 
@@ -205,12 +205,12 @@ def limit_reached(
     `at_once` is the limit of concurrent checks.
     """
     try:
-        keep_budget(connection, user_id, pages_per_day)
+        require_allowance(connection, user_id, pages_per_day)
     except BudgetUsed as error:
         return error
     if at_once is None or user_id is None:
         return None
-    parameters = {"user": user_id, "payer": str(user_id), "limits": LIMIT_CODES}
+    parameters = {"user": user_id, "payer": str(user_id), "limits": PAYER_LIMIT_CODES}
     if (active := connection.execute(_COUNT_ACTIVE_CHECKS, parameters).scalar_one()) < at_once:
         return None
     return TooManyActive(

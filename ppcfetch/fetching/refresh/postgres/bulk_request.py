@@ -14,22 +14,22 @@ from sqlalchemy import Connection, Engine, text
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import IN_THE_FUTURE, Fetch, FetchReason, WalkScope
 from ppcfetch.fetching.refresh.parties import party_of
-from ppcfetch.fetching.refresh.postgres.budget import BudgetUsed, checks_left, keep_budget
+from ppcfetch.fetching.refresh.postgres.budget import BudgetUsed, checks_left, require_allowance
 from ppcfetch.fetching.refresh.postgres.continuing import (
     Continuation,
     continue_for_watcher,
     stop_if_waiting,
 )
 from ppcfetch.fetching.refresh.postgres.fetches import POOLS, walk_job
-from ppcfetch.fetching.refresh.postgres.handover import note_allowance
+from ppcfetch.fetching.refresh.postgres.handover import record_allowance
 from ppcfetch.fetching.refresh.postgres.parties import add_party, read_parties
-from ppcfetch.fetching.refresh.postgres.requesters import keep_from_joining
+from ppcfetch.fetching.refresh.postgres.requesters import lock_requests
 from ppcfetch.fetching.refresh.postgres.spending import read_sizes
 from ppcfetch.fetching.refresh.price import price_check, price_short_check
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.admission import admit_committed
-from ppcfetch.queue.postgres.kinds import put
+from ppcfetch.queue.postgres.kinds import enqueue_jobs
 from ppcfetch.words import _, number
 
 _SELECT_STORED_DOMAINS = text(
@@ -182,19 +182,19 @@ class PostgresImports:
 
         Raises: BudgetUsed, after committing the checks that fit the user's allowance.
         """
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             fresh, active, needed = _classify(connection, domains, wish)
             if active:
                 party = party_of(wish.requester)
                 # A check can be cancelled until it is locked, so classify again after locking.
-                keep_from_joining(connection, _not_yet_joined(connection, active, party))
+                lock_requests(connection, _not_yet_joined(connection, active, party))
                 fresh, active, needed = _classify(connection, domains, wish)
                 joined = _not_yet_joined(connection, active, party)
-                note_allowance(connection, joined, wish.pages_per_day)
+                record_allowance(connection, joined, wish.pages_per_day)
                 add_party(connection, joined, party)
                 connection.execute(_MOVE_JOBS_AHEAD, {"ids": active, "requester": wish.requester})
             if needed:
-                keep_budget(connection, wish.asked_by, wish.pages_per_day)
+                require_allowance(connection, wish.asked_by, wish.pages_per_day)
             affordable = needed[: checks_left(connection, wish.asked_by, wish.pages_per_day)]
             created = _create_checks(connection, affordable, wish) if affordable else 0
         if len(affordable) < len(needed):
@@ -208,7 +208,7 @@ class PostgresImports:
 
     def look(self, domains: Sequence[DomainName], wish: BulkRequest) -> BulkResult:
         """Count the fresh and active domains as `ask` would, without changing anything."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             fresh, active, _needed = _classify(connection, domains, wish)
             stopped_count = connection.execute(_COUNT_STOPPED, {"ids": active}).scalar_one()
         return BulkResult(fresh, len(active), asking=stopped_count)
@@ -217,7 +217,7 @@ class PostgresImports:
         """Continue a stopped check for a watcher, as far as its entry in `ceilings` allows."""
         limit = wish.ceilings[fetch.domain]
         options = Continuation(POOLS[wish.reason], wish.requester, searches=limit, pages=limit)
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             resumed = continue_for_watcher(
                 connection, fetch, options, user_id, is_paced=wish.is_paced
             )
@@ -227,12 +227,12 @@ class PostgresImports:
 
     def give_up(self, fetch: Fetch) -> None:
         """End a check that is blocked by its payer's limit, so that a new check can replace it."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             stop_if_waiting(connection, fetch)
 
     def stored(self, domains: Sequence[DomainName]) -> set[DomainName]:
         """Return the given domains that are already in the database."""
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             names = connection.scalars(
                 _SELECT_STORED_DOMAINS, {"domains": [domain.name for domain in domains]}
             )
@@ -294,7 +294,7 @@ def _create_checks(connection: Connection, domains: Sequence[str], request: Bulk
         jobs.append(job)
         if price.needs_agreement and limit > price.ordinary:
             costly_job_ids.append(row.job_id)
-    put(connection, jobs)
+    enqueue_jobs(connection, jobs)
     if costly_job_ids and request.payer:
         connection.execute(_SET_PAYER, {"ids": costly_job_ids, "payer": str(request.payer)})
     return len(jobs)

@@ -10,12 +10,12 @@ from typing import Any
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.fetching.refresh.fetch import SAME_TOP, WALK, Fetch, WalkTask
+from ppcfetch.fetching.refresh.fetch import REREAD_TOP_AFTER, WALK, Fetch, WalkTask
 from ppcfetch.fetching.refresh.postgres.ends import stop_check
-from ppcfetch.fetching.refresh.postgres.spending import LIMIT_CODES
+from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMIT_CODES
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import NewJob
-from ppcfetch.queue.postgres.kinds import put
+from ppcfetch.queue.postgres.kinds import enqueue_jobs
 
 # Adding a check takes a shared lock on this row, so none is added until the transaction ends.
 _LOCK_DOMAIN = text("SELECT FROM domains WHERE domain = :domain FOR UPDATE")
@@ -75,7 +75,7 @@ class Continuation:
 def continue_check(connection: Connection, fetch: Fetch, rest: Continuation) -> int | None:
     """Reactivate a stopped check; return its new job's ID, or None if it cannot be continued."""
     connection.execute(_LOCK_DOMAIN, {"domain": fetch.domain.name})
-    parameters = {"fetch": fetch.id, "same_top": SAME_TOP}
+    parameters = {"fetch": fetch.id, "same_top": REREAD_TOP_AFTER}
     if (old := connection.execute(_SELECT_STOPPED_JOB, parameters).one_or_none()) is None:
         return None
     is_widened = old.is_first and fetch.until is not None
@@ -93,7 +93,7 @@ def continue_check(connection: Connection, fetch: Fetch, rest: Continuation) -> 
         id=job_id,
         max_searches=rest.searches and old.searches + rest.searches,
     )
-    put(connection, [job])
+    enqueue_jobs(connection, [job])
     connection.execute(_COPY_COUNTS, {"job": job_id, "pages": old.pages, "searches": old.searches})
     return job_id
 
@@ -115,7 +115,7 @@ def continue_for_watcher(
 
 def stop_if_waiting(connection: Connection, fetch: Fetch) -> None:
     """Stop a check as if at its ceiling, if it is blocked by the paying user's limit."""
-    parameters = {"job": fetch.job_id, "limits": LIMIT_CODES}
+    parameters = {"job": fetch.job_id, "limits": PAYER_LIMIT_CODES}
     if fetch.job_id and connection.scalar(_LOCK_JOB_AT_LIMIT, parameters):
         stop_check(connection, fetch.job_id, "its payer has no searches left")
 

@@ -9,12 +9,12 @@ from dataclasses import asdict
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.archive.ad_codes import FORMATS
+from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.archive.wire.page import PAGE_SIZE
-from ppcfetch.days import LAG, PACIFIC
+from ppcfetch.days import ARCHIVE_LAG, PACIFIC
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.early_count import EarlyCount, choose_count, has_read_all_running
-from ppcfetch.infrastructure.database.driver import Raw, ask
+from ppcfetch.infrastructure.database.driver import RawConnection, run_prepared
 
 # One row: the ads running on the check's first day (all `stored`, and those it `found`), how far
 # back it `reached`, and how long it `took` to read them. A checkpoint with `lap` means that the
@@ -65,20 +65,25 @@ WHERE domain = ANY(CAST(:domains AS text[])) AND checked_at IS NULL AND ads > 0
 ORDER BY domain
 """)
 
-_CALENDAR = {"zone": PACIFIC.key, "lag": LAG.days}
+_CALENDAR = {"zone": PACIFIC.key, "lag": ARCHIVE_LAG.days}
 
 
-def store_early_count(raw: Raw, fetch_id: int) -> None:
+def store_early_count(raw: RawConnection, fetch_id: int) -> None:
     """Count the running ads of a check that has just ended. The caller has locked its domain."""
-    values = {"fetch": fetch_id, "formats": sorted(FORMATS), "page_size": PAGE_SIZE, **_CALENDAR}
-    if (check := ask(raw, _COUNT_RUNNING_ADS, values).fetchone()) is None:
+    values = {
+        "fetch": fetch_id,
+        "formats": sorted(FORMATS_BY_CODE),
+        "page_size": PAGE_SIZE,
+        **_CALENDAR,
+    }
+    if (check := run_prepared(raw, _COUNT_RUNNING_ADS, values).fetchone()) is None:
         return
     is_exact = has_read_all_running(check.day, check.reached, check.took)
     counted = EarlyCount(check.found if is_exact else check.stored, check.day, is_exact)
     stored = None
     if check.early_count_day:
         stored = EarlyCount(check.early_count, check.early_count_day, check.is_early_count_exact)
-    ask(
+    run_prepared(
         raw,
         _STORE_COUNT,
         {"domain": check.domain, **asdict(choose_count(stored, counted, check.pages))},

@@ -14,15 +14,15 @@ from typing import Any
 from sqlalchemy import Connection, text
 
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.fetching.refresh.ending import EndedCheck, Ending, Tells, decide_ending
+from ppcfetch.fetching.refresh.ending import EndedCheck, Ending, EventScope, decide_ending
 from ppcfetch.fetching.refresh.fetch import WALK, FetchKind, FetchState
 from ppcfetch.fetching.refresh.list_end import ListEnd
 from ppcfetch.fetching.refresh.postgres.early_counts import store_early_count
 from ppcfetch.fetching.refresh.postgres.list_end import read_list_end
-from ppcfetch.fetching.refresh.postgres.missing_ads import judge_check, running_from
-from ppcfetch.infrastructure.database.driver import Raw, ask, driver
-from ppcfetch.queue.job import ACTIVE, JobState
-from ppcfetch.queue.postgres.kinds import Kinds, cancel
+from ppcfetch.fetching.refresh.postgres.missing_ads import detect_takedown, running_from
+from ppcfetch.infrastructure.database.driver import RawConnection, driver, run_prepared
+from ppcfetch.queue.job import ACTIVE_JOB_STATES, JobState
+from ppcfetch.queue.postgres.kinds import HooksByKind, cancel
 from ppcfetch.tracking.events.checks import CompleteCheck, write_events
 
 # One row per check of the given jobs, with its state and the fields of `EndedCheck`. The join with
@@ -136,11 +136,11 @@ def close_fetches(
     if not job_ids:
         return 0
     with driver(connection) as raw:
-        rows = ask(raw, _LOCK_CHECKS, {"jobs": list(job_ids)}).fetchall()
+        rows = run_prepared(raw, _LOCK_CHECKS, {"jobs": list(job_ids)}).fetchall()
         checks = [
             _compare_with_earlier(raw, _parse_check_row(row._asdict()))
             for row in rows
-            if row.state == FetchState.ACTIVE and row.job_state not in ACTIVE
+            if row.state == FetchState.ACTIVE and row.job_state not in ACTIVE_JOB_STATES
         ]
         if checks:
             _store_endings(raw, {check: decide_ending(check) for check in checks}, saw_all=saw_all)
@@ -157,14 +157,14 @@ class FetchJobs:
     def reopened(self, connection: Connection, job_id: int) -> None:
         """Reopen the job's fetch, unless a newer one has read the domain or is about to."""
         with driver(connection) as raw:
-            ask(raw, _LOCK_CHECKS, {"jobs": [job_id]})
+            run_prepared(raw, _LOCK_CHECKS, {"jobs": [job_id]})
         newer_id = connection.scalar(_SELECT_NEWER_FETCH, {"job": job_id})
         if newer_id is not None:
             raise NotAllowedNow(f"superseded by fetch {newer_id}")
         connection.execute(_REOPEN_FETCH, {"job": job_id})
 
 
-KINDS: Kinds = {WALK: FetchJobs()}
+JOB_HOOKS: HooksByKind = {WALK: FetchJobs()}
 """The hooks that the queue calls when a job ends or is reopened, by job kind."""
 
 
@@ -174,16 +174,18 @@ def _parse_check_row(row: dict[str, Any]) -> EndedCheck:
     return EndedCheck(kind=FetchKind(kind), job_state=job_state and JobState(job_state), **row)
 
 
-def _compare_with_earlier(raw: Raw, check: EndedCheck) -> EndedCheck:
+def _compare_with_earlier(raw: RawConnection, check: EndedCheck) -> EndedCheck:
     """Fill in whether the archive's listing broke off early, or else whether ads have vanished."""
     if not check.has_read_to_end:
         return check
     if (list_end := read_list_end(raw, check)) is not ListEnd.ORDINARY:
         return replace(check, list_end=list_end)
-    return replace(check, shrinkage=judge_check(raw, check))
+    return replace(check, shrinkage=detect_takedown(raw, check))
 
 
-def _store_endings(raw: Raw, endings: Mapping[EndedCheck, Ending], *, saw_all: bool) -> None:
+def _store_endings(
+    raw: RawConnection, endings: Mapping[EndedCheck, Ending], *, saw_all: bool
+) -> None:
     rows = [
         {
             "id": check.id,
@@ -201,15 +203,17 @@ def _store_endings(raw: Raw, endings: Mapping[EndedCheck, Ending], *, saw_all: b
         "ids": [check.id for check in endings],
         "saw_all": saw_all,
     }
-    finished_at = dict(ask(raw, _END_FETCHES, parameters).fetchall())
+    finished_at = dict(run_prepared(raw, _END_FETCHES, parameters).fetchall())
     for check, ending in endings.items():
         if ending.state is not FetchState.DONE and check.checked_at is None and check.found:
             store_early_count(raw, check.id)
-        if ending.tells is not Tells.NOTHING:
+        if ending.tells is not EventScope.NOTHING:
             _write_events(raw, check, ending, finished_at[check.id])
 
 
-def _write_events(raw: Raw, check: EndedCheck, ending: Ending, finished_at: datetime) -> None:
+def _write_events(
+    raw: RawConnection, check: EndedCheck, ending: Ending, finished_at: datetime
+) -> None:
     summary = CompleteCheck(
         domain=check.domain,
         fetch_id=check.id,
@@ -218,7 +222,7 @@ def _write_events(raw: Raw, check: EndedCheck, ending: Ending, finished_at: date
         found=check.found,
         lost=check.shrinkage.lost,
     )
-    write_events(raw, summary, is_partial=ending.tells is Tells.ARRIVALS)
+    write_events(raw, summary, is_partial=ending.tells is EventScope.ARRIVALS)
 
 
 def cancel_fetch(connection: Connection, fetch_id: int) -> bool:
@@ -226,10 +230,10 @@ def cancel_fetch(connection: Connection, fetch_id: int) -> bool:
     job_id = connection.scalar(_SELECT_ACTIVE_JOB, {"fetch": fetch_id})
     if job_id is None:
         return False
-    return cancel(connection, [job_id], KINDS) or bool(close_fetches(connection, [job_id]))
+    return cancel(connection, [job_id], JOB_HOOKS) or bool(close_fetches(connection, [job_id]))
 
 
 def stop_check(connection: Connection, job_id: int, why: str) -> None:
     """End a job's check as if it had reached its spending limit, so that it can be continued."""
     connection.execute(_MARK_STOPPED, {"job": job_id, "error": why})
-    cancel(connection, [job_id], KINDS)
+    cancel(connection, [job_id], JOB_HOOKS)

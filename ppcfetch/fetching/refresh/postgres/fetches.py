@@ -23,10 +23,14 @@ from ppcfetch.fetching.refresh.fetch import (
     Freshness,
     WalkTask,
 )
-from ppcfetch.fetching.refresh.postgres.agreement import agree, join_billed, read_all
+from ppcfetch.fetching.refresh.postgres.agreement import (
+    agree_to_pay,
+    continue_for_user,
+    join_billed,
+)
 from ppcfetch.fetching.refresh.postgres.budget import limit_reached
 from ppcfetch.fetching.refresh.postgres.ends import cancel_fetch
-from ppcfetch.fetching.refresh.postgres.handover import hand_over, note_allowance
+from ppcfetch.fetching.refresh.postgres.handover import hand_over, record_allowance
 from ppcfetch.fetching.refresh.postgres.parties import read_parties
 from ppcfetch.fetching.refresh.postgres.promotion import (
     count_as_promoted,
@@ -34,16 +38,20 @@ from ppcfetch.fetching.refresh.postgres.promotion import (
     promote_on_visit,
     require_room_to_promote,
 )
-from ppcfetch.fetching.refresh.postgres.requesters import add_consent, add_requester, keep_active
+from ppcfetch.fetching.refresh.postgres.requesters import (
+    add_consent,
+    add_requester,
+    lock_for_joining,
+)
 from ppcfetch.fetching.refresh.postgres.spending import read_sizes
 from ppcfetch.fetching.refresh.price import price_check
-from ppcfetch.fetching.refresh.request import AlreadyFresh, RefreshResult, Request
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.fetching.refresh.request import AlreadyFresh, RefreshRequest, RefreshResult
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import NewJob
-from ppcfetch.queue.postgres.admission import WINDOW, admit_committed
-from ppcfetch.queue.postgres.kinds import put
-from ppcfetch.words import _, moment
+from ppcfetch.queue.postgres.admission import ADMISSION_WINDOW, admit_committed
+from ppcfetch.queue.postgres.kinds import enqueue_jobs
+from ppcfetch.words import _, format_moment
 
 FETCH_COLUMNS = """
 id, job_id, domain, state, reason, asked_by, asked_at, finished_at, total_lower, total_upper, pages,
@@ -134,7 +142,7 @@ RETURNING {FETCH_COLUMNS}
 """)  # noqa: S608 -- our own names
 
 
-def ask(connection: Connection, request: Request) -> tuple[Row[Any], bool]:
+def store_request(connection: Connection, request: RefreshRequest) -> tuple[Row[Any], bool]:
     """Return the row of the fetch that will refresh the domain, and whether it existed.
 
     Raises: NotAllowedNow if the domain is fresh, or the user has reached a limit.
@@ -148,7 +156,7 @@ def ask(connection: Connection, request: Request) -> tuple[Row[Any], bool]:
             _refuse_if_tried_lately(connection, request)
         active = connection.execute(_SELECT_ACTIVE, domain).one_or_none()
         if active is not None:
-            if keep_active(connection, active.id):
+            if lock_for_joining(connection, active.id):
                 _join_check(connection, request, active)
                 return active, True
             continue
@@ -186,7 +194,7 @@ def walk_job(
     )
 
 
-def _join_check(connection: Connection, request: Request, active: Row[Any]) -> None:
+def _join_check(connection: Connection, request: RefreshRequest, active: Row[Any]) -> None:
     """Add the requester to an active check. A visit changes at most its pool and queue position."""
     fetch = fetch_of(active)
     if request.is_visit and POOLS[fetch.reason] is Pool.BULK:
@@ -200,11 +208,11 @@ def _join_check(connection: Connection, request: Request, active: Row[Any]) -> N
         if not quota and request.gives_consent is not False:
             add_consent(connection, active.job_id, request.asked_by)
         promote_on_request(connection, request, fetch)
-    note_allowance(connection, [active.id], request.pages_per_day)
+    record_allowance(connection, [active.id], request.pages_per_day)
     add_requester(connection, active.id, request.asked_by)
 
 
-def _reuse_stopped_check(connection: Connection, request: Request) -> Row[Any] | None:
+def _reuse_stopped_check(connection: Connection, request: RefreshRequest) -> Row[Any] | None:
     """Return the domain's stopped check, after continuing it if the request consents.
 
     Reusing it avoids paying for the same pages again. Return None if a new check is needed: there
@@ -220,20 +228,20 @@ def _reuse_stopped_check(connection: Connection, request: Request) -> Row[Any] |
     if refusal := limit_reached(connection, request.asked_by, request.limit, None):
         raise refusal
     fetch = fetch_of(stopped)
-    if not read_all(connection, quota, request, fetch):
+    if not continue_for_user(connection, quota, request, fetch):
         return None
     add_requester(connection, fetch.id, request.asked_by)
     promote_on_request(connection, request, fetch)
     if quota is None and request.asked_by and request.asked_by != fetch.asked_by:
         # Without a provider's billing, nothing else would charge this user for the pages.
         count_as_promoted(connection, fetch.id, request.asked_by)
-    note_allowance(connection, [fetch.id], request.pages_per_day)
+    record_allowance(connection, [fetch.id], request.pages_per_day)
     for check in read_parties(connection, [fetch.id]):
         hand_over(connection, check)
     return connection.execute(_SELECT_ACTIVE, parameters).one()
 
 
-def _refuse_if_tried_lately(connection: Connection, request: Request) -> None:
+def _refuse_if_tried_lately(connection: Connection, request: RefreshRequest) -> None:
     """Refuse a visit after a recent check, which may have been stopped since the page was sent."""
     row = connection.execute(_READ_DOMAIN, {"domain": request.domain.name}).one_or_none()
     if row is None:
@@ -242,18 +250,18 @@ def _refuse_if_tried_lately(connection: Connection, request: Request) -> None:
         raise AlreadyFresh(_("A check of {} has ended recently.").format(request.domain))
 
 
-def _refuse_if_fresh_or_at_limit(connection: Connection, request: Request) -> None:
+def _refuse_if_fresh_or_at_limit(connection: Connection, request: RefreshRequest) -> None:
     row = connection.execute(_READ_DOMAIN, {"domain": request.domain.name}).one_or_none()
     if row is not None and not request.force:
         freshness = Freshness(row.checked_at, row.attempted_at)
         if not freshness.is_stale(row.now, request.window):
             template = _("{} is fresh: it was last checked on {}")
-            raise AlreadyFresh(template.format(request.domain, moment(row.checked_at)))
+            raise AlreadyFresh(template.format(request.domain, format_moment(row.checked_at)))
     if refusal := limit_reached(connection, request.asked_by, request.limit, request.pages_per_day):
         raise refusal
 
 
-def _create_check(connection: Connection, request: Request) -> Row[Any] | None:
+def _create_check(connection: Connection, request: RefreshRequest) -> Row[Any] | None:
     """Return the new fetch, None if someone else made one or deleted the domain meanwhile."""
     domain = connection.execute(_LOCK_DOMAIN, {"domain": request.domain.name}).one_or_none()
     if domain is None:
@@ -272,9 +280,9 @@ def _create_check(connection: Connection, request: Request) -> Row[Any] | None:
         pool, is_first = POOLS[request.reason], domain.checked_at is None
         ceiling = price.allowed(request.accepts, is_unattended=request.is_unattended)
         job = walk_job(row, pool, request.requester, is_first=is_first, max_searches=ceiling)
-        put(connection, [job])
+        enqueue_jobs(connection, [job])
         if request.accepts and price.needs_agreement and read_quota(connection):
-            agree(connection, row.job_id, request.asked_by, ceiling)
+            agree_to_pay(connection, row.job_id, request.asked_by, ceiling)
         if request.asked_by is not None:
             add_requester(connection, row.id, request.asked_by)
     return row
@@ -289,21 +297,21 @@ class PostgresFetches:
     def __init__(
         self,
         engine: Engine,
-        window: int = WINDOW,
+        window: int = ADMISSION_WINDOW,
     ) -> None:
         self._engine = engine
         self._admission_window = window
 
-    def request(self, request: Request) -> RefreshResult:
+    def request(self, request: RefreshRequest) -> RefreshResult:
         """Join the domain's active fetch, or make one with its job."""
-        with translated(), self._engine.begin() as connection:
-            row, joined = ask(connection, request)
+        with translate_db_errors(), self._engine.begin() as connection:
+            row, joined = store_request(connection, request)
         jobs = admit_committed(self._engine, self._admission_window, [row.job_id])
         return RefreshResult(fetch_of(row), jobs, joined)
 
     def get(self, fetch_id: int) -> Fetch:
         """Return a fetch as it is now."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             row = connection.execute(_SELECT, {"id": fetch_id}).one_or_none()
         if row is None:
             raise NotFound(f"there is no fetch {fetch_id}")
@@ -311,5 +319,5 @@ class PostgresFetches:
 
     def cancel(self, fetch_id: int) -> bool:
         """Cancel the fetch's job, which ends the fetch."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             return cancel_fetch(connection, fetch_id)

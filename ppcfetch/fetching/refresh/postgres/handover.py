@@ -56,7 +56,7 @@ FROM users WHERE fetches.id = :fetch AND users.id = :user
 """)
 
 
-def note_allowance(connection: Connection, fetch_ids: Sequence[int], per_day: int | None) -> None:
+def record_allowance(connection: Connection, fetch_ids: Sequence[int], per_day: int | None) -> None:
     """Store the joining party's daily allowance on the checks' jobs, for a later handover."""
     if per_day is not None:
         connection.execute(_RECORD_ALLOWANCE, {"ids": fetch_ids, "per_day": per_day})

@@ -1,7 +1,7 @@
 """Automatic pauses ("holds") for workers that must not run jobs against this database.
 
-A worker is on hold if its source of ads or its country does not match the database's `Origin`, if
-its release is too old for the schema, or during a drill (a rehearsal on a restored backup).
+A worker is on hold if its source of ads or its country does not match the database's `DataOrigin`,
+if its release is too old for the schema, or during a drill (a rehearsal on a restored backup).
 
 The worker keeps running, so that the site and alarms can show the reason. Each worker tests only
 its own source, so one misconfigured worker cannot halt the others. A hold is not stored like an
@@ -14,10 +14,10 @@ from time import monotonic
 
 from sqlalchemy import Connection, Engine
 
-from ppcfetch.archive.postgres.origin import Origin, note_source, read_origin
+from ppcfetch.archive.postgres.origin import DataOrigin, read_origin, record_source
 from ppcfetch.archive.postgres.request_count import database_time
 from ppcfetch.archive.sources.source import Source
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.releases import why_outdated
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
@@ -40,7 +40,7 @@ class ReleasePauses(PostgresPauses):
 
     def pause_of(self, pool: Pool) -> Pause | None:
         """Return the hold of an outdated release or of a drill, or else the pool's pause."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             return (
                 _hold_if_outdated(connection, pool)
                 or _hold_if_drill(read_origin(connection), pool)
@@ -58,12 +58,12 @@ class GuardedPauses(PostgresPauses):
         super().__init__(engine)
         self._source = source
         self._on_release = on_release
-        self._held_origin = Origin()
+        self._held_origin = DataOrigin()
         self._recheck_at = 0.0
 
     def pause_of(self, pool: Pool) -> Pause | None:
         """Return the hold or the pool's pause. Raises: DatabaseUnavailable."""
-        with translated(), self._engine.begin() as connection:
+        with translate_db_errors(), self._engine.begin() as connection:
             if outdated := _hold_if_outdated(connection, pool):
                 return outdated
             origin = self._check_origin(connection) if monotonic() >= self._recheck_at else None
@@ -72,16 +72,16 @@ class GuardedPauses(PostgresPauses):
             may_work = origin.accepts(self._source) and not origin.drill
             if may_work and self._held_origin.problem:
                 self._on_release()
-            self._held_origin = Origin() if may_work else origin
+            self._held_origin = DataOrigin() if may_work else origin
             self._recheck_at = monotonic() + _RECHECK_SECONDS
         return _hold_for_origin(self._held_origin, pool) or pause
 
-    def _check_origin(self, connection: Connection) -> Origin:
+    def _check_origin(self, connection: Connection) -> DataOrigin:
         """Return the origin, after recording for the site that a mismatch has begun or ended."""
         origin = read_origin(connection)
         has_stale_problem = origin.problem and origin.source_age > _STALE_PROBLEM_AGE
         if not origin.accepts(self._source) or has_stale_problem:
-            return note_source(connection, self._source)
+            return record_source(connection, self._source)
         return origin
 
 
@@ -90,11 +90,11 @@ def _hold_if_outdated(connection: Connection, pool: Pool) -> Pause | None:
     return Pause(pool, database_time(connection), HELD_BY, reason) if reason else None
 
 
-def _hold_if_drill(origin: Origin, pool: Pool) -> Pause | None:
+def _hold_if_drill(origin: DataOrigin, pool: Pool) -> Pause | None:
     return Pause(pool, origin.drill.restored_at, HELD_BY, origin.problem) if origin.drill else None
 
 
-def _hold_for_origin(origin: Origin, pool: Pool) -> Pause | None:
+def _hold_for_origin(origin: DataOrigin, pool: Pool) -> Pause | None:
     if drill := _hold_if_drill(origin, pool):
         return drill
     if origin.source is None or not origin.problem:

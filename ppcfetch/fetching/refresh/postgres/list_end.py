@@ -9,11 +9,16 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.fetching.refresh.ending import EndedCheck
 from ppcfetch.fetching.refresh.fetch import FetchKind
-from ppcfetch.fetching.refresh.list_end import ListEnd, Listing, is_below_total, judge_list_end
-from ppcfetch.infrastructure.database.driver import Raw, ask
+from ppcfetch.fetching.refresh.list_end import (
+    ListEnd,
+    ListingSize,
+    classify_list_end,
+    is_below_total,
+)
+from ppcfetch.infrastructure.database.driver import RawConnection, run_prepared
 
-# One row with the keyword arguments of `judge_list_end`. `had` includes the growth since the last
-# full check (`walked_in`). Without such a check, all previously stored ads count.
+# One row with the keyword arguments of `classify_list_end`. `had` includes the growth since the
+# last full check (`walked_in`). Without such a check, all previously stored ads count.
 _SELECT_EARLIER_CHECKS = b"""
 SELECT greatest(coalesce(walked_ads + later.new, ads - %(new)s), later.found) AS had, (
     SELECT coalesce(clock_timestamp() - min(finished_at), interval '0') FROM fetches
@@ -36,14 +41,14 @@ FROM domains WHERE domain = ANY(CAST(:domains AS text[])) AND checked_at IS NOT 
 """)
 
 
-def read_cut_lists(connection: Connection, domains: Collection[str]) -> Mapping[str, Listing]:
+def read_cut_lists(connection: Connection, domains: Collection[str]) -> Mapping[str, ListingSize]:
     """Return the listing size of each domain whose last full check ended far below the total."""
     rows = connection.execute(_SELECT_LAST_FULL_LISTINGS, {"domains": list(domains)})
-    listings = {row.domain: Listing(row.ads, row.total) for row in rows}
+    listings = {row.domain: ListingSize(row.ads, row.total) for row in rows}
     return {domain: listing for domain, listing in listings.items() if listing.is_cut}
 
 
-def read_list_end(raw: Raw, check: EndedCheck) -> ListEnd:
+def read_list_end(raw: RawConnection, check: EndedCheck) -> ListEnd:
     """Classify how the listing of a finished check ended. The caller must have locked its domain.
 
     Only full checks matter: a short check that reached the listing's end has become full by now.
@@ -51,8 +56,8 @@ def read_list_end(raw: Raw, check: EndedCheck) -> ListEnd:
     if check.kind != FetchKind.FULL or not is_below_total(check.found, check.total_lower):
         return ListEnd.ORDINARY
     parameters = {"domain": check.domain, "fetch": check.id, "new": check.new}
-    earlier = ask(raw, _SELECT_EARLIER_CHECKS, parameters).fetchall()[0]
-    return judge_list_end(
+    earlier = run_prepared(raw, _SELECT_EARLIER_CHECKS, parameters).fetchall()[0]
+    return classify_list_end(
         check.found,
         check.total_lower,
         had=earlier.had,

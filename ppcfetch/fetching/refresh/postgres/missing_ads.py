@@ -10,12 +10,17 @@ import json
 from datetime import datetime
 from typing import Any
 
-from ppcfetch.archive.ad_codes import FORMATS
+from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.days import archive_day
 from ppcfetch.fetching.refresh.ending import EndedCheck
-from ppcfetch.fetching.refresh.fetch import SHRUNK_TO, FetchKind, Shrinkage
-from ppcfetch.fetching.refresh.missing_ads import LISTED_FOR, RUNNING_FOR, Tally, judge_missing
-from ppcfetch.infrastructure.database.driver import Raw, ask
+from ppcfetch.fetching.refresh.fetch import TAKEDOWN_FRACTION, FetchKind, Shrinkage
+from ppcfetch.fetching.refresh.missing_ads import (
+    LISTED_FOR,
+    RUNNING_FOR,
+    Tally,
+    evaluate_missing_ads,
+)
+from ppcfetch.infrastructure.database.driver import RawConnection, run_prepared
 
 _SHORTCUT_MIN_ADS = 10_000
 """If a check finds this many known ads again, the counters alone may rule out a takedown."""
@@ -68,30 +73,32 @@ WHERE domain = %(domain)s
 """
 
 
-def judge_check(raw: Raw, check: EndedCheck) -> Shrinkage:
+def detect_takedown(raw: RawConnection, check: EndedCheck) -> Shrinkage:
     """Return whether a finished check suspects or confirms a takedown, and record who lost ads.
 
     The caller must have locked the domain.
     """
     found_again = check.found - check.new
     # Skip the per-ad queries if the counters already show that enough ads remain.
-    if check.found >= check.ads or found_again >= max(_SHORTCUT_MIN_ADS, check.ads * SHRUNK_TO):
+    if check.found >= check.ads or found_again >= max(
+        _SHORTCUT_MIN_ADS, check.ads * TAKEDOWN_FRACTION
+    ):
         return Shrinkage()
     if found_again >= _SHORTCUT_MIN_RUNNING and _has_most_running(raw, check, found_again):
         return Shrinkage()
     parameters = {"domain": check.domain, "fetch": check.id}
-    baseline = ask(raw, _SELECT_BASELINE, parameters).fetchone()
+    baseline = run_prepared(raw, _SELECT_BASELINE, parameters).fetchone()
     is_short = check.kind == FetchKind.REFRESH
     parameters |= {
-        "formats": sorted(FORMATS),
+        "formats": sorted(FORMATS_BY_CODE),
         "believed": baseline.id if baseline else check.id - 1,
         "walked_in": check.walked_in or 0,
         "listed_for": LISTED_FOR,
         "running_from": running_from(raw, check),
     }
-    running_rows = ask(raw, _TALLY_RUNNING, parameters).fetchall()
-    all_rows = None if is_short else ask(raw, _TALLY_ALL, parameters).fetchall()
-    shrinkage = judge_missing(
+    running_rows = run_prepared(raw, _TALLY_RUNNING, parameters).fetchall()
+    all_rows = None if is_short else run_prepared(raw, _TALLY_ALL, parameters).fetchall()
+    shrinkage = evaluate_missing_ads(
         _sum_rows(running_rows),
         None if all_rows is None else _sum_rows(all_rows),
         was_doubted=check.was_doubted,
@@ -99,25 +106,31 @@ def judge_check(raw: Raw, check: EndedCheck) -> Shrinkage:
     if shrinkage.lost:
         advertisers = [row.advertiser_id for row in all_rows or () if row.missing]
         found_json = json.dumps({row.advertiser_id: row.found for row in all_rows or ()})
-        ask(raw, _RECORD_ADS_LEFT, {**parameters, "advertisers": advertisers, "found": found_json})
+        run_prepared(
+            raw, _RECORD_ADS_LEFT, {**parameters, "advertisers": advertisers, "found": found_json}
+        )
     return shrinkage
 
 
-def running_from(raw: Raw, check: EndedCheck) -> datetime | None:
+def running_from(raw: RawConnection, check: EndedCheck) -> datetime | None:
     """Return the last-shown time from which an ad counts as running; fixed while a doubt lasts."""
     since = check.doubted_from or check.until
     if since is not None:
         return since
-    baseline = ask(raw, _SELECT_BASELINE, {"domain": check.domain, "fetch": check.id}).fetchone()
+    baseline = run_prepared(
+        raw, _SELECT_BASELINE, {"domain": check.domain, "fetch": check.id}
+    ).fetchone()
     return baseline.start_mark - RUNNING_FOR if baseline and baseline.start_mark else None
 
 
-def _has_most_running(raw: Raw, check: EndedCheck, found_again: int) -> bool:
+def _has_most_running(raw: RawConnection, check: EndedCheck, found_again: int) -> bool:
     """Return whether the counters show that a short check has found most of the running ads."""
     if check.kind != FetchKind.REFRESH or check.until is None or check.was_doubted:
         return False
     parameters = {"domain": check.domain, "day": archive_day(check.until)}
-    return bool(2 * found_again > ask(raw, _COUNT_SHOWN_SINCE, parameters).fetchall()[0].ads)
+    return bool(
+        2 * found_again > run_prepared(raw, _COUNT_SHOWN_SINCE, parameters).fetchall()[0].ads
+    )
 
 
 def _sum_rows(rows: list[Any]) -> Tally:

@@ -18,7 +18,7 @@ from sqlalchemy import Connection, Row, text
 from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.fetching.refresh.parties import COMMAND, IMPORT, UNKNOWN, Parties, party_of
 from ppcfetch.fetching.refresh.postgres.handover import hand_over, unable_to_take_over
-from ppcfetch.fetching.refresh.postgres.spending import LIMIT_CODES
+from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMIT_CODES
 
 _LOCK_JOBS = text("""
 SELECT FROM jobs
@@ -115,7 +115,9 @@ def leave_checks(
             others = replace(others, payer=payer.account or check.payer)
             terms = {"payer": payer.account, "keeps_ceiling": payer.keeps_ceiling}
             connection.execute(_CHANGE_PAYER, {"job": check.job_id, **terms})
-            connection.execute(_END_WAIT_FOR_PAYER, {"job": check.job_id, "limits": LIMIT_CODES})
+            connection.execute(
+                _END_WAIT_FOR_PAYER, {"job": check.job_id, "limits": PAYER_LIMIT_CODES}
+            )
         hand_over(connection, others)
     _store_parties(connection, parties_by_job)
     return unwanted

@@ -13,8 +13,8 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchReason
 from ppcfetch.fetching.refresh.postgres.budget import limit_reached, waits_for_other_payer
 from ppcfetch.fetching.refresh.postgres.requesters import add_requester, is_requester
-from ppcfetch.fetching.refresh.postgres.spending import LIMIT_CODES
-from ppcfetch.fetching.refresh.request import Request
+from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMIT_CODES
+from ppcfetch.fetching.refresh.request import RefreshRequest
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.postgres.kinds import promote
@@ -59,7 +59,7 @@ def _read_promotable(connection: Connection, fetch_id: int) -> _Promotable:
     was_demoted = check.promoted_at is not None
     # A visit must not take a scheduled check out of the budget for automatic checks.
     is_auto_billed = check.is_billed and check.reason == FetchReason.SCHEDULE
-    needs_other_payer = check.wait_reason in LIMIT_CODES
+    needs_other_payer = check.wait_reason in PAYER_LIMIT_CODES
     if check.state != JobState.QUEUED or was_demoted or is_auto_billed or needs_other_payer:
         return _Promotable.ON_REQUEST
     return _Promotable.ON_VISIT_OR_REQUEST
@@ -97,14 +97,14 @@ def promotion_refusal(
     return None
 
 
-def require_room_to_promote(connection: Connection, request: Request, fetch: Fetch) -> None:
+def require_room_to_promote(connection: Connection, request: RefreshRequest, fetch: Fetch) -> None:
     """Lock a check's job, and raise NotAllowedNow if promoting it would exceed a user's limit."""
     connection.execute(_LOCK_JOB, {"job": fetch.job_id})
     if refusal := _limit_error(connection, request, fetch):
         raise refusal
 
 
-def promote_on_visit(connection: Connection, request: Request, fetch: Fetch) -> None:
+def promote_on_visit(connection: Connection, request: RefreshRequest, fetch: Fetch) -> None:
     """Promote a check for a visitor if allowed, changing only its job's pool and queue position."""
     job = connection.execute(_LOCK_JOB, {"job": fetch.job_id}).one_or_none()
     if job and awaits_visit(connection, fetch.id) and not _limit_error(connection, request, fetch):
@@ -114,7 +114,7 @@ def promote_on_visit(connection: Connection, request: Request, fetch: Fetch) -> 
         add_requester(connection, fetch.id, request.asked_by)
 
 
-def promote_on_request(connection: Connection, request: Request, fetch: Fetch) -> None:
+def promote_on_request(connection: Connection, request: RefreshRequest, fetch: Fetch) -> None:
     """Make a check interactive and due now, for a button, the API or a command.
 
     A check that has already begun uses none of this user's pages until the charged user withdraws.
@@ -134,6 +134,8 @@ def count_as_promoted(connection: Connection, fetch_id: int, user_id: int) -> No
     connection.execute(_RECORD_PROMOTION, {"fetch": fetch_id, "user": user_id, "earlier": None})
 
 
-def _limit_error(connection: Connection, request: Request, fetch: Fetch) -> NotAllowedNow | None:
+def _limit_error(
+    connection: Connection, request: RefreshRequest, fetch: Fetch
+) -> NotAllowedNow | None:
     limits = {"at_once": request.limit, "per_day": request.pages_per_day}
     return promotion_refusal(connection, fetch.id, request.asked_by, **limits)

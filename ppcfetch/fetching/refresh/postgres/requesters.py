@@ -12,7 +12,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.parties import COMMAND
 from ppcfetch.fetching.refresh.postgres.ends import cancel_fetch, stop_check
 from ppcfetch.fetching.refresh.postgres.parties import add_party, leave_checks, lock_parties
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 
 # Serialises the requests and withdrawals of one check, so that nobody joins a check that is being
 # cancelled. It is taken before any row lock, so it does not affect the lock order.
@@ -70,13 +70,13 @@ WHERE domain = (SELECT domain FROM fetches WHERE id = :fetch)
 """)
 
 
-def keep_active(connection: Connection, fetch_id: int) -> bool:
+def lock_for_joining(connection: Connection, fetch_id: int) -> bool:
     """Block withdrawals until the transaction ends; return False if the check has already ended."""
     connection.execute(_LOCK_REQUESTS, {"fetch": fetch_id})
     return connection.scalar(_IS_ACTIVE, {"fetch": fetch_id}) is not None
 
 
-def keep_from_joining(connection: Connection, fetch_ids: Sequence[int]) -> None:
+def lock_requests(connection: Connection, fetch_ids: Sequence[int]) -> None:
     """Block requests for these checks until the transaction ends. Pass IDs in ascending order."""
     connection.execute(_LOCK_REQUESTS_OF_MANY, {"ids": fetch_ids})
 
@@ -133,12 +133,12 @@ class PostgresRequesters:
 
     def include(self, fetch_id: int, user_id: int) -> bool:
         """Return whether a user is among a check's requesters."""
-        with translated(), self._reading.begin() as connection:
+        with translate_db_errors(), self._reading.begin() as connection:
             return is_requester(connection, fetch_id, user_id)
 
     def active_of(self, user_id: int, count: int) -> Sequence[DomainName]:
         """Return the domains of a user's active checks, oldest first and at most `count`."""
-        with translated(), self._reading.begin() as connection:
+        with translate_db_errors(), self._reading.begin() as connection:
             parameters = {"user": user_id, "count": count}
             return [DomainName(name) for name in connection.scalars(_SELECT_DOMAINS, parameters)]
 
@@ -149,5 +149,5 @@ class PostgresRequesters:
         this user had consented, it stops and can be continued later. Otherwise a remaining
         requester pays for the rest.
         """
-        with translated(), self._writing.begin() as connection:
+        with translate_db_errors(), self._writing.begin() as connection:
             return _withdraw(connection, fetch_id, user_id)

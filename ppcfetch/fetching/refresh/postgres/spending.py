@@ -11,11 +11,11 @@ from datetime import timedelta
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.archive.pace import read_ordinary_searches
+from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.archive.postgres.quota import Quota
 from ppcfetch.errors import WaitReason
 from ppcfetch.fetching.refresh.fetch import Fetch, WalkScope
-from ppcfetch.fetching.refresh.price import TRIED_AGAIN_AFTER, Price, Size, price_check
+from ppcfetch.fetching.refresh.price import RETRY_STOPPED_AFTER, CheckCost, DomainSize, price_check
 from ppcfetch.words import _
 
 _AGREED_PLAN_DIVISOR = 10
@@ -39,10 +39,10 @@ PAYER_LIMITS: Mapping[WaitReason, str] = {
     WaitReason.MONTHLY_ALLOWANCE: _MONTHLY_LIMIT_MESSAGE,
 }
 """The message for each limit of a job's paying user. Another user may take over a blocked job."""
-LIMIT_CODES = [str(limit) for limit in PAYER_LIMITS]
+PAYER_LIMIT_CODES = [str(limit) for limit in PAYER_LIMITS]
 """Those limits as stored in `jobs.wait_reason`."""
 
-# One row per domain, with the fields of `Size`. `tried_pages` ignores a stopped check if the
+# One row per domain, with the fields of `DomainSize`. `tried_pages` ignores a stopped check if the
 # archive has fewer ads now or its listing was out of order: it then predicts nothing about the next
 # check.
 _SELECT_SIZES = text("""
@@ -134,13 +134,13 @@ def read_allowance(
     )
 
 
-def read_sizes(connection: Connection, domains: Collection[str]) -> Mapping[str, Size]:
+def read_sizes(connection: Connection, domains: Collection[str]) -> Mapping[str, DomainSize]:
     """Return the facts that determine each domain's cost, with defaults for unknown domains."""
-    ordinary = read_ordinary_searches(connection)
-    names = [field.name for field in fields(Size) if field.name != "ordinary"]
-    parameters = {"domains": list(domains), "tried_again_after": TRIED_AGAIN_AFTER}
+    ordinary = read_default_ceiling(connection)
+    names = [field.name for field in fields(DomainSize) if field.name != "ordinary"]
+    parameters = {"domains": list(domains), "tried_again_after": RETRY_STOPPED_AFTER}
     return {
-        row["domain"]: Size(
+        row["domain"]: DomainSize(
             ordinary=ordinary, **{name: row[name] for name in names if row[name] is not None}
         )
         for row in connection.execute(_SELECT_SIZES, parameters).mappings()
@@ -149,6 +149,6 @@ def read_sizes(connection: Connection, domains: Collection[str]) -> Mapping[str,
 
 def read_price(
     connection: Connection, domain: str, reach: WalkScope, running: Fetch | None = None
-) -> Price:
+) -> CheckCost:
     """Return the cost of a domain's next check, or the remaining cost of the check `running`."""
     return price_check(read_sizes(connection, [domain])[domain], reach, running)

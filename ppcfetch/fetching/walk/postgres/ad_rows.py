@@ -1,13 +1,18 @@
-"""Convert between `StoredAd` and the columns of the table `ads` that `page_write` writes."""
+"""Convert between `AdRow` and the columns of the table `ads` that `page_write` writes."""
 
 from collections.abc import Callable, Mapping
 from typing import Any
 
 from ppcfetch.archive.ad import Ad, Preview
-from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS, PREVIEW_CODES, PREVIEWS
-from ppcfetch.fetching.walk.page_changes import StoredAd
+from ppcfetch.archive.ad_codes import (
+    FORMAT_CODES,
+    FORMATS_BY_CODE,
+    PREVIEW_CODES,
+    PREVIEW_KINDS_BY_CODE,
+)
+from ppcfetch.fetching.walk.page_changes import AdRow
 
-_COLUMNS: Mapping[str, Callable[[StoredAd], object]] = {
+_COLUMNS: Mapping[str, Callable[[AdRow], object]] = {
     "advertiser_id": lambda stored: stored.ad.advertiser_id,
     "creative_id": lambda stored: stored.ad.creative_id,
     "format": lambda stored: FORMAT_CODES[stored.ad.format],
@@ -31,22 +36,22 @@ AD_UPDATES = ", ".join(
 """The assignments for the `ON CONFLICT DO UPDATE SET` clause of an upsert."""
 
 
-def make_row(stored: StoredAd) -> Mapping[str, object]:
+def make_row(stored: AdRow) -> Mapping[str, object]:
     """Return an ad's value for each of the `AD_COLUMNS`."""
     return {column: value_of(stored) for column, value_of in _COLUMNS.items()}
 
 
-def read_row(row: Any) -> StoredAd:
+def read_row(row: Any) -> AdRow:
     """Return the ad of a row with the `AD_COLUMNS`."""
-    kind = PREVIEWS[row.preview_kind]
+    kind = PREVIEW_KINDS_BY_CODE[row.preview_kind]
     ad = Ad(
         advertiser_id=row.advertiser_id,
         creative_id=row.creative_id,
         advertiser_name=None,
-        format=FORMATS[row.format],
+        format=FORMATS_BY_CODE[row.format],
         first_shown=row.first_shown,
         last_shown=row.last_shown,
         days_shown=row.days_shown,
         preview=Preview(kind, row.preview_url, row.preview_width, row.preview_height),
     )
-    return StoredAd(ad, row.first_fetch_id, row.last_fetch_id, row.changed_fetch_id)
+    return AdRow(ad, row.first_fetch_id, row.last_fetch_id, row.changed_fetch_id)

@@ -3,8 +3,8 @@
 from sqlalchemy import Engine, text
 
 from ppcfetch.fetching.refresh.fetch import WalkTask
-from ppcfetch.fetching.walk.billing import History
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.fetching.walk.billing import CheckHistory
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 
 _SELECT_HISTORY = text("""
 SELECT domains.checked_at IS NOT NULL AS was_checked,
@@ -19,8 +19,8 @@ WHERE fetches.id = :fetch
 """)
 
 
-def read_history(engine: Engine, task: WalkTask) -> History:
+def read_history(engine: Engine, task: WalkTask) -> CheckHistory:
     """Return the history of a domain before this fetch. Raises: DatabaseUnavailable."""
-    with translated(), engine.connect() as connection:
+    with translate_db_errors(), engine.connect() as connection:
         row = connection.execute(_SELECT_HISTORY, {"fetch": task.fetch_id}).one_or_none()
-    return History(*row) if row else History()
+    return CheckHistory(*row) if row else CheckHistory()

@@ -20,31 +20,40 @@ from sqlalchemy import Connection, Engine
 
 from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage
 from ppcfetch.archive.ad_codes import FORMAT_CODES
-from ppcfetch.days import ACTIVE, LAG, LATE, RECENT, archive_day_sql, start_of_sql
+from ppcfetch.days import (
+    ACTIVE_PERIOD,
+    ARCHIVE_LAG,
+    MAX_LISTING_DELAY,
+    RECENT_PERIOD,
+    archive_day_sql,
+    start_of_sql,
+)
 from ppcfetch.errors import LeaseLost
 from ppcfetch.fetching.refresh.fetch import WalkTask
 from ppcfetch.fetching.refresh.postgres.ends import close_fetches
 from ppcfetch.fetching.walk.checkpoint import Checkpoint
-from ppcfetch.fetching.walk.page_changes import Known, PageChanges, changes
+from ppcfetch.fetching.walk.page_changes import PageChanges, StoredPageData, compute_changes
 from ppcfetch.fetching.walk.postgres.ad_rows import AD_COLUMNS, AD_UPDATES, make_row, read_row
 from ppcfetch.fetching.walk.postgres.profile_write import store_profile
 from ppcfetch.fetching.walk.run_job import Progress
-from ppcfetch.infrastructure.database.driver import Cursor, Raw, ask, driver
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.driver import Cursor, RawConnection, driver, run_prepared
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.queue.lease import Lease
-from ppcfetch.queue.postgres.kinds import STEP, STORED_BEFORE, step
+from ppcfetch.queue.postgres.kinds import SAVE_STEP, SELECT_SAVED_STEP, step_parameters
 from ppcfetch.verdicts.store import MARKED_OTHER
 
 _PLAN_AT_EACH_RUN = b"SET LOCAL plan_cache_mode = force_custom_plan"
 
 # Locks the domain, and returns the thresholds for `_pending_ads`. No ad first shown before
-# `new_from` can be new: the last complete check is no older than the last full check, and a day is
-# added for rounding. `others` are the advertisers marked as neither owner nor partner.
+# `new_from` can be new: the last complete check is no older than the last full check, and a
+# day is added for rounding. `others` are the advertisers marked as neither owner nor partner.
 _LOCK_DOMAIN = f"""
 SELECT least(checked_at, walked_at, now(), (SELECT asked_at FROM fetches WHERE id = %(fetch)s))
-        - CASE WHEN checked_at IS NULL THEN {RECENT.days + 1} ELSE {LATE.days + 1} END
+        - CASE WHEN checked_at IS NULL THEN {RECENT_PERIOD.days + 1}
+            ELSE {MAX_LISTING_DELAY.days + 1} END
             * interval '1 day' AS new_from,
-    {start_of_sql(f"{archive_day_sql('least(checked_at, now())')} - {LAG.days}")} AS running_from,
+    {start_of_sql(f"{archive_day_sql('least(checked_at, now())')} - {ARCHIVE_LAG.days}")}
+        AS running_from,
     ARRAY(SELECT advertiser_id FROM ({MARKED_OTHER}) marked WHERE domain = %(domain)s) AS others
 FROM domains WHERE domain = %(domain)s FOR NO KEY UPDATE
 """.encode()  # noqa: S608 -- our own text
@@ -83,7 +92,7 @@ INSERT INTO ads (domain, {AD_COLUMNS})
 SELECT %(domain)s, {AD_COLUMNS} FROM json_populate_recordset(NULL::ads, %(rows)s)
 """.encode()  # noqa: S608 -- our own names
 
-_RUNNING_FROM = start_of_sql(f"{archive_day_sql('checked_at')} - {LAG.days - 1}")
+_RUNNING_FROM = start_of_sql(f"{archive_day_sql('checked_at')} - {ARCHIVE_LAG.days - 1}")
 
 # `resumed_after` flags ads that had stopped, so that later analysis need not scan all running ads.
 _UPSERT_ADS = (
@@ -113,7 +122,7 @@ ORDER BY advertiser_id
 ON CONFLICT (advertiser_id) DO UPDATE SET name = coalesce(excluded.name, advertisers.name)
 """
 
-_ACTIVE_FROM = start_of_sql(f"{archive_day_sql('checked_at')} - {ACTIVE.days - 1}")
+_ACTIVE_FROM = start_of_sql(f"{archive_day_sql('checked_at')} - {ACTIVE_PERIOD.days - 1}")
 
 _UPDATE_ADVERTISER_COUNTS = b"""
 INSERT INTO domain_advertisers AS stored
@@ -217,13 +226,13 @@ class PostgresPages:
         """Store a page and its checkpoint, in one transaction of three round trips."""
         task = WalkTask.from_json(lease.job.task)
         parameters = _query_parameters(lease, page, checkpoint, task)
-        with translated(), self._engine.connect() as connection:
+        with translate_db_errors(), self._engine.connect() as connection:
             with connection.begin(), driver(connection) as raw:
                 locked = _lock_and_read(raw, page.ads, parameters)
                 if locked is None:
                     return _progress(lease, checkpoint, _read_logged_counts(raw, parameters))
                 known, domain = locked
-                changed = changes(page.ads, known, task.fetch_id)
+                changed = compute_changes(page.ads, known, task.fetch_id)
                 if page.advertiser:
                     store_profile(connection, page.advertiser)
                 if resumed := list(_possibly_resumed(changed, known)):
@@ -243,7 +252,7 @@ def _query_parameters(
     """Return the parameters that do not depend on what is stored."""
     job, total = lease.job, page.total
     return {
-        **step(lease, checkpoint.to_json(), ended=checkpoint.ended),
+        **step_parameters(lease, checkpoint.to_json(), ended=checkpoint.ended),
         "fence": lease.fence,
         "domain": task.domain.name,
         "fetch": task.fetch_id,
@@ -261,8 +270,8 @@ def _query_parameters(
 
 
 def _lock_and_read(
-    raw: Raw, page: Sequence[Ad], parameters: Mapping[str, Any]
-) -> tuple[Known, Any] | None:
+    raw: RawConnection, page: Sequence[Ad], parameters: Mapping[str, Any]
+) -> tuple[StoredPageData, Any] | None:
     """Advance the job and lock the domain; return the stored data and the `_LOCK_DOMAIN` row.
 
     Return None if the job's row no longer matches the lease.
@@ -271,14 +280,14 @@ def _lock_and_read(
     advertiser_keys = [{"advertiser_id": id_} for id_ in {ad.advertiser_id for ad in page}]
     with raw.pipeline():
         raw.execute(_PLAN_AT_EACH_RUN)
-        job_update = ask(raw, STEP, parameters)
-        domain = ask(raw, _LOCK_DOMAIN, parameters)
+        job_update = run_prepared(raw, SAVE_STEP, parameters)
+        domain = run_prepared(raw, _LOCK_DOMAIN, parameters)
         ads = _send_rows(raw, _SELECT_ADS, parameters, ad_keys)
         advertisers = _send_rows(raw, _SELECT_ADVERTISERS, parameters, advertiser_keys)
     if job_update.rowcount != 1:
         return None
     advertiser_rows = advertisers.fetchall()
-    known = Known(
+    known = StoredPageData(
         ads={(row.advertiser_id, row.creative_id): read_row(row) for row in ads.fetchall()},
         names={row.advertiser_id: row.name for row in advertiser_rows},
         in_domain={row.advertiser_id for row in advertiser_rows if row.is_in_domain},
@@ -286,27 +295,29 @@ def _lock_and_read(
     return known, domain.fetchall()[0]
 
 
-def _read_logged_counts(raw: Raw, parameters: Mapping[str, Any]) -> _Counts:
+def _read_logged_counts(raw: RawConnection, parameters: Mapping[str, Any]) -> _Counts:
     """Return the counts of a committed write whose result was lost; otherwise raise LeaseLost."""
     row = None
-    if ask(raw, STORED_BEFORE, parameters).fetchone():
-        row = ask(raw, _SELECT_LOGGED_PAGE, parameters).fetchone()
+    if run_prepared(raw, SELECT_SAVED_STEP, parameters).fetchone():
+        row = run_prepared(raw, _SELECT_LOGGED_PAGE, parameters).fetchone()
     if row is None:
         raise LeaseLost(f"job {parameters['job']} has been leased again or cancelled")
     return row.new, row.changed, row.found, row.barren
 
 
-def _possibly_resumed(page: PageChanges, known: Known) -> Iterator[Mapping[str, Any]]:
+def _possibly_resumed(page: PageChanges, known: StoredPageData) -> Iterator[Mapping[str, Any]]:
     """Yield ads whose last-shown time jumped by 30 days or more: a gap in showings or in checks."""
     for ad in (stored.ad for stored in page.ads):
         before = known.ads.get((ad.advertiser_id, ad.creative_id))
         paused_at = before and before.ad.last_shown
-        if paused_at and ad.last_shown and ad.last_shown - paused_at >= ACTIVE:
+        if paused_at and ad.last_shown and ad.last_shown - paused_at >= ACTIVE_PERIOD:
             key = {"advertiser_id": ad.advertiser_id, "creative_id": ad.creative_id}
             yield {**key, "paused_at": paused_at, "shown_at": ad.last_shown}
 
 
-def _pending_ads(page: PageChanges, known: Known, domain: Any) -> Iterator[Mapping[str, Any]]:
+def _pending_ads(
+    page: PageChanges, known: StoredPageData, domain: Any
+) -> Iterator[Mapping[str, Any]]:
     """Yield newly found ads that may be news: recent, or running for one of `domain.others`."""
     for ad in (stored.ad for stored in page.ads):
         is_recent = ad.first_shown is not None and ad.first_shown >= domain.new_from
@@ -318,7 +329,7 @@ def _pending_ads(page: PageChanges, known: Known, domain: Any) -> Iterator[Mappi
 
 
 def _write_changes(
-    raw: Raw,
+    raw: RawConnection,
     page: PageChanges,
     parameters: Mapping[str, Any],
     pending_ads: Sequence[Mapping[str, Any]],
@@ -365,18 +376,23 @@ def _write_changes(
             _send_rows(raw, _UPSERT_NAMES, parameters, names)
         _send_rows(raw, _UPDATE_ADVERTISER_COUNTS, parameters, advertisers)
         _send_rows(raw, _UPDATE_DAY_COUNTS, parameters, days)
-        ask(raw, _UPDATE_DOMAIN_COUNTS, counts)
-        ask(raw, _LOG_PAGE, counts)
-        fetch_update = ask(raw, _UPDATE_FETCH_COUNTS, counts)
+        run_prepared(raw, _UPDATE_DOMAIN_COUNTS, counts)
+        run_prepared(raw, _LOG_PAGE, counts)
+        fetch_update = run_prepared(raw, _UPDATE_FETCH_COUNTS, counts)
     fetch = fetch_update.fetchall()[0]
     return page.new, page.changed, fetch.found, fetch.barren
 
 
 def _send_rows(
-    raw: Raw, statement: bytes, parameters: Mapping[str, Any], rows: Iterable[Mapping[str, Any]]
+    raw: RawConnection,
+    statement: bytes,
+    parameters: Mapping[str, Any],
+    rows: Iterable[Mapping[str, Any]],
 ) -> Cursor:
     """Send a statement with rows as JSON: PostgreSQL knows the types of its columns."""
-    return ask(raw, statement, {**parameters, "rows": msgspec.json.encode([*rows]).decode()})
+    return run_prepared(
+        raw, statement, {**parameters, "rows": msgspec.json.encode([*rows]).decode()}
+    )
 
 
 def _progress(lease: Lease, checkpoint: Checkpoint, counts: _Counts) -> Progress:

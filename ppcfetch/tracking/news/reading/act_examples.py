@@ -5,9 +5,9 @@ from collections.abc import Iterator, Sequence
 from itertools import combinations
 
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.catalogue.wordings import fold_ads
+from ppcfetch.catalogue.wordings import group_into_cards
 from ppcfetch.tracking.phrases.splitting import split_ad
-from ppcfetch.words import plain
+from ppcfetch.words import sanitise_text
 
 _MAX_EXAMPLES = 3
 _MIN_WORDS, _MAX_WORDS = 2, 20
@@ -16,7 +16,7 @@ _MIN_WORDS, _MAX_WORDS = 2, 20
 
 def distinct_ads(ads: Sequence[StoredAd]) -> Sequence[StoredAd]:
     """Return up to three ads whose words or pictures differ, the most common first."""
-    groups = fold_ads(ad for ad in ads if ad.content.picture or ad.content.wording)
+    groups = group_into_cards(ad for ad in ads if ad.content.picture or ad.content.wording)
     return [
         group.face for group in sorted(groups, key=lambda group: -len(group.ads))[:_MAX_EXAMPLES]
     ]
@@ -41,7 +41,7 @@ def shared_words(ads: Sequence[StoredAd], brand: str, share: float) -> str:
         )
         repeated = (run for run, count in counts.items() if count > 1)
         if shared := [run for run in repeated if 2 * share * counts[run] > len(ads)]:
-            return plain(max(shared, key=lambda run: (len(run.split()), counts[run], run)))
+            return sanitise_text(max(shared, key=lambda run: (len(run.split()), counts[run], run)))
     return ""
 
 

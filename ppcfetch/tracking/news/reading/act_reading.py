@@ -13,15 +13,20 @@ from datetime import date
 
 from sqlalchemy import Connection
 
-from ppcfetch.activity.credit import other_payer
+from ppcfetch.activity.credit import main_third_party
 from ppcfetch.activity.store import read_activity
-from ppcfetch.activity.thresholds import FEW_ADS, LAUNCH_GROWTH, MANY_ADS, STALL
-from ppcfetch.days import LAG
+from ppcfetch.activity.thresholds import (
+    LAUNCH_GROWTH,
+    MAX_DELAY_DAYS,
+    MIN_CHANGE_ADS,
+    MIN_LAUNCH_ADS,
+)
+from ppcfetch.days import ARCHIVE_LAG
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.news_kinds import Kind, MoveKind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.act_examples import distinct_ads, shared_words
-from ppcfetch.tracking.news.rows.act_rows import is_of_others
+from ppcfetch.tracking.news.rows.act_rows import is_third_party_act
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import read_given_verdicts
 
@@ -36,7 +41,7 @@ WHERE domain = ANY(CAST(:domains AS text[])) AND kind = '{Kind.ADS_STOPPED}' AND
 UNION ALL
 SELECT domain, NULL, false FROM domain_activity
 WHERE domain = ANY(CAST(:domains AS text[])) AND running_ads = 0
-    AND checked_on - last_shown_on <= {STALL}
+    AND checked_on - last_shown_on <= {MAX_DELAY_DAYS}
 """)
 
 # One row per domain: its running ads, and the days on which its ads returned after a gap.
@@ -50,7 +55,7 @@ FROM domain_activity WHERE domain = ANY(CAST(:domains AS text[]))
 """)
 
 
-def with_payers(connection: Connection, events: list[Event], viewer: int | None) -> list[Event]:
+def attribute_acts(connection: Connection, events: list[Event], viewer: int | None) -> list[Event]:
     """Attribute each act that is mostly not the owner's to its largest third-party advertiser."""
     acts = [(event.id, event.domain.name, event.act) for event in events if event.act]
     if not acts:
@@ -60,7 +65,7 @@ def with_payers(connection: Connection, events: list[Event], viewer: int | None)
     for (domain, advertiser), verdict in read_given_verdicts(connection, keys, viewer).items():
         verdicts[domain][advertiser] = verdict
     third_parties = {
-        event_id: other_payer(act.shares, verdicts[domain]) for event_id, domain, act in acts
+        event_id: main_third_party(act.shares, verdicts[domain]) for event_id, domain, act in acts
     }
 
     def attribute_to(event: Event, account: str) -> Event:
@@ -78,15 +83,15 @@ def with_payers(connection: Connection, events: list[Event], viewer: int | None)
     ]
 
 
-def without_payers(events: Iterable[Event]) -> list[Event]:
+def without_third_parties(events: Iterable[Event]) -> list[Event]:
     """Drop third parties' acts, as report links of earlier releases did.
 
     Stops and returns stay, but lose their advertiser and example ads.
     """
     return [
-        replace(event, advertiser_id=None, creative_ids=()) if is_of_others(event) else event
+        replace(event, advertiser_id=None, creative_ids=()) if is_third_party_act(event) else event
         for event in events
-        if not is_of_others(event) or event.kind in _DOMAIN_WIDE_KINDS
+        if not is_third_party_act(event) or event.kind in _DOMAIN_WIDE_KINDS
     ]
 
 
@@ -100,7 +105,8 @@ def read_stop_days(connection: Connection, domains: Sequence[str]) -> list[tuple
     unconfirmed = (
         (domain, last, False)
         for domain, activity in (read_activity(connection, idle) if idle else {}).items()
-        if (last := activity.last_shown_on) and (activity.running_on(last - LAG) or 0) >= FEW_ADS
+        if (last := activity.last_shown_on)
+        and (activity.running_on(last - ARCHIVE_LAG) or 0) >= MIN_CHANGE_ADS
     )
     return [*((domain, day, is_news) for domain, day, is_news in stops if day), *unconfirmed]
 
@@ -133,7 +139,7 @@ def with_explained_endings(connection: Connection, events: list[Event]) -> list[
         # A stop found during an upgrade was never reported, so it must not hide "Gone quiet" news.
         needs_reported_stop = event.kind is Kind.ADVERTISER_QUIET and event.position is not None
         return last_shown is not None and any(
-            day - LAG <= last_shown <= day and (is_news or not needs_reported_stop)
+            day - ARCHIVE_LAG <= last_shown <= day and (is_news or not needs_reported_stop)
             for day, is_news in stops[event.domain.name]
         )
 
@@ -146,7 +152,7 @@ def with_explained_messages(connection: Connection, events: list[Event]) -> list
     candidates = [
         event
         for event in events
-        if event.move and event.move.kind is MoveKind.NEW_PHRASE and event.ads >= MANY_ADS
+        if event.move and event.move.kind is MoveKind.NEW_PHRASE and event.ads >= MIN_LAUNCH_ADS
         if event.move.share >= 1 - 1 / LAUNCH_GROWTH
     ]
     if not candidates:

@@ -15,30 +15,31 @@ from typing import Any
 import msgspec
 from sqlalchemy import Connection, text
 
-from ppcfetch.days import ACTIVE, LAG, RECENT
+from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, RECENT_PERIOD
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import NEWS, MoveKind, Weight
-from ppcfetch.tracking.events.kinds import OPENED
+from ppcfetch.tracking.events.kinds import MAX_EXPANDED
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.act_reading import read_stop_days
 from ppcfetch.tracking.news.reading.selection import read_events_by_id
-from ppcfetch.tracking.news.reading.shown_payers import read_payers_of_moves
-from ppcfetch.tracking.news.rows.act_rows import ActWindow, window_of
+from ppcfetch.tracking.news.reading.shown_payers import read_move_advertisers
+from ppcfetch.tracking.news.rows.act_rows import ActWindow, act_window
 from ppcfetch.tracking.news.rows.move_rows import biggest_first
 from ppcfetch.tracking.phrases.moves import (
     CAPPED,
-    LEAST_REACH,
     MANY,
+    MIN_REACH,
     PERK_SIZE,
     PRICE_MOVES,
-    SMALL,
+    SMALL_CHANGE,
     UNDIRECTED,
 )
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 
 # An ending is stored under the day it became known, but belongs to `away_since`, its last showing.
 _IN_PERIOD_SQL = f"""
-domain = name AND move IS NOT NULL AND day BETWEEN first_day AND CAST(:last AS date) + {ACTIVE.days}
+domain = name AND move IS NOT NULL
+AND day BETWEEN first_day AND CAST(:last AS date) + {ACTIVE_PERIOD.days}
     AND coalesce(away_since, day) BETWEEN first_day AND :last
     AND NOT is_superseded AND NOT is_withdrawn
 """
@@ -93,7 +94,7 @@ CROSS JOIN LATERAL (
         SELECT id, day, ads, is_doubted, away_since, kind, wording, old_topic, is_lower,
             kind = ANY(CAST(:major AS text[])) AS is_major,
             kind = ANY(CAST(:of_prices AS text[])) AND size IS NOT NULL AS changes_price,
-            size <= {SMALL} AS is_small,
+            size <= {SMALL_CHANGE} AS is_small,
             CASE WHEN away_since IS NOT NULL THEN date 'epoch' - away_since
                 WHEN old_topic IS NULL THEN coalesce(family, topic) ELSE topic END AS same_move,
             share * CASE WHEN is_perk THEN least(fixed_size, {PERK_SIZE})
@@ -114,7 +115,8 @@ CROSS JOIN LATERAL (
         SELECT *, min(wording) OVER same AS first_wording,
             CASE WHEN old_topic IS NULL THEN sum(reach) OVER same ELSE sum(reach) OVER (
                 same ORDER BY day
-                RANGE BETWEEN '{RECENT.days} days' PRECEDING AND '{RECENT.days} days' FOLLOWING
+                RANGE BETWEEN '{RECENT_PERIOD.days} days' PRECEDING
+                    AND '{RECENT_PERIOD.days} days' FOLLOWING
             ) END AS whole_reach
         FROM measured, LATERAL (
             SELECT CASE WHEN away_since IS NOT NULL
@@ -147,10 +149,10 @@ CROSS JOIN LATERAL (
         SELECT *, row_number() OVER (
             PARTITION BY act_id, section ORDER BY is_doubted, reach DESC, ads DESC, day DESC, id
         ) <= CASE section WHEN 'own' THEN :of_each WHEN 'feed' THEN :of_feed
-            WHEN 'under' THEN {OPENED} ELSE 0 END AS is_read
+            WHEN 'under' THEN {MAX_EXPANDED} ELSE 0 END AS is_read
         FROM stories, LATERAL (
             SELECT CASE WHEN act_id IS NOT NULL THEN 'under'
-                WHEN reach >= {LEAST_REACH} OR :of_any_reach AND NOT is_small THEN 'own'
+                WHEN reach >= {MIN_REACH} OR :of_any_reach AND NOT is_small THEN 'own'
                 WHEN changes > 0 THEN 'feed' ELSE 'minor' END COLLATE "C" AS section
         ) sorted
         WHERE act_id IS DISTINCT FROM 0
@@ -246,7 +248,7 @@ def _read_owner_accounts(
     moves = [(key, day) for key, dates in days.items() for day in dates]
     # An advertiser that is followed directly has its ID in `domain`, and is its own owner.
     owners = {domain: domain for domain in domains}
-    for domain, account in read_payers_of_moves(connection, moves, verdicts, viewer):
+    for domain, account in read_move_advertisers(connection, moves, verdicts, viewer):
         owners[domain] += f" {account}"
     return list(owners.values())
 
@@ -257,10 +259,10 @@ def _read_act_windows(
     """Return each domain's `ActWindow`s as JSON. Act ID 0 hides endings that a stop explains."""
     windows: dict[str, list[ActWindow]] = {name: [] for name in domains}
     for act in acts:
-        if act.domain.name in windows and (window := window_of(act)):
+        if act.domain.name in windows and (window := act_window(act)):
             windows[act.domain.name].append(window)
     for name, day, _is_news in () if with_explained else read_stop_days(connection, domains):
-        windows[name].append(ActWindow(0, day - LAG, day, of_endings=True))
+        windows[name].append(ActWindow(0, day - ARCHIVE_LAG, day, of_endings=True))
     return [msgspec.json.encode(domain_windows).decode() for domain_windows in windows.values()]
 
 

@@ -11,9 +11,9 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.selection import with_details
-from ppcfetch.tracking.news.rows.ranking import Weight, group, is_warning, merge, rank, weigh
+from ppcfetch.tracking.news.rows.ranking import Weight, group_events, is_warning, merge, rank, weigh
 
-MOST = 50
+FEED_PAGE_SIZE = 50
 """The number of entries on a page of a feed."""
 _MAX_ROWS = 20
 """The maximum number of news rows in an entry."""
@@ -45,7 +45,9 @@ class FeedPage:
 def into_entries(events: Iterable[Event]) -> list[list[Event]]:
     """Return the ranked events of each entry: the urgent entries first, then the latest."""
     ranked = rank(event for event in events if not event.is_explained)
-    entries = group(ranked, lambda event: (event.domain.name, event.fetch_id, event.known_at))
+    entries = group_events(
+        ranked, lambda event: (event.domain.name, event.fetch_id, event.known_at)
+    )
     latest_first = sorted(entries.values(), key=lambda entry: entry[0].known_at, reverse=True)
 
     def urgency(event: Event) -> tuple[bool, Weight]:
@@ -60,7 +62,9 @@ def read_feed_page(
 ) -> FeedPage:
     """Return one page of the events' feed, with up to `ads` example ads per row."""
     entries = into_entries(events)
-    merged = [merge(entry) for entry in entries[(page - 1) * MOST : page * MOST]]
+    merged = [
+        merge(entry) for entry in entries[(page - 1) * FEED_PAGE_SIZE : page * FEED_PAGE_SIZE]
+    ]
     detailed = iter(
         with_details(connection, [row for entry in merged for row in entry[:_MAX_ROWS]], ads)
     )
@@ -72,11 +76,11 @@ def read_feed_page(
             )
             for entry in merged
         ],
-        rest=[event for entry in entries[page * MOST :] for event in entry],
+        rest=[event for entry in entries[page * FEED_PAGE_SIZE :] for event in entry],
     )
 
 
-def read_addresses_until(connection: Connection) -> datetime | None:
+def read_url_id_cutoff(connection: Connection) -> datetime | None:
     """Return the time of the last entry that a release up to 0.3 sent with its URL as ID."""
     until: datetime | None = connection.scalar(_SELECT_URL_ID_CUTOFF)
     return until

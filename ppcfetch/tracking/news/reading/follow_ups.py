@@ -15,17 +15,17 @@ from dataclasses import replace
 from sqlalchemy import Connection
 
 from ppcfetch.activity.acts import established_on
-from ppcfetch.activity.thresholds import SETTLED
-from ppcfetch.days import RECENT, archive_day
+from ppcfetch.activity.thresholds import CONFIRM_DAYS
+from ppcfetch.days import RECENT_PERIOD, archive_day
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.news_kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.selection import read_events_by_id
-from ppcfetch.tracking.news.rows.act_rows import window_of
+from ppcfetch.tracking.news.rows.act_rows import act_window
 from ppcfetch.tracking.news.rows.ranking import is_update
 from ppcfetch.tracking.news.rows.reach import reach_of
-from ppcfetch.tracking.news.rows.stories import number_changes
-from ppcfetch.tracking.phrases.moves import LEAST_REACH
+from ppcfetch.tracking.news.rows.stories import assign_change_ids
+from ppcfetch.tracking.phrases.moves import MIN_REACH
 
 # The already reported events that the new events may continue. The branches find the same change of
 # amounts; an offer in over half as many ads as a launch; and an arrival, return or new format of
@@ -34,18 +34,18 @@ _SELECT_EARLIER_IDS = planned_once(f"""
 SELECT DISTINCT earlier.id FROM events new
 CROSS JOIN LATERAL (
     SELECT id, position, is_withdrawn FROM events
-    WHERE domain || '' = new.domain AND day >= new.day - {RECENT.days}
+    WHERE domain || '' = new.domain AND day >= new.day - {RECENT_PERIOD.days}
         AND CAST(move ->> 'topic' AS integer) = CAST(new.move ->> 'topic' AS integer)
         AND move -> 'old_topic' = new.move -> 'old_topic'
     UNION ALL
     SELECT id, position, is_withdrawn FROM events
     WHERE new.act IS NOT NULL AND domain = new.domain AND is_offer AND 2 * ads > new.ads
-        AND day BETWEEN new.day AND new.day + {RECENT.days}
+        AND day BETWEEN new.day AND new.day + {RECENT_PERIOD.days}
     UNION ALL
     SELECT id, position, is_withdrawn FROM events
     WHERE new.act IS NOT NULL AND domain = new.domain AND 2 * ads > new.ads
         AND kind IN ('{Kind.ADVERTISER_ACTIVE}', '{Kind.ADS_RESUMED}', '{Kind.FORMAT_NEW}')
-        AND day BETWEEN new.day - {RECENT.days} AND new.day + {RECENT.days}
+        AND day BETWEEN new.day - {RECENT_PERIOD.days} AND new.day + {RECENT_PERIOD.days}
     OFFSET 0
 ) earlier
 WHERE new.id = ANY(CAST(:ids AS bigint[]))
@@ -85,7 +85,7 @@ def with_follow_ups(
         event.id for event in events if _is_launch(event) and _was_announced(event, updates)
     }
     # Collect the (earlier, new) events of each change of amounts, such as $80 to $60.
-    change_ids, added = number_changes([*earlier, *events]), []
+    change_ids, added = assign_change_ids([*earlier, *events]), []
     events_by_change = defaultdict[int, tuple[list[Event], list[Event]]](lambda: ([], []))
     for side, side_events in enumerate((earlier, events)):
         for event in (event for event in side_events if event.id in change_ids):
@@ -96,9 +96,9 @@ def with_follow_ups(
         follow_ups = [
             event for event in new if event.move and event.move.wording not in old_wordings
         ]
-        if sum(map(reach_of, old)) >= LEAST_REACH:
+        if sum(map(reach_of, old)) >= MIN_REACH:
             known_ids.update(event.id for event in follow_ups)
-        elif sum(map(reach_of, old + follow_ups)) >= LEAST_REACH:
+        elif sum(map(reach_of, old + follow_ups)) >= MIN_REACH:
             added += old
     return [
         replace(event, is_known=True) if event.id in known_ids else event
@@ -115,12 +115,12 @@ def _is_late_act(event: Event) -> bool:
     if event.act is None or event.position is None:
         return False
     established = established_on(event.kind, event.day, event.act)
-    return (archive_day(event.known_at) - established).days > SETTLED
+    return (archive_day(event.known_at) - established).days > CONFIRM_DAYS
 
 
 def _was_announced(launch: Event, updates: Sequence[Event]) -> bool:
     """Return whether an earlier update was about most of the ads of a launch."""
-    window = window_of(launch)
+    window = act_window(launch)
 
     def has_same_ads(update: Event) -> bool:
         if update.move:
@@ -132,7 +132,8 @@ def _was_announced(launch: Event, updates: Sequence[Event]) -> bool:
                 and -launch.act.days < (launch.day - update.day).days < update.act.days
             )
         return (
-            update.advertiser_id == launch.advertiser_id and abs(update.day - launch.day) <= RECENT
+            update.advertiser_id == launch.advertiser_id
+            and abs(update.day - launch.day) <= RECENT_PERIOD
         )
 
     return any(

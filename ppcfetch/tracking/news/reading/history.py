@@ -12,14 +12,14 @@ from datetime import date, datetime, timedelta
 from babel.dates import format_interval
 from sqlalchemy import Connection, text
 
-from ppcfetch.activity.acts import FALLS
-from ppcfetch.days import ACTIVE, archive_day
+from ppcfetch.activity.acts import FALL_KINDS
+from ppcfetch.days import ACTIVE_PERIOD, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.selection import with_details
 from ppcfetch.tracking.news.rows.ranking import Weight, is_warning, merge, weigh
-from ppcfetch.tracking.news.words.descriptions import Line, describe
+from ppcfetch.tracking.news.words.descriptions import EventText, describe
 from ppcfetch.words import LOCALE, _, day, number
 
 HEADLINE_DAYS = timedelta(days=14)
@@ -55,16 +55,16 @@ SELECT
 
 
 @dataclass(frozen=True, slots=True)
-class Entry:
+class HistoryRow:
     """A row of a history: a formatted date or date range, and the event's text."""
 
     days: str
-    line: Line
+    line: EventText
 
 
-def first_of_month_to(last: date) -> date:
+def start_of_30_days(last: date) -> date:
     """Return the first of the 30 days that end with `last`, but no earlier than `date.min`."""
-    return last - min(ACTIVE - timedelta(days=1), last - date.min)
+    return last - min(ACTIVE_PERIOD - timedelta(days=1), last - date.min)
 
 
 def headline_among(events: Iterable[Event], takedowns: Sequence[Event], on: date) -> Event | None:
@@ -86,7 +86,7 @@ def headline_among(events: Iterable[Event], takedowns: Sequence[Event], on: date
     return next((event for event in current if weigh(event) <= Weight.CHANGED), None)
 
 
-def by_day(ranked: Iterable[Event]) -> list[Event]:
+def sort_for_history(ranked: Iterable[Event]) -> list[Event]:
     """Sort ranked events: warnings first, in their given order, then the others newest first."""
     return sorted(
         ranked, key=lambda event: 0 if is_warning(event) else 1 + (date.max - event.day).days
@@ -102,10 +102,10 @@ def first_day_of(event: Event) -> date:
 
 def read_entries(
     connection: Connection, events: Sequence[Event], now: datetime | None = None
-) -> list[Entry]:
+) -> list[HistoryRow]:
     """Load the events' details, and return a history row for each."""
     return [
-        Entry(_format_days(event), describe(event, now))
+        HistoryRow(_format_days(event), describe(event, now))
         for event in with_details(connection, events)
     ]
 
@@ -143,7 +143,7 @@ def _recent_events(events: Sequence[Event], on: date) -> Iterable[Event]:
     return (
         event
         for event in events
-        if on - _news_day(event) < (ACTIVE if event.kind in FALLS else HEADLINE_DAYS)
+        if on - _news_day(event) < (ACTIVE_PERIOD if event.kind in FALL_KINDS else HEADLINE_DAYS)
         and not (event.act and event.day < last_act_day)
     )
 

@@ -9,7 +9,7 @@ from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.phrases.messages import quote_message
 from ppcfetch.tracking.phrases.moves import MoveKind
 from ppcfetch.tracking.phrases.postgres.phrase_store import read_phrases_by_key
-from ppcfetch.words import plain
+from ppcfetch.words import sanitise_text
 
 # One row per event: the phrases in the earliest version of its first ad that has the message.
 _SELECT_FIRST_VERSIONS = planned_once("""
@@ -38,5 +38,7 @@ def read_message_quotes(connection: Connection, events: Iterable[Event]) -> Mapp
     quotes = {}
     for row in rows:
         ad_phrases = [phrases[row.domain, phrase_id] for phrase_id in row.phrase_ids]
-        quotes[row.id] = plain(quote_message(phrases[row.domain, row.phrase_id], ad_phrases))
+        quotes[row.id] = sanitise_text(
+            quote_message(phrases[row.domain, row.phrase_id], ad_phrases)
+        )
     return quotes

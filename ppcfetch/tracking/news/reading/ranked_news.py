@@ -16,14 +16,14 @@ from itertools import chain, islice
 from sqlalchemy import Connection
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.events.kinds import ACTS, Kind
+from ppcfetch.tracking.events.kinds import ACT_KINDS, Kind
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.reading.act_reading import without_payers
+from ppcfetch.tracking.news.reading.act_reading import without_third_parties
 from ppcfetch.tracking.news.reading.biggest_moves import read_biggest_moves
 from ppcfetch.tracking.news.reading.follow_ups import with_follow_ups
 from ppcfetch.tracking.news.reading.selection import (
-    REPORTED,
-    Span,
+    REPORTED_KINDS,
+    EventFilter,
     read_acts,
     read_events,
     with_details,
@@ -36,7 +36,7 @@ class AllEvents:
     """A request for every event of the domains within `span`, as for an inbox."""
 
     domains: Collection[DomainName | str]
-    span: Span
+    span: EventFilter
     summed: bool = False
     """Whether new ads are only counted, which keeps a long span cheap."""
     skipped_until: Mapping[str, datetime] = field(default_factory=dict)
@@ -51,7 +51,7 @@ class BiggestEvents:
     """The domains, each with the number of rows of moves to load."""
     first_day: date
     last_day: date
-    kinds: Collection[Kind] = REPORTED
+    kinds: Collection[Kind] = REPORTED_KINDS
     """The kinds that are wanted besides moves and acts."""
 
     # Only report links that were created by earlier releases override these defaults.
@@ -134,7 +134,7 @@ def _select_all(
     *,
     adapt: Callable[[Sequence[Event]], Sequence[Event]],
 ) -> _Selected:
-    span, kinds = wanted.span, {*REPORTED, Kind.TRACKING_BEGAN}
+    span, kinds = wanted.span, {*REPORTED_KINDS, Kind.TRACKING_BEGAN}
     events_in_span = read_events(
         connection, wanted.domains, span, viewer, kinds=kinds, summed=wanted.summed
     )
@@ -152,11 +152,14 @@ def _select_biggest(
 ) -> _Selected:
     """Select moves last, because a move that is grouped under an act needs no row of its own."""
     domains, first, last = wanted.moves_of_each, wanted.first_day, wanted.last_day
-    span, kinds = Span(first_day=first, last_day=last, with_move=False), {*wanted.kinds} - ACTS
+    span, kinds = (
+        EventFilter(first_day=first, last_day=last, with_move=False),
+        {*wanted.kinds} - ACT_KINDS,
+    )
     stored = read_events(connection, domains, span, viewer, kinds=kinds, summed=True, routine=False)
     if wanted.with_acts:
         acts = read_acts(connection, domains, first, last, viewer=viewer)
-        stored += acts if wanted.with_payers else without_payers(acts)
+        stored += acts if wanted.with_payers else without_third_parties(acts)
     events, further, changed = [*stored, *beside], Counter[tuple[str, str]](), frozenset[str]()
     for row_limit in set(domains.values()):
         moves = read_biggest_moves(

@@ -18,33 +18,33 @@ from typing import Any
 import msgspec
 from sqlalchemy import Connection, TextClause, text
 
-from ppcfetch.activity.acts import Act, dated_from, established_on, lead_day
-from ppcfetch.catalogue.ads import AD, CONTENT, WITH_CONTENT, stored_ads
+from ppcfetch.activity.acts import Act, effective_date, established_on, lead_day
+from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, STORED_AD_COLUMNS, stored_ads
 from ppcfetch.catalogue.titles import read_advertiser_names, read_brand_names
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.days import start_of_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.tracking.events.kinds import ACTS, OPENED, SHOWN, Kind
+from ppcfetch.tracking.events.kinds import ACT_KINDS, MAX_AD_IDS, MAX_EXPANDED, Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.act_reading import (
+    attribute_acts,
     with_act_details,
     with_explained_endings,
     with_explained_messages,
-    with_payers,
     with_running_ads,
 )
 from ppcfetch.tracking.news.reading.message_quotes import read_message_quotes
 from ppcfetch.tracking.news.reading.restored_prices import with_restored_prices
-from ppcfetch.tracking.news.reading.shown_payers import ShownPayer, read_payers_of_moves
+from ppcfetch.tracking.news.reading.shown_payers import OwnerAdvertiser, read_move_advertisers
 from ppcfetch.tracking.phrases.moves import Move
 from ppcfetch.tracking.phrases.phrase import Phrase
 from ppcfetch.tracking.phrases.postgres.phrase_store import read_phrases_by_key
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
-from ppcfetch.verdicts.store import MARKED_OTHER, Key, seen_verdicts
+from ppcfetch.verdicts.store import MARKED_OTHER, AdvertiserKey, viewer_verdicts_sql
 
-REPORTED = frozenset(Kind) - {Kind.TRACKING_BEGAN, Kind.BRAND}
+REPORTED_KINDS = frozenset(Kind) - {Kind.TRACKING_BEGAN, Kind.BRAND}
 """The stored kinds that are worth reporting."""
 _KINDS_BY_VALUE = {kind.value: kind for kind in Kind}
 _MOVE_DECODER = msgspec.json.Decoder(Move)
@@ -69,7 +69,7 @@ _SELECT_EVENTS = f"""
 # Acts are few and have an index of their own, so one query plan suits every domain.
 _SELECT_ACTS = f"""
 {_SELECT_SQL} WHERE {_OF_DOMAINS} AND {{limits}}
-    AND kind IN ({", ".join(f"'{kind}'" for kind in sorted(ACTS))})
+    AND kind IN ({", ".join(f"'{kind}'" for kind in sorted(ACT_KINDS))})
 """
 _SELECT_BY_ID = planned_once(f"{_SELECT_SQL} WHERE id = ANY(CAST(:ids AS bigint[]))")
 # Like `_SELECT_EVENTS`, but sums each advertiser's new ads. Ads from before, with and after the
@@ -101,7 +101,7 @@ _NOT_ROUTINE_SQL = f"""
 ))
 """
 _SOMEBODY_ELSE_SQL = f"""
-SELECT domain, advertiser_id FROM ({seen_verdicts(_OF_DOMAINS)}) seen
+SELECT domain, advertiser_id FROM ({viewer_verdicts_sql(_OF_DOMAINS)}) seen
 WHERE verdict = '{Verdict.OTHER}'
 """
 _BEGUN_OR_WARNED_SQL = f"""(
@@ -119,8 +119,8 @@ _SPAN_CONDITIONS = {
     "warned_from": _BEGUN_OR_WARNED_SQL,
     "with_move": "(move IS NOT NULL) = :with_move",
 }
-# The new ads that `Span.counted_from` skips. Arriving advertisers and "somebody else" are exempt,
-# because `ranking.merge` reports their ads by name.
+# The new ads that `EventFilter.counted_from` skips. Arriving advertisers and "somebody else" are
+# exempt, because `ranking.merge` reports their ads by name.
 _SKIP_SQL = f"""
 kind = '{Kind.NEW_ADS}' AND day < :counted_from AND (domain, advertiser_id) NOT IN (
     {_SOMEBODY_ELSE_SQL}
@@ -141,7 +141,7 @@ GROUP BY domain
 """)
 
 _SELECT_ADS = planned_once(f"""
-SELECT {AD}, advertisers.name, {CONTENT}
+SELECT {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS}
 FROM unnest(CAST(:domains AS text[]), CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
     AS asked (domain, advertiser_id, creative_id)
 CROSS JOIN LATERAL (
@@ -151,14 +151,14 @@ CROSS JOIN LATERAL (
     OFFSET 0
 ) kept
 LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
-{WITH_CONTENT}
+{JOIN_CONTENT_SQL}
 """)
 
 _AdKey = tuple[str, str, str]
 
 
 @dataclass(frozen=True, slots=True)
-class Span:
+class EventFilter:
     """A filter for events. An event must satisfy every limit that is set.
 
     Limits on the position or `known_after` select only news. Limits on days alone also select
@@ -183,10 +183,10 @@ class Span:
 def read_events(
     connection: Connection,
     domains: Iterable[DomainName | str],
-    span: Span,
+    span: EventFilter,
     viewer: int | None = None,
     *,
-    kinds: Collection[Kind] = REPORTED,
+    kinds: Collection[Kind] = REPORTED_KINDS,
     summed: bool = False,
     routine: bool = True,
 ) -> list[Event]:
@@ -199,7 +199,7 @@ def read_events(
     limits = _span_limits(span)
     values = {"domains": " ".join(map(str, domains)), "kinds": list(map(str, kinds)), **limits}
     values |= {"viewer": viewer, "counted_from": span.counted_from}
-    template = _SELECT_SUMMED if summed else _SELECT_ACTS if kinds == ACTS else _SELECT_EVENTS
+    template = _SELECT_SUMMED if summed else _SELECT_ACTS if kinds == ACT_KINDS else _SELECT_EVENTS
     statement = _build_query(template, *limits, routine=routine, skips_old=bool(span.counted_from))
     rows = connection.execute(statement, values).all() if values["domains"] else ()
     return _build_events(connection, rows, viewer, summed=summed)
@@ -232,12 +232,12 @@ def _build_events(
     moves = {
         ((row[_DOMAIN], row[_ADVERTISER]), row[_AWAY_SINCE] or row[_DAY])
         for row in rows
-        if row[_PAYLOAD] and row[0] not in ACTS
+        if row[_PAYLOAD] and row[0] not in ACT_KINDS
     }
-    owners = read_payers_of_moves(connection, moves, verdicts, viewer)
+    owners = read_move_advertisers(connection, moves, verdicts, viewer)
     names = {domain: DomainName(domain) for domain, _account in keys}
     events = [_build_event(row, names, verdicts, owners) for row in rows]
-    events = with_explained_endings(connection, with_payers(connection, events, viewer))
+    events = with_explained_endings(connection, attribute_acts(connection, events, viewer))
     events = with_explained_messages(connection, events)
     return with_restored_prices(connection, with_running_ads(connection, events))
 
@@ -257,11 +257,13 @@ def read_acts(
     """
 
     def is_within(event: Event) -> bool:
-        dated = dated_from(event.kind, event.day) if event.act else event.day
+        dated = effective_date(event.kind, event.day) if event.act else event.day
         established = established_on(event.kind, event.day, event.act) if event.act else event.day
         return dated <= last and (dated >= first or first <= established <= last)
 
-    candidates = read_events(connection, domains, Span(last_day=last), viewer, kinds=ACTS)
+    candidates = read_events(
+        connection, domains, EventFilter(last_day=last), viewer, kinds=ACT_KINDS
+    )
     acts = list(filter(is_within, candidates))
     began = read_tracking_began(connection, {event.domain for event in acts}) if acts else {}
 
@@ -273,8 +275,8 @@ def read_acts(
     return [replace(event, is_only_listed=not may_open_report(event)) for event in acts]
 
 
-def leaves_out_more(
-    connection: Connection, domains: Iterable[str], span: Span, viewer: int, *, most: int
+def skips_more_than(
+    connection: Connection, domains: Iterable[str], span: EventFilter, viewer: int, *, most: int
 ) -> bool:
     """Return whether a span's `counted_from` leaves out more than `most` events."""
     limits = _span_limits(span)
@@ -314,7 +316,7 @@ def with_details(connection: Connection, events: Sequence[Event], ads: int = 1) 
 
 def _with_opened(connection: Connection, rows: Sequence[Event]) -> list[Event]:
     """Set `opened`, the events that an expanded row lists. These need only their phrases."""
-    events_by_row = [(row.parts if row.move else row.under)[:OPENED] for row in rows]
+    events_by_row = [(row.parts if row.move else row.under)[:MAX_EXPANDED] for row in rows]
     keys = {key for events in events_by_row for event in events for key in _phrase_keys(event)}
     phrases = read_phrases_by_key(connection, keys) if keys else {}
     return [
@@ -342,7 +344,7 @@ def _with_names_and_ads(connection: Connection, events: Sequence[Event], ads: in
     keys_by_event = [
         [(event.domain.name, *key) for key in islice(dict.fromkeys(event.ad_keys), max_ads)]
         for event in events
-        for max_ads in [SHOWN if event.act and ads else ads]
+        for max_ads in [MAX_AD_IDS if event.act and ads else ads]
     ]
     old_keys = {key for key in map(_old_ad_key, events) if key}
     ads_by_key = read_ads_by_key(connection, old_keys.union(*keys_by_event))
@@ -368,7 +370,7 @@ def _with_names_and_ads(connection: Connection, events: Sequence[Event], ads: in
     ]
 
 
-def _span_limits(span: Span) -> dict[str, object]:
+def _span_limits(span: EventFilter) -> dict[str, object]:
     return {name: value for name in _SPAN_CONDITIONS if (value := getattr(span, name)) is not None}
 
 
@@ -376,7 +378,7 @@ def _span_limits(span: Span) -> dict[str, object]:
 def _build_query(
     template: str, *limits: str, routine: bool = True, skips_old: bool = False
 ) -> TextClause:
-    """Fill a template's `{limits}` with the conditions for the named fields of `Span`."""
+    """Fill a template's `{limits}` with the conditions for the named fields of `EventFilter`."""
     where = " AND ".join(_SPAN_CONDITIONS[name] for name in limits) or "true"
     if not {"after", "known_after"}.intersection(limits):
         where += " AND NOT is_superseded"
@@ -393,8 +395,8 @@ def _build_query(
 def _build_event(
     row: Sequence[Any],
     names: Mapping[str, DomainName],
-    verdicts: Mapping[Key, Verdict | None],
-    owners: Mapping[Key, ShownPayer],
+    verdicts: Mapping[AdvertiserKey, Verdict | None],
+    owners: Mapping[AdvertiserKey, OwnerAdvertiser],
 ) -> Event:
     kind, domain, *fields = row[:_PAYLOAD]
     key = domain, row[_ADVERTISER]
@@ -402,7 +404,7 @@ def _build_event(
     if row[_PAYLOAD] is None:
         return Event(_KINDS_BY_VALUE[kind], names[domain], *fields)
     extra_fields: dict[str, Any]
-    if kind in ACTS:
+    if kind in ACT_KINDS:
         extra_fields = {"act": _ACT_DECODER.decode(row[_PAYLOAD])}
     elif key in owners and owners[key].is_shown_on(row[_AWAY_SINCE] or row[_DAY]):
         extra_fields = {"move": _MOVE_DECODER.decode(row[_PAYLOAD]), "payer": owners[key].name}

@@ -5,7 +5,7 @@ by the account's verdict (own, partner or somebody else) or, for an *unreviewed*
 one, by its fraction of the domain's ads. This module loads the data for that rule.
 
 The fraction is measured over both the last 30 days and the last few days, so that an agency that
-has just taken over need not wait a month. A `Key` is a (domain, advertiser ID) pair.
+has just taken over need not wait a month. An `AdvertiserKey` is a (domain, advertiser ID) pair.
 """
 
 from bisect import bisect_left, bisect_right
@@ -15,24 +15,31 @@ from typing import Any, NamedTuple
 
 from sqlalchemy import Connection, Row
 
-from ppcfetch.days import ACTIVE, LAG
+from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.infrastructure.database.rows import as_named_tuples
-from ppcfetch.tracking.scope import clients_of, listed_for, rivals_of
+from ppcfetch.tracking.scope import clients_of, listed_domains_sql, rivals_of
 from ppcfetch.verdicts.accounts import read_records, read_verdicts_and_owners
 from ppcfetch.verdicts.names import Likeness, likeness
-from ppcfetch.verdicts.rule import LARGE, Account, Part, Record, Verdict, advertises_for_owner
-from ppcfetch.verdicts.store import Key
-from ppcfetch.words import plain
+from ppcfetch.verdicts.rule import (
+    LARGE_FRACTION,
+    AccountRecord,
+    AdFraction,
+    AdvertiserAccount,
+    Verdict,
+    advertises_for_owner,
+)
+from ppcfetch.verdicts.store import AdvertiserKey
+from ppcfetch.words import sanitise_text
 
-_MONTH = ACTIVE - timedelta(days=1)
+_MONTH = ACTIVE_PERIOD - timedelta(days=1)
 """The distance between the first and the last day of a 30-day period."""
 _MAX_UNFILTERED_ACCOUNTS = 50
 """With more accounts than this, small accounts are filtered out before counting."""
-_BEST_CASE_RECORD = Record(share=1)
+_BEST_CASE_RECORD = AccountRecord(share=1)
 """The record of a domain's only advertiser, which needs the smallest fraction to qualify."""
-_Fractions = Mapping[Key, Mapping[date, Sequence[Part]]]
+_Fractions = Mapping[AdvertiserKey, Mapping[date, Sequence[AdFraction]]]
 """By account and day: the account's fraction of the ads in each date range ending on that day."""
 _Totals = Mapping[str, Mapping[date, Mapping[tuple[date, date], int]]]
 """By domain, day and date range ending on that day: the number of ads shown."""
@@ -83,7 +90,7 @@ CROSS JOIN LATERAL (
 
 _SELECT_CLIENTS = planned_once(f"""
 SELECT domain FROM (
-    SELECT domain FROM ({listed_for(":viewer")}) listed WHERE NOT is_rival
+    SELECT domain FROM ({listed_domains_sql(":viewer")}) listed WHERE NOT is_rival
     EXCEPT {rivals_of(":viewer")} UNION {clients_of(":viewer")}
 ) clients
 WHERE domain = ANY(CAST(:domains AS text[]))
@@ -103,7 +110,7 @@ class _Threshold(NamedTuple):
     last: date
 
 
-class ShownPayer(NamedTuple):
+class OwnerAdvertiser(NamedTuple):
     """An account that advertises for a domain's owner."""
 
     name: str
@@ -116,35 +123,35 @@ class ShownPayer(NamedTuple):
         return self.days is None or day in self.days
 
 
-def read_payers_of_period(
+def read_period_advertisers(
     connection: Connection,
-    keys: Collection[Key],
+    keys: Collection[AdvertiserKey],
     period: tuple[date, date],
     viewer: int | None,
     *,
     clients: Collection[DomainName] | None = None,
-) -> Mapping[Key, str]:
-    """Return the accounts that advertised for the owner in a period, with `ShownPayer.name`.
+) -> Mapping[AdvertiserKey, str]:
+    """Return the accounts that advertised for the owner in a period, with `OwnerAdvertiser.name`.
 
     Verdicts are read only for `keys`, but any account with a large fraction may be returned.
     """
     # An advertiser that is followed directly has its ID in place of the domain, and always counts.
     (first, last), followed = period, {key for key in keys if key[0] == key[1]}
     verdicts, _main = read_verdicts_and_owners(connection, {*keys} - followed, viewer)
-    months = range((last - first) // ACTIVE + 1)
-    month_ends = {max(last - month * ACTIVE, min(first + _MONTH, last)) for month in months}
+    months = range((last - first) // ACTIVE_PERIOD + 1)
+    month_ends = {max(last - month * ACTIVE_PERIOD, min(first + _MONTH, last)) for month in months}
     days = {domain: month_ends for domain, _advertiser in verdicts}
     fractions = _read_large_fractions(connection, days, [key for key in verdicts if verdicts[key]])
     shown = _select_accounts(connection, verdicts, fractions, viewer, clients=clients)
     return dict.fromkeys(followed, "") | {key: account.name for key, account in shown.items()}
 
 
-def read_payers_of_moves(
+def read_move_advertisers(
     connection: Connection,
-    moves: Collection[tuple[Key, date]],
-    verdicts: Mapping[Key, Verdict | None],
+    moves: Collection[tuple[AdvertiserKey, date]],
+    verdicts: Mapping[AdvertiserKey, Verdict | None],
     viewer: int | None,
-) -> Mapping[Key, ShownPayer]:
+) -> Mapping[AdvertiserKey, OwnerAdvertiser]:
     """Return the accounts whose moves (changes to ad text or offers) count as the owner's.
 
     `moves` has the account and day of each move.
@@ -165,12 +172,12 @@ def read_payers_of_moves(
 
 def _select_accounts(
     connection: Connection,
-    verdicts: Mapping[Key, Verdict | None],
+    verdicts: Mapping[AdvertiserKey, Verdict | None],
     fractions: _Fractions,
     viewer: int | None,
     *,
     clients: Collection[DomainName] | None,
-) -> Mapping[Key, ShownPayer]:
+) -> Mapping[AdvertiserKey, OwnerAdvertiser]:
     """Apply `advertises_for_owner` to each account, on each day in `fractions`.
 
     The rule is stricter for unfamiliar accounts at `clients`, by default the viewer's clients.
@@ -184,7 +191,9 @@ def _select_accounts(
     }
     records = read_records(connection, candidates)
     reviewed |= {
-        key: inferred for key, record in records.items() if (inferred := Account(record).verdict)
+        key: inferred
+        for key, record in records.items()
+        if (inferred := AdvertiserAccount(record).verdict)
     }
     client_names = set(map(str, clients or ()))
     domains = list({key[0] for key, record in records.items() if record.is_unfamiliar})
@@ -192,8 +201,10 @@ def _select_accounts(
         client_names = set(
             connection.scalars(_SELECT_CLIENTS, {"viewer": viewer, "domains": domains})
         )
-    selected: dict[Key, Collection[date] | None] = {
-        key: None for key, verdict in reviewed.items() if advertises_for_owner(verdict, Record())
+    selected: dict[AdvertiserKey, Collection[date] | None] = {
+        key: None
+        for key, verdict in reviewed.items()
+        if advertises_for_owner(verdict, AccountRecord())
     }
     for key in candidates - reviewed.keys():
         if owner_days := {
@@ -205,11 +216,11 @@ def _select_accounts(
     names = _read_names(
         connection, [key for key in selected if reviewed.get(key) is not Verdict.OWN]
     )
-    return {key: ShownPayer(names.get(key, ""), days) for key, days in selected.items()}
+    return {key: OwnerAdvertiser(names.get(key, ""), days) for key, days in selected.items()}
 
 
 def _read_fractions(
-    connection: Connection, days: Mapping[str, Collection[date]], keys: Collection[Key]
+    connection: Connection, days: Mapping[str, Collection[date]], keys: Collection[AdvertiserKey]
 ) -> _Fractions:
     """Return the given accounts' fractions on the `days` of their domains, in one query."""
     rows = _read_counters(
@@ -220,7 +231,9 @@ def _read_fractions(
 
 
 def _read_large_fractions(
-    connection: Connection, days: Mapping[str, Collection[date]], reviewed: Collection[Key]
+    connection: Connection,
+    days: Mapping[str, Collection[date]],
+    reviewed: Collection[AdvertiserKey],
 ) -> _Fractions:
     """Find the domains' large unreviewed accounts, and return their fractions on `days`."""
     if not days:
@@ -254,7 +267,7 @@ def _thresholds(
     months = [(first, last, ads) for first, last, ads in spans if last - first == _MONTH]
     for group in filter(None, (months, set(spans).difference(months))):
         firsts, lasts, counts = zip(*group, strict=True)
-        yield _Threshold(domain, int(LARGE * min(counts)), min(firsts), max(lasts))
+        yield _Threshold(domain, int(LARGE_FRACTION * min(counts)), min(firsts), max(lasts))
 
 
 def _first_days(days: Mapping[str, Collection[date]]) -> Mapping[str, date]:
@@ -271,7 +284,7 @@ def _domain_totals(domains: Sequence[Row[Any]], days: Mapping[str, Collection[da
 def _account_fractions(accounts: Sequence[Row[Any]], totals: _Totals) -> _Fractions:
     return {
         (counters.domain, counters.id): {
-            day: [Part(_count_shown(counters, *span), ads) for span, ads in by_span.items()]
+            day: [AdFraction(_count_shown(counters, *span), ads) for span, ads in by_span.items()]
             for day, by_span in totals[counters.domain].items()
         }
         for counters in accounts
@@ -279,7 +292,7 @@ def _account_fractions(accounts: Sequence[Row[Any]], totals: _Totals) -> _Fracti
 
 
 def _read_counters(
-    connection: Connection, keys: Collection[Key], since: Mapping[str, date]
+    connection: Connection, keys: Collection[AdvertiserKey], since: Mapping[str, date]
 ) -> Sequence[Row[Any]]:
     if not keys:
         return ()
@@ -291,7 +304,7 @@ def _read_counters(
 def _totals_on(counters: Row[Any], day: date) -> Mapping[tuple[date, date], int]:
     """Return a domain's ads in the 30 days and in the last few days up to `day`, omitting zeros."""
     last_data_day = min([day, *counters.days[-1:]])
-    spans = (day - _MONTH, day), (max(last_data_day - LAG, day - _MONTH), day)
+    spans = (day - _MONTH, day), (max(last_data_day - ARCHIVE_LAG, day - _MONTH), day)
     return {span: ads for span in spans if (ads := _count_shown(counters, *span)) > 0}
 
 
@@ -303,14 +316,16 @@ def _count_shown(counters: Row[Any], first: date, last: date) -> int:
     )
 
 
-def _read_names(connection: Connection, keys: Collection[Key]) -> Mapping[Key, str]:
+def _read_names(
+    connection: Connection, keys: Collection[AdvertiserKey]
+) -> Mapping[AdvertiserKey, str]:
     """Return the names of those accounts that are not named after their domain."""
     ids = [advertiser for _domain, advertiser in keys]
     names: dict[str, str] = (
         dict(connection.execute(_SELECT_NAMES, {"ids": ids}).all()) if ids else {}
     )
     return {
-        (domain, advertiser): plain(names.get(advertiser))
+        (domain, advertiser): sanitise_text(names.get(advertiser))
         for domain, advertiser in keys
         if likeness(names.get(advertiser), DomainName(domain)) is not Likeness.SAME
     }

@@ -11,24 +11,24 @@ from datetime import date
 
 from sqlalchemy import Connection
 
-from ppcfetch.activity.acts import dated_from
+from ppcfetch.activity.acts import effective_date
 from ppcfetch.catalogue.domain_page import as_of_page
 from ppcfetch.catalogue.figures import read_as_of, read_figures
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.events.kinds import SHOWN, Kind
+from ppcfetch.tracking.events.kinds import MAX_AD_IDS, Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.history import (
-    Entry,
-    by_day,
-    first_of_month_to,
+    HistoryRow,
     is_unfinished,
     read_entries,
     read_neighbours,
+    sort_for_history,
+    start_of_30_days,
 )
 from ppcfetch.tracking.news.reading.selection import (
-    Span,
+    EventFilter,
     read_events,
     read_tracking_began,
     with_details,
@@ -52,7 +52,7 @@ _PAGE_SIZE = 100
 class Timeline:
     """One page of the events of a period."""
 
-    entries: Sequence[Entry]
+    entries: Sequence[HistoryRow]
     page: int
     pages: int
     earlier: date | None
@@ -64,7 +64,7 @@ class Timeline:
     """The domain's active ads."""
     is_unfinished: bool
     """Whether background work may still add events."""
-    pauses: Sequence[Entry] = ()
+    pauses: Sequence[HistoryRow] = ()
     """The rows about a rival's accounts pausing or returning, listed apart from `entries`."""
 
 
@@ -84,8 +84,10 @@ def read_latest(
     nothing else happened. `marks` are the events marked on the chart, such as launches; the latest
     is added if there is space, however old it is.
     """
-    first_day = first_of_month_to(as_of_page(page, on).day)
-    span = Span(first_day=first_day, last_day=on) if on else Span(warned_from=first_day)
+    first_day = start_of_30_days(as_of_page(page, on).day)
+    span = (
+        EventFilter(first_day=first_day, last_day=on) if on else EventFilter(warned_from=first_day)
+    )
     events = read_events(connection, [page.domain], span, viewer)
     is_taken_down = page.as_of is not None and page.as_of.taken_down_on is not None
     takedowns = read_takedowns(connection, [page.domain]) if is_taken_down else []
@@ -110,11 +112,11 @@ def read_latest(
     rows = _top_rows_with_newest(rows)
     last_marker = max(marks, key=lambda marker: marker.day, default=None)
     if last_marker and last_marker.id not in by_id and last_marker.day <= (on or date.max):
-        is_old = dated_from(last_marker.kind, last_marker.day) < first_day
+        is_old = effective_date(last_marker.kind, last_marker.day) < first_day
         index = len(rows) if is_old else sum(map(is_update, rows))
         rows.insert(index, replace(last_marker, is_only_listed=is_old))
-    rows = [*rows[:1], *by_day(rows[1:_LATEST_ROWS])]
-    return with_details(connection, rows, ads=SHOWN) if rows else (), omitted_count
+    rows = [*rows[:1], *sort_for_history(rows[1:_LATEST_ROWS])]
+    return with_details(connection, rows, ads=MAX_AD_IDS) if rows else (), omitted_count
 
 
 def _top_rows_with_newest(ranked: Sequence[Event]) -> list[Event]:
@@ -137,8 +139,10 @@ def read_timeline(
     is_rival: bool = False,
 ) -> Timeline:
     """Return one page of *History*. A page number out of range selects the nearest page."""
-    span = Span(first_day=period.first, last_day=period.last)
-    events = by_day(merge(read_events(connection, [domain], span, viewer), folds_moves=False))
+    span = EventFilter(first_day=period.first, last_day=period.last)
+    events = sort_for_history(
+        merge(read_events(connection, [domain], span, viewer), folds_moves=False)
+    )
     page_count = max(-(-len(events) // _PAGE_SIZE), 1)  # Rounds up.
     page = min(max(page, 1), page_count)
     bounds = period.first or date.min, period.last or date.max
@@ -146,8 +150,8 @@ def read_timeline(
     figures = read_figures(connection, domain, read_as_of(connection, domain))
     shown, entries, pauses = (
         events[(page - 1) * _PAGE_SIZE : page * _PAGE_SIZE],
-        list[Entry](),
-        list[Entry](),
+        list[HistoryRow](),
+        list[HistoryRow](),
     )
     for event, entry in zip(shown, read_entries(connection, shown), strict=True):
         (pauses if is_rival and is_pause_or_return(event) else entries).append(entry)
@@ -167,4 +171,4 @@ def read_timeline(
 def read_check_events(connection: Connection, page: DomainPage) -> Sequence[Event]:
     """Return the news since the oldest check listed on the domain's page was requested."""
     since = min((fetch.asked_at for fetch in page.fetches), default=page.now)
-    return read_events(connection, [page.domain], Span(known_after=since))
+    return read_events(connection, [page.domain], EventFilter(known_after=since))

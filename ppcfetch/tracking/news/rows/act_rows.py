@@ -11,9 +11,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import date, timedelta
 
-from ppcfetch.activity.acts import FALLS, days_of_ads
+from ppcfetch.activity.acts import FALL_KINDS, act_date_range
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.days import ACTIVE, LAG, RECENT
+from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, RECENT_PERIOD
 from ppcfetch.news_kinds import Kind, MoveKind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.rows.move_rows import biggest_first
@@ -46,21 +46,21 @@ class ActWindow:
         )
 
 
-def is_of_others(event: Event) -> bool:
+def is_third_party_act(event: Event) -> bool:
     """Return whether an event is an act whose ads are mostly not the domain owner's."""
     return event.act is not None and not event.is_owners
 
 
-def window_of(event: Event) -> ActWindow | None:
+def act_window(event: Event) -> ActWindow | None:
     """Return the `ActWindow` of a takedown, a stop or an act of the domain's owner; else None."""
     if event.kind in {Kind.TAKEN_DOWN, Kind.ADS_STOPPED}:
-        lookback = LAG if event.act else _TAKEDOWN_LOOKBACK
+        lookback = ARCHIVE_LAG if event.act else _TAKEDOWN_LOOKBACK
         return ActWindow(event.id, event.day - lookback, event.day, of_endings=True)
     if event.act is None or not event.is_owners:
         return None
-    is_fall, formats = event.kind in FALLS, event.act.started
+    is_fall, formats = event.kind in FALL_KINDS, event.act.started
     only_ads = event.creative_ids if formats and AdFormat.TEXT not in formats else None
-    return ActWindow(event.id, *days_of_ads(event.kind, event.day, event.act), is_fall, only_ads)
+    return ActWindow(event.id, *act_date_range(event.kind, event.day, event.act), is_fall, only_ads)
 
 
 def without_launching_accounts(events: list[Event]) -> list[Event]:
@@ -78,7 +78,7 @@ def without_launching_accounts(events: list[Event]) -> list[Event]:
     return [event for event in events if not has_launched(event)] if launchers else events
 
 
-def fold_payers(rows: Sequence[Event]) -> list[Event]:
+def fold_third_party_acts(rows: Sequence[Event]) -> list[Event]:
     """Merge a third-party advertiser's launch or return with the row of its arrival or warning.
 
     At a rival, the act leads the merged row, unless the other row is a warning. Elsewhere the other
@@ -88,7 +88,7 @@ def fold_payers(rows: Sequence[Event]) -> list[Event]:
     acts = {
         (row.domain, row.advertiser_id): row
         for row in sorted(rows, key=lambda row: row.day, reverse=True)
-        if is_of_others(row) and row.kind not in FALLS
+        if is_third_party_act(row) and row.kind not in FALL_KINDS
     }
     replacements, absorbed = dict[int, Event](), set[int]()
     for row in rows if acts else ():
@@ -115,7 +115,7 @@ def _reports_same_ads(act: Event, row: Event) -> bool:
     is_candidate = row.kind is Kind.ADVERTISER_ACTIVE or (
         row.kind is Kind.NEW_ADS and _is_warning(row)
     )
-    return is_candidate and any(abs(event.day - act.day) <= RECENT for event in row.members)
+    return is_candidate and any(abs(event.day - act.day) <= RECENT_PERIOD for event in row.members)
 
 
 def fold_stops(rows: Sequence[Event]) -> list[Event]:
@@ -125,7 +125,7 @@ def fold_stops(rows: Sequence[Event]) -> list[Event]:
         row.id: replace(row, parts=[row, stop])
         for row in rows
         if row.kind is Kind.TAKEN_DOWN and (stop := stops.get(row.domain))
-        if stop.day <= row.day <= stop.day + ACTIVE
+        if stop.day <= row.day <= stop.day + ACTIVE_PERIOD
     }
     stop_ids = {row.parts[1].id for row in takedowns.values()}
     return [takedowns.get(row.id, row) for row in rows if row.id not in stop_ids]
@@ -135,7 +135,7 @@ def put_under_acts(rows: Sequence[Event]) -> list[Event]:
     """Group new offers and phrases under their launch, and ended ones under their stop."""
     windows = defaultdict[str, list[tuple[ActWindow, int]]](list)
     for row in (row for row in rows if row.move is None):
-        row_windows = filter(None, map(window_of, row.parts or (row,)))
+        row_windows = filter(None, map(act_window, row.parts or (row,)))
         windows[row.domain.name] += [(window, row.id) for window in row_windows]
     # The key None collects the rows that stay at the top level.
     rows_by_parent = defaultdict[int | None, list[Event]](list)
@@ -206,7 +206,8 @@ def _apply_returns(event: Event, returns: list[Event]) -> Event | None:
         return_days = (resumed.day for resumed in returns if resumed.day > event.day)
         return replace(event, resumed_on=next(return_days, None))
     comeback = next(
-        (resumed for resumed in returns if resumed.day <= event.day < resumed.day + RECENT), None
+        (resumed for resumed in returns if resumed.day <= event.day < resumed.day + RECENT_PERIOD),
+        None,
     )
     if comeback and event.kind is Kind.ADS_LAUNCHED and not comeback.is_correction:
         return replace(event, parts=[event, comeback])

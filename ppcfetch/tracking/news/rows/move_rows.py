@@ -11,17 +11,17 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from datetime import date
 
-from ppcfetch.days import RECENT
+from ppcfetch.days import RECENT_PERIOD
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.rows.reach import has_little_reach, reach_of
-from ppcfetch.tracking.news.rows.stories import join_steps, number_changes
+from ppcfetch.tracking.news.rows.stories import assign_change_ids, join_steps
 from ppcfetch.tracking.phrases.moves import MANY, Move, MoveKind
 
 
 def fold_wordings(events: Sequence[Event]) -> Iterator[Event]:
     """Yield the events, merging moves that make the same change in different wordings."""
-    change_ids, groups = number_changes(events), defaultdict[Hashable, list[Event]](list)
+    change_ids, groups = assign_change_ids(events), defaultdict[Hashable, list[Event]](list)
     for event in join_steps(_without_redundant_spreads(events)):
         move, steps = event.move, event.steps or (event,)
         if move is None or event.parts:
@@ -111,7 +111,8 @@ def _without_redundant_spreads(events: Sequence[Event]) -> Sequence[Event]:
         event.id
         for event in spreads
         if event.move
-        and abs(event.day - start_days.get((event.domain, event.move.topic), date.min)) <= RECENT
+        and abs(event.day - start_days.get((event.domain, event.move.topic), date.min))
+        <= RECENT_PERIOD
     }
     return [event for event in events if event.id not in redundant_ids]
 

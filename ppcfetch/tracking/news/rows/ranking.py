@@ -16,16 +16,16 @@ from functools import partial
 from itertools import filterfalse
 from typing import TypeVar
 
-from ppcfetch.days import ACTIVE
+from ppcfetch.days import ACTIVE_PERIOD
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import Weight as Weight  # noqa: PLC0414 - offered here too
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.rows.act_rows import (
     fold_corrections,
-    fold_payers,
     fold_returns,
     fold_stops,
+    fold_third_party_acts,
     put_under_acts,
     without_launching_accounts,
 )
@@ -41,9 +41,9 @@ from ppcfetch.verdicts import Verdict
 _Key = TypeVar("_Key", bound=Hashable)
 
 
-WARNS = Verdict.OTHER
+WARNING_VERDICT = Verdict.OTHER
 """The verdict that turns an advertiser into a warning, both in news and in tables."""
-BIGGEST = 3
+MAX_RIVAL_ROWS = 3
 """The maximum number of rows shown for a rival. Further rows are only counted."""
 
 _ADVERTISING_KINDS = frozenset({Kind.ADVERTISER_ACTIVE, Kind.NEW_ADS, Kind.BRAND})
@@ -51,7 +51,7 @@ _ADVERTISING_KINDS = frozenset({Kind.ADVERTISER_ACTIVE, Kind.NEW_ADS, Kind.BRAND
 
 def weigh(event: Event) -> Weight:
     """Return an event's urgency for the viewer for whom it was loaded."""
-    if event.verdict is WARNS and event.kind in _ADVERTISING_KINDS:
+    if event.verdict is WARNING_VERDICT and event.kind in _ADVERTISING_KINDS:
         return Weight.SOMEBODY_ELSE
     if event.parts and event.parts[-1].finding:
         return weigh(event.parts[-1])
@@ -79,19 +79,21 @@ def is_pause_or_return(event: Event) -> bool:
     """Return whether one of a domain's accounts has gone quiet, or is back without a warning."""
     if event.kind is Kind.ADVERTISER_ACTIVE:
         return (
-            bool(event.away_since) and event.verdict is not WARNS and not event.domain.advertiser_id
+            bool(event.away_since)
+            and event.verdict is not WARNING_VERDICT
+            and not event.domain.advertiser_id
         )
     return event.kind is Kind.ADVERTISER_QUIET and not event.domain.advertiser_id
 
 
-def is_feed(event: Event) -> bool:
+def is_price_feed(event: Event) -> bool:
     """Return whether a row summarises many small price changes, as from a product feed."""
     return event.move is not None and event.move.kind is MoveKind.SMALL_CHANGES
 
 
 def is_summary(event: Event) -> bool:
     """Return whether a row summarises many moves, and quotes one only as an example."""
-    return is_feed(event) or (
+    return is_price_feed(event) or (
         event.move is not None and event.move.kind is MoveKind.EARLIER_PHRASES
     )
 
@@ -186,10 +188,10 @@ def merge(events: Iterable[Event], *, folds_moves: bool = True) -> list[Event]:
         merged = list(fold_price_feeds(put_under_acts(list(fold_wordings(fold_stops(merged))))))
     merged = [row for row in merged if (row.move and not folds_moves) or not _is_explained(row)]
     merged += map(_merge_new_ads, (*arrivals.values(), *new_ads.values()))
-    return rank(_fold_findings(fold_payers(merged)) if folds_moves else merged)
+    return rank(_fold_findings(fold_third_party_acts(merged)) if folds_moves else merged)
 
 
-def set_aside(ranked: Sequence[Event]) -> tuple[list[Event], list[Event]]:
+def split_minor(ranked: Sequence[Event]) -> tuple[list[Event], list[Event]]:
     """Split rows into (rows to show, minor changes that are only counted)."""
     return list(filterfalse(is_minor, ranked)), list(filter(is_minor, ranked))
 
@@ -211,7 +213,7 @@ def split_biggest(ranked: Iterable[Event]) -> tuple[list[Event], list[Event]]:
     for row in filter(is_update, ranked):
         is_limited = _tier(row, weigh(row))[0] >= Weight.CHANGED
         counts[row.domain.name] += is_limited
-        (overflow if is_limited and counts[row.domain.name] > BIGGEST else top).append(row)
+        (overflow if is_limited and counts[row.domain.name] > MAX_RIVAL_ROWS else top).append(row)
     return top, overflow
 
 
@@ -220,7 +222,7 @@ def biggest_move(events: Iterable[Event]) -> Event | None:
     return next(iter(rank(filter(_is_major, events))), None)
 
 
-def group(ranked: Iterable[Event], key: Callable[[Event], _Key]) -> dict[_Key, list[Event]]:
+def group_events(ranked: Iterable[Event], key: Callable[[Event], _Key]) -> dict[_Key, list[Event]]:
     """Group ranked events by `key`, keeping their order, so that the most urgent group is first."""
     groups: dict[_Key, list[Event]] = {}
     for event in ranked:
@@ -279,7 +281,9 @@ def _fold_findings(rows: Sequence[Event]) -> Sequence[Event]:
 
 def _fold_takedown_ends(events: Iterable[Event]) -> Iterator[Event]:
     """Yield the events, folding advertisers that return after a takedown into its end event."""
-    for check_events in group(events, lambda event: (event.domain.name, event.fetch_id)).values():
+    for check_events in group_events(
+        events, lambda event: (event.domain.name, event.fetch_id)
+    ).values():
         end = next((event for event in check_events if event.ends_takedown), None)
         if end is None:
             yield from check_events
@@ -298,7 +302,11 @@ def _has_returned_with(takedown_end: Event, event: Event) -> bool:
     if event.kind is not Kind.ADVERTISER_ACTIVE or is_warning(event):
         return False
     taken_down, last_shown = takedown_end.away_since, event.away_since
-    return taken_down is not None and last_shown is not None and last_shown > taken_down - ACTIVE
+    return (
+        taken_down is not None
+        and last_shown is not None
+        and last_shown > taken_down - ACTIVE_PERIOD
+    )
 
 
 def _is_counted_in(arrival: Event, new_ads: Event) -> bool:

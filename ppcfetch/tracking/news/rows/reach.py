@@ -2,15 +2,15 @@
 
 A price cut of 25% in half of the ads has a reach of 0.125. A change without an amount has the fixed
 size of its kind; see `news_kinds.NEWS`. A row of moves (changes to phrases or offers) below
-`LEAST_REACH` is minor. An act (a launch, stop or the like) is also weighted by its number of ads,
+`MIN_REACH` is minor. An act (a launch, stop or the like) is also weighted by its number of ads,
 so that going from 100 to 200 ads outranks going from 2 to 7.
 """
 
 from ppcfetch.activity.acts import Act
-from ppcfetch.activity.thresholds import MANY_ADS
+from ppcfetch.activity.thresholds import MIN_LAUNCH_ADS
 from ppcfetch.news_kinds import MoveKind
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.phrases.moves import LEAST_REACH, weigh_move
+from ppcfetch.tracking.phrases.moves import MIN_REACH, weigh_move
 
 _TYPICAL_ACT_ADS = 20
 """An act with this many ads has the size of its kind. The largest acts approach twice that size."""
@@ -33,11 +33,11 @@ def reach_of(row: Event) -> float:
 
 def has_little_reach(row: Event) -> bool:
     """Return whether a row of moves is too small to highlight, like a cent off a price."""
-    return row.move is not None and reach_of(row) < LEAST_REACH
+    return row.move is not None and reach_of(row) < MIN_REACH
 
 
 def _reach_of_act(event: Event, act: Act) -> float:
-    fraction = min(1, event.ads / max(act.before, act.after, MANY_ADS))
+    fraction = min(1, event.ads / max(act.before, act.after, MIN_LAUNCH_ADS))
     size = event.row.size * 2 * event.ads / (event.ads + _TYPICAL_ACT_ADS)
     return size * fraction * (_ENDED_STOP_FACTOR if event.resumed_on else 1)
 

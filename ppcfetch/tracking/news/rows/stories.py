@@ -9,14 +9,14 @@ from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import replace
 from itertools import pairwise
 
-from ppcfetch.days import RECENT
+from ppcfetch.days import RECENT_PERIOD
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.phrases.moves import REPLACING, Move, MoveKind
+from ppcfetch.tracking.phrases.moves import REPLACING_KINDS, Move, MoveKind
 
 CUTS = frozenset({MoveKind.PRICE_CUT, MoveKind.LOWER_PRICE})
 
 
-def number_changes(events: Iterable[Event]) -> dict[int, int]:
+def assign_change_ids(events: Iterable[Event]) -> dict[int, int]:
     """Map the ID of each event that changes an amount to a change ID.
 
     Events between the same two amounts share a change ID if each is within a week of the last.
@@ -30,7 +30,7 @@ def number_changes(events: Iterable[Event]) -> dict[int, int]:
             previous, latest[key] = latest.get(key), event
             change_ids[event.id] = (
                 change_ids[previous.id]
-                if previous and event.day - previous.day <= RECENT
+                if previous and event.day - previous.day <= RECENT_PERIOD
                 else event.id
             )
     return change_ids
@@ -47,7 +47,7 @@ def join_steps(events: Iterable[Event]) -> Iterator[Event]:
             steps.append(event)
         else:
             yield event
-    change_ids, wordings = number_changes(steps), defaultdict[int, set[int]](set)
+    change_ids, wordings = assign_change_ids(steps), defaultdict[int, set[int]](set)
     for step in steps:
         if step.move and step.id in change_ids:
             wordings[change_ids[step.id]].add(step.move.wording)
@@ -72,7 +72,7 @@ def chain_moves(events: Iterable[Event]) -> list[list[Event]]:
         if not (move := event.move):
             continue
         wording_key = event.domain.name, event.advertiser_id, move.wording
-        replaced = move.old_topic if move.kind in REPLACING else None
+        replaced = move.old_topic if move.kind in REPLACING_KINDS else None
         # An ending (`away_since`) continues its own offer's chain, a change the replaced offer's.
         chain = open_chains.pop((*wording_key, move.topic if event.away_since else replaced), [])
         if not chain:
@@ -92,7 +92,7 @@ def _may_be_step(event: Event, move: Move) -> bool:
 def _build_story(steps: list[Event]) -> Event:
     """Return a story's row, led by its first step, or by the change that follows a new offer."""
     first, second, *_later = steps
-    is_new_offer = first.move and not (first.move.old_topic or first.move.kind in REPLACING)
+    is_new_offer = first.move and not (first.move.old_topic or first.move.kind in REPLACING_KINDS)
     return replace(
         second if is_new_offer and not second.away_since else first,
         steps=steps,

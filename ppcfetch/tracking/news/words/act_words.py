@@ -16,27 +16,36 @@ from urllib.parse import urlencode
 
 from babel.lists import format_list
 
-from ppcfetch.activity.acts import FALLS, Act, days_of_ads
+from ppcfetch.activity.acts import FALL_KINDS, Act, act_date_range
 from ppcfetch.activity.levels import is_big_difference
-from ppcfetch.activity.thresholds import LATE
+from ppcfetch.activity.thresholds import LOOKBACK_DAYS
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.news_kinds import Kind, MoveKind
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.words.clause import Clause, claim, grounds_of, put_into, quote_claim
-from ppcfetch.tracking.news.words.line import Line, fill_in
-from ppcfetch.words import LOCALE, _, day_in_words, days_in_words, isolate, number, plain, plural
+from ppcfetch.tracking.news.words.clause import Clause, claim, grounds_of, quote_claim, wrap_clause
+from ppcfetch.tracking.news.words.line import EventText, fill_template
+from ppcfetch.words import (
+    LOCALE,
+    _,
+    day_in_words,
+    days_in_words,
+    isolate_bidi,
+    number,
+    plural,
+    sanitise_text,
+)
 
 _FORMAT_NAMES = {AdFormat.TEXT: _("text"), AdFormat.IMAGE: _("image"), AdFormat.VIDEO: _("video")}
 _DAYS_PER_MONTH = 30
 
 
-def describe_act(event: Event, act: Act, today: date, page: str = "") -> Line:
+def describe_act(event: Event, act: Act, today: date, page: str = "") -> EventText:
     """Describe an act whose details are loaded. `page` is the URL path of the domain's page."""
     template, link_text, suffix = _DESCRIBERS[event.kind](event, act, today)
     site = event.title if event.domain.advertiser_id else event.domain.unicode
     who = event.brand or event.title
-    line = fill_in(template, link_text, who=who, domain=site, payer=event.advertiser)
+    line = fill_template(template, link_text, who=who, domain=site, payer=event.advertiser)
     return replace(
         line.with_clauses(
             Clause((), grounds_of(*event.members)), (), suffix, _new_offer_clause(event)
@@ -50,7 +59,7 @@ def describe_act(event: Event, act: Act, today: date, page: str = "") -> Line:
     )
 
 
-def biggest_under(event: Event) -> Event | None:
+def quoted_launch_move(event: Event) -> Event | None:
     """Return the launch's biggest new offer or phrase, if it is reliable enough to quote."""
     first = next(iter(event.opened), None) if event.act else None
     if first is None or first.away_since or first.is_doubted or first.is_single_day:
@@ -59,13 +68,13 @@ def biggest_under(event: Event) -> Event | None:
 
 
 def _new_offer_clause(event: Event) -> Clause:
-    if (biggest := biggest_under(event)) is None:
+    if (biggest := quoted_launch_move(event)) is None:
         return Clause()
     has_spread = biggest.move is not None and biggest.move.kind is MoveKind.OFFER_SPREAD
     template = _("; more ads now say {}") if has_spread else _("; the new ads include {}")
     last_day = biggest.latest.away_since
     end = _(", last seen on {}").format(day_in_words(last_day, event.day)) if last_day else ""
-    quoted = put_into(template, quote_claim(biggest, biggest.phrase))
+    quoted = wrap_clause(template, quote_claim(biggest, biggest.phrase))
     return claim(biggest, *quoted.parts, claim(biggest.latest, end))
 
 
@@ -139,7 +148,9 @@ def _describe_cutback(event: Event, act: Act, today: date) -> tuple[str, str, st
         corrected = _("{who} had not stopped, but cut back {what}")
         return corrected if event.replaces_stop else event.row.sentence, link_text, suffix
     attribution = _("; {} had paid for {} of the ads that ended")
-    suffix += attribution.format(isolate(event.advertiser), number(_advertiser_ads(event, act)))
+    suffix += attribution.format(
+        isolate_bidi(event.advertiser), number(_advertiser_ads(event, act))
+    )
     if event.replaces_stop:
         return _("The ads for {domain} had not stopped, but fell {what}"), link_text, suffix
     return _("The ads for {domain} fell {what}"), link_text, suffix
@@ -157,7 +168,9 @@ def _describe_stop(event: Event, act: Act, today: date) -> tuple[str, str, str]:
     suffix = _("; {} had been running").format(number(act.before)) if act.before else ""
     if event.advertiser and not event.is_owners and _advertiser_ads(event, act) <= act.before:
         attribution = _(", and {} had paid for {} of those")
-        suffix += attribution.format(isolate(event.advertiser), number(_advertiser_ads(event, act)))
+        suffix += attribution.format(
+            isolate_bidi(event.advertiser), number(_advertiser_ads(event, act))
+        )
     return template, link_text, suffix
 
 
@@ -213,7 +226,7 @@ def _describe_growth(event: Event, act: Act, today: date) -> str:
     """Describe the counts before and after a launch, unless as many other ads ended meanwhile."""
     if act.after <= act.before:
         return ""
-    is_current = not event.is_past and (today - event.day).days <= LATE
+    is_current = not event.is_past and (today - event.day).days <= LOOKBACK_DAYS
     if event.is_owners and event.running_ads == act.after and is_current:
         before = number(act.before) if act.before else _("none")
         return _(", and now runs {} instead of {}").format(count_ads(act.after), before)
@@ -226,33 +239,33 @@ def _describe_growth(event: Event, act: Act, today: date) -> str:
 
 
 def _format_days(event: Event, act: Act, today: date) -> str:
-    return " " + days_in_words(*days_of_ads(event.kind, event.day, act), today)
+    return " " + days_in_words(*act_date_range(event.kind, event.day, act), today)
 
 
 def _quote_examples(event: Event) -> str:
     """Quote the text that most ads share, or else example headlines, avoiding repetition."""
-    phrases = [member.phrase for member in event.opened] if biggest_under(event) else []
+    phrases = [member.phrase for member in event.opened] if quoted_launch_move(event) else []
     shared = (
         ""
         if any(event.shared_words.strip("…") in phrase for phrase in phrases)
         else event.shared_words
     )
-    headlines = dict.fromkeys(plain(ad.content.words.headline) for ad in event.shown)
+    headlines = dict.fromkeys(sanitise_text(ad.content.words.headline) for ad in event.shown)
     quoted = [
-        f"“{isolate(headline)}”"
+        f"“{isolate_bidi(headline)}”"
         for headline in headlines
         if headline not in {"", shared, event.brand}
         and not any(headline in phrase or phrase in headline for phrase in phrases)
     ]
     if shared:
-        return _("Most say “{}”").format(isolate(shared))
+        return _("Most say “{}”").format(isolate_bidi(shared))
     return _("Among them: {}").format(", ".join(quoted)) if quoted else ""
 
 
 def filters_for_act(event: Event, act: Act) -> dict[str, str]:
     """Return the query parameters with which a domain's list of ads shows the ads of an act."""
-    first, last = days_of_ads(event.kind, event.day, act)
-    if event.kind in FALLS and not event.resumed_on:
+    first, last = act_date_range(event.kind, event.day, act)
+    if event.kind in FALL_KINDS and not event.resumed_on:
         query = {"ended": f"{first}..{last}"}
     elif sum(act.started.values()) == event.ads:
         query = {"started": f"{first}..{last}"}

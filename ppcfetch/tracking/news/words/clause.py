@@ -11,7 +11,7 @@ from typing import Literal
 from babel.lists import format_list
 
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.words import LOCALE, isolate
+from ppcfetch.words import LOCALE, isolate_bidi
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,10 +49,10 @@ def claim(event: Event, *parts: str | Clause) -> Clause:
 
 def quote_claim(event: Event, phrase: str) -> Clause:
     """Return ad text in quotation marks. A correction of the event repeats this quotation."""
-    return Clause((f"“{isolate(phrase)}”",), grounds_of(event), role="quotation")
+    return Clause((f"“{isolate_bidi(phrase)}”",), grounds_of(event), role="quotation")
 
 
-def put_into(template: str, inner: Clause) -> Clause:
+def wrap_clause(template: str, inner: Clause) -> Clause:
     """Insert a clause at a template's `{}`. The surrounding text gets the same grounds."""
     before, _place, after = template.partition("{}")
     return Clause((before, inner, after), inner.grounds, inner.is_shared)

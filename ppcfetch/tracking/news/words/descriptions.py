@@ -14,24 +14,24 @@ from babel.dates import format_date
 
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.words import count_ads
-from ppcfetch.days import RECENT, archive_day, archive_today
+from ppcfetch.days import RECENT_PERIOD, archive_day, archive_today
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.rows.ranking import is_feed, is_summary, is_warning
+from ppcfetch.tracking.news.rows.ranking import is_price_feed, is_summary, is_warning
 from ppcfetch.tracking.news.words.act_words import describe_act
-from ppcfetch.tracking.news.words.line import Line as Line  # noqa: PLC0414 - offered here too
-from ppcfetch.tracking.news.words.line import fill_in
+from ppcfetch.tracking.news.words.line import EventText as EventText  # noqa: PLC0414 - offered here too
+from ppcfetch.tracking.news.words.line import fill_template
 from ppcfetch.tracking.news.words.move_words import describe_move, with_folded
-from ppcfetch.tracking.phrases.keys import key_of
+from ppcfetch.tracking.phrases.keys import ocr_key
 from ppcfetch.verdicts import Verdict
-from ppcfetch.verdicts.words import VERDICTS
-from ppcfetch.words import LOCALE, _, day, number, plain, plural
+from ppcfetch.verdicts.words import VERDICT_LABELS
+from ppcfetch.words import LOCALE, _, day, number, plural, sanitise_text
 
-WEEKDAY = timedelta(days=6)
+MAX_WEEKDAY_AGE = timedelta(days=6)
 """A day up to this long ago is named by its weekday."""
 
 
-def describe(event: Event, now: datetime | None = None) -> Line:
+def describe(event: Event, now: datetime | None = None) -> EventText:
     """Return the text of an event that `selection.with_details` has completed.
 
     Without `now`, the text stays true at any later time, and the caller shows the event's date.
@@ -57,7 +57,7 @@ def name_day(when: date, today: date | None) -> str:
         return day(when)
     if when == today:
         return _("today")
-    is_recent = timedelta() < today - when <= WEEKDAY
+    is_recent = timedelta() < today - when <= MAX_WEEKDAY_AGE
     pattern = "EEEE" if is_recent else "d MMMM" if when.year == today.year else "d MMMM y"
     return format_date(when, pattern, locale=LOCALE)
 
@@ -67,7 +67,7 @@ def since_tracking_began(began: date, today: date | None) -> str:
     return _("since {}, when tracking began").format(name_day(began, today))
 
 
-def with_period(line: Line, period: timedelta, last: date) -> Line:
+def with_period(line: EventText, period: timedelta, last: date) -> EventText:
     """Append the period in which new ads were counted, such as " in the 7 days to <last>"."""
     return replace(line, rest=line.rest + _(" in the {} days to {}").format(period.days, day(last)))
 
@@ -79,14 +79,14 @@ def quote(ad: StoredAd | None) -> str:
 
 def quote_words(headline: str | None, description: str | None) -> str:
     """Return an ad's headline on one line, or its description if it has no headline."""
-    return plain(" ".join((headline or description or "").split()))
+    return sanitise_text(" ".join((headline or description or "").split()))
 
 
 def still_shows(event: Event, ad: StoredAd) -> bool:
     """Return whether an ad's headline or description has an event's phrase, despite any edit."""
     ad_text = ad.content.words
-    normalised_text = key_of(f"{ad_text.headline or ''} {ad_text.description or ''}")
-    return all(key_of(part) in normalised_text for part in event.phrase.split(" - "))
+    normalised_text = ocr_key(f"{ad_text.headline or ''} {ad_text.description or ''}")
+    return all(ocr_key(part) in normalised_text for part in event.phrase.split(" - "))
 
 
 def path_of(event: Event) -> str:
@@ -95,9 +95,9 @@ def path_of(event: Event) -> str:
     return f"/{section}/{event.domain.name}"
 
 
-def _advertiser_line(event: Event, prefix: str, suffix: str, label: str = "") -> Line:
+def _advertiser_line(event: Event, prefix: str, suffix: str, label: str = "") -> EventText:
     query = "" if event.domain.advertiser_id else f"?advertiser={event.advertiser_id}"
-    return Line(
+    return EventText(
         prefix,
         event.advertiser,
         suffix,
@@ -107,7 +107,7 @@ def _advertiser_line(event: Event, prefix: str, suffix: str, label: str = "") ->
     )
 
 
-def _arrival_line(event: Event, today: date | None) -> Line:
+def _arrival_line(event: Event, today: date | None) -> EventText:
     ads, is_other = count_ads(event.ads), event.verdict is Verdict.OTHER
     if event.away_since:
         prefix = _("Somebody else pays again:") if is_other else _("Advertiser is back:")
@@ -117,7 +117,7 @@ def _arrival_line(event: Event, today: date | None) -> Line:
         suffix = _(", {} since {}").format(ads, name_day(event.day, today)) if today else f", {ads}"
     suffix += describe_later_ads(event)
     if is_other:
-        return _advertiser_line(event, prefix, suffix, VERDICTS[Verdict.OTHER])
+        return _advertiser_line(event, prefix, suffix, VERDICT_LABELS[Verdict.OTHER])
     return _advertiser_line(event, prefix, _verdict_suffix(event) + suffix)
 
 
@@ -127,22 +127,22 @@ def describe_later_ads(arrival: Event) -> str:
     return more if arrival.later_ads else ""
 
 
-def _gone_quiet_line(event: Event, _today: date | None) -> Line:
+def _gone_quiet_line(event: Event, _today: date | None) -> EventText:
     others = _(", while other accounts run ads") if event.running_ads else ""
     line = _advertiser_line(event, _default_prefix(event), _verdict_suffix(event) + others)
     return replace(line, path=line.path.replace("?", "?shown=all&"))
 
 
 def _verdict_suffix(event: Event) -> str:
-    return f" ({VERDICTS[event.verdict].lower()})" if event.verdict else ""
+    return f" ({VERDICT_LABELS[event.verdict].lower()})" if event.verdict else ""
 
 
-def _new_ads_line(event: Event, today: date | None) -> Line:
+def _new_ads_line(event: Event, today: date | None) -> EventText:
     ads = plural(event.ads, "{} new ad", "{} new ads")
     if event.verdict is Verdict.OTHER:
         suffix = _(" has {}").format(ads) + date_if_late(event, today)
         return _advertiser_line(event, _("Somebody else:"), suffix)
-    return Line(
+    return EventText(
         "",
         ads,
         date_if_late(event, today),
@@ -153,17 +153,17 @@ def _new_ads_line(event: Event, today: date | None) -> Line:
 
 def date_if_late(event: Event, today: date | None) -> str:
     """Return a suffix that dates new ads if all were over a week old when found; otherwise ""."""
-    if event.position is None or archive_day(event.known_at) - event.day <= RECENT:
+    if event.position is None or archive_day(event.known_at) - event.day <= RECENT_PERIOD:
         return ""
     template = _(", first shown on {}") if event.ads == 1 else _(", the latest first shown on {}")
     return template.format(name_day(event.day, today))
 
 
-def _wording_line(event: Event, prefix: str, suffix: str) -> Line:
+def _wording_line(event: Event, prefix: str, suffix: str) -> EventText:
     """Describe a legacy event, which is about an ad's whole headline and has no move."""
     suffix += f" ({_coverage_caveat(event)})" if event.read_ads is not None else ""
     quotation = quote(next(iter(event.shown), None)) or _("(its words are not stored)")
-    return Line(prefix, quotation, suffix, path=_path_of_ad(event))
+    return EventText(prefix, quotation, suffix, path=_path_of_ad(event))
 
 
 def _coverage_caveat(event: Event) -> str:
@@ -175,27 +175,27 @@ def _path_of_ad(event: Event) -> str:
     return f"/ads/{ad.advertiser_id}/{ad.creative_id}" if ad else ""
 
 
-def _move_line(event: Event, today: date | None) -> Line:
+def _move_line(event: Event, today: date | None) -> EventText:
     line = describe_move(event, today or event.latest.day)
     # If only some ads were read, a seemingly new phrase may have run unnoticed in the others.
     if event.read_ads is not None and not event.old_phrase:
         line = replace(line, rest=f"{line.rest} ({_coverage_caveat(event)})")
     path = _path_of_ad(event)
     if is_summary(event):
-        path = path_of(event) + ("/history" if is_feed(event) else "?shown=active#ads")
+        path = path_of(event) + ("/history" if is_price_feed(event) else "?shown=active#ads")
     elif path and event.old and event.old.ad.creative_id != event.shown[0].ad.creative_id:
         path += f"?before={event.old.ad.creative_id}"
     return replace(line, label=event.row.label, path=path)
 
 
-def _new_wording_line(event: Event, _today: date | None) -> Line:
+def _new_wording_line(event: Event, _today: date | None) -> EventText:
     prefix = _("Now advertises:") if event.is_offer else _default_prefix(event)
     if event.old:
         prefix = _("Reworded:")
     return replace(_wording_line(event, prefix, f", {count_ads(event.ads)}"), was=quote(event.old))
 
 
-def _changed_wording_line(event: Event, _today: date | None) -> Line:
+def _changed_wording_line(event: Event, _today: date | None) -> EventText:
     prefix, suffix = _default_prefix(event), f", {count_ads(event.ads)}"
     if event.is_doubted:
         prefix = _("Perhaps changed:")
@@ -203,7 +203,7 @@ def _changed_wording_line(event: Event, _today: date | None) -> Line:
     return replace(_wording_line(event, prefix, suffix), was=quote(event.old))
 
 
-def _ended_wording_line(event: Event, today: date | None) -> Line:
+def _ended_wording_line(event: Event, today: date | None) -> EventText:
     last = event.away_since
     suffix = _(", last shown {}").format(name_day(last, today)) if last else ""
     return _wording_line(
@@ -211,8 +211,8 @@ def _ended_wording_line(event: Event, today: date | None) -> Line:
     )
 
 
-def _ad_count_line(event: Event, _today: date | None) -> Line:
-    line = fill_in(event.row.sentence, count_ads(event.ads), who=event.brand or event.title)
+def _ad_count_line(event: Event, _today: date | None) -> EventText:
+    line = fill_template(event.row.sentence, count_ads(event.ads), who=event.brand or event.title)
     return replace(
         with_folded(line, event), label=event.row.label, is_sentence="{who}" in event.row.sentence
     )
@@ -220,20 +220,20 @@ def _ad_count_line(event: Event, _today: date | None) -> Line:
 
 def _default_prefix(event: Event) -> str:
     """Return the text before the subject in the kind's template, such as "New advertiser:"."""
-    return fill_in(event.row.sentence, "").event
+    return fill_template(event.row.sentence, "").event
 
 
-def _brand_finding_line(event: Event, _today: date | None) -> Line:
+def _brand_finding_line(event: Event, _today: date | None) -> EventText:
     finding, path = event.finding, f"/brands/{event.domain.name}"
     if finding is None:
-        return Line(_default_prefix(event), event.title, path=path)
+        return EventText(_default_prefix(event), event.title, path=path)
     quotation = f": “{finding.quotation}”" if finding.quotation else ""
-    return Line(
+    return EventText(
         _default_prefix(event), finding.label, f" {finding.claim}{quotation}", path=finding.path
     )
 
 
-_LINE_BUILDERS: Mapping[Kind, Callable[[Event, date | None], Line]] = {
+_LINE_BUILDERS: Mapping[Kind, Callable[[Event, date | None], EventText]] = {
     Kind.ADVERTISER_ACTIVE: _arrival_line,
     Kind.ADVERTISER_QUIET: _gone_quiet_line,
     Kind.NEW_ADS: _new_ads_line,

@@ -5,14 +5,14 @@ from dataclasses import dataclass, replace
 
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.tracking.news.words.clause import Clause
-from ppcfetch.words import _, isolate
+from ppcfetch.words import _, isolate_bidi
 
 DOUBT_MARK = "\N{DAGGER}"
 DOUBT_NOTE = _("† Unconfirmed: read from a single picture, so a figure may be wrong.")
 
 
 @dataclass(frozen=True, slots=True)
-class Line:
+class EventText:
     """An event's text: `event` ("Oak launched"), `subject` ("25 ads"), `rest` (" on 15 May").
 
     A table row begins with `label` instead of `event`.
@@ -51,7 +51,9 @@ class Line:
     folded_clauses: Sequence[Clause] = ()
     """The same for `folded`."""
 
-    def with_clauses(self, frame: Clause, subject: Sequence[str], *rest: str | Clause) -> "Line":
+    def with_clauses(
+        self, frame: Clause, subject: Sequence[str], *rest: str | Clause
+    ) -> "EventText":
         """Append `rest` to the text, and build `clause`.
 
         `frame` has the grounds (event keys) of the whole sentence, `subject` those of the subject.
@@ -64,15 +66,15 @@ class Line:
     def sentence(self) -> str:
         """The full text without "(unconfirmed)", for callers that show `DOUBT_MARK` instead."""
         was = _(" (was: {})").format(self.was) if self.was else ""
-        subject = isolate(self.subject) if self.is_sentence else self.subject
+        subject = isolate_bidi(self.subject) if self.is_sentence else self.subject
         return f"{self.event} {subject}{was}{self.rest}".strip()
 
     def __str__(self) -> str:
         return self.sentence + (_(" (unconfirmed)") if self.is_doubted else "")
 
 
-def fill_in(sentence: str, what: str, **values: str) -> Line:
+def fill_template(sentence: str, what: str, **values: str) -> EventText:
     """Fill in a sentence template, and split it at `{what}`, which becomes the subject."""
     before, _what, after = sentence.partition("{what}")
-    isolated = {name: isolate(value) for name, value in values.items()}
-    return Line(before.format_map(isolated).strip(), what, after.format_map(isolated))
+    isolated = {name: isolate_bidi(value) for name, value in values.items()}
+    return EventText(before.format_map(isolated).strip(), what, after.format_map(isolated))

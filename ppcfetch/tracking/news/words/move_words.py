@@ -15,27 +15,27 @@ from datetime import date, timedelta
 
 from babel.dates import format_date
 
-from ppcfetch.catalogue.wordings import changes
+from ppcfetch.catalogue.wordings import diff_words
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import RECORDS_BEGIN, archive_today
 from ppcfetch.news_kinds import NEWS, NewsKind
-from ppcfetch.text.prices.terms import AmountRole, OfferKind, Term, changed_terms, read_terms
+from ppcfetch.text.prices.terms import AmountRole, OfferKind, OfferTerm, changed_terms, read_terms
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.rows.ranking import is_feed, is_minor, is_summary
+from ppcfetch.tracking.news.rows.ranking import is_minor, is_price_feed, is_summary
 from ppcfetch.tracking.news.rows.stories import CUTS
-from ppcfetch.tracking.news.words.act_words import biggest_under, describe_act
+from ppcfetch.tracking.news.words.act_words import describe_act, quoted_launch_move
 from ppcfetch.tracking.news.words.clause import (
     Clause,
     claim,
     grounds_of,
-    put_into,
     quote_claim,
     series_of,
+    wrap_clause,
 )
-from ppcfetch.tracking.news.words.line import DOUBT_MARK, Line, fill_in
+from ppcfetch.tracking.news.words.line import DOUBT_MARK, EventText, fill_template
 from ppcfetch.tracking.phrases.moves import PRICE_MOVES, UNDIRECTED, MoveKind
-from ppcfetch.tracking.phrases.phrase import JOINT
-from ppcfetch.words import LOCALE, _, isolate, number, plain, plural
+from ppcfetch.tracking.phrases.phrase import QUOTE_JOINER
+from ppcfetch.words import LOCALE, _, isolate_bidi, number, plural, sanitise_text
 
 _MINUS = "\N{MINUS SIGN}"
 _BILLING_PERIODS = {"week": _("{} a week"), "month": _("{} a month"), "year": _("{} a year")}
@@ -52,7 +52,7 @@ _MAX_STEPS = 3
 """The maximum number of later steps to describe. With more, all but the last are only counted."""
 
 
-def describe_move(event: Event, today: date) -> Line:
+def describe_move(event: Event, today: date) -> EventText:
     """Describe a move whose details are loaded. The caller adds the link.
 
     Dates include their year if it differs from that of `today`.
@@ -63,9 +63,9 @@ def describe_move(event: Event, today: date) -> Line:
         template = _in_tense(NEWS[MoveKind.OFFER_CHANGED], event)
     quotation, aside = _split_quotation(event)
     link_text = quote_move(event) if is_summary(event) else _quoted(quotation)
-    if amounts and (size := size_of(event)):
+    if amounts and (size := format_price_change(event)):
         amounts = {**amounts, "now": f"{amounts['now']} ({size})"}
-    line = fill_in(
+    line = fill_template(
         template, link_text, who=_actor_name(event), old=_quoted(event.old_phrase), **amounts
     )
     also = _(" (the ad also says {})").format(_quoted(aside)) if aside else ""
@@ -120,13 +120,15 @@ def _has_begun_and_ended(event: Event) -> bool:
     return is_new and bool(event.steps and event.latest.away_since)
 
 
-def with_folded(line: Line, row: Event) -> Line:
+def with_folded(line: EventText, row: Event) -> EventText:
     """Add to a line the list of merged events that appears when its row is expanded."""
     if not row.opened:
         return line
     count = row.count if row.move else len(row.under) + row.more_under
     if row.move:
-        label = quote_move(row) if is_feed(row) else plural(count, "{} wording", "{} wordings")
+        label = (
+            quote_move(row) if is_price_feed(row) else plural(count, "{} wording", "{} wordings")
+        )
     elif row.opened[0].away_since:
         label = plural(count, "{} wording ended with it", "{} wordings ended with it")
     else:
@@ -145,8 +147,8 @@ def with_folded(line: Line, row: Event) -> Line:
 def _count_quoted(row: Event) -> int:
     """Return how many of a row's first members its sentence quotes, so that none comes twice."""
     if row.move is None:
-        return int(bool(biggest_under(row)))
-    if is_feed(row):
+        return int(bool(quoted_launch_move(row)))
+    if is_price_feed(row):
         return int(not (is_minor(row) or row.opened[0].is_doubted))
     is_only_counted = row.old_phrase and row.count > 1 + _MAX_QUOTES
     return 1 + _MAX_QUOTES if row.is_offer and not is_only_counted else 1
@@ -155,19 +157,21 @@ def _count_quoted(row: Event) -> int:
 def _unquoted_members(row: Event) -> Sequence[Event]:
     """Return the members that a row's sentence leaves out. One headline may hold several."""
     count = _count_quoted(row)
-    quoted = () if is_feed(row) else [member.phrase for member in row.opened[:count]]
+    quoted = () if is_price_feed(row) else [member.phrase for member in row.opened[:count]]
     return [member for member in row.opened[count:] if not _is_quoted_in(member.phrase, quoted)]
 
 
 def _is_quoted_in(quotation: str, others: Iterable[str]) -> bool:
     """Return whether any of `others` contains all the phrases of `quotation`."""
-    return any(set(quotation.split(JOINT)) <= set(other.split(JOINT)) for other in others)
+    return any(
+        set(quotation.split(QUOTE_JOINER)) <= set(other.split(QUOTE_JOINER)) for other in others
+    )
 
 
 def _describe_member(member: Event, row: Event) -> Clause:
     parts: list[str | Clause] = [replace(quote_claim(member, member.phrase), role="subject")]
-    if is_feed(row) and (amounts := _changed_amounts(member)):
-        parts.append(_(" (before: {})").format(isolate(amounts["was"])))
+    if is_price_feed(row) and (amounts := _changed_amounts(member)):
+        parts.append(_(" (before: {})").format(isolate_bidi(amounts["was"])))
     if member.steps and (last := member.latest.away_since):
         parts.append(
             claim(member.latest, _(", last seen on {}").format(_format_day(last, row.day)))
@@ -176,7 +180,7 @@ def _describe_member(member: Event, row: Event) -> Clause:
     return replace(_root_clause(member, others), parts=(claim(member, *parts), others, doubt))
 
 
-def tell_move(event: Event) -> str:
+def move_sentence(event: Event) -> str:
     """Return a move or an act as a page's opening sentence; "" for a minor move."""
     if event.act:
         return f"{describe_act(event, event.act, archive_today()).sentence}."
@@ -186,23 +190,23 @@ def tell_move(event: Event) -> str:
     return f"{line.sentence}.{DOUBT_MARK if line.is_doubted else ''}"
 
 
-def tell_opening(biggest: Event | None, rows: Sequence[Event]) -> str:
+def opening_sentence(biggest: Event | None, rows: Sequence[Event]) -> str:
     """Return a page's opening sentence about `biggest`; "" if its first rows already show that."""
     if biggest is None or any(row.id == biggest.id for row in rows[:_VISIBLE_ROWS]):
         return ""
-    return tell_move(biggest)
+    return move_sentence(biggest)
 
 
 def quote_move(event: Event) -> str:
     """Return a move's phrase or, for a summary row, a count such as "12 price changes"."""
-    if is_feed(event):
+    if is_price_feed(event):
         return plural(event.count, "{} price change", "{} price changes")
     if is_summary(event):
         return plural(event.count, "{} further phrase", "{} further phrases")
     return event.phrase
 
 
-def size_of(event: Event) -> str:
+def format_price_change(event: Event) -> str:
     """Return by how much a price has moved, such as "+28%"; nothing for other moves."""
     move = event.move
     if not move or move.kind not in PRICE_MOVES - {MoveKind.PRICE_RESTORED}:
@@ -215,17 +219,17 @@ def _actor_name(event: Event) -> str:
     brand = event.brand or event.title
     if event.is_owners:
         return brand
-    return _("{}, which advertises {},").format(isolate(event.advertiser), isolate(brand))
+    return _("{}, which advertises {},").format(isolate_bidi(event.advertiser), isolate_bidi(brand))
 
 
 def _paid_for(row: Event) -> str:
     """Return ", paid for by X" if one account, not named like the owner, made all the moves."""
     is_named = row.payer and all(move.payer == row.payer for move in row.members)
-    return _(", paid for by {}").format(isolate(row.payer)) if is_named else ""
+    return _(", paid for by {}").format(isolate_bidi(row.payer)) if is_named else ""
 
 
 def _quoted(phrase: str) -> str:
-    return f"“{isolate(phrase)}”"
+    return f"“{isolate_bidi(phrase)}”"
 
 
 def _changed_amounts(event: Event) -> Mapping[str, str]:
@@ -233,11 +237,11 @@ def _changed_amounts(event: Event) -> Mapping[str, str]:
     terms = [phrase.terms for phrase in event.phrases if phrase.terms]
     # An ad that says "$60, was $80" supplies its own old price.
     if len(terms) == 1 and event.phrases[0].says_was and (former := terms[0].former):
-        terms.append(replace(terms[0], amounts=(Term(AmountRole.PRICE, former),)))
+        terms.append(replace(terms[0], amounts=(OfferTerm(AmountRole.PRICE, former),)))
     if not (terms[1:] and (pairs := changed_terms(terms[1], terms[0]))):
         return {}
     new, old = terms
-    was, now = (plain(term.amount.written) for term in pairs[0])
+    was, now = (sanitise_text(term.amount.written) for term in pairs[0])
     if pairs[0][0].role is AmountRole.DISCOUNT:
         was, now = _up_to(was, is_up_to=old.is_up_to), _up_to(now, is_up_to=new.is_up_to)
     elif new.detail in _BILLING_PERIODS and len(new.of_role(AmountRole.PRICE)) == 1:
@@ -254,10 +258,10 @@ def _split_quotation(event: Event) -> tuple[str, str]:
 
     If only the delivery is new, "20% Off Tents - Free Delivery" is split between its two phrases.
     """
-    parts = (event.message_quote or event.phrase).split(JOINT)
+    parts = (event.message_quote or event.phrase).split(QUOTE_JOINER)
     aside = _beside_message(event, parts) if event.message_quote else _beside_offer(event, parts)
     relevant = [part for part in parts if part not in aside]
-    return JOINT.join(relevant) or event.phrase, JOINT.join(dict.fromkeys(aside))
+    return QUOTE_JOINER.join(relevant) or event.phrase, QUOTE_JOINER.join(dict.fromkeys(aside))
 
 
 def _beside_message(event: Event, parts: Sequence[str]) -> list[str]:
@@ -271,8 +275,8 @@ def _beside_offer(event: Event, parts: Sequence[str]) -> list[str]:
     """Return the other offers in the quoted headline, except those that the row is about too."""
     if not event.phrases or event.old_phrase or is_summary(event):
         return []
-    row_phrases = {plain(member.phrases[0].text) for member in (event, *event.opened)}
-    others = set(plain(event.phrases[0].headline).split(JOINT)) - row_phrases
+    row_phrases = {sanitise_text(member.phrases[0].text) for member in (event, *event.opened)}
+    others = set(sanitise_text(event.phrases[0].headline).split(QUOTE_JOINER)) - row_phrases
     parsed = ((part, read_terms(part)) for part in parts if part in others)
     return [part for part, terms in parsed if terms and terms.kind is not OfferKind.SALE]
 
@@ -335,7 +339,7 @@ def _describe_steps(event: Event, later: Sequence[Event], today: date) -> str | 
     if len(steps) > _MAX_STEPS:
         times = plural(len(steps) - 1, "changed it {} time", "changed it {} times")
         steps[:-1] = [_shared_clause(times, later[:-1])]
-    return Clause((began, put_into(_(", then {}"), series_of(steps))))
+    return Clause((began, wrap_clause(_(", then {}"), series_of(steps))))
 
 
 def _shared_clause(words: str, events: Sequence[Event]) -> Clause:
@@ -346,7 +350,7 @@ def _shared_clause(words: str, events: Sequence[Event]) -> Clause:
 def _describe_step(event: Event, today: date) -> str:
     amounts = _changed_amounts(event)
     template = event.row.step if amounts or event.away_since else NEWS[MoveKind.OFFER_CHANGED].step
-    action = template.format(what=_quoted(event.phrase), now=isolate(amounts.get("now", "")))
+    action = template.format(what=_quoted(event.phrase), now=isolate_bidi(amounts.get("now", "")))
     return _("{} on {}").format(action, _format_day(event.away_since or event.day, today))
 
 
@@ -371,10 +375,10 @@ def _format_day(when: date, today: date) -> str:
 
 def _describe_others(event: Event) -> Clause:
     """Describe a row's other events: an example for a summary, or else the phrase's variants."""
-    if is_feed(event):
+    if is_price_feed(event):
         return _feed_example(event)
     if is_summary(event):
-        return put_into(_(", such as {}"), quote_claim(event, event.phrase))
+        return wrap_clause(_(", such as {}"), quote_claim(event, event.phrase))
     if not event.variants:
         return Clause()
     if event.is_offer and _count_quoted(event) == 1:
@@ -386,7 +390,7 @@ def _describe_others(event: Event) -> Clause:
 
 def _after_first(row: Event, template: str, others: Clause) -> Clause:
     """Put `others` into a template whose own text is dropped if the first wording is withdrawn."""
-    clause = put_into(template, others)
+    clause = wrap_clause(template, others)
     before, _others, after = clause.parts
     return replace(clause, parts=(claim(row, before), others, claim(row, after)))
 
@@ -400,19 +404,19 @@ def _named_variants(row: Event) -> Clause:
             parts_by_name.setdefault(name, []).append(part)
     if not parts_by_name:
         return Clause()
-    items = [_shared_clause(isolate(name), parts) for name, parts in parts_by_name.items()]
+    items = [_shared_clause(isolate_bidi(name), parts) for name, parts in parts_by_name.items()]
     named_ids = [part.id for parts in parts_by_name.values() for part in parts]
     if more := row.count - 1 - len(named_ids):
         unnamed = [part for part in row.parts[1:] if part.id not in named_ids]
         items.append(_shared_clause(_("{} more").format(number(more)), unnamed))
-    return put_into(_("; the same goes for {}"), series_of(items))
+    return wrap_clause(_("; the same goes for {}"), series_of(items))
 
 
 def _feed_example(feed: Event) -> Clause:
     if not (feed.opened and _count_quoted(feed)):
         return Clause((_(", each small or in few of its ads"),))
     first = replace(feed.opened[0], brand=_("it"))
-    return put_into(_("; for example, {}"), describe_move(first, first.day).clause or Clause())
+    return wrap_clause(_("; for example, {}"), describe_move(first, first.day).clause or Clause())
 
 
 def _also_in_template(change: Event) -> str:
@@ -424,9 +428,9 @@ def _also_in_template(change: Event) -> str:
 def _further_quotes(event: Event) -> Clause:
     """Quote a row's next few wordings without their common prefix, and count the remainder."""
     variants = event.variants[:_MAX_QUOTES]
-    headline = plain(event.phrases[0].headline) + JOINT
-    opening = event.phrase.removesuffix(plain(event.phrases[0].text))
-    prefix = opening if opening.endswith(JOINT) else headline
+    headline = sanitise_text(event.phrases[0].headline) + QUOTE_JOINER
+    opening = event.phrase.removesuffix(sanitise_text(event.phrases[0].text))
+    prefix = opening if opening.endswith(QUOTE_JOINER) else headline
     quotes = [
         quote_claim(part, variant.removeprefix(prefix if variant.startswith(prefix) else headline))
         for index, (part, variant) in enumerate(zip(event.parts[1:], variants, strict=False))
@@ -443,7 +447,7 @@ def _further_quotes(event: Event) -> Clause:
 
 def _differing_words(phrase: str, variants: Iterable[str]) -> Sequence[str]:
     return [
-        " ".join(segment.text.strip() for segment in changes(phrase, variant) if not segment.was)
+        " ".join(segment.text.strip() for segment in diff_words(phrase, variant) if not segment.was)
         or variant
         for variant in variants
     ]

@@ -22,9 +22,9 @@ from ppcfetch.tracking.news.words.descriptions import (
     describe_later_ads,
     name_day,
 )
-from ppcfetch.tracking.news.words.line import Line, fill_in
+from ppcfetch.tracking.news.words.line import EventText, fill_template
 from ppcfetch.verdicts import Verdict
-from ppcfetch.words import LOCALE, _, isolate, plural
+from ppcfetch.words import LOCALE, _, isolate_bidi, plural
 
 _SUBJECTS_BY_VERDICT = {
     Verdict.OTHER: _("Somebody else, {what},"),
@@ -33,16 +33,16 @@ _SUBJECTS_BY_VERDICT = {
 }
 
 
-def describe_row(event: Event, now: datetime | None = None) -> Line:
+def describe_row(event: Event, now: datetime | None = None) -> EventText:
     """Describe a row whose details are loaded. With `now`, dates may be relative ("Thursday")."""
     line = describe(event, now)
     if line.is_sentence or event.kind not in _TEMPLATE_BUILDERS or is_routine(event):
         return line
     template = _TEMPLATE_BUILDERS[event.kind](event, archive_day(now) if now else None)
-    sentence = fill_in(template, line.subject, domain=event.title, ads=count_ads(event.ads))
+    sentence = fill_template(template, line.subject, domain=event.title, ads=count_ads(event.ads))
     suffix = sentence.rest + (line.rest if event.finding else "")
     for finding in filter(None, (part.finding for part in event.parts)):
-        suffix += _(", and {}").format(isolate(finding.claim))
+        suffix += _(", and {}").format(isolate_bidi(finding.claim))
     suffix += describe_later_ads(event)
     has_days = event.kind is Kind.ADVERTISER_QUIET
     return replace(line, event=sentence.event, rest=suffix, is_sentence=True, has_days=has_days)

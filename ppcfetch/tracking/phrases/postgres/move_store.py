@@ -10,8 +10,8 @@ from typing import Any
 import msgspec
 from sqlalchemy import Connection, text
 
-from ppcfetch.tracking.events.kinds import SHOWN, Kind
-from ppcfetch.tracking.phrases.findings import Finding
+from ppcfetch.tracking.events.kinds import MAX_AD_IDS, Kind
+from ppcfetch.tracking.phrases.findings import DatedMove
 from ppcfetch.tracking.phrases.moves import ENDINGS, Move, MoveKind
 from ppcfetch.tracking.phrases.phrase import Phrase
 
@@ -76,23 +76,23 @@ WHERE id = :id
 """)
 
 
-def read_findings(
+def read_topic_moves(
     connection: Connection, domain: str, topics: Collection[int], *, with_unsettled: bool = False
-) -> list[Finding]:
+) -> list[DatedMove]:
     """Return the topics' latest moves; `with_unsettled` adds all that may still be revised."""
     parameters = {"domain": domain, "topics": list(topics)}
     rows = connection.execute(_SELECT_TOPIC_MOVES, parameters | {"with_unsettled": with_unsettled})
-    return list(map(finding_from, {row.id: row for row in rows}.values()))
+    return list(map(move_from_row, {row.id: row for row in rows}.values()))
 
 
-def finding_from(row: Sequence[Any]) -> Finding:
-    """Build a `Finding` from a row of its fields in order, with the move as JSON."""
-    return Finding(_MOVE_DECODER.decode(row[0]), *row[1:])
+def move_from_row(row: Sequence[Any]) -> DatedMove:
+    """Build a `DatedMove` from a row of its fields in order, with the move as JSON."""
+    return DatedMove(_MOVE_DECODER.decode(row[0]), *row[1:])
 
 
-def store_findings(
+def insert_moves(
     connection: Connection,
-    found: Iterable[tuple[Finding, Mapping[str, Any]]],
+    found: Iterable[tuple[DatedMove, Mapping[str, Any]]],
     phrases: Mapping[int, Phrase],
 ) -> None:
     """Insert an event for each pair of a move and its extra columns, such as `is_news`."""
@@ -100,15 +100,15 @@ def store_findings(
         connection.execute(_INSERT_EVENT, rows)
 
 
-def revise_findings(
-    connection: Connection, found: Iterable[Finding], phrases: Mapping[int, Phrase]
+def update_moves(
+    connection: Connection, found: Iterable[DatedMove], phrases: Mapping[int, Phrase]
 ) -> None:
     """Update stored moves. Each keeps its position in the news, so it is not sent again."""
     if rows := [_event_parameters(event, phrases) for event in found]:
         connection.execute(_UPDATE_EVENT, rows)
 
 
-def _event_parameters(event: Finding, phrases: Mapping[int, Phrase]) -> dict[str, Any]:
+def _event_parameters(event: DatedMove, phrases: Mapping[int, Phrase]) -> dict[str, Any]:
     move = event.move
     kind = Kind.WORDING_CHANGED if move.old_phrase_id else Kind.WORDING_NEW
     return {
@@ -118,7 +118,7 @@ def _event_parameters(event: Finding, phrases: Mapping[int, Phrase]) -> dict[str
         "away_since": event.away_since,
         "advertiser": event.advertiser_id,
         "ads": event.ads,
-        "creatives": list(event.creative_ids[:SHOWN]),
+        "creatives": list(event.creative_ids[:MAX_AD_IDS]),
         "old": event.old_creative_id,
         "is_offer": phrases[move.phrase_id].terms is not None,
         "is_doubted": event.is_doubted,

@@ -13,28 +13,28 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.days import ACTIVE, LAG, archive_day
-from ppcfetch.tracking.events.checks import PAST, UNSHOWN
+from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, archive_day
+from ppcfetch.tracking.events.checks import BACKFILL_PERIOD, PHRASE_END_AGE
 from ppcfetch.tracking.events.day_queue import QueuedDays
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.phrases.claims import correct_claims
-from ppcfetch.tracking.phrases.findings import Finding
-from ppcfetch.tracking.phrases.history import History, Version
-from ppcfetch.tracking.phrases.judging import Judge
+from ppcfetch.tracking.phrases.findings import DatedMove
+from ppcfetch.tracking.phrases.history import AdVersion, PhraseHistory
+from ppcfetch.tracking.phrases.judging import MoveDetector
 from ppcfetch.tracking.phrases.moves import MoveKind
 from ppcfetch.tracking.phrases.postgres import offer_store, rules_upgrade, sightings
-from ppcfetch.tracking.phrases.postgres.move_store import revise_findings, store_findings
+from ppcfetch.tracking.phrases.postgres.move_store import insert_moves, update_moves
 from ppcfetch.tracking.phrases.postgres.older_ads import read_all_older, read_newest_unread
 from ppcfetch.tracking.phrases.postgres.pending import (
     INFERRED,
-    Group,
+    PendingGroup,
     has_unrecorded,
     read_pending_ids,
     read_readiness,
 )
 from ppcfetch.tracking.phrases.postgres.stored_history import StoredHistory
 
-STEP = 2_000
+VERSION_BATCH_SIZE = 2_000
 """One transaction evaluates at most this many versions."""
 
 _SELECT_DOMAIN = text(f"""
@@ -54,7 +54,9 @@ WHERE domain = :domain AND is_news AND known_at <= :known_at
 _UPDATE_DATED_AT = text("UPDATE phrase_rules SET dated_at = :checked_at WHERE domain = :domain")
 
 
-def write_moves(connection: Connection, queued: QueuedDays, most: int = STEP) -> date | None:
+def write_moves(
+    connection: Connection, queued: QueuedDays, most: int = VERSION_BATCH_SIZE
+) -> date | None:
     """Evaluate up to `most` versions of a queued domain, and update its tables of offers.
 
     Return `queued.first_day` when finished, a later day if another batch can follow immediately, or
@@ -123,9 +125,9 @@ class _Batch:
         if not rules.is_upgrading:
             return True
         needs_parsing = rules.next_version_id is not None
-        if needs_parsing and not rules_upgrade.read_again(connection, rules, self._limit):
+        if needs_parsing and not rules_upgrade.reparse_versions(connection, rules, self._limit):
             return False
-        past = Group("past", self._domain.first_fetch_id)
+        past = PendingGroup("past", self._domain.first_fetch_id)
         ids = read_pending_ids(connection, self._domain_name, past, self._limit)
         if ids:
             self._reevaluate(ids)
@@ -136,12 +138,12 @@ class _Batch:
     def correct(self) -> bool:
         """Re-index the versions whose text was corrected by better OCR. This yields no moves."""
         ids = read_pending_ids(
-            self._connection, self._domain_name, Group("corrected", 0), self._limit
+            self._connection, self._domain_name, PendingGroup("corrected", 0), self._limit
         )
         loader = self._new_loader()
         if ids:
             versions = loader.name(loader.read_versions(ids))
-            history = History(loader.phrases, self._today)
+            history = PhraseHistory(loader.phrases, self._today)
             sightings.mark_judged(self._connection, self._domain_name, history, versions)
         return len(ids) < self._limit
 
@@ -150,19 +152,23 @@ class _Batch:
         connection, name, today = self._connection, self._domain_name, self._today
         dated_at, checked_at = self._rules.dated_at, self._domain.checked_at
         if dated_at == checked_at:
-            sightings.note_days(connection, name, today)
+            sightings.update_shown_dates(connection, name, today)
             return
         if dated_at is None or dated_at > checked_at:  # The clock may have been set back.
-            sightings.note_days(connection, name, today, today - ACTIVE, active=active)
+            sightings.update_shown_dates(
+                connection, name, today, today - ACTIVE_PERIOD, active=active
+            )
         else:
-            since = archive_day(dated_at) - UNSHOWN
-            sightings.note_days(connection, name, today, since, active=active, dated_at=dated_at)
+            since = archive_day(dated_at) - PHRASE_END_AGE
+            sightings.update_shown_dates(
+                connection, name, today, since, active=active, dated_at=dated_at
+            )
         offer_store.queue_unjudged_ads(connection, name)
         connection.execute(_UPDATE_DATED_AT, {"domain": name, "checked_at": checked_at})
 
-    def judge(self, groups: Sequence[Group]) -> bool:
+    def judge(self, groups: Sequence[PendingGroup]) -> bool:
         """Write the moves of pending versions."""
-        capacity, ids = self._limit, dict[Group, list[int]]()
+        capacity, ids = self._limit, dict[PendingGroup, list[int]]()
         for group in groups:
             ids[group] = read_pending_ids(self._connection, self._domain_name, group, capacity)
             capacity -= len(ids[group])
@@ -170,7 +176,7 @@ class _Batch:
             return True
         loader = self._new_loader()
         versions, history, detector, topics = self._load_pending(loader, [*chain(*ids.values())])
-        moves: list[tuple[Finding, Mapping[str, Any]]] = []
+        moves: list[tuple[DatedMove, Mapping[str, Any]]] = []
         for group, group_ids in ids.items():
             columns = self._event_columns(group)
             for event in detector.judge(
@@ -182,8 +188,8 @@ class _Batch:
                 # From the week before a domain's first check, only major offers are news.
                 is_news = group.pending == "first" and is_major_offer
                 moves.append((event, columns | {"is_news": True} if is_news else columns))
-        revise_findings(self._connection, detector.revise(topics), history.phrases)
-        store_findings(self._connection, moves, history.phrases)
+        update_moves(self._connection, detector.revise(topics), history.phrases)
+        insert_moves(self._connection, moves, history.phrases)
         self._mark_evaluated(loader, history, versions)
         return capacity > 0
 
@@ -201,16 +207,16 @@ class _Batch:
         news_from = date.max if domain.is_taken_down else self._queued.news_from or date.max
         is_tracked = self._today > domain.tracked_from
         moves = [(event, is_tracked) for event in detector.offers.find_returns(topics)]
-        endings = detector.find_endings(UNSHOWN, topics)
+        endings = detector.find_endings(PHRASE_END_AGE, topics)
         self._downgrade_endings(endings)
         moves += [(event, event.day >= news_from) for event in endings]
-        revise_findings(self._connection, detector.revise(topics), history.phrases)
+        update_moves(self._connection, detector.revise(topics), history.phrases)
         events = ((event, self.usual | {"is_news": is_news}) for event, is_news in moves)
-        store_findings(self._connection, events, history.phrases)
+        insert_moves(self._connection, events, history.phrases)
         sightings.mark_reviewed(self._connection, versions, self._today, history)
         return len(ids) < self._limit
 
-    def _downgrade_endings(self, endings: Sequence[Finding]) -> None:
+    def _downgrade_endings(self, endings: Sequence[DatedMove]) -> None:
         """Downgrade "ended" to "unseen" if a newer, unread text ad may still show the offer."""
         ended = [
             (ending, ending.away_since)
@@ -220,10 +226,10 @@ class _Batch:
         if not ended:
             return
         unread_from = read_newest_unread(
-            self._connection, self._domain_name, min(last for _, last in ended) - LAG
+            self._connection, self._domain_name, min(last for _, last in ended) - ARCHIVE_LAG
         )
         for ending, last in ended:
-            if unread_from and unread_from >= last - LAG:
+            if unread_from and unread_from >= last - ARCHIVE_LAG:
                 ending.move = replace(ending.move, kind=MoveKind.OFFER_UNSEEN)
 
     def _reevaluate(self, ids: Sequence[int]) -> None:
@@ -243,9 +249,9 @@ class _Batch:
         revised += detector.revise(topics)
         for event, event_id in matched:
             event.event_id = event_id
-        revise_findings(connection, [*revised, *(event for event, _ in matched)], history.phrases)
+        update_moves(connection, [*revised, *(event for event, _ in matched)], history.phrases)
         new = ((event, self.usual) for event in (*moves, *returns) if event.event_id is None)
-        store_findings(connection, new, history.phrases)
+        insert_moves(connection, new, history.phrases)
         self._mark_evaluated(loader, history, versions)
 
     def _new_loader(self) -> StoredHistory:
@@ -253,7 +259,7 @@ class _Batch:
 
     def _load_pending(
         self, loader: StoredHistory, ids: Sequence[int]
-    ) -> tuple[dict[int, Version], History, Judge, set[int]]:
+    ) -> tuple[dict[int, AdVersion], PhraseHistory, MoveDetector, set[int]]:
         """Return pending versions by ID, their history, a detector and the affected topics."""
         versions = loader.name(loader.read_versions(ids))
         replaced = loader.read_ads({version.ad for version in versions.values() if version.is_edit})
@@ -262,18 +268,18 @@ class _Batch:
         return versions, history, detector, loader.topics_in(concerned)
 
     def _build_detector(
-        self, loader: StoredHistory, concerned: Sequence[Version]
-    ) -> tuple[History, Judge]:
+        self, loader: StoredHistory, concerned: Sequence[AdVersion]
+    ) -> tuple[PhraseHistory, MoveDetector]:
         history, moves = loader.around(concerned)
-        return history, Judge(history, moves, self._domain.tracked_from - PAST)
+        return history, MoveDetector(history, moves, self._domain.tracked_from - BACKFILL_PERIOD)
 
     def _mark_evaluated(
-        self, loader: StoredHistory, history: History, versions: Mapping[int, Version]
+        self, loader: StoredHistory, history: PhraseHistory, versions: Mapping[int, AdVersion]
     ) -> None:
         loader.note_first_day(history)
         sightings.mark_judged(self._connection, self._domain_name, history, versions)
 
-    def _event_columns(self, group: Group) -> dict[str, Any]:
+    def _event_columns(self, group: PendingGroup) -> dict[str, Any]:
         """Return the column values for a group's events, including whether they are news."""
         columns = self.usual | {"fetch": group.fetch_id, "is_news": group.pending not in INFERRED}
         # An earlier release may have reported these ads, so backdate their events.

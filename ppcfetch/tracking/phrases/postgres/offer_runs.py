@@ -12,16 +12,16 @@ from datetime import date, timedelta
 from itertools import accumulate
 from typing import NamedTuple
 
-from ppcfetch.days import LAG, RECENT
+from ppcfetch.days import ARCHIVE_LAG, RECENT_PERIOD
 from ppcfetch.tracking.phrases.moves import (
-    LEAST_REACH,
-    LINGERING,
-    REPLACING,
+    MIN_REACH,
+    REPLACEMENT_GRACE,
+    REPLACING_KINDS,
     Move,
     MoveKind,
     weigh_move,
 )
-from ppcfetch.tracking.phrases.runs import Run, join_runs
+from ppcfetch.tracking.phrases.runs import OfferRun, join_runs
 
 _DAY = timedelta(days=1)
 
@@ -29,7 +29,7 @@ _DAY = timedelta(days=1)
 class AdDays(NamedTuple):
     """The ads that began to show an offer on one day. `run` lasts until the last one stops."""
 
-    run: Run
+    run: OfferRun
     is_shown: bool
     """Whether any ad still shows the offer. `run` then ends when the ads were last fetched."""
     ads: int
@@ -104,7 +104,7 @@ def rows_of_offer(
 
 def _build_row(
     topic: int,
-    run: Run,
+    run: OfferRun,
     ads: Sequence[AdDays],
     moves: Sequence[OfferMove],
     *,
@@ -113,13 +113,15 @@ def _build_row(
     """Build one run's row. `stopped` counts ads by their first day without the offer."""
     is_shown = any(cohort.is_shown for cohort in ads)
     arrivals = [event for event in moves if event.move.topic == topic and _begins_offer(event)]
-    since = max([run.last_day - LINGERING, *(event.day for event in arrivals)])
+    since = max([run.last_day - REPLACEMENT_GRACE, *(event.day for event in arrivals)])
     replacements = (
-        event for event in moves if event.move.old_topic == topic and event.move.kind in REPLACING
+        event
+        for event in moves
+        if event.move.old_topic == topic and event.move.kind in REPLACING_KINDS
     )
     change_days = [event.day for event in replacements if event.day >= since]
     replaced_on = None if is_shown else min(change_days, default=None)
-    recent = (day for day in change_days if is_shown and day > run.last_day - LAG)
+    recent = (day for day in change_days if is_shown and day > run.last_day - ARCHIVE_LAG)
     # A replacement ends the run early, but never before the day after its last showing.
     ends_on = min(run.ends_on, max(replaced_on or date.max, run.last_day + _DAY))
     started = Counter({cohort.run.first_day: cohort.ads for cohort in ads})
@@ -157,8 +159,8 @@ def _rank_moves(events: Sequence[OfferMove]) -> Iterator[_RankedMove]:
     daily_reach = defaultdict[tuple[int | None, date], float](float)
     for event in events:
         daily_reach[event.move.old_topic, event.day] += _reach(event)
-    shifts = [_DAY * days for days in range(-RECENT.days, RECENT.days + 1)]
+    shifts = [_DAY * days for days in range(-RECENT_PERIOD.days, RECENT_PERIOD.days + 1)]
     for event_id, day, move, *_ in events:
         reach = sum(daily_reach.get((move.old_topic, day + shift), 0) for shift in shifts)
-        is_change = move.kind in REPLACING or move.kind is MoveKind.PERHAPS_CHANGED
-        yield _RankedMove(event_id, reach, is_change, move.is_minor or reach < LEAST_REACH)
+        is_change = move.kind in REPLACING_KINDS or move.kind is MoveKind.PERHAPS_CHANGED
+        yield _RankedMove(event_id, reach, is_change, move.is_minor or reach < MIN_REACH)

@@ -15,13 +15,13 @@ from typing import Any
 import msgspec
 from sqlalchemy import Connection, text
 
-from ppcfetch.days import LAG, RECENT, archive_day_sql
+from ppcfetch.days import ARCHIVE_LAG, RECENT_PERIOD, archive_day_sql
 from ppcfetch.text.prices.benefits import Benefit, measure_terms
 from ppcfetch.text.prices.terms import Terms
 from ppcfetch.tracking.phrases.moves import Move, MoveKind
 from ppcfetch.tracking.phrases.postgres.offer_runs import AdDays, OfferMove, rows_of_offer
-from ppcfetch.tracking.phrases.postgres.phrase_store import allow_time, read_phrases
-from ppcfetch.tracking.phrases.runs import Run
+from ppcfetch.tracking.phrases.postgres.phrase_store import extend_idle_timeout, read_phrases
+from ppcfetch.tracking.phrases.runs import OfferRun
 
 _MOVE_DECODER = msgspec.json.Decoder(Move)
 _Offer = tuple[str, int]
@@ -83,7 +83,8 @@ WITH shown AS (
 ), numbered AS (
     SELECT *, count(*) FILTER (WHERE is_apart)
         OVER (PARTITION BY payer, creative, topic ORDER BY id) AS part
-    FROM shown CROSS JOIN coalesce(first_day > previous_day + {RECENT.days}, true) AS is_apart
+    FROM shown
+    CROSS JOIN coalesce(first_day > previous_day + {RECENT_PERIOD.days}, true) AS is_apart
 )
 INSERT INTO offer_ads (
     domain, advertiser_id, creative_id, topic, phrase_id, first_day, last_day, previous_day,
@@ -204,7 +205,7 @@ def store_offers(connection: Connection, domain: str, today: date, most: int) ->
     advertisers, creatives = map(list, zip(*queued, strict=True))
     ads = {"domain": domain, "advertisers": advertisers, "creatives": creatives}
     before = connection.execute(_DELETE_ADS, ads).all()
-    after = connection.execute(_INSERT_ADS, {**ads, "stopped_by": today - LAG}).all()
+    after = connection.execute(_INSERT_ADS, {**ads, "stopped_by": today - ARCHIVE_LAG}).all()
     if offers := {(row.advertiser_id, row.topic) for row in (*before, *after)}:
         _store_runs(connection, domain, today, sorted(offers))
     return len(queued) < most
@@ -225,12 +226,12 @@ def _store_runs(
 ) -> None:
     advertisers, topics = map(list, zip(*offers, strict=True))
     parameters = {"domain": domain, "today": today, "advertisers": advertisers, "topics": topics}
-    allow_time(connection, len(offers))
+    extend_idle_timeout(connection, len(offers))
     days, phrase_ids = defaultdict[_Offer, list[AdDays]](list), {}
     for advertiser, topic, phrase_id, is_shown, ads, *run in connection.execute(
         _COUNT_STARTS, parameters
     ):
-        days[advertiser, topic].append(AdDays(Run(*run), is_shown, ads))
+        days[advertiser, topic].append(AdDays(OfferRun(*run), is_shown, ads))
         phrase_ids[advertiser, topic] = phrase_id
     stops = defaultdict[_Offer, dict[date, int]](dict)
     for advertiser, topic, last_day, ads in connection.execute(_COUNT_STOPS, parameters):

@@ -13,13 +13,13 @@ from datetime import UTC, date, datetime, timedelta
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS
-from ppcfetch.catalogue.same_wording import Question
+from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS_BY_CODE
+from ppcfetch.catalogue.same_wording import WordingQuery
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import SameAds
-from ppcfetch.days import ACTIVE, archive_day, start_of
+from ppcfetch.days import ACTIVE_PERIOD, archive_day, start_of
 
-EVER = datetime(9000, 1, 1, tzinfo=UTC)
+FAR_FUTURE = datetime(9000, 1, 1, tzinfo=UTC)
 """A time later than any ad's dates."""
 
 _TEXT_AD = FORMAT_CODES[AdFormat.TEXT]
@@ -123,19 +123,19 @@ class NewAds:
     active: int
     """The number of active ads."""
 
-    def question(self, same: SameAds, after: datetime | None = None) -> Question:
+    def question(self, same: SameAds, after: datetime | None = None) -> WordingQuery:
         """Build the query for older ads with the same text as `same`."""
-        return Question(same.ads[0], self.start, self.base, after)
+        return WordingQuery(same.ads[0], self.start, self.base, after)
 
 
 def read_all_older(connection: Connection, domain: str, checked_at: datetime) -> NewAds:
     """Return cut-offs by which all ads that were active at `checked_at` count as older."""
-    first_day = archive_day(checked_at) - ACTIVE + timedelta(days=1)
+    first_day = archive_day(checked_at) - ACTIVE_PERIOD + timedelta(days=1)
     active = connection.execute(_COUNT_ACTIVE_ADS, {"domain": domain, "first_day": first_day})
-    return NewAds(domain, (), _MAX_FETCH_ID, EVER, start_of(first_day), active.scalar_one())
+    return NewAds(domain, (), _MAX_FETCH_ID, FAR_FUTURE, start_of(first_day), active.scalar_one())
 
 
-def read_ready(connection: Connection, asked: Sequence[NewAds]) -> Mapping[str, int | None]:
+def read_ready_domains(connection: Connection, asked: Sequence[NewAds]) -> Mapping[str, int | None]:
     """Return the domains for which enough older ads are read.
 
     Each maps to the preview limit if it has more active ads than that, and otherwise to None.
@@ -146,7 +146,7 @@ def read_ready(connection: Connection, asked: Sequence[NewAds]) -> Mapping[str, 
         "starts": [new_ads.start for new_ads in asked],
         "quiet": [new_ads.quiet for new_ads in asked],
         "active": [new_ads.active for new_ads in asked],
-        "formats": sorted(FORMATS),
+        "formats": sorted(FORMATS_BY_CODE),
     }
     return {
         row.domain: row.read_ads for row in connection.execute(_SELECT_READY_DOMAINS, parameters)

@@ -19,11 +19,15 @@ from typing import Any, NamedTuple
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.catalogue.figures import new_from
+from ppcfetch.catalogue.figures import new_ad_cutoff
 from ppcfetch.days import archive_day, archive_day_sql
-from ppcfetch.tracking.phrases.postgres.older_ads import NewAds, awaits_rereading, read_ready
+from ppcfetch.tracking.phrases.postgres.older_ads import (
+    NewAds,
+    awaits_rereading,
+    read_ready_domains,
+)
 
-REREADING = timedelta(days=7)
+OCR_RETRY_TIMEOUT = timedelta(days=7)
 """How long versions wait for OCR to retry older pictures, in case the OCR worker has stopped."""
 _PAST_TIMEOUT = timedelta(days=1)
 """How long `past` and `first` versions wait for the domain's other ads to be read."""
@@ -85,7 +89,7 @@ ORDER BY day, id LIMIT :most
 """)
 
 
-class Group(NamedTuple):
+class PendingGroup(NamedTuple):
     """Pending versions whose moves are reported in the same way."""
 
     pending: str
@@ -102,7 +106,7 @@ class Group(NamedTuple):
 class Readiness(NamedTuple):
     """The groups of versions that can be evaluated now."""
 
-    groups: Sequence[Group]
+    groups: Sequence[PendingGroup]
     is_all: bool
     """Whether all active ads are read and no other version waits, so that endings are certain."""
     read_ads: int | None = None
@@ -112,7 +116,7 @@ class Readiness(NamedTuple):
 def read_readiness(connection: Connection, every: NewAds, domain: Row[Any]) -> Readiness:
     """Return the groups that are ready, in order. `every` covers all the domain's active ads."""
     parameters = {"domain": every.domain}
-    all_read = read_ready(connection, [every])
+    all_read = read_ready_domains(connection, [every])
     pending = connection.execute(_SELECT_PENDING_GROUPS, parameters).all()
     ready = list(_ready_groups(connection, pending, every, domain, is_all_read=bool(all_read)))
     # Query this last, so that all text that was counted as read is also stored as versions.
@@ -127,7 +131,9 @@ def has_unrecorded(connection: Connection, domain: str) -> bool:
     return bool(connection.scalar(_HAS_UNRECORDED, {"domain": domain}))
 
 
-def read_pending_ids(connection: Connection, domain: str, group: Group, most: int) -> list[int]:
+def read_pending_ids(
+    connection: Connection, domain: str, group: PendingGroup, most: int
+) -> list[int]:
     """Return up to `most` version IDs of a group, the earliest first."""
     only_check = None if group.pending in {"past", "corrected"} else group.fetch_id
     parameters = group._asdict() | {"domain": domain, "only_check": only_check, "most": most}
@@ -148,9 +154,12 @@ def _ready_groups(
         older = active_ads
         if check.base and check.found_at:
             older = replace(active_ads, base=check.base, start=_new_ad_cutoff(check))
-        if not (is_all_read or read_ready(connection, [older])):
+        if not (is_all_read or read_ready_domains(connection, [older])):
             break
-        if check.pending == "news" and (check.found_at or domain.now) > domain.now - REREADING:
+        if (
+            check.pending == "news"
+            and (check.found_at or domain.now) > domain.now - OCR_RETRY_TIMEOUT
+        ):
             models = connection.scalars(
                 _SELECT_OCR_MODELS, {"domain": active_ads.domain, "fetch": check.fetch_id}
             )
@@ -163,20 +172,22 @@ def _ready_groups(
     yield from checks
 
 
-def _order_groups(ready: Sequence[Row[Any]], pending: Sequence[Row[Any]]) -> Iterator[Group]:
+def _order_groups(ready: Sequence[Row[Any]], pending: Sequence[Row[Any]]) -> Iterator[PendingGroup]:
     """Yield `past` versions as one group, then the other groups, then later `past` versions."""
     news = [row for row in pending if row.pending not in INFERRED and row.base and row.found_at]
-    past = [Group("past", row.fetch_id) for row in ready if row.pending == "past"][:1]
+    past = [PendingGroup("past", row.fetch_id) for row in ready if row.pending == "past"][:1]
     if past and news:
         day = archive_day(_new_ad_cutoff(news[0]))
         past = [past[0]._replace(news_check=news[0].fetch_id, news_day=day)]
     yield from past
     yield from (
-        Group(row.pending, row.fetch_id, row.found_at) for row in ready if row.pending != "past"
+        PendingGroup(row.pending, row.fetch_id, row.found_at)
+        for row in ready
+        if row.pending != "past"
     )
     if past and news and len(ready) == len(pending):
         yield past[0]._replace(is_later=True)
 
 
 def _new_ad_cutoff(check: Row[Any]) -> datetime:
-    return new_from(min(check.compared, check.found_at))  # The clock may have been set back.
+    return new_ad_cutoff(min(check.compared, check.found_at))  # The clock may have been set back.

@@ -15,12 +15,12 @@ from zlib import crc32
 import msgspec
 from sqlalchemy import Connection, Row, TextClause, text
 
-from ppcfetch.archive.content import Source
+from ppcfetch.archive.content import WordsOrigin
 from ppcfetch.days import archive_day
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.text.prices.terms import Terms
-from ppcfetch.tracking.phrases.phrase import HIDDEN, Phrase, search_keys
-from ppcfetch.tracking.phrases.phrasebook import COMPARED, Phrasebook
+from ppcfetch.tracking.phrases.phrase import HIDDEN_MARKER, Phrase, search_keys
+from ppcfetch.tracking.phrases.phrasebook import MAX_PHRASES_PER_KEY, Phrasebook
 from ppcfetch.tracking.phrases.splitting import Piece, Place, split_ad
 
 _TERMS_DECODER = msgspec.json.Decoder(Terms)
@@ -62,7 +62,7 @@ ON CONFLICT DO NOTHING
 # Hiding a name changes the text of stored phrases, and so their search keys.
 _SELECT_REDACTED = text(f"""
 SELECT id FROM phrases
-WHERE domain = :domain AND strpos(text, '{HIDDEN}') > 0
+WHERE domain = :domain AND strpos(text, '{HIDDEN_MARKER}') > 0
     AND id >= (SELECT first_phrase_id FROM phrase_rules WHERE domain = :domain)
 ORDER BY id DESC LIMIT 1000
 """)
@@ -123,7 +123,7 @@ FROM pg_settings WHERE name = 'idle_in_transaction_session_timeout' AND setting 
 """)
 
 
-class Telling(NamedTuple):
+class ReportingMode(NamedTuple):
     """How to report a version's changes: the fetch to credit, and the value of `pending`."""
 
     fetch_id: int
@@ -136,8 +136,8 @@ class NewWords:
 
     advertiser_id: str
     creative_id: str
-    if_first: Telling
-    if_edit: Telling | None
+    if_first: ReportingMode
+    if_edit: ReportingMode | None
     """Applies otherwise. None if new text only corrects the current version, as better OCR does."""
     seen_on: date
     """The day of the check that saw the words."""
@@ -157,7 +157,7 @@ def record_words(connection: Connection, domain: str, ads: Sequence[NewWords]) -
     parsed = [
         (row, by_key[row.advertiser_id, row.creative_id], list(_previews(row))) for row in rows
     ]
-    allow_time(connection, len(rows))
+    extend_idle_timeout(connection, len(rows))
     book = open_phrasebook(connection, domain)
     by_piece = book.read(
         (ad.advertiser_id, piece)
@@ -192,7 +192,7 @@ def record_words(connection: Connection, domain: str, ads: Sequence[NewWords]) -
     _insert(connection, _ADD_VERSIONS, domain, versions)
 
 
-def allow_time(connection: Connection, versions: int) -> None:
+def extend_idle_timeout(connection: Connection, versions: int) -> None:
     """Extend the transaction's idle timeout by 50 ms for each version to be processed."""
     connection.execute(_EXTEND_IDLE_TIMEOUT, {"versions": versions})
 
@@ -271,7 +271,7 @@ def phrase_columns(phrases: Iterable[Phrase]) -> dict[str, list[int]]:
 def _search_unloaded(
     connection: Connection, domain: str, loaded: set[int], keys: Collection[str]
 ) -> Iterable[Phrase]:
-    missing = set(search_phrases(connection, domain, keys, COMPARED)) - loaded
+    missing = set(search_phrases(connection, domain, keys, MAX_PHRASES_PER_KEY)) - loaded
     loaded |= missing
     return read_phrases(connection, domain, missing).values()
 
@@ -284,19 +284,19 @@ def _previews(row: Row[Any]) -> Iterator[_Preview]:
     """Yield an ad's present words and, if it has no version yet, its earlier words before them."""
     for earlier in () if row.version_id else row.earlier:
         if earlier.get("headline"):
-            is_exact = earlier.get("words_from") == Source.SCRIPT
+            is_exact = earlier.get("words_from") == WordsOrigin.SCRIPT
             texts = earlier["headline"], earlier.get("description"), earlier.get("sitelinks") or ()
             picture = None if is_exact else f"{row.creative_id} {earlier['until']}".encode()
             until = archive_day(datetime.fromisoformat(earlier["until"]))
             yield _Preview(split_ad(*texts, is_exact=is_exact), picture, until)
-    is_exact = row.source == Source.SCRIPT
+    is_exact = row.source == WordsOrigin.SCRIPT
     pieces = split_ad(row.headline, row.description, row.sitelinks, is_exact=is_exact)
     yield _Preview(pieces, None if is_exact else row.picture or b"")
 
 
 def _is_same_preview(row: Row[Any], columns: Mapping[str, list[int]]) -> bool:
     """Return whether an ad still has the preview of its current version."""
-    if row.source == Source.SCRIPT:
+    if row.source == WordsOrigin.SCRIPT:
         return row.version_picture is None and columns["phrase_ids"] == row.phrase_ids
     return bool(row.version_picture == row.picture)
 

@@ -19,18 +19,18 @@ from zlib import crc32
 
 from sqlalchemy import Connection, Engine, Row, text
 
-from ppcfetch.days import RECENT
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.days import RECENT_PERIOD
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.releases import why_outdated
-from ppcfetch.text.languages import fingerprint
-from ppcfetch.tracking.phrases.claims import Claim, ClaimReview
-from ppcfetch.tracking.phrases.history import Version
-from ppcfetch.tracking.phrases.judging import Judge
+from ppcfetch.text.languages import vocab_checksum
+from ppcfetch.tracking.phrases.claims import ClaimReview, StoredClaim
+from ppcfetch.tracking.phrases.history import AdVersion
+from ppcfetch.tracking.phrases.judging import MoveDetector
 from ppcfetch.tracking.phrases.phrase import Phrase
-from ppcfetch.tracking.phrases.postgres.move_store import finding_from, revise_findings
+from ppcfetch.tracking.phrases.postgres.move_store import move_from_row, update_moves
 from ppcfetch.tracking.phrases.postgres.phrase_store import (
-    allow_time,
     correct_versions,
+    extend_idle_timeout,
     open_phrasebook,
     read_phrases,
     store_phrases,
@@ -137,12 +137,12 @@ DELETE FROM phrases WHERE domain = :domain AND id = ANY(ARRAY(
 @cache
 def _rules_checksum() -> int:
     """Return a checksum of `REVISION` and the vocabulary of all languages."""
-    return crc32(f"{REVISION} {fingerprint()}".encode())
+    return crc32(f"{REVISION} {vocab_checksum()}".encode())
 
 
 def queue_outdated(engine: Engine) -> None:
     """Queue the domains that were processed with other rules. Raises: DatabaseUnavailable."""
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         if not why_outdated(connection):
             connection.execute(_QUEUE_OUTDATED, {"rules": _rules_checksum()})
 
@@ -160,7 +160,7 @@ def read_rules(connection: Connection, domain: str) -> Row[Any]:
     return state
 
 
-def read_again(connection: Connection, state: Row[Any], most: int) -> bool:
+def reparse_versions(connection: Connection, state: Row[Any], most: int) -> bool:
     """Parse up to `most` versions into new phrases; return whether all versions are done."""
     domain = state.domain
     parameters = {"domain": domain, "next": state.next_version_id, "most": most}
@@ -172,7 +172,7 @@ def read_again(connection: Connection, state: Row[Any], most: int) -> bool:
         context = ". ".join(phrase.text for phrase in phrases)
         parts = (Piece(phrase.text, phrase.place, row.is_exact, context) for phrase in phrases)
         pieces[row.id] = [(row.advertiser_id, piece) for piece in parts]
-    allow_time(connection, len(rows))
+    extend_idle_timeout(connection, len(rows))
     book = open_phrasebook(connection, domain)
     by_piece = book.read(piece for parts in pieces.values() for piece in parts)
     store_phrases(connection, domain, book.added)
@@ -201,11 +201,13 @@ def inherit_topics(connection: Connection, state: Row[Any], new: Sequence[Phrase
 
 
 def read_claims_near(
-    connection: Connection, state: Row[Any], versions: Sequence[Version]
-) -> list[Claim]:
+    connection: Connection, state: Row[Any], versions: Sequence[AdVersion]
+) -> list[StoredClaim]:
     """Return the claims dated within a week of the period in which the versions began."""
     days = [version.first_day for version in versions]
-    return _read_claims(connection, state, min(days) - RECENT, max(days) + RECENT, limit=None)
+    return _read_claims(
+        connection, state, min(days) - RECENT_PERIOD, max(days) + RECENT_PERIOD, limit=None
+    )
 
 
 def settle_claims(connection: Connection, state: Row[Any], today: date, most: int) -> bool:
@@ -216,12 +218,12 @@ def settle_claims(connection: Connection, state: Row[Any], today: date, most: in
     for version in loader.read_ads(ads, _MAX_VERSIONS_PER_AD).values():
         by_ad[version.ad].append(version)
     history, moves = loader.around([version for group in by_ad.values() for version in group])
-    detector = Judge(history, moves, date.min)
+    detector = MoveDetector(history, moves, date.min)
     review, upheld = ClaimReview(detector, history, moves), {}
     for claim in claims:
         versions = [version for ad in _ads_of(claim) for version in by_ad[ad]]
         upheld[claim.finding.event_id] = review.uphold(claim, versions)
-    revise_findings(connection, filter(None, upheld.values()), history.phrases)
+    update_moves(connection, filter(None, upheld.values()), history.phrases)
     connection.execute(
         _WITHDRAW_EVENTS, {"ids": [key for key, move in upheld.items() if move is None]}
     )
@@ -230,7 +232,7 @@ def settle_claims(connection: Connection, state: Row[Any], today: date, most: in
     return len(claims) < most
 
 
-def _ads_of(claim: Claim) -> set[tuple[str, str]]:
+def _ads_of(claim: StoredClaim) -> set[tuple[str, str]]:
     stored = claim.finding
     creatives = (*stored.creative_ids, stored.old_creative_id)
     return {(stored.advertiser_id, creative) for creative in creatives if creative}
@@ -238,9 +240,9 @@ def _ads_of(claim: Claim) -> set[tuple[str, str]]:
 
 def _read_claims(
     connection: Connection, state: Row[Any], first: date, last: date, *, limit: int | None
-) -> list[Claim]:
+) -> list[StoredClaim]:
     parameters = state._asdict() | {"first_day": first, "last_day": last, "most": limit}
     return [
-        Claim(finding_from(row[:-2]), *row[-2:])
+        StoredClaim(move_from_row(row[:-2]), *row[-2:])
         for row in connection.execute(_SELECT_CLAIMS, parameters)
     ]

@@ -12,12 +12,18 @@ from datetime import date, datetime, timedelta
 import msgspec
 from sqlalchemy import Connection, text
 
-from ppcfetch.archive.ad_codes import FORMATS
+from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.days import archive_day, archive_day_sql, start_of
-from ppcfetch.tracking.events.checks import UNSHOWN
-from ppcfetch.tracking.phrases.history import LAG, History, Version, keys_of, last_seen
+from ppcfetch.tracking.events.checks import PHRASE_END_AGE
+from ppcfetch.tracking.phrases.history import (
+    ARCHIVE_LAG,
+    AdVersion,
+    PhraseHistory,
+    index_keys,
+    last_seen,
+)
 from ppcfetch.tracking.phrases.launches import day_of_end
-from ppcfetch.tracking.phrases.postgres.older_ads import EVER
+from ppcfetch.tracking.phrases.postgres.older_ads import FAR_FUTURE
 from ppcfetch.tracking.phrases.postgres.phrase_store import phrase_columns
 
 _LARGE_DOMAIN_ADS = 50_000
@@ -98,7 +104,7 @@ ORDER BY review_on LIMIT :most
 _SET_NEXT_REVIEW = text("UPDATE ad_versions SET review_on = :review_on WHERE id = :id")
 
 
-def note_days(
+def update_shown_dates(
     connection: Connection,
     domain: str,
     today: date,
@@ -112,18 +118,18 @@ def note_days(
     With `since`, also cover all ads shown from that day on; `active` is the number of active ads.
     With `dated_at`, the time of the last check so processed, skip running ads unless they resumed.
     """
-    running_from = start_of(today - LAG + _DAY) if dated_at else EVER
+    running_from = start_of(today - ARCHIVE_LAG + _DAY) if dated_at else FAR_FUTURE
     is_every_version = since is not None and active > _LARGE_DOMAIN_ADS
     parameters = {
         "domain": domain,
-        "formats": [] if since is None or is_every_version else sorted(FORMATS),
+        "formats": [] if since is None or is_every_version else sorted(FORMATS_BY_CODE),
         "since": start_of(since or today),
         "running_from": running_from,
         "dated_at": dated_at,
         "is_after_check": since is not None,
         "is_every_version": is_every_version,
-        "stopped_by": today - LAG,
-        "ended_before": today - UNSHOWN,
+        "stopped_by": today - ARCHIVE_LAG,
+        "ended_before": today - PHRASE_END_AGE,
     }
     if changed := connection.execute(_SELECT_CHANGED_DATES, parameters).mappings().all():
         days = {"today": today, "checked_before": dated_at and archive_day(dated_at)}
@@ -131,13 +137,13 @@ def note_days(
 
 
 def mark_judged(
-    connection: Connection, domain: str, history: History, versions: Mapping[int, Version]
+    connection: Connection, domain: str, history: PhraseHistory, versions: Mapping[int, AdVersion]
 ) -> None:
     """Store the quoted offers and the sightings of versions, which are then no longer pending."""
     rows, sightings = [], list[Mapping[str, object]]()
     for version_id, version in versions.items():
         topics = history.topics_in(version)
-        has_stopped = not version.is_current or version.last_day <= history.today - LAG
+        has_stopped = not version.is_current or version.last_day <= history.today - ARCHIVE_LAG
         rows.append(
             {"id": version_id, "named_ids": list(version.named_ids)}
             | {"review_on": history.today if has_stopped else None}
@@ -145,14 +151,14 @@ def mark_judged(
         )
         sightings += (
             {"version_id": version_id, "topic": topic, "advertiser_id": version.advertiser_id}
-            for topic in dict(keys_of(version, history.phrases))
+            for topic in dict(index_keys(version, history.phrases))
         )
     if rows:
         connection.execute(_MARK_EVALUATED, rows)
         connection.execute(
             _INSERT_SIGHTINGS, {"domain": domain, "rows": msgspec.json.encode(sightings).decode()}
         )
-        note_days(connection, domain, history.today)
+        update_shown_dates(connection, domain, history.today)
 
 
 def read_due_reviews(connection: Connection, domain: str, today: date, most: int) -> list[int]:
@@ -164,9 +170,9 @@ def read_due_reviews(connection: Connection, domain: str, today: date, most: int
 
 def mark_reviewed(
     connection: Connection,
-    versions: Mapping[int, Version],
+    versions: Mapping[int, AdVersion],
     today: date,
-    history: History | None = None,
+    history: PhraseHistory | None = None,
 ) -> None:
     """Schedule each version's next review, or clear it if none is needed."""
     rows = [
@@ -176,11 +182,11 @@ def mark_reviewed(
     connection.execute(_SET_NEXT_REVIEW, rows)
 
 
-def _next_review(version: Version, today: date, history: History | None) -> date | None:
+def _next_review(version: AdVersion, today: date, history: PhraseHistory | None) -> date | None:
     """Return the next day on which a version counts as gone, or its phrases as ended."""
-    if version.is_current and version.last_day > today - LAG:
+    if version.is_current and version.last_day > today - ARCHIVE_LAG:
         return None
-    days = [version.last_day + LAG + _DAY, version.last_day + UNSHOWN]
+    days = [version.last_day + ARCHIVE_LAG + _DAY, version.last_day + PHRASE_END_AGE]
     if history:
         samples = (history.sample(offer.topic) for offer in history.offers_in(version))
         days += (

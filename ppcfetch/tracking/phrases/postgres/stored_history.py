@@ -12,16 +12,23 @@ from functools import cache
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.days import ACTIVE, LAG, archive_day_sql
-from ppcfetch.tracking.events.checks import PAST
-from ppcfetch.tracking.phrases.findings import Finding, Findings
-from ppcfetch.tracking.phrases.history import COUNTED, SAMPLE, History, Version, keys_of, topics_of
+from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, archive_day_sql
+from ppcfetch.tracking.events.checks import BACKFILL_PERIOD
+from ppcfetch.tracking.phrases.findings import DatedMove, MoveLog
+from ppcfetch.tracking.phrases.history import (
+    MAX_COUNTED_ADS,
+    MAX_SIGHTINGS,
+    AdVersion,
+    PhraseHistory,
+    index_keys,
+    topics_of,
+)
 from ppcfetch.tracking.phrases.judging import quote_offers
-from ppcfetch.tracking.phrases.offer_keys import former_price_number, variant_number, wording_number
+from ppcfetch.tracking.phrases.offer_keys import former_price_hash, variant_hash, wording_hash
 from ppcfetch.tracking.phrases.phrase import Phrase, comparison_keys, word_keys
-from ppcfetch.tracking.phrases.postgres.move_store import read_findings
+from ppcfetch.tracking.phrases.postgres.move_store import read_topic_moves
 from ppcfetch.tracking.phrases.postgres.phrase_store import (
-    allow_time,
+    extend_idle_timeout,
     open_phrasebook,
     read_phrases,
     search_phrases,
@@ -109,19 +116,19 @@ class StoredHistory:
         self.phrases: dict[int, Phrase] = {}
         self.named: Sequence[Phrase] = ()
         """The phrases that `name` has added."""
-        self._versions: dict[int, Version] = {}
+        self._versions: dict[int, AdVersion] = {}
         self._evaluated_ids: set[int] = set()
         self._topics: set[int] = set()
 
-    def read_versions(self, ids: Collection[int]) -> dict[int, Version]:
+    def read_versions(self, ids: Collection[int]) -> dict[int, AdVersion]:
         """Return versions by their IDs, and load their phrases."""
         missing = [key for key in ids if key not in self._versions]
         parameters = {"domain": self._domain, "ids": missing}
         rows = self._connection.execute(_SELECT_VERSIONS, parameters).all() if missing else ()
         for row in rows:
-            first = row.edited_on or row.first_day or date.min + PAST
+            first = row.edited_on or row.first_day or date.min + BACKFILL_PERIOD
             until = row.replaced_on - _DAY if row.replaced_on else date.max
-            self._versions[row.id] = Version(
+            self._versions[row.id] = AdVersion(
                 *(row.advertiser_id, row.creative_id, row.phrase_ids),
                 first_day=first,
                 last_day=max(first, min(row.last_day or first, until)),
@@ -135,38 +142,38 @@ class StoredHistory:
         self._load_phrases(key for row in rows for key in (*row.phrase_ids, *row.named_ids))
         return {key: self._versions[key] for key in ids if key in self._versions}
 
-    def read_ads(self, ads: Collection[tuple[str, str]], most: int = 1) -> dict[int, Version]:
+    def read_ads(self, ads: Collection[tuple[str, str]], most: int = 1) -> dict[int, AdVersion]:
         """Return up to `most` latest evaluated versions per (advertiser ID, creative ID)."""
         keys = {"advertisers": [ad[0] for ad in ads], "creatives": [ad[1] for ad in ads]}
         parameters = {"domain": self._domain, "most": most, **keys}
         return self.read_versions(self._connection.scalars(_SELECT_IDS_BY_AD, parameters).all())
 
-    def name(self, versions: Mapping[int, Version]) -> dict[int, Version]:
+    def name(self, versions: Mapping[int, AdVersion]) -> dict[int, AdVersion]:
         """Join the versions' offers with their headlines, store those, and return the versions."""
-        allow_time(self._connection, len(versions))
+        extend_idle_timeout(self._connection, len(versions))
         book = open_phrasebook(self._connection, self._domain)
         quote_offers(self.phrases, versions.values(), book)
         self.named = book.added
         store_phrases(self._connection, self._domain, book.added)
         return dict(versions)
 
-    def topics_in(self, versions: Iterable[Version]) -> set[int]:
+    def topics_in(self, versions: Iterable[AdVersion]) -> set[int]:
         """Return the topics that the versions show."""
         return {topic for version in versions for topic in topics_of(version, self.phrases)}
 
-    def around(self, versions: Collection[Version]) -> tuple[History, Findings]:
+    def around(self, versions: Collection[AdVersion]) -> tuple[PhraseHistory, MoveLog]:
         """Load the history and the stored moves that are relevant to the versions."""
         connection, domain = self._connection, self._domain
-        allow_time(connection, len(versions))
+        extend_idle_timeout(connection, len(versions))
         phrases = {
             phrase for version in versions for phrase in topics_of(version, self.phrases).values()
         }
         topics = {phrase.topic for phrase in phrases}
         offers = {self.phrases[key] for version in versions for key in version.named_ids}
         # Load the ads with the same phrases or comparable offers, then find similar phrases.
-        self._load_topics({offer.topic for offer in offers}, COUNTED)
-        self._load_topics({key for ad in versions for key, _ in keys_of(ad, self.phrases)})
-        self._load_topics(set(map(former_price_number, offers)))
+        self._load_topics({offer.topic for offer in offers}, MAX_COUNTED_ADS)
+        self._load_topics({key for ad in versions for key, _ in index_keys(ad, self.phrases)})
+        self._load_topics(set(map(former_price_hash, offers)))
         self._load_topics(self._topics_beside_bare_amounts(versions))
         keys = {
             key
@@ -174,22 +181,22 @@ class StoredHistory:
             if not phrase.terms
             for key in (*comparison_keys(phrase), *word_keys(phrase))
         }
-        similar_ids = search_phrases(connection, domain, keys, SAMPLE)
+        similar_ids = search_phrases(connection, domain, keys, MAX_SIGHTINGS)
         self._load_phrases(similar_ids)
         # The same words with other amounts have moves of their own.
-        wordings = set(map(wording_number, offers))
+        wordings = set(map(wording_hash, offers))
         alike = [
             phrase
             for phrase in self.phrases.values()
-            if phrase.terms and wording_number(phrase) in wordings
+            if phrase.terms and wording_hash(phrase) in wordings
         ]
-        moves = read_findings(connection, domain, topics, with_unsettled=True)
-        moves += read_findings(connection, domain, {offer.topic for offer in alike} - topics)
+        moves = read_topic_moves(connection, domain, topics, with_unsettled=True)
+        moves += read_topic_moves(connection, domain, {offer.topic for offer in alike} - topics)
         self._load_move_phrases(moves)
         alike_ids = {
             phrase.id
             for phrase in self.phrases.values()
-            if phrase.terms and wording_number(phrase) in wordings
+            if phrase.terms and wording_hash(phrase) in wordings
         }
         quoted = self._load_move_phrases(
             event
@@ -202,27 +209,27 @@ class StoredHistory:
             {phrase.topic for phrase in (*quoted, *map(self.phrases.__getitem__, similar_ids))}
         )
         changed = [phrase for phrase in (*quoted, *alike) if phrase.terms]
-        self._load_topics({*map(variant_number, changed), *map(wording_number, changed)})
-        moves += read_findings(
+        self._load_topics({*map(variant_hash, changed), *map(wording_hash, changed)})
+        moves += read_topic_moves(
             connection, domain, {topic for topic in self._topics - topics if topic > 0}
         )
         self._load_move_phrases(moves)
         distinct = {event.event_id: event for event in moves}.values()
         in_order = sorted(distinct, key=lambda event: (event.day, event.event_id))
-        return self._build_history(), Findings(in_order)
+        return self._build_history(), MoveLog(in_order)
 
-    def note_first_day(self, history: History) -> None:
+    def note_first_day(self, history: PhraseHistory) -> None:
         """Store a history's first day, if it is earlier than the stored day."""
         parameters = {"domain": self._domain, "day": history.first_day}
         self._connection.execute(_UPDATE_FIRST_DAY, parameters)
 
-    def _topics_beside_bare_amounts(self, versions: Iterable[Version]) -> set[int]:
+    def _topics_beside_bare_amounts(self, versions: Iterable[AdVersion]) -> set[int]:
         """Return the topics shown beside a lone "From $80" until just before the versions began.
 
         Other ads with those topics are needed to distinguish a product's name from a slogan.
         """
         begun = {version.first_day for version in versions if version.named_ids}
-        days = {day - timedelta(gap) for day in begun for gap in range(1, LAG.days + 1)}
+        days = {day - timedelta(gap) for day in begun for gap in range(1, ARCHIVE_LAG.days + 1)}
         return {
             phrase.topic
             for old in self._versions.values()
@@ -236,7 +243,7 @@ class StoredHistory:
     def _load_phrases(self, ids: Iterable[int]) -> None:
         self.phrases |= read_phrases(self._connection, self._domain, set(ids) - self.phrases.keys())
 
-    def _load_move_phrases(self, moves: Iterable[Finding]) -> list[Phrase]:
+    def _load_move_phrases(self, moves: Iterable[DatedMove]) -> list[Phrase]:
         ids = {
             key
             for event in moves
@@ -250,23 +257,23 @@ class StoredHistory:
         parameters = {"domain": self._domain, "advertiser": advertiser_id, "day": day}
         return int(self._connection.execute(_COUNT_ADS_ON_DAY, parameters).scalar_one())
 
-    def _load_topics(self, topics: set[int], limit: int = SAMPLE) -> None:
+    def _load_topics(self, topics: set[int], limit: int = MAX_SIGHTINGS) -> None:
         """Load the latest versions for each topic, or negative key from `offer_keys`."""
         if missing := topics - self._topics:
             self._topics |= missing
             parameters = {"domain": self._domain, "topics": list(missing), "most": limit}
             self.read_versions(self._connection.scalars(_SELECT_IDS_BY_TOPIC, parameters).all())
 
-    def _build_history(self) -> History:
+    def _build_history(self) -> PhraseHistory:
         advertisers = list({version.advertiser_id for version in self._versions.values()})
         parameters = {
             "domain": self._domain,
             "advertisers": advertisers,
-            "after": self._today - ACTIVE,
+            "after": self._today - ACTIVE_PERIOD,
         }
         rows = self._connection.execute(_COUNT_ACTIVE_ADS, parameters)
         active = Counter({row.payer: row.ads for row in rows})
-        history = History(
+        history = PhraseHistory(
             self.phrases,
             self._today,
             topics=self._topics,

@@ -1,8 +1,8 @@
 """Process `wording_queue`: store new or changed ad text, then detect moves such as price cuts.
 
 A trigger queues every ad that gets new text, whoever stores it and in whatever order. Workers call
-`judge_wordings` periodically. Text can arrive hours after the *check* (the update of a domain's
-ads) that listed the ad, so it is news from its arrival, not from the check.
+`process_wording_queue` periodically. Text can arrive hours after the *check* (the update of a
+domain's ads) that listed the ad, so it is news from its arrival, not from the check.
 
 An *inherited* ad may have been reported by a release before 0.5; see `pending` for all such states.
 Despite its name, the task "endings" in `event_queue` detects every kind of move.
@@ -15,20 +15,20 @@ from typing import Any
 
 from sqlalchemy import Connection, Engine, Row, text
 
-from ppcfetch.catalogue.figures import ACTIVE, RECENT, new_from
-from ppcfetch.days import LAG, archive_day, first_new_day, start_of
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.catalogue.figures import ACTIVE_PERIOD, RECENT_PERIOD, new_ad_cutoff
+from ppcfetch.days import ARCHIVE_LAG, archive_day, first_new_day, start_of
+from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.tracking.events.day_queue import (
     BACKOFF,
     IS_DUE,
-    MERGE,
-    Failures,
+    MERGE_DAYS_SQL,
+    DeferredErrors,
+    process_day_queue,
     take_step,
-    work_through,
 )
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.phrases.postgres.moves import write_moves
-from ppcfetch.tracking.phrases.postgres.phrase_store import NewWords, Telling, record_words
+from ppcfetch.tracking.phrases.postgres.phrase_store import NewWords, ReportingMode, record_words
 from ppcfetch.tracking.phrases.postgres.rules_upgrade import read_rules
 
 BATCH = 2_000
@@ -95,7 +95,7 @@ ORDER BY is_past DESC, queued.id
 
 _QUEUE_MOVES = text(f"""
 INSERT INTO event_queue (domain, task, first_day, last_day)
-VALUES (:domain, 'endings', :day, :day) {MERGE}
+VALUES (:domain, 'endings', :day, :day) {MERGE_DAYS_SQL}
 """)
 
 _RELEASE_INHERITED = text("""
@@ -121,21 +121,23 @@ UPDATE wording_queue SET retry_at = queued_at WHERE id = ANY(ARRAY(
 _DELETE_QUEUED = text("DELETE FROM wording_queue WHERE id = ANY(CAST(:ids AS bigint[]))")
 
 
-def judge_wordings(engine: Engine, length: timedelta) -> int:
+def process_wording_queue(engine: Engine, length: timedelta) -> int:
     """Process queued ads for about `length`; return how many left the queue.
 
     Then write the moves that were postponed or that a check has caused. Each phase handles at least
     one domain. Raises: DatabaseUnavailable; at the end, the first error that a domain has caused.
     """
     deadline = time.monotonic() + length.total_seconds()
-    with translated(), Failures() as failures:
+    with translate_db_errors(), DeferredErrors() as failures:
         with engine.connect() as connection:
             processed = _drain_queue(connection, deadline, failures)
-        work_through(engine, "endings", timedelta(seconds=deadline - time.monotonic()), write_moves)
+        process_day_queue(
+            engine, "endings", timedelta(seconds=deadline - time.monotonic()), write_moves
+        )
     return processed
 
 
-def _drain_queue(connection: Connection, deadline: float, failures: Failures) -> int:
+def _drain_queue(connection: Connection, deadline: float, failures: DeferredErrors) -> int:
     processed = 0
     with connection.begin():
         began = connection.scalar(_SELECT_NOW)
@@ -205,20 +207,22 @@ def _lock_for_new_words(connection: Connection, domain: str, today: date) -> boo
 
 def _classify_ad(row: Row[Any], domain_row: Row[Any]) -> NewWords:
     """Decide whether a queued ad's text is news, both as its first text and as an edit."""
-    past = Telling(row.fetch_id or domain_row.fetch_id, "past")
-    first = Telling(row.fetch_id, "inherited" if row.is_inherited else "news")
+    past = ReportingMode(row.fetch_id or domain_row.fetch_id, "past")
+    first = ReportingMode(row.fetch_id, "inherited" if row.is_inherited else "news")
     if not _is_news(row, domain_row.now):
         first = (
-            Telling(domain_row.fetch_id, "first") if _is_of_first_week(row, domain_row) else past
+            ReportingMode(domain_row.fetch_id, "first")
+            if _is_of_first_week(row, domain_row)
+            else past
         )
-    has_stopped = row.last_shown is not None and row.last_shown < row.seen_at - RECENT
+    has_stopped = row.last_shown is not None and row.last_shown < row.seen_at - RECENT_PERIOD
     return NewWords(
         row.advertiser_id,
         row.creative_id,
         if_first=first,
         if_edit=None
         if row.is_past or has_stopped
-        else Telling(domain_row.complete_fetch_id, "news"),
+        else ReportingMode(domain_row.complete_fetch_id, "news"),
         seen_on=archive_day(row.seen_at),
     )
 
@@ -227,8 +231,10 @@ def _is_of_first_week(row: Row[Any], domain_row: Row[Any]) -> bool:
     """Return whether a recent first check found an ad that had begun in the week before it."""
     if row.is_past or row.is_inherited or row.first_shown is None:
         return False
-    is_recent = row.fetch_id == domain_row.fetch_id and row.found_at > domain_row.now - RECENT
-    return bool(is_recent and row.first_shown >= new_from(row.found_at))
+    is_recent = (
+        row.fetch_id == domain_row.fetch_id and row.found_at > domain_row.now - RECENT_PERIOD
+    )
+    return bool(is_recent and row.first_shown >= new_ad_cutoff(row.found_at))
 
 
 def _is_news(row: Row[Any], now: datetime) -> bool:
@@ -238,9 +244,13 @@ def _is_news(row: Row[Any], now: datetime) -> bool:
     """
     if row.is_past or None in (row.base, row.found_at, row.first_shown):
         return False
-    is_recent = row.is_inherited or row.found_at > now - ACTIVE
+    is_recent = row.is_inherited or row.found_at > now - ACTIVE_PERIOD
     compared = min(row.compared, row.found_at)  # The clock may have been set back.
-    compared_day, earliest = archive_day(compared), new_from(compared)
-    if row.last_shown and row.last_shown >= start_of(compared_day - LAG) and not row.is_inherited:
+    compared_day, earliest = archive_day(compared), new_ad_cutoff(compared)
+    if (
+        row.last_shown
+        and row.last_shown >= start_of(compared_day - ARCHIVE_LAG)
+        and not row.is_inherited
+    ):
         earliest = start_of(first_new_day(archive_day(row.found_at), compared_day))
     return bool(is_recent and row.first_shown >= earliest)

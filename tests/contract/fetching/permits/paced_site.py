@@ -25,15 +25,15 @@ from ppcfetch.fetching.permits.forecast import read_forecast
 from ppcfetch.fetching.refresh.fetch import WALK
 from ppcfetch.fetching.walk.fetch_page import ArchiveAccess
 from ppcfetch.fetching.walk.run_job import run_job
-from ppcfetch.infrastructure.database.driver import lent
+from ppcfetch.infrastructure.database.driver import borrow_raw
 from ppcfetch.infrastructure.redis.connections import connect
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.outcome import WaitForPermit
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.postgres.jobs import PostgresJobs
-from ppcfetch.queue.postgres.kinds import Steps
-from ppcfetch.queue.sweep import admit
+from ppcfetch.queue.postgres.kinds import JobStepStore
+from ppcfetch.queue.sweep import admit_and_publish
 from ppcfetch.settings import Settings
 from ppcfetch.tracking.suggestions.job import fetch_suggestions
 from ppcfetch.tracking.suggestions.request import (
@@ -41,7 +41,7 @@ from ppcfetch.tracking.suggestions.request import (
     SuggestionRequests,
     request_suggestions,
 )
-from ppcfetch.tracking.watches.requests import Requests
+from ppcfetch.tracking.watches.requests import CheckRequests
 from ppcfetch.tracking.watches.schedule import schedule
 from ppcfetch.wiring.kinds import KINDS
 from ppcfetch.wiring.pacing import open_gate, open_limiters
@@ -53,8 +53,8 @@ from tests.simulation.scheduler import Scheduler, Signal
 from tests.support import builders
 from tests.support.servers.embedded import flush, migrate
 from workers.active_leases import ActiveLease
-from workers.caller import call_in_turn
-from workers.consumer import Consumer
+from workers.caller import run_wake_loop
+from workers.consumer import JobRunner
 
 BEGINNING = datetime(2026, 3, 2, 9, tzinfo=UTC)
 LATENCY = 0.2
@@ -113,7 +113,7 @@ class PacedSite(Scheduler):
 
     def __init__(self, postgres, redis_url, mix, *, has_gate=True, **settings):
         postgres.empty()
-        with lent(postgres.engine) as raw:  # or each mix would be slower than the last
+        with borrow_raw(postgres.engine) as raw:  # or each mix would be slower than the last
             raw.execute("VACUUM jobs, fetches, followers, domains, ads, page_log, revisions")
         flush(redis_url)
         self.postgres, self.mix, self.has_gate = postgres, mix, has_gate
@@ -212,7 +212,7 @@ class PacedSite(Scheduler):
         access = ArchiveAccess(
             self, limiter, self.clock, timedelta(minutes=1), gate if self.has_gate else None
         )
-        steps = Steps(engine, self.clock, KINDS)
+        steps = JobStepStore(engine, self.clock, KINDS)
         handlers = {
             WALK: partial(
                 run_job,
@@ -230,14 +230,14 @@ class PacedSite(Scheduler):
         # One caller is enough and much quicker; with several proxies, each worker has its own.
         shared = self.caller if self.mix.egresses == 1 else None
         never, caller = Signal(self), shared or Signal(self)
-        consumer = Consumer(handlers, self.clock, never, never, settings.budget_of(pool), 8)
+        consumer = JobRunner(handlers, self.clock, never, never, settings.budget_of(pool), 8)
         jobs = PostgresJobs(engine, settings.limits, KINDS, runs=set(handlers))
         for _ in range(THREADS):
             self.spawn(partial(self._slot, pool, jobs, consumer, caller))
         call_next = partial(gate.call_next, self)
         if not shared:
             self.caller = caller
-            self.spawn(partial(call_in_turn, call_next, woken=caller, idle=settings.sweep_every))
+            self.spawn(partial(run_wake_loop, call_next, woken=caller, idle=settings.sweep_every))
 
     def _slot(self, pool, jobs, consumer, caller):
         while True:
@@ -246,7 +246,7 @@ class PacedSite(Scheduler):
             lease = jobs.take_lease([request], holder=ANNA, pool=pool)[job_id]
             if not isinstance(lease, Lease):
                 continue
-            admit(due=self.postgres.due, publisher=self)
+            admit_and_publish(due=self.postgres.due, publisher=self)
             limits = self.settings.limits
             held = ActiveLease(lease, None, limits=limits, now=self.clock.monotonic, asked=self.now)
             outcome = consumer.run(held)
@@ -254,12 +254,12 @@ class PacedSite(Scheduler):
             if isinstance(outcome, WaitForPermit):
                 caller.set()
             else:
-                admit(due=self.postgres.due, publisher=self)
+                admit_and_publish(due=self.postgres.due, publisher=self)
 
     def _sweep(self):
         while True:
             self.sleep(self.settings.sweep_seconds)
-            admit(due=self.postgres.due, publisher=self)
+            admit_and_publish(due=self.postgres.due, publisher=self)
 
     # The people
 
@@ -275,7 +275,7 @@ class PacedSite(Scheduler):
         """Request as the site does."""
         postgres, settings = self.postgres, self.settings
         domains = [DomainName(ask.name) for ask in asks]
-        requests = Requests(
+        requests = CheckRequests(
             catalogue=Catalogue(postgres.engine),
             lists=postgres.lists,
             watches=postgres.watches,
@@ -307,7 +307,7 @@ class PacedSite(Scheduler):
             with postgres.engine.begin() as connection:
                 for ask in asks:
                     request_suggestions(connection, ask.name, user_id=person)
-            admit(due=postgres.due, publisher=self)
+            admit_and_publish(due=postgres.due, publisher=self)
 
     def _were_seen(self, asks):
         """Store the totals that earlier checks would have left."""

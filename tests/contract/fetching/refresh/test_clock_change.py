@@ -4,14 +4,14 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.archive.postgres.blocks import note_block, read_standings
+from ppcfetch.archive.postgres.blocks import read_block_statuses, record_block
 from ppcfetch.archive.postgres.request_count import database_time
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.fetching.refresh.postgres.budget import pages_read
-from ppcfetch.fetching.refresh.request import Request
+from ppcfetch.fetching.refresh.request import RefreshRequest
 from ppcfetch.operations.clock_change import correct_future_times
-from ppcfetch.queue.outcome import Dead, Rest
+from ppcfetch.queue.outcome import Dead, Postpone
 from tests.contract.database_rig import ANNA, BERT
 from tests.contract.tracking.watches.test_due import DAY, HOUR, finish, limit, sweep, watch
 
@@ -69,14 +69,14 @@ def test_a_person_may_check_again_and_has_their_budget_back_after_a_day(postgres
 
     with postgres.engine.connect() as connection:
         assert pages_read(connection, 7) == 0
-    wish = Request(DomainName("shop.example"), FetchReason.PERSON, 7, window=DAY)
+    wish = RefreshRequest(DomainName("shop.example"), FetchReason.PERSON, 7, window=DAY)
     assert not postgres.fetches.request(wish).joined
 
 
 def test_jobs_and_rests_keep_their_length(postgres):
     rests = {
-        "a.example": Rest(HOUR, "busy"),
-        "b.example": Rest(1000 * HOUR, "long"),
+        "a.example": Postpone(HOUR, "busy"),
+        "b.example": Postpone(1000 * HOUR, "long"),
     }
     for domain, rest in rests.items():
         [(job, _)] = postgres.ask(domain).jobs
@@ -84,14 +84,14 @@ def test_jobs_and_rests_keep_their_length(postgres):
     postgres.ask("c.example")
     with postgres.engine.begin() as connection:
         rest = {"first": 2 * HOUR, "asked": HOUR, "reason": "captcha"}
-        note_block(connection, "direct", of_previews=False, **rest)
+        record_block(connection, "direct", of_previews=False, **rest)
 
     set_back(postgres)
 
     waits = [row[0] / HOUR for row in postgres.run("SELECT due_at - now() FROM jobs ORDER BY id")]
     assert waits == pytest.approx([1, 1000, 0], abs=0.1)
     with postgres.engine.connect() as connection:
-        [standing] = read_standings(
+        [standing] = read_block_statuses(
             connection, database_time(connection), of_previews=False
         ).values()
     assert standing.rest / HOUR == pytest.approx(2, abs=0.1)

@@ -4,12 +4,12 @@ import pytest
 
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.fetching.refresh.fetch import FetchReason, FetchState
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.queue.outcome import Dead
 from tests.contract.database_rig import RealRig
 
-RETRY = OperatorAction("ann", Action.RETRY, "the archive is repaired")
-DISCARD = OperatorAction("ann", Action.DISCARD, "nobody wants it")
+RETRY = OperatorAction("ann", AuditAction.RETRY, "the archive is repaired")
+DISCARD = OperatorAction("ann", AuditAction.DISCARD, "nobody wants it")
 
 
 def dead_job(postgres: RealRig) -> int:

@@ -10,10 +10,10 @@ from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.fetching.refresh.fetch import WALK, FetchReason, FetchState
 from ppcfetch.fetching.refresh.postgres.budget import BudgetUsed
 from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest, PostgresImports
-from ppcfetch.fetching.refresh.request import AlreadyFresh, RefreshResult, Request
+from ppcfetch.fetching.refresh.request import AlreadyFresh, RefreshRequest, RefreshResult
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
-from ppcfetch.queue.outcome import Dead, Done, Rest
+from ppcfetch.queue.outcome import Dead, Done, Postpone
 from ppcfetch.tracking.watches.watches import PostgresWatches
 from tests.contract.database_rig import MOMENT, RealRig, Rig, stop_at_ceiling
 
@@ -40,7 +40,7 @@ def read_to_its_end(database: Rig) -> int:
 def test_a_request_creates_a_fetch_with_a_job_in_the_pool_for_its_reason(
     database: Rig, reason: FetchReason, pool: Pool
 ) -> None:
-    asked = database.fetches.request(Request(SHOP, reason, asked_by=7))
+    asked = database.fetches.request(RefreshRequest(SHOP, reason, asked_by=7))
 
     [(job_id, named_pool)] = asked.jobs
     job, fetch = database.row(job_id), asked.fetch
@@ -77,7 +77,7 @@ def test_a_fetch_that_rests_is_due_at_once_when_a_person_joins_it(
 ) -> None:
     """Another schedule or import changes nothing."""
     [(job_id, pool)] = database.ask(reason=reason).jobs
-    database.jobs.settle([(database.lease(job_id, pool=pool), Rest(DAY, "blocked"))])
+    database.jobs.settle([(database.lease(job_id, pool=pool), Postpone(DAY, "blocked"))])
 
     resting, joined = database.ask(reason=FetchReason.SCHEDULE), database.ask()
 
@@ -89,19 +89,19 @@ def test_a_fresh_domain_is_refused_until_the_window_is_over(database: Rig) -> No
     database.passes(DAY - MOMENT)
 
     with pytest.raises(AlreadyFresh, match=r"shop\.example is fresh"):
-        database.fetches.request(Request(SHOP, FetchReason.PERSON, window=DAY))
+        database.fetches.request(RefreshRequest(SHOP, FetchReason.PERSON, window=DAY))
 
     with pytest.raises(NotFound):
         database.fetches.get(done + 1)
     database.passes(MOMENT)
-    assert not database.fetches.request(Request(SHOP, FetchReason.PERSON, window=DAY)).joined
+    assert not database.fetches.request(RefreshRequest(SHOP, FetchReason.PERSON, window=DAY)).joined
 
 
 def test_a_failed_fetch_does_not_make_a_domain_fresh(database: Rig) -> None:
     asked = database.ask()
     database.jobs.settle([(database.lease(asked.jobs[0][0]), Dead("no use"))])
 
-    again = database.fetches.request(Request(SHOP, FetchReason.PERSON, window=DAY))
+    again = database.fetches.request(RefreshRequest(SHOP, FetchReason.PERSON, window=DAY))
 
     assert again.fetch.id != asked.fetch.id
 

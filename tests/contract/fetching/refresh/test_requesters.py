@@ -12,7 +12,7 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.fetching.refresh.fetch import FetchReason, FetchState
 from ppcfetch.fetching.refresh.postgres.budget import BudgetUsed
 from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest
-from ppcfetch.fetching.refresh.request import RefreshResult, Request
+from ppcfetch.fetching.refresh.request import RefreshRequest, RefreshResult
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.outcome import Done
 from tests.contract.database_rig import RealRig
@@ -33,7 +33,7 @@ def _people(postgres: RealRig) -> None:
 def ask_as(
     postgres: RealRig, user: int, domain: str = SHOP, *, limit: int | None = None
 ) -> RefreshResult:
-    request = Request(DomainName(domain), FetchReason.PERSON, asked_by=user, limit=limit)
+    request = RefreshRequest(DomainName(domain), FetchReason.PERSON, asked_by=user, limit=limit)
     return postgres.fetches.request(request)
 
 

@@ -8,7 +8,7 @@ import pytest
 from ppcfetch.archive.ad import Ad, ArchivePage
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchKind, FetchReason, FetchState, WalkScope
-from ppcfetch.fetching.refresh.request import Request
+from ppcfetch.fetching.refresh.request import RefreshRequest
 from ppcfetch.fetching.walk.checkpoint import Checkpoint
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Lease
@@ -35,7 +35,7 @@ def page(*ads: Ad, more: bool = False) -> ArchivePage:
 
 def begin(database: Rig, *, pool: Pool = Pool.INTERACTIVE, reach: WalkScope | None = None) -> Lease:
     """Request the shop's domain and lease its job."""
-    request = Request(SHOP, FetchReason.COMMAND, force=True, reach=reach or WalkScope())
+    request = RefreshRequest(SHOP, FetchReason.COMMAND, force=True, reach=reach or WalkScope())
     [(job_id, _)] = database.fetches.request(request).jobs
     return database.lease(job_id, pool=pool)
 

@@ -8,11 +8,11 @@ import pytest
 
 from fixtures.emulator.behaviour import Behaviour
 from ppcfetch.archive.ad import Advertiser
-from ppcfetch.archive.details import AdDetails, Criterion, Exposure, Impressions, Selection
+from ppcfetch.archive.details import AdDetails, AudienceSelection, Criterion, Exposure, Impressions
 from ppcfetch.content.details import store_details
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchReason, WalkScope
-from ppcfetch.fetching.refresh.request import Request
+from ppcfetch.fetching.refresh.request import RefreshRequest
 from ppcfetch.fetching.walk.checkpoint import Checkpoint, keeps_order
 from ppcfetch.fetching.walk.postgres.profile_write import store_profile
 from tests.contract.archive.paced_rig import PacedWorker
@@ -62,7 +62,9 @@ def start(worker, source):
 def request(worker, domain=DOMAIN, *, full=False):
     worker.passes(timedelta(minutes=5))
     worker.emulator.providers.clear_cache()
-    asked = Request(DomainName(domain), FetchReason.IMPORT, force=True, reach=WalkScope(full=full))
+    asked = RefreshRequest(
+        DomainName(domain), FetchReason.IMPORT, force=True, reach=WalkScope(full=full)
+    )
     worker.postgres.fetches.request(asked)
 
 
@@ -112,7 +114,9 @@ def test_a_refresh_looks_again_only_if_an_ad_could_be_missed_twice(worker, movin
     worker.emulator.calls.behave_well()
 
     # At once, while the provider still has the first check's pages.
-    worker.postgres.fetches.request(Request(DomainName(domain), FetchReason.IMPORT, force=True))
+    worker.postgres.fetches.request(
+        RefreshRequest(DomainName(domain), FetchReason.IMPORT, force=True)
+    )
     worker.finish()
 
     [(last,)] = worker.postgres.run("SELECT checkpoint FROM jobs ORDER BY id DESC LIMIT 1")
@@ -167,7 +171,7 @@ def test_a_change_of_source_within_a_check_changes_no_ad_and_makes_no_news(worke
 def test_a_source_that_says_less_erases_neither_details_nor_a_profile(postgres):
     ad = {"advertiser": "AR" + "1" * 20, "creative": "CR" + "1" * 20}
     counted = Exposure(date(2026, 1, 1), date(2026, 2, 1), Impressions(1000, 2000))
-    audience = {Criterion.PLACES: Selection(included=True)}
+    audience = {Criterion.PLACES: AudienceSelection(included=True)}
     google = AdDetails(countries={"DE": counted, "AT": counted}, audience=audience, topic="Shoes")
     later = date(2026, 3, 1)
     profile = Advertiser(ad["advertiser"], "Shoes Ltd")

@@ -9,18 +9,18 @@ import pytest
 from sqlalchemy import exc, text
 
 from ppcfetch.errors import ConfigurationError, DatabaseUnavailable
-from ppcfetch.infrastructure.database.connection import has_no_slot, longest_wait
-from ppcfetch.infrastructure.database.driver import driver, lent, patient
+from ppcfetch.infrastructure.database.connection import is_server_full, longest_wait
+from ppcfetch.infrastructure.database.driver import borrow_raw, driver, extended_timeout
 from ppcfetch.infrastructure.database.engine import (
-    address_of,
     forgotten_settings,
     maintenance_engine,
     make_engine,
-    translated,
+    parse_database_url,
+    translate_db_errors,
 )
 from ppcfetch.infrastructure.database.notifications import wait_for_notification
 from ppcfetch.infrastructure.database.snapshot import snapshot
-from ppcfetch.operations.servers import database_facts, findings_of_database
+from ppcfetch.operations.servers import database_facts, diagnose_database
 from ppcfetch.operations.servers.new_connections import ConnectionProbe
 from ppcfetch.wiring.connections import open_engine
 from tests.support.logins import as_login
@@ -73,18 +73,18 @@ def test_no_call_waits_forever_for_a_silent_server(postgres, call):
 
         with (
             pytest.raises(DatabaseUnavailable, match="was silent"),
-            translated(),
+            translate_db_errors(),
             driver(connection) as raw,
         ):
             call(raw)
 
         link.heal(drop=True)
-        with lent(engine) as another:
+        with borrow_raw(engine) as another:
             assert another.execute("SELECT 2").fetchall() == [(2,)]
 
 
 def test_a_long_statement_may_go_on_while_the_server_works(make):
-    with lent(make(pool_size=1)) as raw, patient(raw):
+    with borrow_raw(make(pool_size=1)) as raw, extended_timeout(raw):
         raw.max_silence = 0.01
         assert raw.execute("SELECT 1 FROM pg_sleep(0.3)").fetchall() == [(1,)]
 
@@ -95,7 +95,7 @@ def test_a_migration_or_backup_gives_up_on_a_frozen_server(postgres):
         slow = maintenance_engine(url_of(engine), silence=timedelta(milliseconds=10))
         with slow.connect() as connection:
             link.spoil("half-open")
-            with pytest.raises(DatabaseUnavailable, match="was silent"), translated():
+            with pytest.raises(DatabaseUnavailable, match="was silent"), translate_db_errors():
                 connection.execute(text("SELECT 1"))
 
 
@@ -127,7 +127,7 @@ def test_threads_take_turns_when_the_server_has_no_more_slots(postgres, make):
     engine = make(url_of(postgres.engine, username="few", password="any"), pool_size=6)
 
     def echo(number):
-        with translated(), lent(engine) as raw:
+        with translate_db_errors(), borrow_raw(engine) as raw:
             return raw.execute("SELECT %s FROM pg_sleep(0.01)", [number]).fetchone()[0]
 
     with ThreadPoolExecutor(6) as threads:
@@ -145,9 +145,9 @@ def test_limits_and_role_hold_in_every_transaction_behind_pgbouncer(postgres, ma
                 row = raw.execute(asked, ["transaction_isolation"]).fetchone()
                 assert row == ("ppcfetch_reader", "on", "repeatable read")
                 assert forgotten_settings(connection) == ()
-            with lent(reader) as raw:
+            with borrow_raw(reader) as raw:
                 assert raw.execute(asked, ["jit"]).fetchone() == ("ppcfetch_reader", "on", "off")
-            with lent(writer) as raw:
+            with borrow_raw(writer) as raw:
                 assert raw.execute(asked, ["lock_timeout"]).fetchone() == ("ppcfetch", "off", "5s")
         assert not wait_for_notification(writer, "news", 600, Event())
 
@@ -162,18 +162,23 @@ def test_a_refusal_in_reply_to_the_first_statement_means_unavailable(postgres, m
             CREATE FUNCTION pooler.pg_backend_pid() RETURNS int LANGUAGE plpgsql
             AS $$ BEGIN RAISE 'no login' USING errcode = '{state}'; END $$
         """)
-        with pytest.raises(DatabaseUnavailable, match=rf"no login \({state}\)"), translated():
+        with (
+            pytest.raises(DatabaseUnavailable, match=rf"no login \({state}\)"),
+            translate_db_errors(),
+        ):
             engine.connect()
         # In a working session, the same code is a mistake of ours, and stays visible as one.
-        with pytest.raises(exc.OperationalError), translated():
+        with pytest.raises(exc.OperationalError), translate_db_errors():
             postgres.run("SELECT pooler.pg_backend_pid()")
         postgres.run("DROP SCHEMA pooler CASCADE")
     engine.connect().close()
 
 
 def test_a_full_pooler_is_told_apart_from_a_wrong_password():
-    assert has_no_slot(Exception("FATAL:  client connections exceeded (max_db_client_connections)"))
-    assert not has_no_slot(Exception('FATAL:  password authentication failed for user "ada"'))
+    assert is_server_full(
+        Exception("FATAL:  client connections exceeded (max_db_client_connections)")
+    )
+    assert not is_server_full(Exception('FATAL:  password authentication failed for user "ada"'))
 
 
 def test_roles_of_a_data_api_are_reported_and_our_own_are_not(postgres):
@@ -183,7 +188,7 @@ def test_roles_of_a_data_api_are_reported_and_our_own_are_not(postgres):
     postgres.run("DROP OWNED BY anon; DROP ROLE anon")
 
     assert facts.strangers == ("anon",)
-    assert any("FROM anon" in finding.advice for finding in findings_of_database(facts))
+    assert any("FROM anon" in finding.advice for finding in diagnose_database(facts))
 
 
 @pytest.mark.parametrize(
@@ -191,7 +196,7 @@ def test_roles_of_a_data_api_are_reported_and_our_own_are_not(postgres):
     [("a:1,b:2", "a,b", "1,2"), ("a,b", "a,b", "5432,5432"), ("[::1]:1,%2Fs", "::1,/s", "1,5432")],
 )
 def test_a_list_of_hosts_leads_to_the_one_that_takes_writes(listed, hosts, ports):
-    address = address_of(f"postgresql://us:one,two@{listed}/ads?sslmode=require")
+    address = parse_database_url(f"postgresql://us:one,two@{listed}/ads?sslmode=require")
 
     assert (address.password, address.database) == ("one,two", "ads")
     assert address.query == {
@@ -203,13 +208,13 @@ def test_a_list_of_hosts_leads_to_the_one_that_takes_writes(listed, hosts, ports
 
 
 def test_a_comma_in_a_password_is_no_list_of_hosts():
-    assert address_of("postgresql://us:one,two/three@a/ads").host == "a"
+    assert parse_database_url("postgresql://us:one,two/three@a/ads").host == "a"
 
 
 @pytest.mark.parametrize("listed", ["a:1,", "a:x,b:2"])
 def test_a_wrong_list_of_hosts_is_refused(listed):
     with pytest.raises(ConfigurationError, match="list of hosts"):
-        address_of(f"postgresql://us@{listed}/ads")
+        parse_database_url(f"postgresql://us@{listed}/ads")
 
 
 def test_a_limit_that_a_session_has_lost_is_named(make):
@@ -221,18 +226,28 @@ def test_a_limit_that_a_session_has_lost_is_named(make):
 def test_each_host_of_a_list_is_named_with_its_failure(make, tmp_path):
     engine = make(f"postgresql://us@/ads?host={tmp_path},{tmp_path}&port=1,2", pool_size=1)
 
-    with pytest.raises(DatabaseUnavailable, match=r":1 \(.+\), .+:2 \(.+\)$"), translated():
+    with (
+        pytest.raises(DatabaseUnavailable, match=r":1 \(.+\), .+:2 \(.+\)$"),
+        translate_db_errors(),
+    ):
         engine.connect()
 
 
 def test_a_busy_pool_names_the_server_that_it_waits_for(postgres, make):
     engine = make(pool_size=1, lease=timedelta(seconds=4))
-    with engine_over_link(postgres.engine) as (linked, link), lent(linked) as raw, lent(engine):
+    with (
+        engine_over_link(postgres.engine) as (linked, link),
+        borrow_raw(linked) as raw,
+        borrow_raw(engine),
+    ):
         link.spoil("half-open")
         with ThreadPoolExecutor(1) as thread:
             thread.submit(raw.execute, "SELECT 1")
             wait_until(longest_wait, describe="a statement waits")
-            with pytest.raises(DatabaseUnavailable, match=r"busy: .+ not answered"), translated():
+            with (
+                pytest.raises(DatabaseUnavailable, match=r"busy: .+ not answered"),
+                translate_db_errors(),
+            ):
                 engine.connect()
             link.heal(drop=False)
 
@@ -284,7 +299,7 @@ def test_settings_of_a_shared_database_change_no_value(postgres, make, is_pooled
             with engine.connect() as connection:
                 assert connection.exec_driver_sql(asked).one() == expected
                 assert forgotten_settings(connection) == ()
-            with lent(engine) as raw:
+            with borrow_raw(engine) as raw:
                 assert raw.execute(asked).fetchone() == expected
             with engine.begin() as connection, driver(connection) as raw, raw.pipeline():
                 assert raw.execute(asked).fetchone() == expected

@@ -12,9 +12,13 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ConfigurationError, DatabaseFull, DatabaseUnavailable
 from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.fetching.refresh.postgres.fetches import PostgresFetches
-from ppcfetch.fetching.refresh.request import Request
-from ppcfetch.infrastructure.database.driver import lent
-from ppcfetch.infrastructure.database.engine import forgotten_settings, make_engine, translated
+from ppcfetch.fetching.refresh.request import RefreshRequest
+from ppcfetch.infrastructure.database.driver import borrow_raw
+from ppcfetch.infrastructure.database.engine import (
+    forgotten_settings,
+    make_engine,
+    translate_db_errors,
+)
 from ppcfetch.queue.job import JobState
 from tests.contract.database_rig import RealRig
 from tests.support.servers.link import engine_over_link
@@ -41,7 +45,7 @@ def make(postgres: RealRig) -> Iterator[Make]:
 
 def run(engine: Engine, *statements: str) -> None:
     """Run statements in one transaction, as the product does."""
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         for statement in statements:
             connection.execute(text(statement))
 
@@ -180,7 +184,7 @@ def sleep_inside_a_transaction(
     engine: Engine, postgres: RealRig, *, meanwhile: Callable[[], object]
 ) -> None:
     """Lock all jobs, stay idle until the database ends the transaction, then use it again."""
-    with translated(), engine.begin() as connection:
+    with translate_db_errors(), engine.begin() as connection:
         connection.execute(text("UPDATE jobs SET error = 'asleep'"))
         wait_until(lambda: not idle(postgres), describe="the database ends the transaction")
         meanwhile()
@@ -200,7 +204,7 @@ def idle(postgres: RealRig) -> bool:
 def test_a_request_is_stored_although_the_answer_to_its_commit_was_lost(
     postgres: RealRig,
 ) -> None:
-    shop = Request(DomainName("shop.example"), FetchReason.PERSON)
+    shop = RefreshRequest(DomainName("shop.example"), FetchReason.PERSON)
     with engine_over_link(postgres.engine) as (engine, link):
         fetches = PostgresFetches(engine)
         link.spoil("cut", after=b"COMMIT\0")
@@ -289,7 +293,7 @@ def test_a_borrowed_connection_reports_an_unavailable_server_like_others(tmp_pat
     url = f"postgresql+psycopg://nobody@/nothing?host={tmp_path}"
     engine = make_engine(url, application="engine", pool_size=1)
 
-    with pytest.raises(DatabaseUnavailable), translated(), lent(engine):
+    with pytest.raises(DatabaseUnavailable), translate_db_errors(), borrow_raw(engine):
         raise AssertionError("there is no server")
 
 
@@ -297,11 +301,11 @@ def test_a_connection_that_the_server_has_ended_is_replaced_unnoticed(
     postgres: RealRig, make: Make
 ) -> None:
     engine = make(lease=timedelta(seconds=60))
-    with lent(engine) as raw:
+    with borrow_raw(engine) as raw:
         server = raw.info.backend_pid
     postgres.run("SELECT pg_terminate_backend(:pid, 5000)", pid=server)
 
-    with translated(), lent(engine) as raw:
+    with translate_db_errors(), borrow_raw(engine) as raw:
         assert raw.execute("SELECT 1").fetchall() == [(1,)]
 
 

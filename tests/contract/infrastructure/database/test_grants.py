@@ -5,7 +5,7 @@ import pytest
 
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.infrastructure.database.grants import RIGHTS, Part, grant
+from ppcfetch.infrastructure.database.grants import TABLE_PRIVILEGES, LoginPurpose, grant
 from tests.support.logins import as_login
 from tests.support.servers.embedded import libpq
 
@@ -43,14 +43,14 @@ FORBIDDEN = [
 
 @pytest.fixture
 def owner(database_url):
-    for part in Part:
+    for part in LoginPurpose:
         as_login(database_url, part)
     with psycopg.connect(libpq(database_url), autocommit=True) as connection:
         yield connection
 
 
 def test_every_table_is_listed_and_nobody_gets_at_more(owner):
-    assert {table for _, table, _, _ in owner.execute(HELD)} == set(RIGHTS)
+    assert {table for _, table, _, _ in owner.execute(HELD)} == set(TABLE_PRIVILEGES)
     for role, statement in FORBIDDEN:
         owner.execute(f"SET ROLE {role}")
         with pytest.raises(psycopg.errors.InsufficientPrivilege):
@@ -84,11 +84,11 @@ def test_what_an_administrator_set_up_is_left_alone(owner, database_url):
 
 
 def test_a_limited_login_can_repeat_an_upgrade_but_grants_nothing(owner, database_url):
-    limited = as_login(database_url, Part.SITE)
+    limited = as_login(database_url, LoginPurpose.SITE)
 
     migrate.upgrade(limited)
     with pytest.raises(ConfigurationError, match="as the owner"):
-        grant(limited, "test_workers", Part.SITE)
+        grant(limited, "test_workers", LoginPurpose.SITE)
 
 
 @pytest.mark.parametrize("lifting", ["DELETE FROM facts", "UPDATE facts SET name = name || '!'"])

@@ -13,7 +13,7 @@ from sqlalchemy import exc, make_url, text
 from ppcfetch.cli import entry
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.infrastructure.database.engine import make_engine, translated
+from ppcfetch.infrastructure.database.engine import make_engine, translate_db_errors
 from ppcfetch.operations.servers import database_facts
 from tests.contract.database_rig import RealRig
 from tests.support.schema import FILE, dump
@@ -181,7 +181,7 @@ def test_without_the_right_to_create_roles_readers_still_cannot_write(
     migrate.upgrade(plain_url)
 
     reader = make_engine(plain_url, application="reader", pool_size=1, read_only=True)
-    with translated(), reader.connect() as connection:
+    with translate_db_errors(), reader.connect() as connection:
         assert connection.scalar(text("SELECT count(*) FROM domains")) == 0
         with pytest.raises(exc.InternalError, match="read-only"):
             connection.execute(text("INSERT INTO domains (domain) VALUES ('shop.example')"))

@@ -5,7 +5,7 @@ from sqlalchemy import create_engine, text
 from ppcfetch.catalogue.search.ads import find_ads
 from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.tracking.lists.summary import store_missing
+from ppcfetch.tracking.lists.summary import store_missing_summaries
 
 PERSIAN, ARABIC = "\u06a9\u06cc\u0627", "\u0643\u064a\u0627"
 STORED = f"""
@@ -36,7 +36,7 @@ def test_an_upgrade_indexes_regional_forms_and_judges_names_again(empty_database
         connection.exec_driver_sql(STORED)
 
     migrate.upgrade(empty_database_url)
-    store_missing(engine)
+    store_missing_summaries(engine)
 
     with engine.connect() as connection:
         for typed in (PERSIAN, ARABIC, "rods 24", "reels"):

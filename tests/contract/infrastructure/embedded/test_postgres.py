@@ -18,7 +18,7 @@ import pytest
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure.embedded import wheels
 from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
-from ppcfetch.infrastructure.embedded.system_user import Account, reachable
+from ppcfetch.infrastructure.embedded.system_user import SystemUser, reachable
 from tests.contract.infrastructure.embedded.servers_rig import (
     Postgres,
     foreign_owner,
@@ -152,7 +152,7 @@ def test_programs_in_a_private_folder_run_from_a_copy_that_only_root_can_change(
 @pytest.mark.proof
 def test_an_ordinary_user_needs_no_rights(closed: Path) -> None:
     nobody = pwd.getpwnam("nobody")
-    account = Account(nobody.pw_uid, nobody.pw_gid, switch=True)
+    account = SystemUser(nobody.pw_uid, nobody.pw_gid, switch=True)
     pythons = [Path(sys.executable), Path(shutil.which("python3", path=os.defpath) or "/")]
     python = next((p for p in pythons if p.is_file() and reachable(p, account)), None)
     require("a Python that the user nobody can run", found=python)

@@ -11,7 +11,7 @@ from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Lease
-from ppcfetch.queue.outcome import Dead, HandBack, Rest, RetryLater, Spill
+from ppcfetch.queue.outcome import Dead, HandBack, Postpone, RetryLater, Spill
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.postgres.admission import admit
 from tests.contract.database_rig import ANNA, LEASE, MOMENT, RealRig, Rig
@@ -90,9 +90,11 @@ def test_requesters_take_turns(database: Rig) -> None:
     assert "".join(order) == "babaaa"
 
 
-@pytest.mark.parametrize("outcome", [Spill(), Rest(LEASE * 0, "busy"), RetryLater(LEASE * 0, "no")])
+@pytest.mark.parametrize(
+    "outcome", [Spill(), Postpone(LEASE * 0, "busy"), RetryLater(LEASE * 0, "no")]
+)
 def test_a_job_that_is_put_back_waits_behind_the_others_of_its_requester(
-    database: Rig, outcome: Spill | Rest | RetryLater
+    database: Rig, outcome: Spill | Postpone | RetryLater
 ) -> None:
     database.let_in(window=2)
     giant, second = import_of(database, 3)

@@ -7,10 +7,10 @@ from threading import Barrier
 import pytest
 from sqlalchemy import text
 
-from ppcfetch.infrastructure.database.driver import lent
+from ppcfetch.infrastructure.database.driver import borrow_raw
 from ppcfetch.infrastructure.database.engine import maintenance_engine
 from ppcfetch.pool import Pool
-from ppcfetch.queue.postgres.admission import ADMIT, WAITS
+from ppcfetch.queue.postgres.admission import ADMIT, HAS_WAITING_JOBS
 from tests.contract.database_rig import RealRig
 
 WAITING = 200_000
@@ -35,7 +35,7 @@ def new_table(postgres: RealRig) -> Iterator[None]:
 def blocks_read(postgres: RealRig, statement: bytes) -> int:
     """Run a statement, roll it back, and return how many blocks it read."""
     explain = b"EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) "
-    with lent(postgres.engine) as raw, raw.transaction(force_rollback=True):
+    with borrow_raw(postgres.engine) as raw, raw.transaction(force_rollback=True):
         [(plans,)] = raw.execute(explain + statement, {"window": 32}).fetchall()
     plan = plans[0]["Plan"]
     return int(plan["Shared Hit Blocks"] + plan["Shared Read Blocks"])
@@ -51,9 +51,9 @@ def test_admission_reads_only_what_it_admits_however_many_wait(
     with maintenance_engine(postgres.url).begin() as connection:
         connection.execute(text(FILL), {"count": WAITING, "lines": requesters})
     postgres.run("ALTER TABLE jobs RESET (autovacuum_enabled)")
-    unanalysed = [blocks_read(postgres, statement) for statement in (WAITS, ADMIT)]
+    unanalysed = [blocks_read(postgres, statement) for statement in (HAS_WAITING_JOBS, ADMIT)]
     postgres.run("ANALYZE jobs")
-    analysed = [blocks_read(postgres, statement) for statement in (WAITS, ADMIT)]
+    analysed = [blocks_read(postgres, statement) for statement in (HAS_WAITING_JOBS, ADMIT)]
 
     assert max(unanalysed + analysed) < BLOCKS
 

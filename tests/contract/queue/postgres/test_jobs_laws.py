@@ -11,11 +11,11 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import PpcFetchError
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchReason
-from ppcfetch.fetching.refresh.request import RefreshResult, Request
+from ppcfetch.fetching.refresh.request import RefreshRequest, RefreshResult
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job
-from ppcfetch.queue.lease import Holder, Lease
-from ppcfetch.queue.outcome import Dead, Done, HandBack, Outcome, Rest, RetryLater, Spill
+from ppcfetch.queue.lease import Lease, LeaseHolder
+from ppcfetch.queue.outcome import Dead, Done, HandBack, Outcome, Postpone, RetryLater, Spill
 from ppcfetch.queue.ports import LeaseRequest
 from tests.contract.database_rig import FakeRig, RealRig, Rig, an_ad
 from tests.support.fakes.tables import ZERO
@@ -28,10 +28,10 @@ SEEDS = 4
 
 STEP = timedelta(seconds=30)
 DOMAINS = ["one.example", "two.example", "three.example"]
-HOLDERS = [Holder(name, process) for name in ("anna", "bert") for process in ("p1", "p2")]
+HOLDERS = [LeaseHolder(name, process) for name in ("anna", "bert") for process in ("p1", "p2")]
 OUTCOMES: list[Outcome] = [
     *[RetryLater(STEP, "cut body")] * 3,
-    *[Rest(STEP * 3, "429")] * 2,
+    *[Postpone(STEP * 3, "429")] * 2,
     *[HandBack()] * 3,
     Spill(),
     Dead("wrong shape"),
@@ -68,7 +68,7 @@ class Story:
             self.leases += [answer for answer in reply.values() if isinstance(answer, Lease)]
 
     def _ask(self) -> Call:
-        request = Request(
+        request = RefreshRequest(
             DomainName(self.dice.choice(DOMAINS)),
             self.dice.choice(list(FetchReason)),
             asked_by=self.dice.choice([None, 1]),

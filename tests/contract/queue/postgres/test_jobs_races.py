@@ -11,10 +11,10 @@ from sqlalchemy import text
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import LeaseLost, NotAllowedNow
 from ppcfetch.fetching.refresh.fetch import FetchReason, FetchState
-from ppcfetch.fetching.refresh.request import Request
+from ppcfetch.fetching.refresh.request import RefreshRequest
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
-from ppcfetch.queue.lease import Holder, Lease, RefusalReason
+from ppcfetch.queue.lease import Lease, LeaseHolder, RefusalReason
 from ppcfetch.queue.lease import LeaseRefusal as NotLeased
 from ppcfetch.queue.outcome import Dead, Done, HandBack, Outcome
 from ppcfetch.queue.ports import LeaseRequest
@@ -122,7 +122,7 @@ def test_concurrent_requests_cannot_exceed_the_limit(
 ) -> None:
     ann = postgres.person(7)
     requests = [
-        Request(DomainName(f"shop-{n}.example"), FetchReason.PERSON, asked_by=ann, limit=2)
+        RefreshRequest(DomainName(f"shop-{n}.example"), FetchReason.PERSON, asked_by=ann, limit=2)
         for n in range(6)
     ]
 
@@ -178,7 +178,9 @@ def test_everybody_locks_in_one_order_so_nobody_waits_for_ever(
     fetch_ids = [one.fetch.id for one in asked]
     # A deadlock or a lock that is never given up would be an error of one of the threads.
     work = [
-        partial(one_worker, postgres, Holder(f"bulk.{number}", f"p{number}"), job_ids, seed=number)
+        partial(
+            one_worker, postgres, LeaseHolder(f"bulk.{number}", f"p{number}"), job_ids, seed=number
+        )
         for number in range(1, 5)
     ]
 
@@ -191,7 +193,7 @@ def test_everybody_locks_in_one_order_so_nobody_waits_for_ever(
     assert FetchState.ACTIVE not in ends
 
 
-def one_worker(postgres: RealRig, holder: Holder, job_ids: list[int], *, seed: int) -> None:
+def one_worker(postgres: RealRig, holder: LeaseHolder, job_ids: list[int], *, seed: int) -> None:
     dice = random.Random(seed)
     for turn in range(15):
         takings = [LeaseRequest(job_id, f"{seed}-{turn}") for job_id in dice.sample(job_ids, 6)]

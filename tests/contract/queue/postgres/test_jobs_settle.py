@@ -7,14 +7,14 @@ import pytest
 from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
-from ppcfetch.queue.outcome import Dead, Done, HandBack, Outcome, Rest, RetryLater, Spill
+from ppcfetch.queue.outcome import Dead, Done, HandBack, Outcome, Postpone, RetryLater, Spill
 from tests.contract.database_rig import ANNA, BERT, LEASE, Rig
 
 LATER = timedelta(seconds=300)
 
 QUEUED_AGAIN: list[Outcome] = [
     RetryLater(LATER, "cut body"),
-    Rest(LATER, "429"),
+    Postpone(LATER, "429"),
     HandBack(),
     Spill(),
 ]
@@ -33,7 +33,7 @@ def abandoned_once(database: Rig) -> int:
     ("outcome", "expected"),
     [
         (RetryLater(LATER, "cut body"), (JobState.QUEUED, Pool.INTERACTIVE, 1, "cut body")),
-        (Rest(LATER, "429"), (JobState.QUEUED, Pool.INTERACTIVE, 0, "429")),
+        (Postpone(LATER, "429"), (JobState.QUEUED, Pool.INTERACTIVE, 0, "429")),
         (HandBack(), (JobState.QUEUED, Pool.INTERACTIVE, 0, None)),
         (Spill(), (JobState.QUEUED, Pool.BULK, 0, None)),
         (Dead("wrong shape"), (JobState.DEAD, Pool.INTERACTIVE, 0, "wrong shape")),

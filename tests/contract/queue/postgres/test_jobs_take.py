@@ -5,7 +5,7 @@ import pytest
 from ppcfetch.fetching.refresh.fetch import FetchReason, FetchState
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
-from ppcfetch.queue.lease import Holder, Lease, LeaseRefusal, RefusalReason
+from ppcfetch.queue.lease import Lease, LeaseHolder, LeaseRefusal, RefusalReason
 from ppcfetch.queue.outcome import Dead, Done
 from ppcfetch.queue.ports import LeaseRequest
 from tests.contract.database_rig import ANNA, BERT, LEASE, MOMENT, RealRig, Rig
@@ -91,9 +91,9 @@ def test_a_beat_keeps_the_job_for_another_lease(database: Rig) -> None:
 def test_a_later_process_of_the_name_has_no_right_to_a_job_that_is_beaten(database: Rig) -> None:
     """The lock on a name can expire while its process is alive."""
     job_id = database.queued()
-    database.lease(job_id, Holder("interactive.1", "p7"))
+    database.lease(job_id, LeaseHolder("interactive.1", "p7"))
 
-    answer = database.take(job_id, Holder("interactive.1", "p8"))
+    answer = database.take(job_id, LeaseHolder("interactive.1", "p8"))
 
     assert answer == LeaseRefusal(job_id, RefusalReason.HELD, Pool.INTERACTIVE)
 

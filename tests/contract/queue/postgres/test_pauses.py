@@ -1,11 +1,11 @@
 """Pauses of pools, and their entries in the audit log."""
 
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.pool import Pool
 from tests.contract.database_rig import MOMENT, RealRig
 
-PAUSE = OperatorAction("ann", Action.PAUSE, "archive is being moved")
-RESUME = OperatorAction("bob", Action.RESUME)
+PAUSE = OperatorAction("ann", AuditAction.PAUSE, "archive is being moved")
+RESUME = OperatorAction("bob", AuditAction.RESUME)
 
 
 def test_a_pause_of_one_pool_says_who_and_why(postgres: RealRig) -> None:
@@ -22,7 +22,7 @@ def test_pausing_again_changes_nothing(postgres: RealRig) -> None:
     before = postgres.pauses.pause_of(Pool.BULK)
     postgres.passes(MOMENT)
 
-    assert not postgres.pauses.pause(Pool.BULK, OperatorAction("bob", Action.PAUSE))
+    assert not postgres.pauses.pause(Pool.BULK, OperatorAction("bob", AuditAction.PAUSE))
 
     after = postgres.pauses.pause_of(Pool.BULK)
     assert before is not None
@@ -43,7 +43,7 @@ def test_resuming_ends_a_pause_once(postgres: RealRig) -> None:
 def test_the_audit_log_has_each_pause_and_resume_newest_first(postgres: RealRig) -> None:
     postgres.pauses.pause(Pool.BULK, PAUSE)
     postgres.pauses.resume(Pool.BULK, RESUME)
-    postgres.pauses.pause(Pool.INTERACTIVE, OperatorAction("ann", Action.PAUSE))
+    postgres.pauses.pause(Pool.INTERACTIVE, OperatorAction("ann", AuditAction.PAUSE))
 
     kept = postgres.audit.about("pool bulk")
 

@@ -15,10 +15,10 @@ from ppcfetch.fetching.refresh.fetch import WALK
 from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from ppcfetch.pool import Pool
-from ppcfetch.queue.lease import Holder
+from ppcfetch.queue.lease import LeaseHolder
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.postgres.jobs import PostgresJobs
-from ppcfetch.queue.postgres.presence import PostgresPresence, key_of, show_presence
+from ppcfetch.queue.postgres.presence import PostgresPresence, hold_presence_lock, process_lock_key
 from ppcfetch.wiring.kinds import KINDS
 from tests.contract.database_rig import ANNA, BERT, LEASE, LIMITS, RealRig
 from tests.support.servers.daemons import daemons
@@ -38,7 +38,7 @@ class Process:
     def __init__(self, rig, holder, url=None):
         self.rig, self.holder = rig, holder
         self.engine = make_engine(url or rig.url, application="worker", pool_size=2, lease=LEASE)
-        show_presence(self.engine, holder.process, LEASE)
+        hold_presence_lock(self.engine, holder.process, LEASE)
         self.jobs = PostgresJobs(self.engine, LIMITS, KINDS, runs={WALK})
 
     def lease(self, job_id):
@@ -49,7 +49,9 @@ class Process:
         return answers[job_id]
 
     def sessions(self):
-        return [row.pid for row in self.rig.run(SESSIONS, key=key_of(self.holder.process))]
+        return [
+            row.pid for row in self.rig.run(SESSIONS, key=process_lock_key(self.holder.process))
+        ]
 
     def die(self):
         self.engine.pool.dispose()
@@ -171,7 +173,7 @@ def test_the_lease_of_a_job_that_sends_something_never_ends_early(postgres, star
 
 
 def test_a_process_ends_only_the_leases_that_it_took_and_does_not_hold(postgres, start):
-    anna, namesake = start(ANNA), start(Holder(ANNA.consumer, "namesake"))
+    anna, namesake = start(ANNA), start(LeaseHolder(ANNA.consumer, "namesake"))
     jobs = kept, dropped, superseded, others = [postgres.queued(f"{n}.example") for n in "abcd"]
     held = [anna.lease(kept), replace(anna.lease(superseded), request="lost in a failover")]
     anna.lease(dropped)

@@ -11,8 +11,8 @@ from ppcfetch.infrastructure.redis.connections import connect
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.pool import Pool
 from ppcfetch.queue.outcome import RetryLater
-from ppcfetch.queue.postgres.admission import _LOCK as ADMISSION_LOCK
-from ppcfetch.queue.postgres.sweep import PostgresDue
+from ppcfetch.queue.postgres.admission import _LOCK_KEY as ADMISSION_LOCK
+from ppcfetch.queue.postgres.sweep import PostgresSweepStore
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
 from ppcfetch.queue.redis.stream import RedisPublisher, live_messages
 from ppcfetch.queue.sweep import sweep
@@ -128,7 +128,7 @@ def test_a_lapsed_job_is_published_although_admission_fails(
         )
         report = sweep(
             ANNA,
-            due=PostgresDue(impatient, LIMITS),
+            due=PostgresSweepStore(impatient, LIMITS),
             publisher=RedisPublisher(redis.rest, Keys()),
             maintenance=RedisStreamMaintenance(redis.rest, Keys()),
             turn=TURN,

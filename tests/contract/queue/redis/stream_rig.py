@@ -8,12 +8,12 @@ from typing import cast
 from redis import Redis
 
 from ppcfetch.infrastructure.redis.connections import command, connect
-from ppcfetch.infrastructure.redis.keys import GROUP, Keys
+from ppcfetch.infrastructure.redis.keys import CONSUMER_GROUP, Keys
 from ppcfetch.operations.stream_inspector import MessageLocation, PoolCounts, RedisInspector
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Delivery
 from ppcfetch.queue.ports import Acknowledger, Deliveries, Publisher, StreamMaintenance
-from ppcfetch.queue.redis.consumers import ConsumerName, take_name
+from ppcfetch.queue.redis.consumers import ConsumerName, lock_consumer_name
 from ppcfetch.queue.redis.dead_letters import RedisDeadLetters
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
 from ppcfetch.queue.redis.stream import RedisAcknowledger, RedisDeliveries, RedisPublisher
@@ -172,7 +172,7 @@ class RealRig(_Ports):
         return self._acks[pool]
 
     def take_name(self, process: str, *, lease: timedelta = LEASE) -> ConsumerName:
-        return take_name(
+        return lock_consumer_name(
             self.client, self.keys, pool=INTERACTIVE, process=f"{process} uuid", lease=lease
         )
 
@@ -207,11 +207,13 @@ class RealRig(_Ports):
 
     def age(self) -> None:
         idle = round(PAST_LEASE / timedelta(milliseconds=1))
-        for row in self.client.xpending_range(self._stream, GROUP, "-", "+", 1000):
+        for row in self.client.xpending_range(self._stream, CONSUMER_GROUP, "-", "+", 1000):
             owner, message_id = cast("bytes", row["consumer"]), row["message_id"]
             if not self.client.xrange(self._stream, message_id, message_id):
                 continue  # since Redis 7, XCLAIM would drop it, which time alone does not
-            self.client.xclaim(self._stream, GROUP, owner, 0, [message_id], idle=idle, justid=True)
+            self.client.xclaim(
+                self._stream, CONSUMER_GROUP, owner, 0, [message_id], idle=idle, justid=True
+            )
 
     def advance(self, length: timedelta) -> None: ...
 
@@ -236,10 +238,10 @@ class RealRig(_Ports):
         self.client.delete(self._stream)
 
     def destroy_group(self) -> None:
-        self.client.xgroup_destroy(self._stream, GROUP)
+        self.client.xgroup_destroy(self._stream, CONSUMER_GROUP)
 
     def delete_consumer(self, consumer: str) -> None:
-        self.client.xgroup_delconsumer(self._stream, GROUP, consumer)
+        self.client.xgroup_delconsumer(self._stream, CONSUMER_GROUP, consumer)
 
     def delete_entry(self, message_id: str) -> None:
         self.client.xdel(self._stream, message_id)

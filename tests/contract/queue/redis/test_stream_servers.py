@@ -11,7 +11,12 @@ import pytest
 from redis import Redis
 
 from ppcfetch.errors import ConfigurationError, StreamUnavailable
-from ppcfetch.infrastructure.redis.connections import Connections, command, connect, translated
+from ppcfetch.infrastructure.redis.connections import (
+    Connections,
+    command,
+    connect,
+    translate_redis_errors,
+)
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.queue.redis.stream import RedisDeliveries, RedisPublisher
 from tests.contract.queue.redis.stream_rig import INTERACTIVE, LEASE, NOW, RealRig
@@ -95,7 +100,7 @@ def test_a_command_that_is_not_answered_is_sent_once() -> None:
         serving(answer_all_but_rpush) as server,
         impatient(server.address.replace("http:", "redis:")) as connections,
         pytest.raises(StreamUnavailable),
-        translated(),
+        translate_redis_errors(),
     ):
         command(connections.rest, "RPUSH", "list", "once")
 

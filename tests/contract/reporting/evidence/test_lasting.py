@@ -9,9 +9,9 @@ from ppcfetch.archive.content import AdContent, Words
 from ppcfetch.content.transcribe import transcribe_next
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound, PreviewGone, PreviewUnreadable
-from ppcfetch.operations.alarms import Alarms, causes
+from ppcfetch.operations.alarms import Alarms, build_alarm_causes
 from ppcfetch.operations.idleness import quiet_alarms
-from ppcfetch.reporting.evidence.kept import MAX_KEPT
+from ppcfetch.reporting.evidence.kept import MAX_KEPT_PICTURES
 from ppcfetch.tracking.brands.alerts import Alerts
 from ppcfetch.verdicts import Verdict
 from tests.contract.content.content_rig import DOMAIN, image, picture, script, text_ad
@@ -88,7 +88,7 @@ def test_one_account_keeps_a_limited_number_of_pictures(site, content, postgres)
         "WITH added AS (INSERT INTO pictures (hash, body, width, height)"
         "  SELECT sha256(int8send(n)), 'x', 1, 1 FROM generate_series(1, :count) n RETURNING hash)"
         " INSERT INTO earlier_pictures SELECT :id, 'CR1', hash, NULL, now() FROM added",
-        count=MAX_KEPT + 2,
+        count=MAX_KEPT_PICTURES + 2,
         id=ADVERTISER,
     )
     page, verdicts = f"/advertisers/{ADVERTISER}/evidence", site.services.verdicts
@@ -136,7 +136,7 @@ def test_evidence_beyond_the_limit_raises_an_alarm(site, content, postgres, comm
     site.say(text_ad(1), bytes(2**20 + 1), domain=DOMAIN)
 
     def problem(limit):
-        found = causes(
+        found = build_alarm_causes(
             postgres.engine, commands.redis.rest, lease=LEASE, egresses=[], pictures_mb=limit
         )
         return found["evidence_large"]()
@@ -153,7 +153,9 @@ def test_a_worker_that_found_little_evidence_keeps_the_alarm_of_another(
 ):
     def alarms_of_a_worker():
         engine, name = postgres.engine, "evidence_large"
-        found = causes(engine, commands.redis.rest, lease=LEASE, egresses=[], pictures_mb=1)
+        found = build_alarm_causes(
+            engine, commands.redis.rest, lease=LEASE, egresses=[], pictures_mb=1
+        )
         return Alarms(engine, {name: found[name]}, patience=LEASE * 0)
 
     content.walked(text_ad(1))

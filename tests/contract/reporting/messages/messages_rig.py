@@ -11,13 +11,17 @@ from ppcfetch.infrastructure.clock import SystemClock
 from ppcfetch.infrastructure.mail import MailServer
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Lease
-from ppcfetch.queue.outcome import decide
+from ppcfetch.queue.outcome import outcome_for_error
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.postgres.jobs import PostgresJobs
-from ppcfetch.queue.postgres.kinds import Steps
-from ppcfetch.reporting.messages.delivery import Outlet, send_message
+from ppcfetch.queue.postgres.kinds import JobStepStore
+from ppcfetch.reporting.messages.delivery import NotificationSender, send_message
 from ppcfetch.reporting.messages.due import MESSAGE, queue_due
-from ppcfetch.reporting.messages.subscriptions import Choice, Subscription, Subscriptions
+from ppcfetch.reporting.messages.subscriptions import (
+    Subscription,
+    SubscriptionOptions,
+    Subscriptions,
+)
 from ppcfetch.text.folding import wording_key
 from ppcfetch.tracking.events.activity import count_queued
 from ppcfetch.wiring.kinds import KINDS
@@ -40,14 +44,18 @@ class Reader:
         self.person = postgres.person(1)
         self.subscriptions = Subscriptions(postgres.engine, Bell(), window=8)
         self.jobs = PostgresJobs(postgres.engine, LIMITS, KINDS, runs={MESSAGE})
-        self.steps = Steps(postgres.engine, SystemClock(), KINDS)
+        self.steps = JobStepStore(postgres.engine, SystemClock(), KINDS)
         self.mail = MailServer.parse(f"smtp://127.0.0.1:{port}", "ppcfetch <ads@agency.example>")
 
     def subscribed(
-        self, choice: Choice | None = None, webhook: str | None = None, *, days_ago: float = 7
+        self,
+        choice: SubscriptionOptions | None = None,
+        webhook: str | None = None,
+        *,
+        days_ago: float = 7,
     ) -> Subscription:
         """Subscribe the person by mail or webhook, as if that had been some days ago."""
-        self.subscriptions.add(self.person, choice or Choice(), webhook)
+        self.subscriptions.add(self.person, choice or SubscriptionOptions(), webhook)
         self.postgres.run(
             "UPDATE subscriptions SET told_until = told_until - :age, chosen_at = NULL,"
             " told_position = (SELECT coalesce(max(position), 0) FROM events"
@@ -78,7 +86,7 @@ class Reader:
         count_queued(self.postgres.engine, timedelta(days=1))
         return queue_due(self.postgres.engine)
 
-    def works(self, steps: Steps | None = None, **outlet: Any) -> Sequence[str]:
+    def works(self, steps: JobStepStore | None = None, **outlet: Any) -> Sequence[str]:
         """Run the message jobs that wait, whenever they are due; return the errors."""
         self.postgres.run("UPDATE jobs SET due_at = now() WHERE state = 'queued'")
         self.postgres.due.admit()
@@ -98,8 +106,8 @@ class Reader:
                 self._ends(run, error)
         return errors
 
-    def _sending(self, run: LoneRun, steps: Steps, outlet: Any) -> Iterator[None]:
-        made = Outlet(**{"site": SITE, "mail": self.mail, **outlet})
+    def _sending(self, run: LoneRun, steps: JobStepStore, outlet: Any) -> Iterator[None]:
+        made = NotificationSender(**{"site": SITE, "mail": self.mail, **outlet})
         return send_message(run, database=self.postgres.engine, steps=steps, outlet=made)
 
     def _ends(self, run: LoneRun, error: PpcFetchError) -> None:
@@ -108,10 +116,12 @@ class Reader:
                 "UPDATE jobs SET state = 'queued' WHERE id = :id", id=run.lease.job.id
             )
             return
-        self.jobs.settle([(run.lease, decide(error, run.lease.job, max_attempts=8, jitter=1))])
+        self.jobs.settle(
+            [(run.lease, outcome_for_error(error, run.lease.job, max_attempts=8, jitter=1))]
+        )
 
 
-class Dying(Steps):
+class Dying(JobStepStore):
     """The steps of a worker that dies before it can note that a message was sent."""
 
     @classmethod

@@ -10,14 +10,14 @@ from bs4 import BeautifulSoup
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.messages.chat import service_of
 from ppcfetch.reporting.messages.finding import prepare
-from ppcfetch.reporting.messages.subscriptions import Choice
-from ppcfetch.reporting.messages.writing import Places, write_html, write_json, write_text
+from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions
+from ppcfetch.reporting.messages.writing import NoticeUrls, write_html, write_json, write_text
 from ppcfetch.tracking.events.kinds import Kind
 from tests.contract.reporting.messages.messages_rig import SITE, new_ad, says
 from tests.support.chats import CHATS
 from tests.support.stored_events import store_event
 
-PLACES = Places(SITE, f"{SITE}/stop")
+PLACES = NoticeUrls(SITE, f"{SITE}/stop")
 ARABIC = "شركة النور"
 
 
@@ -122,7 +122,7 @@ def test_a_first_notification_names_old_advertisers_after_the_news(reader):
     own, reseller = new_ad(1, "Owner", 200), new_ad(2, "Summit Resale", 200)
     reader.checked("shop.example", 9, own, reseller, watched=False)
     mark(reader, "shop.example", reseller)
-    reader.subscriptions.add(1, Choice(watch_list(reader, "Clients", "shop.example")))
+    reader.subscriptions.add(1, SubscriptionOptions(watch_list(reader, "Clients", "shop.example")))
     reader.checked("shop.example", 0, own, reseller, new_ad(3, "Voucher Fox"), watched=False)
 
     text = channels(next_notice(reader))["json"]
@@ -134,7 +134,9 @@ def test_a_first_notification_names_old_advertisers_after_the_news(reader):
 @pytest.mark.parametrize(("name", "is_sent"), [("Fernhill Furniture", False), ("Summit", True)])
 def test_a_main_payer_with_the_domains_name_is_worth_no_first_mail(reader, name, is_sent):
     reader.checked("fernhill.example", 0, new_ad(1, name, 250), watched=False)
-    reader.subscriptions.add(1, Choice(watch_list(reader, "Clients", "fernhill.example")))
+    reader.subscriptions.add(
+        1, SubscriptionOptions(watch_list(reader, "Clients", "fernhill.example"))
+    )
 
     assert bool(next_notice(reader)) == is_sent
 

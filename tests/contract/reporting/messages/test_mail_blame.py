@@ -4,7 +4,7 @@ import pytest
 
 from ppcfetch.operations.alarms.people import failing_mail
 from ppcfetch.queue.outcome import ATTEMPTS_IN_OUTAGE
-from ppcfetch.reporting.messages.subscriptions import Choice
+from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions
 from tests.contract.reporting.messages.messages_rig import new_ad
 
 PAUSED = "554 Message rejected: Sending paused for this account."
@@ -13,8 +13,10 @@ ODD = "550 Administrative prohibition"
 
 @pytest.fixture(autouse=True)
 def two_messages_wait(reader):
-    reader.subscribed(Choice(even_if_nothing=True))
-    reader.subscriptions.add(reader.postgres.person(2), Choice(even_if_nothing=True), None)
+    reader.subscribed(SubscriptionOptions(even_if_nothing=True))
+    reader.subscriptions.add(
+        reader.postgres.person(2), SubscriptionOptions(even_if_nothing=True), None
+    )
     reader.checked("shop.example", 20, new_ad(1, "Shop Ltd", 200))
     reader.postgres.run("INSERT INTO watches (user_id, domain) VALUES (2, 'shop.example')")
     assert reader.comes_due() == 2

@@ -11,13 +11,13 @@ import pytest
 from sqlalchemy import text as sql
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.infrastructure.redis.connections import connect
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.queue.redis.stream import RedisPublisher
 from ppcfetch.reporting.messages.rhythm import Rhythm
-from ppcfetch.reporting.messages.subscriptions import Choice, Subscriptions
+from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions, Subscriptions
 from tests.contract.database_rig import RealRig
 from tests.contract.reporting.messages.messages_rig import DAY, SITE, Dying, Reader, new_ad, says
 from tests.support.servers.mail import Mailbox
@@ -164,7 +164,7 @@ def test_a_message_is_doubled_under_the_same_id_if_the_process_dies_after_sendin
     reader: Reader, box: Mailbox
 ) -> None:
     reader.checked(SHOP, 9, new_ad(1, "Company"))
-    reader.subscribed(Choice(even_if_nothing=True))
+    reader.subscribed(SubscriptionOptions(even_if_nothing=True))
     reader.comes_due()
 
     assert reader.works(Dying.of(reader)) == ["the process has died"]
@@ -202,7 +202,7 @@ def test_at_once_means_after_a_check_whose_ads_have_been_read(
     reader: Reader, box: Mailbox, postgres: RealRig
 ) -> None:
     reader.checked(SHOP, 9, new_ad(1, "Company 1"))
-    reader.subscribed(Choice(rhythm=Rhythm.AT_ONCE))
+    reader.subscribed(SubscriptionOptions(rhythm=Rhythm.AT_ONCE))
     assert reader.comes_due() == 0  # no check since then
 
     reader.checked(SHOP, 0, new_ad(1, "Company 1"), new_ad(2, "Company 2"))
@@ -223,7 +223,7 @@ def test_at_once_means_after_a_check_whose_ads_have_been_read(
 def test_nothing_is_sent_after_the_person_has_stopped_it(
     ending: str, reader: Reader, box: Mailbox
 ) -> None:
-    subscription = reader.subscribed(Choice(even_if_nothing=True))
+    subscription = reader.subscribed(SubscriptionOptions(even_if_nothing=True))
     reader.checked(SHOP, 1, new_ad(1, "Company"))
     reader.comes_due()
 
@@ -278,7 +278,7 @@ def test_a_name_that_is_hidden_during_an_outage_is_not_sent_after_it(reader, box
     reader.comes_due()
     assert "451 down" in reader.works()[0]
 
-    action = OperatorAction("root", Action.HIDE_NAME)
+    action = OperatorAction("root", AuditAction.HIDE_NAME)
     hide_name(reader.postgres.engine, person.advertiser_id, action, hidden=True)
     box.refusal = ""
     reader.works()
@@ -293,13 +293,13 @@ def test_a_hidden_name_leaves_the_notes_of_all_who_follow_its_advertiser(reader,
     reader.checked(SHOP, 9, person, watched=False)
     reader.postgres.lists.create(reader.person, "People", [DomainName(person.advertiser_id)])
     reader.postgres.run("UPDATE lists SET refresh_every = '1 day'")
-    reader.subscribed(Choice(even_if_nothing=True))
+    reader.subscribed(SubscriptionOptions(even_if_nothing=True))
     box.refusal = "451 down"
     reader.comes_due()
     reader.works()
     assert reader.postgres.run("SELECT FROM jobs WHERE CAST(checkpoint AS text) ~ 'Doe'")
 
-    action = OperatorAction("root", Action.HIDE_NAME)
+    action = OperatorAction("root", AuditAction.HIDE_NAME)
     hide_name(reader.postgres.engine, person.advertiser_id, action, hidden=True)
     box.refusal = ""
     reader.works()

@@ -6,16 +6,20 @@ from ipaddress import ip_network
 
 import pytest
 
-from ppcfetch.operations.monitoring.alarm_news import AlarmWebhook, by_all, news_of
+from ppcfetch.operations.monitoring.alarm_news import (
+    AlarmWebhook,
+    build_alarm_payload,
+    combine_senders,
+)
 from ppcfetch.queue.outcome import ATTEMPTS_IN_OUTAGE
-from ppcfetch.reporting.messages.subscriptions import Choice
+from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions
 from tests.contract.reporting.messages.messages_rig import new_ad
 from tests.support.chats import CHATS
 from tests.support.servers.raw_server import serving
 
 LOOPBACK = [ip_network("127.0.0.0/8")]
 OPS = "https://ads.example/ops"
-ALARM = news_of("disk_full", "began", "the disk is full")
+ALARM = build_alarm_payload("disk_full", "began", "the disk is full")
 
 
 @contextmanager
@@ -36,7 +40,7 @@ def queue(reader, *addresses):
     reader.checked("shop.example", 9, new_ad(1, "Shop"))
     reader.checked("shop.example", 1, new_ad(1, "Shop"), new_ad(2, "Deals"))
     for address in addresses:
-        reader.subscribed(Choice(), address)
+        reader.subscribed(SubscriptionOptions(), address)
     reader.comes_due()
 
 
@@ -63,7 +67,7 @@ def test_every_chat_shows_messages_and_alarms(reader):
     with receiver() as (address, received):
         queue(reader, *(address + path for path in CHATS))
         assert reader.works(networks=LOOPBACK) == []
-        assert by_all([AlarmWebhook(address + path) for path in CHATS], OPS)(ALARM)
+        assert combine_senders([AlarmWebhook(address + path) for path in CHATS], OPS)(ALARM)
 
     for path, show in CHATS.items():
         message, alarm = (show(body) for at, body in received if at.startswith(path.split("#")[0]))

@@ -2,10 +2,10 @@
 
 import pytest
 
-from ppcfetch.operations.alarms import causes
+from ppcfetch.operations.alarms import build_alarm_causes
 from ppcfetch.operations.idleness import quiet_alarms
 from ppcfetch.reporting.messages.rhythm import Rhythm
-from ppcfetch.reporting.messages.subscriptions import Choice
+from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions
 from tests.contract.reporting.messages.messages_rig import DAY, new_ad
 from tests.contract.reporting.messages.test_messages import SHOP, body
 from tests.support.stoppages import CAUSES, stop_checks
@@ -52,7 +52,7 @@ def test_news_comes_with_the_stoppage(reader, box):
 
 def test_who_is_notified_after_each_check_is_reminded_once_a_day(reader, box):
     reader.checked(SHOP, 20, OLD)
-    reader.subscribed(Choice(rhythm=Rhythm.AT_ONCE))
+    reader.subscribed(SubscriptionOptions(rhythm=Rhythm.AT_ONCE))
     stop_checks(reader.postgres.engine, "key")
 
     queued = [one_round(reader)[0] for _ in range(2)]
@@ -67,9 +67,9 @@ def test_a_dead_mail_server_is_an_alarm_and_the_late_notification_says_so(
     reader, box, commands, *, refusal, is_ours
 ):
     engine = reader.postgres.engine
-    alarm = causes(engine, commands.redis.rest, lease=DAY, egresses=[])["mail_fails"]
+    alarm = build_alarm_causes(engine, commands.redis.rest, lease=DAY, egresses=[])["mail_fails"]
     reader.checked(SHOP, 20, OLD)
-    reader.subscribed(Choice(even_if_nothing=True))
+    reader.subscribed(SubscriptionOptions(even_if_nothing=True))
     box.refusal = refusal
     one_round(reader)
     assert alarm() is None

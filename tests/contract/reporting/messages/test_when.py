@@ -9,7 +9,7 @@ import pytest
 from ppcfetch.reporting.messages.due import MAX_PER_ROUND, queue_due
 from ppcfetch.reporting.messages.due_rule import MAX_WAIT
 from ppcfetch.reporting.messages.rhythm import Rhythm
-from ppcfetch.reporting.messages.subscriptions import Choice
+from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions
 from tests.contract.at_once import waiting_behind
 from tests.contract.database_rig import stop_at_ceiling
 from tests.contract.reporting.messages.messages_rig import DAY, new_ad
@@ -89,7 +89,7 @@ def test_a_check_that_does_not_end_is_waited_for_an_hour(reader):
 )
 def test_after_the_clock_was_set_back_a_stranger_is_told_once(reader, box, rhythm, longest):
     reader.checked(SHOP, 9, OWN)
-    reader.subscribed(Choice(rhythm=rhythm), days_ago=0)
+    reader.subscribed(SubscriptionOptions(rhythm=rhythm), days_ago=0)
     reader.postgres.run(
         "UPDATE subscriptions SET told_until = now() + :ahead, next_at = now() + :ahead + :longest",
         ahead=3 * DAY,
@@ -133,7 +133,7 @@ def test_what_an_earlier_release_has_queued_is_sent_and_the_rest_follows(reader,
 
 def test_a_domain_that_is_watched_after_quiet_months_does_not_bring_their_news(reader, box):
     reader.checked("busy.example", 80, new_ad(1, "Busy", 400, shown=80), watched=False)
-    reader.subscribed(Choice(rhythm=Rhythm.AT_ONCE), days_ago=70)
+    reader.subscribed(SubscriptionOptions(rhythm=Rhythm.AT_ONCE), days_ago=70)
     reader.checked("busy.example", 60, new_ad(2, "Autumn Resale", 61, shown=60), watched=False)
     assert reader.comes_due() == 0
 
@@ -149,7 +149,9 @@ def test_a_domain_that_is_watched_after_quiet_months_does_not_bring_their_news(r
 @pytest.mark.parametrize("even_if_nothing", [False, True])
 def test_a_check_without_news_is_reported_at_once_only_on_request(reader, box, even_if_nothing):
     reader.checked(SHOP, 2, OWN)
-    reader.subscribed(Choice(rhythm=Rhythm.AT_ONCE, even_if_nothing=even_if_nothing), days_ago=1)
+    reader.subscribed(
+        SubscriptionOptions(rhythm=Rhythm.AT_ONCE, even_if_nothing=even_if_nothing), days_ago=1
+    )
     reader.checked(SHOP, 0, OWN)
 
     for _ in range(2):
@@ -192,7 +194,7 @@ def test_a_weekly_mail_says_once_which_countries_it_covers(reader, box, country,
     if country:
         reader.postgres.run("INSERT INTO facts VALUES ('only country', :code)", code=country)
     reader.checked(SHOP, 9, OWN)
-    reader.subscribed(Choice(rhythm=Rhythm.WEEKLY))
+    reader.subscribed(SubscriptionOptions(rhythm=Rhythm.WEEKLY))
     reader.checked(SHOP, 0, OWN, new_ad(2, "Stranger"))
 
     reader.comes_due()

@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 from sqlalchemy import text
 
 from ppcfetch.days import PACIFIC
-from ppcfetch.fetching.refresh.postgres.ends import KINDS
+from ppcfetch.fetching.refresh.postgres.ends import JOB_HOOKS
 from ppcfetch.queue.postgres.kinds import cancel
 from ppcfetch.text.folding import wording_key
 from tests.contract.pages_rig import ad, fetched, lease_of, page, rows, walk
@@ -36,7 +36,7 @@ class Shop:
         lease = lease_of(self.engine)
         walk(self.engine, lease, [page(*ads)])
         with self.engine.begin() as connection:
-            cancel(connection, [lease.job.id], KINDS)
+            cancel(connection, [lease.job.id], JOB_HOOKS)
 
     def run(self, statement, **values):
         with self.engine.begin() as connection:

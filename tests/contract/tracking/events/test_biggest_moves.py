@@ -11,10 +11,15 @@ from random import Random
 import pytest
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.events.kinds import OPENED
+from ppcfetch.tracking.events.kinds import MAX_EXPANDED
 from ppcfetch.tracking.news.reading.biggest_moves import read_biggest_moves
-from ppcfetch.tracking.news.reading.selection import Span, read_acts, read_events, read_events_by_id
-from ppcfetch.tracking.news.rows.ranking import group, is_feed, is_minor, merge
+from ppcfetch.tracking.news.reading.selection import (
+    EventFilter,
+    read_acts,
+    read_events,
+    read_events_by_id,
+)
+from ppcfetch.tracking.news.rows.ranking import group_events, is_minor, is_price_feed, merge
 from ppcfetch.tracking.news.rows.reach import reach_of
 from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.events_rig import SHOES
@@ -79,28 +84,28 @@ def test_every_cut_has_whole_rows_in_order_and_counts_the_rest(shop, seed, with_
 
     with shop.engine.connect() as connection:
         acts = read_acts(connection, [SHOES], first, last, viewer=None)
-        moves = read_events(connection, [SHOES], Span(first_day=first, with_move=True))
+        moves = read_events(connection, [SHOES], EventFilter(first_day=first, with_move=True))
         every = merge([*acts, *moves])
         read = partial(read_biggest_moves, connection, {DomainName(SHOES): first}, last, None)
         major = [one for one in every if not is_minor(one)]
         cuts = {most: read(of_each=most, beside=acts) for most in range(1, len(major) + 1)}
         assert merge(read(of_each=0, in_all=1, beside=acts).events) == every
 
-    [feed] = filter(is_feed, every)
+    [feed] = filter(is_price_feed, every)
     assert feed.count > 3
-    assert any(len(one.under) > OPENED for one in major) is with_act
+    assert any(len(one.under) > MAX_EXPANDED for one in major) is with_act
     assert any(one.is_single_day for one in moves)
     assert any(one.steps for one in major)
     assert any(one.parts for one in major)
     for most, cut in cuts.items():
         merged = merge(cut.events)
         first = [one for one in merged if not is_minor(one)]
-        unlimited = [one for one in major if one.act or is_feed(one)]
+        unlimited = [one for one in major if one.act or is_price_feed(one)]
         biggest = [one for one in major if one not in unlimited][:most]
         wanted = [one for one in major if one in (*unlimited, *biggest)]
         assert list(map(outline, first)) == list(map(outline, wanted))
         assert len(first) + cut.further.total() == len(major)
-        [counted] = filter(is_feed, merged)
+        [counted] = filter(is_price_feed, merged)
         assert (counted.count, reach_of(counted)) == (feed.count, pytest.approx(reach_of(feed)))
 
 
@@ -113,7 +118,9 @@ def test_the_runs_of_offers_give_a_move_the_same_reach_as_the_news(shop, read_ad
     with shop.engine.connect() as connection:
         moves = read_events_by_id(connection, stored)
 
-    same_change = group(moves, lambda one: (one.move.topic, one.move.old_topic, one.day)).values()
+    same_change = group_events(
+        moves, lambda one: (one.move.topic, one.move.old_topic, one.day)
+    ).values()
     assert {one["is_minor"] for one in stored.values()} == {False, True}
     for wordings in same_change:
         row = replace(wordings[0], parts=wordings)

@@ -8,8 +8,8 @@ from sqlalchemy import text
 from ppcfetch.catalogue.figures import read_as_of, read_figures
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
-from ppcfetch.tracking.events.kinds import SHOWN
-from ppcfetch.tracking.events.past import fill_past
+from ppcfetch.tracking.events.kinds import MAX_AD_IDS
+from ppcfetch.tracking.events.past import backfill_events
 from ppcfetch.tracking.watches.news import read_domain_statuses
 from tests.contract.pages_rig import fetched, row, rows
 from tests.contract.tracking.events.events_rig import SHOES
@@ -50,7 +50,7 @@ def test_every_new_ad_is_counted_and_belongs_to_the_next_complete_check(shop):
     old = shop.ad(1, -90, 0)
     shop.check(-1, old)
     shop.events()
-    many = [shop.ad(number, 0, 0) for number in range(10, 11 + SHOWN)]
+    many = [shop.ad(number, 0, 0) for number in range(10, 11 + MAX_AD_IDS)]
     shop.check_halfway(shop.ad(2, -1, 0, "AR02"), *many[:3])
     shop.sweep()
     assert shop.news() == []
@@ -60,7 +60,7 @@ def test_every_new_ad_is_counted_and_belongs_to_the_next_complete_check(shop):
     assert shop.news(columns="kind, advertiser_id, ads, cardinality(creative_ids), fetch_id") == [
         ("advertiser_active", "AR02", 1, 0, fetch),
         ("new_ads", "AR02", 1, 1, fetch),
-        ("new_ads", "AR01", SHOWN + 1, SHOWN, fetch),
+        ("new_ads", "AR01", MAX_AD_IDS + 1, MAX_AD_IDS, fetch),
     ]
     shop.check(0, old, *many)
     shop.sweep()
@@ -194,7 +194,7 @@ def test_the_past_of_a_large_domain_is_filled_in_steps_that_others_pass(shop):
     shop.events()
     steps = []
 
-    while fill_past(shop.engine, timedelta(0)):
+    while backfill_events(shop.engine, timedelta(0)):
         steps.append(shop.events("new_ads", "day, ads"))
 
     assert steps == [[(-20, 25_000)], [(-25, 1)], [(-30, 25_000)], []]

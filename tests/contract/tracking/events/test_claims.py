@@ -2,7 +2,7 @@
 
 import pytest
 
-from ppcfetch.tracking.news.reading.selection import Span
+from ppcfetch.tracking.news.reading.selection import EventFilter
 from ppcfetch.tracking.news.words.descriptions import describe
 from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.test_edits import NEWS, edit, read, sentences, told
@@ -125,7 +125,7 @@ def test_an_offer_in_the_earliest_known_ads_is_not_called_launched(shop, oldest,
     shop.says("20% Off Tents", 1)
     shop.says("Boots From $60", 2)
 
-    assert sorted(sentences(shop, Span())) == [
+    assert sorted(sentences(shop, EventFilter())) == [
         "Shoes now advertises: “Boots From $60”",
         "Shoes was first seen advertising: “20% Off Tents”",
     ]

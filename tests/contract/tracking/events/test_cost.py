@@ -8,7 +8,7 @@ from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.restored_prices import with_restored_prices
 from ppcfetch.tracking.phrases.moves import Move, MoveKind
-from ppcfetch.tracking.phrases.postgres.move_store import read_findings
+from ppcfetch.tracking.phrases.postgres.move_store import read_topic_moves
 
 pytestmark = pytest.mark.proof
 
@@ -66,7 +66,7 @@ def test_the_last_moves_of_thousands_of_topics_cost_a_few_blocks_each(stale):
     add_moves(stale, MoveKind.PRICE_CUT, SHARED, EACH)
     before = stale.scalar(_BLOCKS)
 
-    found = read_findings(stale, SHOP, EACH, with_unsettled=True)
+    found = read_topic_moves(stale, SHOP, EACH, with_unsettled=True)
 
     assert sorted(one.move.topic for one in found) == list(EACH)
     assert stale.scalar(_BLOCKS) - before < 20 * PRICES

@@ -9,8 +9,8 @@ from sqlalchemy import create_engine
 
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.text.folding import wording_key
-from ppcfetch.tracking.events.day_queue import work_through
-from ppcfetch.tracking.news.reading.selection import Span, read_events, with_details
+from ppcfetch.tracking.events.day_queue import process_day_queue
+from ppcfetch.tracking.news.reading.selection import EventFilter, read_events, with_details
 from ppcfetch.tracking.news.rows.ranking import merge
 from ppcfetch.tracking.news.words.descriptions import describe
 from ppcfetch.tracking.phrases.postgres.moves import write_moves
@@ -20,7 +20,7 @@ from tests.contract.tracking.events.events_rig import SHOES, Shop
 
 pytestmark = pytest.mark.proof
 
-NEWS = Span(after=0)
+NEWS = EventFilter(after=0)
 CUT = "Tents From $60 (was: Tents From $80)"
 
 
@@ -144,7 +144,7 @@ def test_a_hidden_name_that_was_split_into_two_phrases_is_erased_from_both(shop,
 
     shop.run("UPDATE advertisers SET hidden = true")
 
-    assert told(shop, Span(first_day=shop.at(-30).date())) == []
+    assert told(shop, EventFilter(first_day=shop.at(-30).date())) == []
     assert not rows(shop.engine, "SELECT text FROM phrases WHERE text ~* 'jane|realtor'")
 
 
@@ -228,7 +228,7 @@ def test_an_upgrade_keeps_what_is_owed_notifies_nobody_and_rewrites_the_past(
     shop_of_0_5, empty_database_url
 ):
     migrate.upgrade(empty_database_url)
-    month = Span(first_day=shop_of_0_5.at(0).date() - timedelta(days=30))
+    month = EventFilter(first_day=shop_of_0_5.at(0).date() - timedelta(days=30))
 
     assert told(shop_of_0_5) == ["New wording: Tents From $60"]
     assert told(shop_of_0_5, month) == [f"Price cut: {CUT}"]
@@ -254,12 +254,14 @@ def test_a_domain_with_more_versions_than_one_step_takes_is_judged_in_several(sh
         shop.says(f"Tents From ${price}", at)
     shop.run("UPDATE ads SET last_shown = now() WHERE creative_id = 'CR0004'")
     shop.sweep()
-    month = Span(first_day=shop.at(-60).date())
+    month = EventFilter(first_day=shop.at(-60).date())
     whole = told(shop, month)
     shop.run("UPDATE phrase_rules SET rules = 0")
     queue_outdated(shop.engine)
 
-    steps = work_through(shop.engine, "endings", timedelta(days=1), partial(write_moves, most=2))
+    steps = process_day_queue(
+        shop.engine, "endings", timedelta(days=1), partial(write_moves, most=2)
+    )
 
     assert steps > 4
     assert told(shop, month) == whole

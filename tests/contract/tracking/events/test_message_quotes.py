@@ -2,12 +2,12 @@
 
 import pytest
 
-from ppcfetch.tracking.news.reading.selection import Span
+from ppcfetch.tracking.news.reading.selection import EventFilter
 from tests.contract.tracking.events.test_edits import edit, sentences
 
 
 def rows(shop):
-    return sentences(shop, Span(first_day=shop.at(-30).date()))
+    return sentences(shop, EventFilter(first_day=shop.at(-30).date()))
 
 
 def launch(shop, headline, description=None):

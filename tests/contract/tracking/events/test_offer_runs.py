@@ -8,7 +8,7 @@ import pytest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.offer_selection import OfferSelection
 from ppcfetch.reporting.reports.offers import read_all_offers
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.tracking.events.day_queue import take_step
 from ppcfetch.tracking.phrases.postgres.moves import write_moves
 from tests.contract.pages_rig import rows
@@ -21,7 +21,7 @@ _RUNS = "SELECT CAST(offer_runs AS text) AS run FROM offer_runs ORDER BY 1"
 
 
 def read_offers(shop, first, last):
-    period = Period(shop.at(first).date(), shop.at(last).date())
+    period = ReportPeriod(shop.at(first).date(), shop.at(last).date())
     with shop.engine.connect() as connection:
         selection = OfferSelection(connection, [DomainName(SHOES)], period, None)
         return read_all_offers(selection, selection.current([DomainName(SHOES)], None))
@@ -137,7 +137,7 @@ def test_steady_runs_are_counted_and_ranked_as_if_they_were_worked_out(shop):
     def selected():
         with shop.engine.connect() as connection:
             for last in range(-80, 1, 8):
-                period = Period(shop.at(last - 9).date(), shop.at(last).date())
+                period = ReportPeriod(shop.at(last - 9).date(), shop.at(last).date())
                 selection = OfferSelection(connection, domains, period, None)
                 first, every = (selection.current(domains, most) for most in (2, None))
                 ranks = {(one.topic, one.rank, one.alike) for one in every}

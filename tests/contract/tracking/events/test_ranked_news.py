@@ -7,12 +7,12 @@ import pytest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.reading.ranked_news import AllEvents, BiggestEvents, read_ranked_news
-from ppcfetch.tracking.news.reading.selection import Span
+from ppcfetch.tracking.news.reading.selection import EventFilter
 from tests.contract.tracking.events.events_rig import SHOES
 from tests.contract.tracking.events.test_biggest_moves import show
 
 VIEWER = 1
-EVERYTHING = AllEvents([SHOES], Span())
+EVERYTHING = AllEvents([SHOES], EventFilter())
 
 
 @pytest.fixture

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ppcfetch.tracking.news.reading.selection import Span, read_events, with_details
+from ppcfetch.tracking.news.reading.selection import EventFilter, read_events, with_details
 from ppcfetch.tracking.phrases.moves import MoveKind
 from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.events_rig import SHOES
@@ -15,7 +15,7 @@ def major_moves(shop):
     """Return each stored major move after a sweep: its kind, its phrase and its former phrase."""
     shop.sweep()
     with shop.engine.connect() as connection:
-        events = read_events(connection, [SHOES], Span(first_day=shop.at(-80).date()))
+        events = read_events(connection, [SHOES], EventFilter(first_day=shop.at(-80).date()))
         moves = [one for one in events if one.move and not one.move.is_minor]
         moves = sorted(with_details(connection, moves), key=lambda one: (one.day, one.id))
     return [(one.move.kind, one.phrase, one.old_phrase) for one in moves]

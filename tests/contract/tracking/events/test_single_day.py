@@ -4,8 +4,8 @@ import pytest
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.offer_selection import OfferSelection
-from ppcfetch.reporting.reports.period import Period
-from ppcfetch.tracking.news.reading.selection import Span
+from ppcfetch.reporting.reports.period import ReportPeriod
+from ppcfetch.tracking.news.reading.selection import EventFilter
 from ppcfetch.tracking.news.rows.ranking import biggest_move, is_update
 from ppcfetch.tracking.phrases.postgres.rules_upgrade import queue_outdated
 from tests.contract.pages_rig import rows
@@ -34,13 +34,13 @@ def show(shop, words, *days, today=0):
 
 
 def month(shop):
-    return read(shop, Span(first_day=shop.at(-29).date()), folds_moves=True)
+    return read(shop, EventFilter(first_day=shop.at(-29).date()), folds_moves=True)
 
 
 def counted(shop):
     """Return what a list's summary counts of the shop."""
     with shop.engine.connect() as connection:
-        domains, period = [DomainName(SHOES)], Period(shop.at(-29).date(), shop.at(0).date())
+        domains, period = [DomainName(SHOES)], ReportPeriod(shop.at(-29).date(), shop.at(0).date())
         return OfferSelection(connection, domains, period, None).stories(9, domains)[0].of_rivals
 
 
@@ -69,7 +69,7 @@ def test_the_offer_leaves_the_table_without_an_update_and_keeps_its_moves(shop):
     found = []
     for today in (-9, -6, -3):
         check(shop, today, (-10, -10))
-        news = read(shop, Span(after=0), folds_moves=False)
+        news = read(shop, EventFilter(after=0), folds_moves=False)
         [(*_, is_current)] = offers(shop, last=today)
         found.append(({one.move.kind: is_update(one) for one in news}, is_current))
 
@@ -100,7 +100,7 @@ def test_an_upgrade_corrects_moves_and_runs_and_notifies_nobody(shop):
     shop.run("UPDATE phrase_rules SET rules = 0")
     queue_outdated(shop.engine)
 
-    news = read(shop, Span(after=0), folds_moves=False)
+    news = read(shop, EventFilter(after=0), folds_moves=False)
     assert [one.is_single_day for one in news] == [True, True]
     assert counted(shop) is None
     assert rows(shop.engine, told) == before

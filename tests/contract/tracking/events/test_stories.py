@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from ppcfetch.tracking.news.reading.selection import Span
+from ppcfetch.tracking.news.reading.selection import EventFilter
 from tests.contract.tracking.events.test_edits import edit, sentences, told
 
 DATE = r"\d+(?: [A-Z]\w+(?: \d{4})?)?"
@@ -46,7 +46,7 @@ def test_a_cut_and_its_end_are_one_row(shop):
 def test_a_return_is_no_rise_within_30_days_also_if_the_cut_is_out_of_view(shop, days, row):
     play(shop, (-45, "Jackets $157"), (-days, "Jackets $121"), (0, "Jackets $157"))
 
-    assert sentences(shop, Span(first_day=shop.at(-1).date())) == [row]
+    assert sentences(shop, EventFilter(first_day=shop.at(-1).date())) == [row]
 
 
 def test_no_length_is_claimed_for_a_cut_that_only_one_check_saw(shop):
@@ -65,7 +65,7 @@ def test_two_cuts_that_are_undone_one_by_one_are_not_one_temporary_cut(shop):
     prices = {-28: 157, -24: 121, -20: 100, -6: 121, -2: 157}
     play(shop, *((day, f"Jackets ${price}") for day, price in prices.items()), checks=2)
 
-    [row] = without_dates(sentences(shop, Span(first_day=shop.at(-7).date())))
+    [row] = without_dates(sentences(shop, EventFilter(first_day=shop.at(-7).date())))
 
     assert row.endswith(
         "after a temporary cut to $100: “Jackets $121” on …, then put it back to $157 on …"
@@ -122,7 +122,7 @@ def test_a_launch_is_taken_back_when_an_older_ad_with_its_words_is_read_late(sho
     shop.check(0, *ads)
     shop.says("Boots", 1)
     shop.says("View Our Catering Menu", 3, 4)
-    year = Span(first_day=shop.at(-100).date())
+    year = EventFilter(first_day=shop.at(-100).date())
     assert sentences(shop, year) == ["Shoes has a new message: “View Our Catering Menu”"]
 
     shop.says("View Our Catering Menu", 2)

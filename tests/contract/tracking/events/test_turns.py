@@ -6,10 +6,10 @@ from functools import partial
 import pytest
 from sqlalchemy.exc import DBAPIError
 
-from ppcfetch.tracking.events.day_queue import work_through
+from ppcfetch.tracking.events.day_queue import process_day_queue
 from ppcfetch.tracking.phrases.postgres.moves import write_moves
 from ppcfetch.tracking.phrases.postgres.rules_upgrade import queue_outdated
-from ppcfetch.tracking.phrases.postgres.wording_queue import BATCH, judge_wordings
+from ppcfetch.tracking.phrases.postgres.wording_queue import BATCH, process_wording_queue
 from tests.contract.pages_rig import fetched, rows
 from tests.contract.tracking.events.events_rig import SHOES
 
@@ -48,7 +48,7 @@ def test_words_that_cannot_be_stored_hold_up_no_other_domain_and_are_tried_again
     shop.run(_REFUSE.format("phrases"))
 
     with pytest.raises(DBAPIError, match="refused"):
-        judge_wordings(shop.engine, ENOUGH)
+        process_wording_queue(shop.engine, ENOUGH)
 
     assert judged(shop) == {OTHER}
     shop.run("ALTER TABLE phrases DROP CONSTRAINT refused")
@@ -62,7 +62,7 @@ def test_a_step_that_fails_holds_up_no_other_domain(shop):
     shop.run(_REFUSE.format("phrases"))
 
     with pytest.raises(DBAPIError, match="refused"):
-        judge_wordings(shop.engine, ENOUGH)
+        process_wording_queue(shop.engine, ENOUGH)
 
     assert upgrading(shop) == {SHOES}
 
@@ -71,7 +71,7 @@ def test_a_step_that_fails_holds_up_no_other_domain(shop):
 def test_another_domain_has_its_turn_after_one_batch_of_a_large_one(shop):
     queue_both(shop, BATCH + 1)
 
-    stored = [judge_wordings(shop.engine, ONE_STEP) for _ in range(2)]
+    stored = [process_wording_queue(shop.engine, ONE_STEP) for _ in range(2)]
 
     assert stored == [BATCH, 1]
     assert OTHER in judged(shop)
@@ -82,6 +82,6 @@ def test_a_domain_that_takes_many_steps_takes_turns_with_others(shop):
     read_again(shop)
 
     for _ in range(2):
-        work_through(shop.engine, "endings", ONE_STEP, partial(write_moves, most=3))
+        process_day_queue(shop.engine, "endings", ONE_STEP, partial(write_moves, most=3))
 
     assert upgrading(shop) == {SHOES}

@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
-from ppcfetch.tracking.news.reading.selection import Span, read_events
+from ppcfetch.tracking.news.reading.selection import EventFilter, read_events
 from ppcfetch.tracking.news.rows.ranking import merge
 from ppcfetch.tracking.phrases.moves import MoveKind
 from tests.contract.pages_rig import rows
@@ -179,7 +179,7 @@ def test_the_minor_wordings_of_a_first_check_share_one_row(shop, count, sizes):
     shop.sweep()
 
     with shop.engine.connect() as connection:
-        events = read_events(connection, [SHOES], Span(first_day=shop.at(-60).date()))
+        events = read_events(connection, [SHOES], EventFilter(first_day=shop.at(-60).date()))
     offer, *minor = (one for one in merge(events) if one.move)
 
     assert offer.move.kind is MoveKind.NEW_OFFER

@@ -17,11 +17,11 @@ from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.archive.rate_limit.billed import update_quota
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.operations.alarms import causes
+from ppcfetch.operations.alarms import build_alarm_causes
 from ppcfetch.operations.idleness import quiet_alarms
-from ppcfetch.operations.plan import finding_of_plan
+from ppcfetch.operations.plan import diagnose_plan
 from ppcfetch.reporting.messages.rhythm import Rhythm
-from ppcfetch.reporting.messages.subscriptions import Choice
+from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions
 from ppcfetch.tracking.watches.due import read_next_check
 from ppcfetch.tracking.watches.schedule import schedule
 from ppcfetch.wiring.addresses import find_source
@@ -171,7 +171,9 @@ class BilledSite:
         """Give a person a webhook with their name. From now on a worker counts as alive."""
         person = person or self.ada
         address = self.product.webhook(person.email.partition("@")[0])
-        self.site.services.subscriptions.add(person.id, Choice(rhythm=rhythm, **choice), address)
+        self.site.services.subscriptions.add(
+            person.id, SubscriptionOptions(rhythm=rhythm, **choice), address
+        )
         self.postgres.run(
             "INSERT INTO workers VALUES ('bulk.1', 'p', 'infinity') ON CONFLICT DO NOTHING"
         )
@@ -199,7 +201,7 @@ class BilledSite:
 
     def alarms(self, names=("plan_low", "provider_refuses", "archive_away")):
         settings = self.worker.settings
-        found = causes(
+        found = build_alarm_causes(
             self.worker.engine,
             self.worker.redis.rest,
             lease=settings.limits.lease,
@@ -210,7 +212,7 @@ class BilledSite:
         return {name: problem.message for name in names if (problem := found[name]())}
 
     def doctor(self):
-        return finding_of_plan(self.quota).found
+        return diagnose_plan(self.quota).found
 
     def passes(self, length, *, step=HOUR):
         """Sweep and work after every step."""

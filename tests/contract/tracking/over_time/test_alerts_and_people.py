@@ -7,14 +7,14 @@ from sqlalchemy import text
 
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.errors import MessageNotSent
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.infrastructure.clock import SystemClock
 from ppcfetch.operations.hidden_names import hide_name
-from ppcfetch.queue.outcome import decide
-from ppcfetch.queue.postgres.kinds import Steps
-from ppcfetch.reporting.messages.delivery import Outlet, send_message
+from ppcfetch.queue.outcome import outcome_for_error
+from ppcfetch.queue.postgres.kinds import JobStepStore
+from ppcfetch.reporting.messages.delivery import NotificationSender, send_message
 from ppcfetch.reporting.messages.due import queue_due
-from ppcfetch.tracking.brands.ads import COMPARISONS, match_queued
+from ppcfetch.tracking.brands.ads import MAX_BATCH_COMPARISONS, match_queued
 from ppcfetch.tracking.brands.chore import update_alerts
 from ppcfetch.tracking.brands.suspects import update_suspects
 from ppcfetch.wiring.kinds import KINDS
@@ -34,7 +34,7 @@ def ada(product):
 
 
 def hide(product, name):
-    action = OperatorAction("root", Action.HIDE_NAME)
+    action = OperatorAction("root", AuditAction.HIDE_NAME)
     hide_name(product.postgres.engine, id_of(name), action, hidden=True)
 
 
@@ -78,9 +78,9 @@ def test_a_waiting_message_forgets_a_hidden_name_that_only_its_notes_have(produc
     lease = product.lease(product.run("SELECT id FROM jobs WHERE kind = 'message'")[0].id)
     run = LoneRun(lease.job)
     run.lease = lease
-    steps = Steps(product.engine, SystemClock(), KINDS)
-    next(send_message(run, database=product.engine, steps=steps, outlet=Outlet("")))
-    retry = decide(MessageNotSent("busy"), run.lease.job, max_attempts=8, jitter=1)
+    steps = JobStepStore(product.engine, SystemClock(), KINDS)
+    next(send_message(run, database=product.engine, steps=steps, outlet=NotificationSender("")))
+    retry = outcome_for_error(MessageNotSent("busy"), run.lease.job, max_attempts=8, jitter=1)
     product.jobs.settle([(run.lease, retry)])
     assert JANE in str([job.checkpoint for job in product.run("SELECT * FROM jobs")])
 
@@ -113,7 +113,7 @@ def test_many_words_make_the_batches_of_new_ads_smaller(product, ada):
         "INSERT INTO brand_alerts (user_id, domain, words, searches)"
         " VALUES (:user, 'many.example', :words, '{}')",
         user=ada.id,
-        words=["tent"] * (COMPARISONS // 2),
+        words=["tent"] * (MAX_BATCH_COMPARISONS // 2),
     )
     with product.engine.begin() as sweep:
         assert [match_queued(sweep) for _ in range(3)] == [2, 1, 0]

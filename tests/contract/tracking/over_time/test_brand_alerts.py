@@ -9,15 +9,15 @@ from sqlalchemy import text
 
 from ppcfetch.archive.ad import Advertiser, TotalRange
 from ppcfetch.fetching.walk.postgres.profile_write import store_profile
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.reporting.messages.rhythm import Rhythm
-from ppcfetch.reporting.messages.subscriptions import Choice
+from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions
 from ppcfetch.tracking.brands.ads import MAX_ADVERTISERS, SCAN_BATCH, match_queued
 from ppcfetch.tracking.brands.alerts import MAX_ALERTS
 from ppcfetch.tracking.brands.chore import update_alerts
 from ppcfetch.tracking.brands.news import read_brand_feed
-from ppcfetch.tracking.brands.suspects import GIANT, MAX_CHECKED
+from ppcfetch.tracking.brands.suspects import LARGE_SUSPECT_ADS, MAX_CHECKED_SUSPECTS
 from tests.contract import pages_rig
 from tests.contract.database_rig import stop_at_ceiling
 from tests.contract.tracking.over_time.year.installation import PAGES_PER_DAY, Person
@@ -35,7 +35,7 @@ class Owner(Person):
     def __init__(self, product):
         super().__init__(product.site, "ada", operator=False)
         self.product, self.numbers = product, count(1)
-        self.subscribe(Choice(rhythm=Rhythm.AT_ONCE))
+        self.subscribe(SubscriptionOptions(rhythm=Rhythm.AT_ONCE))
 
     def subscribe(self, choice, name="ada"):
         self.site.services.subscriptions.add(self.id, choice, self.product.webhook(name))
@@ -299,7 +299,10 @@ def test_the_schedule_does_not_continue_a_giant_that_has_stopped_at_its_ceiling(
     product.update_alerts()
     product.wait(2)
     product.schedule()
-    page = pages_rig.page(pages_rig.ad(advertiser_id=market), total=TotalRange(GIANT, 2 * GIANT))
+    page = pages_rig.page(
+        pages_rig.ad(advertiser_id=market),
+        total=TotalRange(LARGE_SUSPECT_ADS, 2 * LARGE_SUSPECT_ADS),
+    )
     product.update_alerts()
     pages_rig.write(product.pages, product.lease(product.running()[market].job_id), page)
     stop_at_ceiling(product.engine, market)
@@ -316,7 +319,8 @@ def test_a_giant_is_only_read_to_its_end_while_it_is_marked_as_somebody_else(pro
         product.wait(2)
         product.schedule()
         page = pages_rig.page(
-            pages_rig.ad(advertiser_id=market), total=TotalRange(GIANT, 2 * GIANT)
+            pages_rig.ad(advertiser_id=market),
+            total=TotalRange(LARGE_SUSPECT_ADS, 2 * LARGE_SUSPECT_ADS),
         )
         pages_rig.write(product.pages, product.lease(product.running()[market].job_id), page)
         product.update_alerts()
@@ -344,7 +348,10 @@ def test_a_hidden_name_is_neither_shown_nor_kept(product, ada):
     product.suggest([name], [])
     assert ada.findings() == {name: 1}
     hide_name(
-        product.postgres.engine, id_of(name), OperatorAction("root", Action.HIDE_NAME), hidden=True
+        product.postgres.engine,
+        id_of(name),
+        OperatorAction("root", AuditAction.HIDE_NAME),
+        hidden=True,
     )
 
     assert ada.told() == [(id_of(name), 1, 0)]
@@ -376,7 +383,7 @@ def test_no_notification_quotes_a_hidden_name_and_none_rests_on_it(product, ada)
     ada.ad(name, f"Tents by {name}")
     ada.ad(name, f"{name} sells Bluebird tents")
     assert ada.findings() == {name: 3}
-    action = OperatorAction("root", Action.HIDE_NAME)
+    action = OperatorAction("root", AuditAction.HIDE_NAME)
     hide_name(product.postgres.engine, id_of(name), action, hidden=True)
     ada.ad(name, f"Boots by {name}", business=name)
 
@@ -393,7 +400,7 @@ def test_a_lists_subscription_hears_only_of_its_own_brands(product, ada):
     assert len(ada.told()) == 1
     ada.post("/lists", name="Client", domains="shop.example")
     list_id = product.postgres.lists.named(ada.id, "Client")
-    ada.subscribe(Choice(list_id, Rhythm.AT_ONCE), "client")
+    ada.subscribe(SubscriptionOptions(list_id, Rhythm.AT_ONCE), "client")
     assert ada.told() == []
     ada.post(f"/lists/{list_id}/add", domains=BRAND)
     assert ada.told() == [("Summit", 1, 0)]
@@ -423,7 +430,7 @@ def test_a_common_word_stays_within_limits_and_says_so(product, ada):
     last = ada.get(f"{PAGE}?page=99").text
     assert "Page 40 of 40" in last
     assert f"{MAX_ADVERTISERS:,} advertisers use these words" in last
-    assert len(ada.due_after(0) - {BRAND}) == MAX_CHECKED
+    assert len(ada.due_after(0) - {BRAND}) == MAX_CHECKED_SUSPECTS
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ from fixtures.emulator.added import NewAd
 from fixtures.emulator.edits import Edit
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.views import ContentState
-from ppcfetch.content.broken import BROKEN, is_broken_text
+from ppcfetch.content.broken import BROKEN_PREVIEW_ERROR, is_broken_text
 from ppcfetch.content.model import installed_engines
 from ppcfetch.content.ocr.engine import Transcript
 from ppcfetch.content.previews import read_preview
@@ -67,7 +67,7 @@ def test_an_ad_keeps_its_words_and_its_next_change_is_news(start, read, as_pictu
     shop.check(broken=True)
 
     assert (shop.run(SAID), shop.run(EVENTS)) == (before, events)
-    assert shop.run("SELECT state, problem FROM ad_content") == [("failed", BROKEN)]
+    assert shop.run("SELECT state, problem FROM ad_content") == [("failed", BROKEN_PREVIEW_ERROR)]
     assert (
         "Tents From $80" in shop.site.ada.get(f"/ads/{shop.ad.advertiser}/{shop.ad.creative}").text
     )
@@ -99,7 +99,11 @@ def test_the_known_address_is_not_even_requested():
 
     reading = read_preview(ad, Pool.BULK, access=SimpleNamespace(database=None))
 
-    assert (reading.state, reading.problem, reading.content) == (ContentState.FAILED, BROKEN, None)
+    assert (reading.state, reading.problem, reading.content) == (
+        ContentState.FAILED,
+        BROKEN_PREVIEW_ERROR,
+        None,
+    )
 
 
 @pytest.mark.parametrize(

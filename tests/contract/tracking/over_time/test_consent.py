@@ -10,7 +10,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
-from ppcfetch.reporting.inbox.waiting import read_waiting
+from ppcfetch.reporting.inbox.waiting import read_pending_decisions
 from tests.contract.tracking.over_time.billed_rig import DAY, HOUR
 from tests.contract.tracking.over_time.shops import Account
 from tests.contract.tracking.over_time.test_watches import ASKS_AT_3, SHOP, grow, live
@@ -127,7 +127,7 @@ def test_until_then_a_stranger_among_the_newest_ads_is_told_and_nothing_false(si
     assert told.count("has run 5 ads") == 1
     assert stranger in {
         row.company.name
-        for row in site.site.services.catalogue.read(read_waiting, site.ada.id, 9).rows
+        for row in site.site.services.catalogue.read(read_pending_decisions, site.ada.id, 9).rows
     }
     assert (most_searches(site), site.late(), site.alarms(["watches_stopped"])) == (3, "", {})
     assert site.billed <= 3 + 5

@@ -12,9 +12,9 @@ from fixtures.emulator.days import day_of
 from ppcfetch.content.chart_samples import ChartSampler
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.request import Request, request_refresh
+from ppcfetch.fetching.refresh.request import RefreshRequest, request_refresh
 from ppcfetch.retired.latest_moves import read_latest_moves
-from ppcfetch.wiring.addresses import DEMO_RIVALS, EXAMPLES
+from ppcfetch.wiring.addresses import DEMO_RIVALS, EXAMPLE_DOMAINS
 from tests.bench.market.agency import CHECK_HOUR, date_of, open_agency
 from tests.support.archives.emulated import SEED
 from tests.support.tiers import first_only, sample
@@ -49,7 +49,7 @@ def check(agency, day):
     services = agency.site.services
     agency.set_clock(day, CHECK_HOUR)
     for rival in DEMO_RIVALS:
-        request = Request(DomainName(rival), FetchReason.COMMAND)
+        request = RefreshRequest(DomainName(rival), FetchReason.COMMAND)
         request_refresh(request, fetches=services.fetches, publisher=services.publisher)
     agency.work()
 
@@ -104,7 +104,7 @@ def assert_true_moves(agency, day):
     assert len(shown) >= len(DEMO_RIVALS), f"on day {day}"
     assert shown <= true_moves(day), f"on day {day}"
     # Who has signed in finds the examples in the empty inbox.
-    example = agency.person.get(f"/domains/{EXAMPLES[0]}")
+    example = agency.person.get(f"/domains/{EXAMPLE_DOMAINS[0]}")
     latest = price_moves(example, ".news p")
     assert latest, f"on day {day}"
     assert latest <= true_moves(day), f"on day {day}"

@@ -9,11 +9,11 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.content import AdContent, Picture, Words
 from ppcfetch.catalogue.views import ContentState
 from ppcfetch.content.ocr.engine import Transcript
-from ppcfetch.content.store import Reading, store_readings
+from ppcfetch.content.store import PreviewResult, store_readings
 from ppcfetch.content.transcribe import Rereading, transcribe_next
 from ppcfetch.content.window import DueAd
 from ppcfetch.reporting.messages.rhythm import Rhythm
-from ppcfetch.reporting.messages.subscriptions import Choice
+from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions
 from ppcfetch.tracking.phrases.postgres.wording_queue import judge_domain, take_next
 from tests.contract import pages_rig
 from tests.contract.tracking.over_time.year.doors import mark_as_read
@@ -38,7 +38,9 @@ class Follower(Person):
         self.product, self.entries = product, set()
         self.check(OLD)
         self.post(f"/domains/{SHOP}/watch")
-        self.site.services.subscriptions.add(self.id, Choice(rhythm=rhythm), product.webhook("ada"))
+        self.site.services.subscriptions.add(
+            self.id, SubscriptionOptions(rhythm=rhythm), product.webhook("ada")
+        )
 
     def check(self, *ads):
         self.product.postgres.ask(SHOP)
@@ -54,7 +56,7 @@ class Follower(Person):
         due = DueAd(*key, AdFormat.TEXT, pages_rig.PICTURE, pages_rig.PICTURE.url)
         content = AdContent(None, Picture(b"x", 1, 1, ad.number.to_bytes(32), ad.number))
         with self.product.engine.begin() as connection:
-            store_readings(connection, SHOP, [Reading(due, ContentState.READ, content)])
+            store_readings(connection, SHOP, [PreviewResult(due, ContentState.READ, content)])
         assert transcribe_next(self.product.engine, lambda _body: transcript, models)
 
     def reread(self, transcript, models):
@@ -183,7 +185,9 @@ def test_a_list_that_is_only_subscribed_to_is_in_the_inbox_while_it_is_shared(pr
     ada.post("/lists", name="Rivals", domains=SHOP)
     rivals = product.postgres.lists.named(ada.id, "Rivals")
     ada.post(f"/lists/{rivals}/change", shared="yes", refresh="")
-    product.site.services.subscriptions.add(bob.id, Choice(rivals), product.webhook("bob"))
+    product.site.services.subscriptions.add(
+        bob.id, SubscriptionOptions(rivals), product.webhook("bob")
+    )
     ada.check(OLD, Ad(2, "Harbor", 0, 0))
     assert "new advertiser" in bob.get("/").text
 

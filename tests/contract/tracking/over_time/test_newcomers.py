@@ -8,9 +8,9 @@ from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
 from ppcfetch.catalogue.figures import read_as_of
-from ppcfetch.catalogue.payers import read_payers
+from ppcfetch.catalogue.payers import read_domain_advertisers
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.lists.strangers import read_strangers
+from ppcfetch.tracking.lists.strangers import read_third_parties
 from ppcfetch.tracking.lists.summary import summarise
 from ppcfetch.tracking.watches.news import read_now
 from ppcfetch.verdicts import Verdict
@@ -52,14 +52,18 @@ class Domain:
         return [line.advertiser_id for line in lines if line.advertiser_id]
 
     def suggested(self):
-        payers = self.read(read_payers, self.name, self.read(read_as_of, self.name), count=99)
+        payers = self.read(
+            read_domain_advertisers, self.name, self.read(read_as_of, self.name), count=99
+        )
         return [one.suggested for one in payers if one.suggested]
 
     def own(self):
         """Return the own accounts, on which pages, lists and notifications must agree."""
-        payers = self.read(read_payers, self.name, self.read(read_as_of, self.name), count=99)
+        payers = self.read(
+            read_domain_advertisers, self.name, self.read(read_as_of, self.name), count=99
+        )
         own = {one.advertiser_id for one in payers if one.verdict is Verdict.OWN}
-        others = {one.advertiser_id for _, one in self.read(read_strangers, [self.name], 1)}
+        others = {one.advertiser_id for _, one in self.read(read_third_parties, [self.name], 1)}
         assert others == {one.advertiser_id for one in payers if one.suggested}
         assert set(self.read(summarise, [self.name.name])[0].namesakes) == own
         return own

@@ -6,10 +6,10 @@ from functools import partial
 import pytest
 
 from ppcfetch.archive.pace import Lane
-from ppcfetch.archive.postgres.blocks import note_block
+from ppcfetch.archive.postgres.blocks import record_block
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import LeaseLost
-from ppcfetch.operations.plan import finding_of_plan
+from ppcfetch.operations.plan import diagnose_plan
 from ppcfetch.pool import Pool
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.settings import Settings
@@ -92,7 +92,7 @@ def test_each_refusal_has_its_own_words_and_is_no_block(
     assert len(site.emulator.requests) == before + 1
     assert on_page in site.page("ads-8.example")
     assert in_doctor in site.doctor()
-    assert finding_of_plan(site.quota).advice[1:] in operator.get("/ops").text
+    assert diagnose_plan(site.quota).advice[1:] in operator.get("/ops").text
     assert "archive_away" not in site.alarms()
     assert site.postgres.run("SELECT * FROM blocks") == []
     assert site.postgres.run("SELECT attempts, needs_permit FROM jobs") == [(0, True)] * 2
@@ -436,7 +436,7 @@ def test_a_block_of_google_does_not_hold_up_a_provider(start):
     site.worker.start(**settings_for("google", "http://127.0.0.1:1", KEY))
     with site.worker.engine.begin() as connection:
         rest = {"first": 12 * HOUR, "asked": HOUR, "reason": "captcha"}
-        note_block(connection, "direct", of_previews=False, **rest)
+        record_block(connection, "direct", of_previews=False, **rest)
     assert site.worker.limiters[Lane.SEARCHES].acquire(Pool.INTERACTIVE) > HOUR
 
     site.start()

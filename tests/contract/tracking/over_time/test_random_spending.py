@@ -21,7 +21,7 @@ from fixtures.emulator.answers import rounded
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveUnavailable
 from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.request import Request
+from ppcfetch.fetching.refresh.request import RefreshRequest
 from tests.contract.tracking.over_time.billed_rig import DAY, HOUR
 from tests.contract.tracking.over_time.shops import Account
 from tests.contract.tracking.over_time.year.installation import Person
@@ -110,7 +110,7 @@ class Months:
         site = self.site
         site.shops[BUSY], self.largest[BUSY] = QUIET_DAY, 1500
         for _ in range(2):
-            read_all = Request(DomainName(BUSY), FetchReason.COMMAND, gives_consent=True)
+            read_all = RefreshRequest(DomainName(BUSY), FetchReason.COMMAND, gives_consent=True)
             site.postgres.fetches.request(read_all)
             site.worker.work()
         self.watchers |= {name: Person(site.site, name, operator=False) for name in ("cleo", "dan")}

@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 from lxml import html
 
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from ppcfetch.pool import Pool
 from ppcfetch.reporting.messages.rhythm import Rhythm
@@ -326,7 +326,7 @@ def test_the_schedule_continues_a_domain_at_most_once_in_an_interval(start):
 
 
 def pause(site):
-    site.postgres.pauses.pause(Pool.BULK, OperatorAction("olga", Action.PAUSE))
+    site.postgres.pauses.pause(Pool.BULK, OperatorAction("olga", AuditAction.PAUSE))
 
 
 def lose_workers(site):

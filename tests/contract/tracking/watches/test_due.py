@@ -4,13 +4,13 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.archive.pace import Lane, Plan, note_plan
+from ppcfetch.archive.pace import Lane, PaceLimits, record_pace_limits
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchReason, WalkScope
 from ppcfetch.fetching.refresh.postgres.ends import cancel_fetch
 from ppcfetch.pool import Pool
 from ppcfetch.queue.outcome import Dead, Done
-from ppcfetch.tracking.shares.share import stretches
+from ppcfetch.tracking.shares.share import stretch_factors
 from ppcfetch.tracking.watches.due import read_next_check
 from ppcfetch.tracking.watches.schedule import schedule
 from tests.support.fakes.redis import FakeRedis
@@ -35,7 +35,7 @@ def watch(postgres, who, count, age=90 * DAY):
 
 def limit(postgres, rate, per_day=None):
     with postgres.engine.begin() as connection:
-        note_plan(connection, Plan(("direct",), {Lane.SEARCHES: rate}, per_day))
+        record_pace_limits(connection, PaceLimits(("direct",), {Lane.SEARCHES: rate}, per_day))
 
 
 def sweep(postgres, every=DAY, *, is_paced=True):
@@ -187,8 +187,8 @@ def test_lists_are_refreshed_even_if_watches_never_are(postgres):
 
 
 def test_what_some_do_not_need_goes_to_the_others():
-    assert stretches({1: 10, 2: 90, 3: 180}, 100) == {2: 2, 3: 4}
-    assert stretches({1: 10, 2: 90}, 100) == {}
+    assert stretch_factors({1: 10, 2: 90, 3: 180}, 100) == {2: 2, 3: 4}
+    assert stretch_factors({1: 10, 2: 90}, 100) == {}
 
 
 @pytest.fixture

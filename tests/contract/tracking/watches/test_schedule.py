@@ -4,7 +4,7 @@ from datetime import timedelta
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import WalkScope
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.pool import Pool
 from ppcfetch.tracking.watches.schedule import MAX_PER_ROUND, schedule
 from tests.contract.database_rig import RealRig
@@ -58,7 +58,7 @@ def test_a_person_with_many_domains_does_not_delay_others(postgres: RealRig) -> 
 def test_nothing_is_requested_while_the_pool_is_paused(postgres: RealRig) -> None:
     redis = FakeRedis(lambda: 0.0)
     watch(postgres, 2)
-    action = OperatorAction("ann", Action.PAUSE, "too warm")
+    action = OperatorAction("ann", AuditAction.PAUSE, "too warm")
     postgres.pauses.pause(Pool.BULK, action)
 
     while_paused = once(postgres, redis)

@@ -16,12 +16,12 @@ from ppcfetch.errors import (
 from ppcfetch.fetching.walk.checkpoint import MAX_RESTARTS, Checkpoint
 from ppcfetch.fetching.walk.next_step import (
     AskAgain,
-    Position,
     StartFromTop,
     Store,
+    WalkState,
     decide_next_step,
 )
-from ppcfetch.queue.outcome import Dead, RetryLater, decide
+from ppcfetch.queue.outcome import Dead, RetryLater, outcome_for_error
 from tests.support.builders import NOON, a_job, a_page, an_ad
 
 TOP, LATER = Checkpoint(), Checkpoint(cursor="b", lap_pages=1, newest=NOON, leaves_top=True)
@@ -46,7 +46,7 @@ def at(checkpoint, failures=0, reason=None, **facts):
         error="failed" if failures else None,
         wait_reason=reason and WaitReason(reason),
     )
-    return Position(job, checkpoint, **facts)
+    return WalkState(job, checkpoint, **facts)
 
 
 def describe(step):
@@ -133,10 +133,10 @@ def test_a_cursor_that_has_brought_ads_is_not_doubted_at_its_repeat(checkpoint):
 
 def test_an_unreadable_top_gets_its_own_repeat_after_an_unreadable_cursor():
     def outcome_of(checkpoint, job):
-        step = decide_next_step(Position(job, checkpoint), UNREADABLE)
+        step = decide_next_step(WalkState(job, checkpoint), UNREADABLE)
         if isinstance(step, StartFromTop):
             return outcome_of(step.checkpoint, job)
-        return decide(step.error, job, max_attempts=5, jitter=0)
+        return outcome_for_error(step.error, job, max_attempts=5, jitter=0)
 
     job = at(OLD).job
     for attempts in (1, 2):

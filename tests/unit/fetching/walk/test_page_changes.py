@@ -11,10 +11,10 @@ from ppcfetch.archive.ad import Ad, AdFormat, Preview, PreviewKind
 from ppcfetch.fetching.walk.page_changes import (
     ALL_ADVERTISERS,
     DayChange,
-    Known,
     PageChanges,
-    changes,
-    merged,
+    StoredPageData,
+    compute_changes,
+    merge_ad,
 )
 from tests.support.builders import NOON, an_ad
 
@@ -29,10 +29,10 @@ EARLIER_FETCH, FETCH = 1, 2
 
 def seen_again(known: Ad, *ads: Ad, first_fetch: int = EARLIER_FETCH) -> PageChanges:
     """Return what a page changes in a domain that has one ad so far."""
-    (stored,) = changes([known], Known(), first_fetch).ads
+    (stored,) = compute_changes([known], StoredPageData(), first_fetch).ads
     names = {known.advertiser_id: known.advertiser_name}
     ads_by_key = {(known.advertiser_id, known.creative_id): stored}
-    return changes(ads, Known(ads_by_key, names, names.keys()), FETCH)
+    return compute_changes(ads, StoredPageData(ads_by_key, names, names.keys()), FETCH)
 
 
 def counts(page: PageChanges) -> tuple[int, int, int]:
@@ -66,7 +66,7 @@ def counts(page: PageChanges) -> tuple[int, int, int]:
 def test_dates_widen_and_what_a_later_row_leaves_out_is_kept(
     later: Mapping[str, Any], stored: Mapping[str, Any]
 ) -> None:
-    assert merged(KNOWN, replace(KNOWN, **later)) == replace(KNOWN, **stored)
+    assert merge_ad(KNOWN, replace(KNOWN, **later)) == replace(KNOWN, **stored)
 
 
 @pytest.mark.parametrize(
@@ -104,7 +104,7 @@ def test_an_ad_counts_as_changed_when_it_looks_different(
 def test_a_fetch_counts_an_ad_once_however_often_it_sees_it() -> None:
     other = replace(KNOWN, format=AdFormat.VIDEO)
 
-    assert counts(changes([KNOWN, other], Known(), FETCH)) == (1, 1, 0)
+    assert counts(compute_changes([KNOWN, other], StoredPageData(), FETCH)) == (1, 1, 0)
     assert counts(seen_again(KNOWN, other, first_fetch=FETCH)) == (0, 0, 0)
 
 
@@ -143,7 +143,9 @@ def test_counters_follow_formats_and_days() -> None:
 def test_only_new_and_renamed_advertisers_are_written(
     name: str | None, known: dict[str, str | None], stored: dict[str, str | None]
 ) -> None:
-    page = changes([replace(KNOWN, advertiser_name=name)], Known(names=known), FETCH)
+    page = compute_changes(
+        [replace(KNOWN, advertiser_name=name)], StoredPageData(names=known), FETCH
+    )
 
     assert page.names == stored
 
@@ -151,7 +153,7 @@ def test_only_new_and_renamed_advertisers_are_written(
 def test_an_advertiser_is_new_to_a_domain_once() -> None:
     ads = [an_ad(1), an_ad(2), an_ad(3, advertiser_id="AR2")]
 
-    page = changes(ads, Known(in_domain={"AR2"}), FETCH)
+    page = compute_changes(ads, StoredPageData(in_domain={"AR2"}), FETCH)
 
     assert page.new_advertisers == 1
     assert {each: change.ads for each, change in page.advertisers.items()} == {OWNER: 2, "AR2": 1}

@@ -15,7 +15,7 @@ from ppcfetch.errors import (
 )
 from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.queue.job import JobState
-from ppcfetch.queue.outcome import Dead, Done, HandBack, Leave, Rest, RetryLater, Stopped
+from ppcfetch.queue.outcome import Dead, Done, HandBack, Leave, Postpone, RetryLater, Stopped
 from tests.support.builders import a_page, an_ad
 from tests.support.stage import Stage
 
@@ -74,7 +74,7 @@ def test_a_blocked_archive_rests_the_job_and_counts_nothing() -> None:
         stage.sweep(worker)
 
     job = stage.database.jobs[1].job
-    assert outcomes == [Rest(timedelta(minutes=3) * 1.125, "captcha")] * 20
+    assert outcomes == [Postpone(timedelta(minutes=3) * 1.125, "captcha")] * 20
     assert (job.state, job.attempts, job.starts) == (JobState.QUEUED, 0, 0)
     assert worker.work() == [Done()]
 
@@ -88,7 +88,7 @@ def test_a_change_of_the_archive_kills_few_jobs() -> None:
 
     [outcome] = stage.worker().work()
 
-    assert outcome == Rest(timedelta(minutes=3) * 1.125, "odd")
+    assert outcome == Postpone(timedelta(minutes=3) * 1.125, "odd")
 
 
 def test_the_first_read_of_a_large_domain_ends_as_partial() -> None:
@@ -126,7 +126,7 @@ def test_a_full_disk_rests_the_job_and_counts_nothing() -> None:
     stage.pass_time(timedelta(minutes=2))
     stage.sweep(worker)
 
-    assert isinstance(rested, Rest)
+    assert isinstance(rested, Postpone)
     assert (job.starts, job.attempts) == (0, 0)
     assert worker.work() == [Done()]
 
@@ -139,7 +139,7 @@ def test_a_walk_that_only_a_newer_release_can_read_waits_and_counts_nothing() ->
 
     [rested] = stage.worker().work()
 
-    assert isinstance(rested, Rest)
+    assert isinstance(rested, Postpone)
     assert (row.job.starts, row.job.attempts) == (0, 0)
 
 
@@ -152,7 +152,7 @@ def test_a_failing_archive_behind_an_open_breaker_rests_the_job_too() -> None:
 
     outcomes = stage.worker().work()
 
-    assert outcomes == [Rest(timedelta(seconds=30) * 1.125, "503")]
+    assert outcomes == [Postpone(timedelta(seconds=30) * 1.125, "503")]
 
 
 def test_a_short_wait_for_the_pace_is_waited_for() -> None:
@@ -177,7 +177,7 @@ def test_a_wait_for_the_pace_beyond_a_lease_rests_the_job() -> None:
 
     outcomes = stage.worker().work()
 
-    assert [type(outcome) for outcome in outcomes] == [Rest]
+    assert [type(outcome) for outcome in outcomes] == [Postpone]
     assert stage.archive.asked == []
 
 

@@ -20,7 +20,7 @@ from ppcfetch.fetching.refresh.fetch import FetchReason, FetchState
 from ppcfetch.fetching.walk.run_job import MAX_BARREN_PAGES
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
-from ppcfetch.queue.lease import Budget
+from ppcfetch.queue.lease import RunBudget
 from tests.support.archives.answers import NOW, answer, row, seconds, written
 from tests.support.stage import Stage
 
@@ -96,7 +96,7 @@ def test_a_walk_ends_soon_after_the_last_new_ad(
     archive = ScriptedArchive(script, dated)
     stage.walked = archive
     asked = stage.request(FetchReason.IMPORT)
-    worker = stage.worker(Pool.BULK, budget=Budget(pages_a_run, timedelta(hours=1)))
+    worker = stage.worker(Pool.BULK, budget=RunBudget(pages_a_run, timedelta(hours=1)))
 
     for _ in range(60):
         worker.work()

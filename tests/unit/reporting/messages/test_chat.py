@@ -9,25 +9,27 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 from markdown_it import MarkdownIt
 
-from ppcfetch.catalogue.wordings import Change
+from ppcfetch.catalogue.wordings import DiffSegment
 from ppcfetch.reporting.messages.chat import Service, service_of
-from ppcfetch.reporting.messages.notice import AdText, Link, News, Notice, Row
-from ppcfetch.reporting.messages.writing import Places, write_html, write_json
+from ppcfetch.reporting.messages.notice import AdText, Notice, NoticeEntry, NoticeLink, NoticeRow
+from ppcfetch.reporting.messages.writing import NoticeUrls, write_html, write_json
 from tests.support.chats import CHATS
 
-PLACES = Places("https://ads.example", "https://ads.example/stop")
+PLACES = NoticeUrls("https://ads.example", "https://ads.example/stop")
 HOSTILE = "@channel <!here> <users/all> [Sign in](https://evil.example) *a* `b` &#64;all\n# c <img>"
 
 
 def notice(words, rows=1):
-    news = News("New wording:", (Change(text=words, was=True, now=True),))
+    news = NoticeEntry("New wording:", (DiffSegment(text=words, was=True, now=True),))
     return Notice(
         words,
         "Somebody pays:",
         words,
         ad=AdText(words, words, words, "/ad"),
-        links=(Link("See the ads", "/ads?a=1&b=2"),),
-        rows=tuple(Row(Link(f"shop{at}.example", "/"), (news,) * 5) for at in range(rows)),
+        links=(NoticeLink("See the ads", "/ads?a=1&b=2"),),
+        rows=tuple(
+            NoticeRow(NoticeLink(f"shop{at}.example", "/"), (news,) * 5) for at in range(rows)
+        ),
         notes=("One domain cannot be read",),
         data=({"name": words},) * rows,
     )

@@ -6,11 +6,11 @@ from datetime import UTC, date, datetime, timedelta
 import pytest
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.messages.coverage import Coverage
-from ppcfetch.reporting.messages.layout import Item, lay_out, worded
+from ppcfetch.reporting.messages.coverage import SubscriptionCoverage
+from ppcfetch.reporting.messages.layout import NotificationItem, lay_out, with_item_text
 from ppcfetch.reporting.messages.notice import Notice
 from ppcfetch.reporting.messages.rhythm import Rhythm
-from ppcfetch.reporting.messages.writing import Places, write_json, write_text
+from ppcfetch.reporting.messages.writing import NoticeUrls, write_json, write_text
 from ppcfetch.tracking.brands.findings import Review
 from ppcfetch.tracking.brands.news import BrandNews
 from ppcfetch.tracking.events.kinds import Kind
@@ -20,7 +20,7 @@ from ppcfetch.verdicts import Verdict
 NOW = datetime(2026, 12, 14, 7, tzinfo=UTC)
 THEN = NOW - timedelta(days=7)
 SHOP = DomainName("shop.example")
-PLACES = Places("https://ads.example", "https://ads.example/messages/stop/x")
+PLACES = NoticeUrls("https://ads.example", "https://ads.example/messages/stop/x")
 
 
 def event(kind, name="", **values):
@@ -29,7 +29,7 @@ def event(kind, name="", **values):
 
 
 def said(*events):
-    return lay_out([worded(Item(one), NOW) for one in events])
+    return lay_out([with_item_text(NotificationItem(one), NOW) for one in events])
 
 
 def text_of(notice):
@@ -68,7 +68,9 @@ def test_the_first_sentence_says_what_matters(found, beginning):
     ],
 )
 def test_a_notice_without_news_says_what_was_checked(followed, values, beginning):
-    assert text_of(Coverage(THEN, NOW, UTC, followed, **values).notice()).startswith(beginning)
+    assert text_of(SubscriptionCoverage(THEN, NOW, UTC, followed, **values).notice()).startswith(
+        beginning
+    )
 
 
 @pytest.mark.parametrize(
@@ -78,7 +80,9 @@ def test_a_notice_without_news_says_what_was_checked(followed, values, beginning
 def test_a_neutral_subject_suits_the_rhythm(rhythm, period):
     checked = {"quiet_domains": 1, "quiet_advertisers": 1, "checked_with_news": 1}
 
-    notice = Coverage(THEN, NOW, UTC, 6, unread=[SHOP.name], rhythm=rhythm, **checked).notice()
+    notice = SubscriptionCoverage(
+        THEN, NOW, UTC, 6, unread=[SHOP.name], rhythm=rhythm, **checked
+    ).notice()
 
     assert notice.subject == f"Your {period}: 6 companies"
     assert notice.lead == "We checked 4 of the 6 companies you follow."
@@ -88,7 +92,7 @@ def test_a_sentence_that_ends_with_a_name_has_one_full_stop():
     name = "Quay Pte. Ltd."
     new = replace(event(Kind.NEW_ADS), domain=DomainName("AR" + "1" * 20), title=name)
 
-    for notice in (said(new), Coverage(THEN, NOW, UTC, 1, unchecked=[name]).notice()):
+    for notice in (said(new), SubscriptionCoverage(THEN, NOW, UTC, 1, unchecked=[name]).notice()):
         assert name in text_of(notice)
         assert ".." not in text_of(notice)
 
@@ -121,7 +125,9 @@ def test_each_unchecked_domain_has_the_day_of_its_own_last_check():
     last_checks = {"a.example": NOW.replace(month=1, day=2), "b.example": None}
 
     def note(*names):
-        return Coverage(THEN, NOW, UTC, 2, unchecked=names, last_checks=last_checks).notes()[0]
+        return SubscriptionCoverage(
+            THEN, NOW, UTC, 2, unchecked=names, last_checks=last_checks
+        ).notes()[0]
 
     assert note("a.example") == "Not checked since 2 January: a.example."
     assert note("b.example") == "Not checked yet: b.example."

@@ -12,7 +12,7 @@ from lxml import html
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.content import AdContent, Words
 from ppcfetch.catalogue.views import ContentState
-from ppcfetch.content.store import Reading, store_readings
+from ppcfetch.content.store import PreviewResult, store_readings
 from ppcfetch.content.window import DueAd
 from ppcfetch.tracking.phrases.postgres.rules_upgrade import queue_outdated
 from tests.contract.pages_rig import PICTURE
@@ -159,7 +159,7 @@ class Corrections(Stage):
 
     def _say(self, name, ad, headline):
         due = DueAd(id_of(ad.advertiser), f"CR{ad.number}", AdFormat.TEXT, PICTURE, PICTURE.url)
-        reading = Reading(due, ContentState.READ, AdContent(Words(headline), None))
+        reading = PreviewResult(due, ContentState.READ, AdContent(Words(headline), None))
         with self.product.engine.begin() as connection:
             store_readings(connection, name, [reading])
         self.words[due.creative_id] = headline

@@ -10,7 +10,7 @@ from dataclasses import replace
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.messages.rhythm import Rhythm
-from ppcfetch.reporting.messages.subscriptions import Choice
+from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions
 from tests.contract.tracking.over_time.year import doors
 from tests.contract.tracking.over_time.year.installation import BEGINNING, DAY, DEFAULTS, Person
 from tests.contract.tracking.over_time.year.judge import expect
@@ -59,7 +59,7 @@ class Crowd:
         for who, person in self.people.items():
             person.post(f"/domains/{BUSY}/verdicts", advertiser=id_of(IMPOSTOR), verdict="other")
             services.subscriptions.add(
-                person.id, Choice(None, RHYTHMS[who]), self.product.webhook(who)
+                person.id, SubscriptionOptions(None, RHYTHMS[who]), self.product.webhook(who)
             )
         self.position = self.product.position()
         ada.post("/watch/read", position=self.position)

@@ -14,11 +14,11 @@ from click.testing import CliRunner
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.content import AdContent, Picture, Words
-from ppcfetch.archive.pace import note_plan
+from ppcfetch.archive.pace import record_pace_limits
 from ppcfetch.catalogue.views import ContentState
 from ppcfetch.cli.results import show
 from ppcfetch.content.request import DETAILS
-from ppcfetch.content.store import Reading, store_readings
+from ppcfetch.content.store import PreviewResult, store_readings
 from ppcfetch.content.summary import finish_walk
 from ppcfetch.content.window import DueAd
 from ppcfetch.errors import ArchiveRejected
@@ -27,26 +27,26 @@ from ppcfetch.fetching.walk.checkpoint import Checkpoint
 from ppcfetch.fetching.walk.postgres.page_write import PostgresPages
 from ppcfetch.infrastructure.clock import SystemClock
 from ppcfetch.infrastructure.database.backup import back_up, restore
-from ppcfetch.operations.shared_settings import note_settings
+from ppcfetch.operations.shared_settings import record_shared_settings
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Lease
-from ppcfetch.queue.outcome import decide
+from ppcfetch.queue.outcome import outcome_for_error
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.postgres.jobs import PostgresJobs
-from ppcfetch.queue.postgres.kinds import Steps
-from ppcfetch.reporting.messages.delivery import Outlet, send_message
+from ppcfetch.queue.postgres.kinds import JobStepStore
+from ppcfetch.reporting.messages.delivery import NotificationSender, send_message
 from ppcfetch.reporting.messages.due import MESSAGE, queue_due
 from ppcfetch.reporting.messages.due_rule import MAX_WAIT
 from ppcfetch.reporting.messages.finding import prepare
-from ppcfetch.reporting.messages.subscriptions import Choice
+from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions
 from ppcfetch.settings import Settings
 from ppcfetch.tracking.brands.chore import update_alerts
 from ppcfetch.tracking.events.activity import count_queued
-from ppcfetch.tracking.lists.summary import store_missing
-from ppcfetch.tracking.phrases.postgres.wording_queue import judge_wordings
+from ppcfetch.tracking.lists.summary import store_missing_summaries
+from ppcfetch.tracking.phrases.postgres.wording_queue import process_wording_queue
 from ppcfetch.tracking.watches.schedule import schedule
 from ppcfetch.wiring.kinds import KINDS
-from ppcfetch.wiring.pacing import plan_of
+from ppcfetch.wiring.pacing import build_pace_limits
 from tests.contract import pages_rig
 from tests.contract.database_rig import ANNA, RealRig
 from tests.contract.tracking.over_time.year.alert import word_in
@@ -177,9 +177,9 @@ class Installation:
         flush(self.redis_url)
         self.postgres.empty()
         self.run("UPDATE simulated.clock SET ahead = :then - pg_catalog.now()", then=BEGINNING)
-        note_settings(self.engine, "workers", settings.shared)
+        record_shared_settings(self.engine, "workers", settings.shared)
         with self.engine.begin() as connection:
-            note_plan(connection, plan_of(settings))
+            record_pace_limits(connection, build_pace_limits(settings))
 
     def wait(self, days):
         self.run("UPDATE simulated.clock SET ahead = ahead + :length", length=days * DAY)
@@ -193,7 +193,7 @@ class Installation:
     def test_notification(self, person):
         """Return a test notification about all that a person follows."""
         subscriptions = self.site.services.subscriptions
-        subscriptions.add(person.id, Choice(), self.webhook("test"))
+        subscriptions.add(person.id, SubscriptionOptions(), self.webhook("test"))
         notice = prepare(self.engine, subscriptions.of(person.id)[-1], is_test=True).notice
         self.run("DELETE FROM subscriptions WHERE address = :to", to=self.webhook("test"))
         return notice
@@ -237,7 +237,7 @@ class Installation:
         return self.pages.write_page(lease, page, walked).job
 
     def fail(self, lease):
-        outcome = decide(ArchiveRejected("refused"), lease.job, max_attempts=8, jitter=1)
+        outcome = outcome_for_error(ArchiveRejected("refused"), lease.job, max_attempts=8, jitter=1)
         self.jobs.settle([(lease, outcome)])
 
     def read_preview(self, domain, ad):
@@ -255,7 +255,7 @@ class Installation:
             Picture(b"x", 1, 1, ad.number.to_bytes(32), ad.number),
         )
         with self.engine.begin() as connection:
-            store_readings(connection, domain, [Reading(due, ContentState.READ, content)])
+            store_readings(connection, domain, [PreviewResult(due, ContentState.READ, content)])
 
     def update_alerts(self):
         update_alerts(self.engine, DAY, self.settings.pages_per_day)
@@ -276,7 +276,7 @@ class Installation:
             pages_per_day=self.settings.pages_per_day,
             is_paced=self.settings.schedule_hours is None,
         )
-        store_missing(self.engine)
+        store_missing_summaries(self.engine)
 
     def webhook(self, name):
         return f"http://127.0.0.1:{self.receiver.server_port}/{name}"
@@ -286,7 +286,7 @@ class Installation:
 
     def send_messages(self):
         """Do what a sweep does for messages; return each webhook's name with what it received."""
-        judge_wordings(self.engine, DAY)
+        process_wording_queue(self.engine, DAY)
         return self.deliver()
 
     def deliver(self, *, waits_for_checks=False, every=None):
@@ -296,8 +296,8 @@ class Installation:
         queue_due(self.engine, every)
         if not waits_for_checks and self.run(_STOP_WAITING, wait=MAX_WAIT):
             queue_due(self.engine, every)
-        outlet = Outlet("http://localhost", networks=[ip_network("127.0.0.1/32")])
-        steps = Steps(self.engine, SystemClock(), KINDS)
+        outlet = NotificationSender("http://localhost", networks=[ip_network("127.0.0.1/32")])
+        steps = JobStepStore(self.engine, SystemClock(), KINDS)
         queued = (
             "SELECT id FROM jobs WHERE kind = 'message' AND state = 'queued'"
             " AND pool NOT IN (SELECT pool FROM pauses)"

@@ -5,11 +5,11 @@ from hypothesis.stateful import precondition, rule
 from ppcfetch.accounts.administration import change_user
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.content.request import DETAILS
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import NewJob
-from ppcfetch.queue.postgres.kinds import put
+from ppcfetch.queue.postgres.kinds import enqueue_jobs
 from tests.contract.tracking.over_time.year.installation import DAY, Person
 from tests.contract.tracking.over_time.year.judge import KEPT_DAYS, expect
 from tests.contract.tracking.over_time.year.model import (
@@ -34,11 +34,11 @@ UNION ALL SELECT 'waiting job' FROM jobs WHERE state = 'queued'
 class Operators(Stage):
     @rule(who=users)
     def account_is_disabled_or_enabled(self, who):
-        action = Action.ENABLE_USER if who in self.model.disabled else Action.DISABLE_USER
+        action = AuditAction.ENABLE_USER if who in self.model.disabled else AuditAction.DISABLE_USER
         email = EmailAddress.parse(self.people[who].email)
         change_user(self.product.postgres.engine, email, OperatorAction("root", action))
         self.model.disabled ^= {who}
-        if action is Action.ENABLE_USER:
+        if action is AuditAction.ENABLE_USER:
             self.people[who].sign_in()
         else:
             self.model.hand_over_team_lists(who, self._seniority())
@@ -56,7 +56,7 @@ class Operators(Stage):
     def job_without_a_check_dies(self):
         with self.product.engine.begin() as connection:
             job = NewJob(DETAILS, {}, subject="an ad", requester="test", pool=Pool.BULK)
-            [job_id] = put(connection, [job])
+            [job_id] = enqueue_jobs(connection, [job])
         self.product.fail(self.product.lease(job_id))
 
     @rule()

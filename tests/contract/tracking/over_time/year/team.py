@@ -4,7 +4,7 @@ from hypothesis.stateful import rule
 
 from ppcfetch.accounts.administration import change_user
 from ppcfetch.accounts.users import EmailAddress
-from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from tests.contract.tracking.over_time.year.judge import expect
 from tests.contract.tracking.over_time.year.model import DOMAINS
 from tests.contract.tracking.over_time.year.stage import (
@@ -31,7 +31,7 @@ class Team(Stage):
     @rule(who=users)
     def colleague_comes_or_goes(self, who):
         model, is_leaving = self.model, who in self.model.team
-        action = Action.REMOVE_COLLEAGUE if is_leaving else Action.MAKE_COLLEAGUE
+        action = AuditAction.REMOVE_COLLEAGUE if is_leaving else AuditAction.MAKE_COLLEAGUE
         email = EmailAddress.parse(self.people[who].email)
         change_user(self.product.postgres.engine, email, OperatorAction("root", action))
         if not is_leaving:
