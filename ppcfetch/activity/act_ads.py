@@ -82,6 +82,7 @@ def read_act_ads(
         "until": start_of(last + timedelta(days=1)),
         "examples": examples,
     }
+    # A return that mostly resumes old ads starts too few, so it counts all ads that were shown.
     statement = _COUNT_ENDED if is_fall else _COUNT_STARTED if is_of_new_ads else _COUNT_SHOWN
     if not (rows := connection.execute(statement, parameters).all()):
         return _ActAds()
@@ -96,13 +97,17 @@ def read_act_ads(
         for account_id, *_ads in rows
         if was_owner.get(account_id, account_id in owner_ids)
     }
-    shares = [
+    contributions = [
         Contribution(row.advertiser_id, row.ads, row.advertiser_id in owner_ids) for row in rows
     ]
-    is_owners = is_owners_act(shares, {})
-    sampled = next((row for row in rows if (row.advertiser_id in owner_ids) == is_owners), rows[0])
+    is_owners = is_owners_act(contributions, {})
+    example_account = next(
+        (row for row in rows if (row.advertiser_id in owner_ids) == is_owners), rows[0]
+    )
     return (
-        _ActAds(shares) if is_fall else _ActAds(shares, sampled.advertiser_id, sampled.creative_ids)
+        _ActAds(contributions)
+        if is_fall
+        else _ActAds(contributions, example_account.advertiser_id, example_account.creative_ids)
     )
 
 

@@ -156,8 +156,8 @@ def _explain_no_ads(activity: Activity, comparison: Comparison, today: date) -> 
 def _is_emptied_by_removal(activity: Activity, last_shown: date, removed: int) -> bool:
     """Return whether removed ads were many, or were shown after all the others had ended."""
     running = activity.running_on(last_shown) or 0
-    later_counts = activity.totals[(last_shown - activity.first_day).days + LAG_DAYS + 1 :]
-    return is_big_difference(running, running - removed) or any(later_counts[:1])
+    counts_after_lag = activity.totals[(last_shown - activity.first_day).days + LAG_DAYS + 1 :]
+    return is_big_difference(running, running - removed) or any(counts_after_lag[:1])
 
 
 def _explain_peak(activity: Activity, comparison: Comparison, today: date) -> _Remark:
@@ -175,7 +175,8 @@ def _explain_peak(activity: Activity, comparison: Comparison, today: date) -> _R
         return _Remark(
             _("{} replaced {}").format(number(replaced), _format_date_range(ended, today))
         )
-    # The comparison hides the rise if it shows an average, or a higher count without "up from".
+    # The rise is hidden if an average is shown, or if the count is far above the previous period
+    # (`difference` is 1) but is not labelled "up from" (`direction` is 0).
     is_rise_hidden = comparison.is_average or comparison.difference > comparison.direction == 0
     if is_rise_hidden and is_big_difference(running, max(running - new_count, 0)):
         return _remark_with_total(_("{} began {}"), began, today)._replace(began=new_count)

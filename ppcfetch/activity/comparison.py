@@ -53,7 +53,7 @@ class Comparison:
 
     @property
     def difference(self) -> int:
-        """1 if `ads` is far above the baseline, -1 if far below, else 0; arrow or no arrow."""
+        """1 if `ads` is far above the baseline, -1 if far below, else 0, even without an arrow."""
         return (
             0
             if self.ads is None or self.before is None
@@ -156,7 +156,10 @@ def _big_change_sign(before: float, after: float) -> int:
 
 
 def _lost_by_removal(activity: Activity, comparison: Comparison) -> float:
-    """Return how much more the removed ads can add to the baseline than to the current number."""
+    """Return how much of a fall is due to ads that were removed from the archive.
+
+    If 10 long-running ads were removed halfway through an averaged period, the result is 5.
+    """
     counted_from = comparison.first if comparison.is_average else comparison.day
     removals = activity.removals(comparison.earlier[0], comparison.day)
 
@@ -190,6 +193,7 @@ def _do_levels_agree(activity: Activity, comparison: Comparison) -> bool:
 
 def _is_unconfirmed_fall(activity: Activity, baseline: float, day: date) -> bool:
     """Return whether the count of a day is low because of ads that ended in the last two weeks."""
+    # A fall that is two weeks old would already show in the counts around this day.
     cutoff = activity.checked_on - (CONFIRM_DAYS - LAG_DAYS - 1) * _DAY
     cutoff_week = activity.counts_between(cutoff - WEEK // 2 * _DAY, cutoff + WEEK // 2 * _DAY)
     is_low = day > cutoff and _big_change_sign(baseline, activity.running_on(day) or 0) < 0

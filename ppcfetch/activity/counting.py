@@ -1,13 +1,13 @@
-"""Build a year of daily ad counts for a domain from its stored ads, after a complete check.
+"""Count how many ads a domain ran on each day of the last year.
 
-`tracking.events.activity` calls `count_by_day`; `counts.Series` describes the resulting series.
+Each ad adds 1 on its first day and subtracts 1 after its last. SQL sums these changes by day, and
+Python accumulates them. Days are indexes, from 0 (a year ago) to the integer `TODAY`.
 
-The counts distinguish ads that Google's archive still *lists* from ads that it has removed. A check
-(one update of the domain's ads) reads from the most recently shown ad backwards; its *reach* is the
-time that it got back to. An ad is removed if a later check reached past its last showing without
-finding it. If that is true of an advertiser's latest ad, all its ads count as removed (it has
-*vanished*), so even a short check notices. A full check may end early without any sign, so the
-latest is trusted only for the running ads, and back to the oldest ad that it found.
+Google's archive removes ads without notice, so we must infer which are still *listed*. A check (one
+update of the ads, and one row of `fetches`) reads from the most recently shown ad back to a time
+called its *reach*. If it reached 1 May without finding an ad last shown on 5 May, that ad was
+removed. If that was an advertiser's latest ad, the advertiser has *vanished* with all its ads,
+which lets even a short check notice.
 """
 
 from collections import defaultdict
@@ -29,6 +29,7 @@ from ppcfetch.days import archive_day_sql, start_of
 _BATCH_SIZE = 200_000
 """Roughly how many ads one statement counts. Ads last shown on the same day are never split."""
 
+# The first day of each later batch. In `ad_days`, an empty advertiser ID is the domain's total.
 _SELECT_BATCH_FIRST_DAYS = text("""
 SELECT min(day) FROM (
     SELECT day, div(sum(sum(ended)) OVER (ORDER BY day), :part) AS part FROM ad_days
@@ -36,8 +37,13 @@ SELECT min(day) FROM (
 ) days WHERE part > 0 GROUP BY part ORDER BY part
 """)
 
-# One row per relevant check: its ID, and how far back it or any later check has read. The four
-# branches are short checks, the latest full check, the full check before it, and the last takedown.
+# One row per relevant check: its ID, and how far back it or any later check has read. Checks that
+# found suspiciously few ads (`shrunk`, `is_doubted`) are ignored. The branches of `reaches` are:
+# - Short checks ('refresh'), which read back to `until`.
+# - The latest full check (`walked_in`). It may have ended early without any sign, so it is trusted
+#   only back to the oldest ad that it found, and for the ads that were running: those shown within
+#   72 hours of the newest showing at the previous check (`start_mark`).
+# - The full check before it, and the last takedown of almost all ads. Both cover the whole year.
 _SELECT_CHECK_REACHES = text("""
 WITH checks AS (
     SELECT id, kind, until, lost, lag(start_mark) OVER (ORDER BY id) AS previous_mark
@@ -67,15 +73,22 @@ SELECT id, min(reach) OVER (ORDER BY id DESC) AS reach FROM reaches WHERE id IS 
 """)
 
 # One row per format and day, with that day's change to each field of `Series`, in field order.
-# Day 0 is the horizon, a year before the check. Ads last shown up to `:grace` days earlier still
-# count on day 0; all days before those share one number.
-# - `alike` groups ads with equal days and flags. `width_bucket` looks up a day's number, or the
-#   first check after the one that last found the ad.
+# The archive lags, so an ad counts as running for `:grace` days after its last showing.
+# - `alike` groups ads with equal days and flags. `width_bucket` is a binary search in an array. It
+#   finds a day's index (one index for all days too early to matter), or the next check after the
+#   one that last found the ad. Without such a check the reach is NULL, hence `IS NOT true`.
 # - `losses` has the days on which removed ads were last `seen` and first `missed`. If retention has
 #   kept only the time of the check that saw them, they are missed on the following day.
-# - `judged` decides whether each group counts as running, and until when.
-# - `turns` expands each group into signed changes: plus at its start, minus at its end, and the
-#   reverse for a pause.
+# - `judged` decides until when a group counts as running. A rarely shown ad counts only if it
+#   still runs, or did when it was removed.
+# - `turns` expands each group into signed changes: plus at its start, minus at its 'end' (or at
+#   its 'expiry', after the grace days), and the reverse for a pause.
+# The resulting series are:
+# - Ads being shown, without grace days (`of_level`): all `listed` ads; `regular`, without the rare
+#   ones; `drawn`, which adds running ads that skip days; `unlisted`, the removed ads that are not
+#   rare; and `stored`, all ads, where removed ads last shown from `:just_left_from` on never end.
+# - `running`, the count that users see, and `unseen`, removed ads that may have run on unnoticed.
+# - Ads that `began` (`starts`, if still listed), `ended`, `resumed` or were `removed` on the day.
 _SELECT_DAILY_DELTAS = text(f"""
 WITH vanished AS MATERIALIZED (
     SELECT advertiser_id FROM domain_advertisers

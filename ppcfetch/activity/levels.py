@@ -67,8 +67,7 @@ class Activity:
     """The last day on which an ad still in the archive was shown; None if not within a year."""
     running_by_format: Mapping[AdFormat, int]
     levels: Mapping[AdFormat, Sequence[int]]
-    """Despite the name, the counts up to `last_day`. `running_by_format` has the following
-    day's."""
+    """The counts (not levels, despite the name) up to the day before the check."""
     starts: Mapping[AdFormat, Sequence[int]]
     """The ads first shown on each day, up to `checked_on`."""
     regular: Sequence[int]
@@ -164,6 +163,7 @@ class Activity:
 
     def just_ended(self, day: date) -> Mapping[date, int]:
         """Return the ads that count on a day and are known to have ended, by their last day."""
+        # An ad is known to have ended once others were shown well after it, or the lag is over.
         known_until = max(
             (self.last_shown_on or self.first_day) - timedelta(days=_MIN_DAYS_BEHIND),
             self.checked_on - timedelta(days=LAG_DAYS + 1),
@@ -241,7 +241,7 @@ class Activity:
         return list(map(sum, zip_longest(self.regular, self.rare, fillvalue=0)))
 
     def _is_unconfirmed_fall(self, before: int, after: int, end: int) -> bool:
-        """Return whether most of a fall happened within the last `CONFIRM_DAYS` days."""
+        """Return whether the level was above the fall's midpoint within the last two weeks."""
         recent_levels = self.regular[len(self.regular) - CONFIRM_DAYS + 1 : end]
         return any(2 * level > before + after for level in recent_levels)
 

@@ -48,6 +48,7 @@ def revise_acts(
     disproved = {key: fall for key, fall in recent.items() if is_undone(total, fall)}
     if any(_is_undecided(total, fall) for fall in disproved.values()):
         return _Revision(known, (), ())
+    # Move or withdraw each disproved fall, together with the return that had ended it.
     withdrawn, corrections = set[int](), list[DatedAct]()
     for key, fall in disproved.items():
         returns = _return_after(fall, known)
@@ -67,6 +68,7 @@ def revise_acts(
 def _contradicting_days(total: Series, fall: DatedAct) -> list[int]:
     """Return the days after a fall with more ads than the fall allows, up to a lasting gap."""
     is_stop, last = fall.kind is Kind.ADS_STOPPED, fall.day + fall.act.days - 1
+    # A stop allows no listed ad. A cutback allows half the usual ads, counting removed ones too.
     levels = total.listed if is_stop else total.whole
     max_level = 0 if is_stop else CUTBACK_SHARE * usual_level(levels, fall.day)
     days = list[int]()

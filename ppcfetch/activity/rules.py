@@ -1,9 +1,12 @@
-"""Detect *acts* in a year of a domain's ads: launches, new formats, cutbacks, stops and returns.
+"""Detect big changes (*acts*) in a domain's ads, such as a launch that takes it from 28 to 53 ads.
 
-`revision` calls `find_acts` after each check of the domain. Days are indexes into `counts.Series`,
-with the check on day `TODAY`. A *level* is the number of ads being shown on a day: `stored` has all
-ads, `listed` those still in Google's archive, and `regular` the listed ads except rarely shown
-ones.
+Each kind of act has a `_detect_` function, which `find_acts` tries on every day. Days are indexes,
+from 0 (a year ago) to `TODAY`. A *level* is the number of ads shown on a day, in one of these
+series:
+
+- `stored` has all ads, and `listed` those still in Google's archive.
+- `regular` is `listed` without rarely shown ads. `drawn` adds the running ads that skip days.
+- `unlisted` is like `regular`, but for ads that have left the archive. `whole` is their sum.
 
 A launch or a *fall* (cutback or stop) must show in both `regular` and `stored`, so that rare ads, a
 removed advertiser or a truncated listing cannot cause one. An act's figures are levels until
@@ -160,23 +163,26 @@ def _detect_launch(year: _Year, day: int) -> DatedAct | None:
     starts = year.total.starts
     if not (starts[day] and MONTH <= day <= TODAY - LAG_DAYS):
         return None
-    week, earlier = starts[day : day + WEEK], _preceding(starts, day, limits.PACE_DAYS)
+    # Require enough new ads, a first day with more than stray ads, and no other launch nearby.
+    week_starts, earlier = starts[day : day + WEEK], _preceding(starts, day, limits.PACE_DAYS)
     weekly_average = WEEK * sum(earlier) / len(earlier)
     if (
-        sum(week) < max(limits.MIN_LAUNCH_ADS, limits.LAUNCH_PACE * weekly_average)
-        or week[0] < limits.STRAY_SHARE * max(week)
+        sum(week_starts) < max(limits.MIN_LAUNCH_ADS, limits.LAUNCH_PACE * weekly_average)
+        or week_starts[0] < limits.STRAY_SHARE * max(week_starts)
         or year.between(day - limits.LAUNCH_GAP + 1, day + limits.LAUNCH_GAP - 1, Kind.ADS_LAUNCHED)
     ):
         return None
     format_acts = year.between(day - WEEK, day, Kind.FORMAT_NEW)
     if any(
-        day < other.day + other.act.days and 2 * other.ads >= sum(week) for other in format_acts
+        day < other.day + other.act.days and 2 * other.ads >= sum(week_starts)
+        for other in format_acts
     ):
         return None  # These ads are already reported as a new format.
+    # The level must also grow beyond what nearby acts have already reported.
     rises = year.between(day - MONTH, day + WEEK, *{act.kind for act in year.known} - FALL_KINDS)
     reported_level = max((rise.act.after for rise in rises), default=0)
     # The ads may just replace a similar recent batch. If so, wait for the full week's levels.
-    may_replace = 2 * max(_preceding(starts, day, limits.REPLACED_WITHIN)) >= sum(week)
+    may_replace = 2 * max(_preceding(starts, day, limits.REPLACED_WITHIN)) >= sum(week_starts)
     for end in range(day + (WEEK if may_replace else LAG_DAYS), min(day + WEEK, TODAY) + 1):
         if all(
             _has_grown(
@@ -208,6 +214,7 @@ def _detect_stop(year: _Year, day: int) -> DatedAct | None:
     # Too many removed ads may still run.
     if max(total.stored[fortnight], default=0) > max_unlisted:
         return None
+    # At most one removed ad counts among the ads that were stopped.
     day, before = last, min(before, listed_level + 1)
     wait_days = _days_to_confirm_fall(total, day, before)
     if before < limits.MIN_CHANGE_ADS or day + wait_days > TODAY:

@@ -108,6 +108,8 @@ def store_activity(
     """Replace a domain's activity by what was counted after a check."""
     formats, total = counts.by_format.items(), sum_series(counts.by_format.values())
     # `[:TODAY]` drops the day of the check, which is unfinished.
+    # Some stored names differ: `levels` has the running ads that charts show, and `starts` and
+    # `regular` include ads that have since left the archive.
     series = _StoredSeries(
         running=counts.running,
         levels={name: daily.running[:TODAY] for name, daily in formats if any(daily.running)},
@@ -119,6 +121,7 @@ def store_activity(
         removed=_to_sparse(total.removed),
         unseen=_to_sparse(total.unseen),
     )
+    # How many days before the check ads were shown, the most recent day first.
     showing_ages = (age for age, level in enumerate(reversed(total.listed)) if level)
     running = counts.running_ads and replace(counts.running_ads, fetch_id=fetch_id)
     parameters = {

@@ -78,6 +78,7 @@ def write_acts(connection: Connection, check: CountedCheck, counts: ActivityCoun
     kept, withdrawn, new_acts = revise_acts(counts.by_format, stored_acts, since)
     for event_id in withdrawn:
         connection.execute(_WITHDRAW_ACT, {"id": event_id})
+    # A recount also refreshes the advertisers and example ads of acts whose figures are unchanged.
     rewrites_all = check.news_from is None or check.has_earlier_rules
     for event_id, corrected in kept.items():
         if corrected != stored_acts[event_id] or (rewrites_all and corrected.day > 0):
@@ -93,10 +94,10 @@ def write_acts(connection: Connection, check: CountedCheck, counts: ActivityCoun
         )
         # News is confirmed today. A first count instead keeps the days on which regular checks
         # would have confirmed its acts.
-        wait = (
+        days_to_confirm = (
             TODAY - dated.day if is_news and check.counted_before else dated.act.established_after
         )
-        to_store = dated._replace(act=replace(dated.act, established_after=wait))
+        to_store = dated._replace(act=replace(dated.act, established_after=days_to_confirm))
         connection.execute(
             _INSERT_ACT, {**_act_columns(connection, check, to_store), "is_news": is_news}
         )

@@ -31,8 +31,9 @@ _TASK = "activity"
 MAX_INLINE_ADS = 10_000
 """A domain with at most this many ads can be counted while a user waits."""
 
-# Whether the domain is small and a user is waiting for its check. That includes a first import: the
-# user watches the new domain list fill up, and there is no earlier count to show.
+# Whether the domain is small and a user is waiting for its check (a row of `fetches`). Nobody waits
+# for a scheduled check or an import, unless it was promoted to run sooner. A first import is the
+# exception: the user watches the new domain list fill up, with no earlier count to show.
 _SELECT_IS_AWAITED = text("""
 SELECT ads <= :small AND (
     promoted_at IS NOT NULL OR reason NOT IN ('schedule', 'import')
@@ -76,6 +77,7 @@ def count_queued(engine: Engine, length: timedelta) -> int:
     """
     deadline = time.monotonic() + length.total_seconds()
     counted = process_day_queue(engine, _TASK, length, _record_queued)
+    # If nothing was counted yet, try the outdated domains even after the deadline.
     while (remaining := deadline - time.monotonic()) > 0 or not counted:
         with translate_db_errors(), engine.begin() as connection:
             if not connection.execute(_QUEUE_OUTDATED).rowcount:

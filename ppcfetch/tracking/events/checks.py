@@ -35,8 +35,9 @@ PHRASE_END_AGE = timedelta(days=7)
 
 _DAY = timedelta(days=1)
 
-# One row: the end of the previous complete check, the days on which tracking and any ongoing
-# takedown began, the ads first found since that check, and whether removed ads may have reappeared.
+# Returns the end of the previous complete check, the days on which tracking and any ongoing
+# takedown began, the number of ads first found since, and whether removed ads may have reappeared.
+# `fetches` has one row per check. The empty `(SELECT)` yields a row even without a previous check.
 _SELECT_PREVIOUS_STATE = f"""
 SELECT previous.finished_at AS compared_at, (
     SELECT day FROM events
@@ -66,7 +67,8 @@ UPDATE domain_advertisers held SET is_removed = true, state = 'removed', away_si
 WHERE domain = %(domain)s AND seen_in IS DISTINCT FROM %(fetch)s
 """
 
-# Counts the returned or new ads of the advertisers affected by the ongoing takedown.
+# Counts the ads that advertisers have regained since the ongoing takedown. `ads_left` is how many
+# the takedown left them (NULL if they lost none), and `seen_in` the last check that found them.
 _COUNT_RETURNED_ADS = b"""
 SELECT CAST(coalesce(sum(listed.ads - held.ads_left), 0) AS bigint) AS ads
 FROM takedowns JOIN domain_advertisers held USING (domain), LATERAL (
@@ -126,7 +128,7 @@ WHERE domain = %(domain)s AND NOT is_removed AND (
 """
 
 # The same columns, for a domain without a complete check: the active advertisers that no earlier
-# partial check has found.
+# partial check (one that stopped at its spending limit, `needs_consent`) has found.
 _SELECT_NEWCOMERS = b"""
 SELECT advertiser_id, state, first_shown, last_shown, away_since,
     true AS has_come, true AS was_active, true AS is_active
@@ -146,8 +148,9 @@ UPDATE domain_advertisers SET state = %(state)s,
 WHERE domain = %(domain)s AND advertiser_id = ANY(CAST(%(advertisers)s AS text[]))
 """
 
-# Inserts one event per new or returning advertiser, with its number of active ads. At a first
-# check, an advertiser is new only if all its ads are, so an undated ad rules it out.
+# Inserts one event per new or returning advertiser. `counted` has its active ads, and `resumed` the
+# start of its first new ad since it was away. At a first check, an advertiser is new only if all
+# its ads are, so an undated ad ('-infinity') rules it out.
 _INSERT_ARRIVALS = f"""
 INSERT INTO events (domain, kind, fetch_id, known_at, advertiser_id, day, away_since, ads, is_news)
 SELECT %(domain)s, '{Kind.ADVERTISER_ACTIVE}', %(fetch)s, %(known_at)s, came.advertiser_id,
@@ -180,7 +183,8 @@ FROM unnest(
 ORDER BY advertiser_id
 """.encode()
 
-# Consumes the domain's `pending_ads`, and inserts their events, grouped by advertiser and day.
+# Consumes the domain's `pending_ads`, and inserts their events, grouped by advertiser and day. Ads
+# that began by `old_until` are not news, except as a warning about "somebody else" (`may_warn`).
 _INSERT_NEW_AD_EVENTS = f"""
 WITH found AS (
     DELETE FROM pending_ads WHERE domain = %(domain)s
@@ -239,6 +243,7 @@ def write_events(raw: RawConnection, check: CompleteCheck, *, is_partial: bool =
     """
     values: dict[str, Any] = {"domain": check.domain, "fetch": check.fetch_id}
     previous = run_prepared(raw, _SELECT_PREVIOUS_STATE, values).fetchall()[0]
+    # Work out the date limits that the statements share.
     is_first, today = (
         previous.tracked_from is None and not is_partial,
         archive_day(check.finished_at),

@@ -20,6 +20,7 @@ _AD_BATCH_SIZE = 20_000
 """Roughly how many ads one transaction reads. Ads that started on the same day are never split."""
 _ADVERTISER_BATCH_SIZE = 250
 
+# Counts back from `:last_day`, and returns the day on which `:step` started ads are reached.
 _SELECT_BATCH_START = text("""
 SELECT max(day) FROM (
     SELECT day, sum(sum(started)) OVER (ORDER BY day DESC) AS ads FROM ad_days
@@ -40,8 +41,10 @@ WHERE domain = :domain AND state IS NOT NULL
 ORDER BY advertiser_id
 """)
 
-# Inserts one event per advertiser and day on which more ads started than are `reported` (in events,
-# or pending). `missing` has the difference, and `started` supplies example ad IDs.
+# If an advertiser started 10 ads on a day and events cover 7, this inserts an event for the other
+# 3. `reported` has the ads in events or waiting for one, `missing` the differences, and `started`
+# the example ad IDs. The final UNION and GROUP BY join the last two. `OFFSET 0` stops the planner
+# from flattening the subquery, which stays one index look-up per day and format.
 _INSERT_NEW_AD_EVENTS = text(f"""
 WITH reported AS MATERIALIZED (
     SELECT advertiser_id, day, ads, creative_ids FROM events
@@ -80,10 +83,12 @@ FROM (
 GROUP BY day, advertiser_id HAVING max(ads) > 0 ORDER BY day, advertiser_id
 """)
 
-# Inserts one event for each day on which an advertiser's number of active ads leaves or reaches
-# zero (`turns`), up to its first existing event; from then on, checks report these changes. An ad
-# is active from its first day until 30 days after its last. Ads without a last day were never
-# active, so the second half of `changes` cancels them out.
+# Inserts an event whenever an advertiser's number of active ads leaves or reaches zero.
+# - `changes` adds each ad on its first day, and subtracts it 30 days after its last. Ads without a
+#   last day (stored as '-infinity') were never active, so the second half cancels them out.
+# - `counted` has the running total, and `turns` the days on which it became or had been zero.
+# - `reported` has the existing events. From the first of them on, checks report these changes.
+# An advertiser that is tracked directly (its ID is `:domain`) gets no event for its first arrival.
 _INSERT_ADVERTISER_EVENTS = text(f"""
 WITH changes AS (
     SELECT advertiser_id, turn.*

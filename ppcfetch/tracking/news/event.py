@@ -1,10 +1,11 @@
-"""`Event`: one item of news about a domain's ads, as pages, notifications and reports use it.
+"""`Event`: one item of news about a domain's ads, such as "Oak cut a price from $80 to $60".
 
-`reading.selection` loads events for a viewer, `rows.ranking.merge` folds related events into one
-*row* (also an `Event`), and `selection.with_details` adds names, ad text and example ads.
+A change to a phrase or offer, like that cut, is a *move*. A launch, stop or similar change in the
+number of ads is an *act*. Related events are folded into one *row*, which is also an `Event`:
 
-An *act* is a launch, stop or similar change in the number of ads (see `ppcfetch.activity`). A
-*move* is a change to a phrase or offer in the ads, such as a price cut (see `tracking.phrases`).
+- `parts` are events that share the row's sentence, such as the same cut in the ads for 42 towns.
+- `steps` are one offer's successive moves: $80 to $60, and then back to $80.
+- `under` has the moves listed beneath an act, such as a launch's new offers, the biggest first.
 """
 
 from collections.abc import Iterator, Sequence
@@ -51,6 +52,7 @@ class BrandFindingNews(Protocol):
 class Event:
     """Something that happened to a domain. `Kind` says what the stored fields mean."""
 
+    # Columns of the table `events`, in the order in which queries select them.
     kind: Kind
     domain: DomainName
     """For a brand finding, the domain of the brand."""
@@ -71,18 +73,20 @@ class Event:
     is_doubted: bool = False
     """Whether an amount comes from a single picture, which OCR may have misread."""
     is_offer: bool = False
+
+    # Set when events are loaded for a viewer and folded.
     verdict: Verdict | None = None
     """Whose account the advertiser is, for the viewer. None if unknown or followed directly."""
     finding: BrandFindingNews | None = None
     parts: Sequence["Event"] = ()
-    """The events that were folded into this row."""
 
-    # Only `selection.with_details` fills in these:
+    # For display. These four fields are empty until `selection.with_details` loads them.
     title: str = ""
     """The display name of the domain, or of the advertiser that is followed in its place."""
     advertiser: str = ""
     """The advertiser's display name."""
     shown: Sequence[StoredAd] = ()
+    """The example ads to display."""
     old: StoredAd | None = None
     """The ad with the headline from before a change."""
 
@@ -92,7 +96,7 @@ class Event:
     move: Move | None = None
     is_owners: bool = True
     """Whether the move or act came from an account advertising for the domain's owner."""
-    # Only `selection.with_details` fills in these:
+    # For display. `with_details` loads the six fields from `phrase` to `phrases`.
     phrase: str = ""
     old_phrase: str = ""
     variants: Sequence[str] = ()
@@ -105,30 +109,29 @@ class Event:
     """The parsed phrase, followed by the old phrase if there is one."""
 
     steps: Sequence["Event"] = ()
-    """One offer's successive moves ($80, $60, $80), if this row represents them all."""
     has_rough_day: bool = False
     """Whether a price was restored at some time between two checks that were days apart."""
     unread: int = 0
-    """How many further moves of a summary row `biggest_moves` counted without loading them."""
+    """In a summary of many price changes, how many more were counted but not loaded."""
 
     act: Act | None = None
     is_explained: bool = False
     """Whether an act implies this event: an ending in a stop, or a new phrase in a launch."""
-    # Only `selection.with_details` fills in these, for acts:
+    # For display. `with_details` loads these three fields for acts.
     shared_words: str = ""
+    """The text that most ads of a launch have in common."""
     running_ads: int | None = None
     """The domain's number of running ads at its last check."""
     resumed_on: date | None = None
     """The day on which a stop ended."""
 
     under: Sequence["Event"] = ()
-    """The moves grouped under an act, such as a launch's new offers, the biggest first."""
     more_under: int = 0
     """How many more rows belong in `under`, but were not loaded."""
     net_reach_of_rest: float = 0
-    """The ranking score (`rows.reach`) of the `unread` price cuts, minus that of the rises."""
+    """What the `unread` changes add to the ranking score: cuts add to it, and rises subtract."""
     is_at_rival: bool = False
-    """Whether the viewer follows the domain only as a rival; see `with_clients`."""
+    """Whether the viewer follows the domain only as a rival of a client."""
     is_known: bool = False
     """Whether the viewer already knows of this, from earlier news or because a client did it."""
     opened: Sequence["Event"] = ()
@@ -136,7 +139,7 @@ class Event:
     message_quote: str = ""
     """A new phrase, quoted with its ad's headline or opening. Set by `with_details`."""
     is_only_listed: bool = False
-    """Whether the act is listed without being the top story, which it is in another period."""
+    """Whether the act must not be the top story: a stop confirmed in June cannot lead in May."""
     later_ads: int = 0
     """In the row of a third-party advertiser's arrival, the number of ads that it started later."""
     payer: str = ""
@@ -184,7 +187,7 @@ class Event:
 
     @property
     def row(self) -> NewsKind:
-        """The entry of `NEWS` for this kind of event: its weight, label and sentence template."""
+        """The weight, label and sentence template of this kind of event (not a folded row)."""
         return NEWS[self.move.kind if self.move else self.kind]
 
     @property

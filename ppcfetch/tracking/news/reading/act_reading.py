@@ -148,7 +148,8 @@ def with_explained_endings(connection: Connection, events: list[Event]) -> list[
 
 def with_explained_messages(connection: Connection, events: list[Event]) -> list[Event]:
     """Set `is_explained` on new phrases that a launch will quote once it is confirmed."""
-    # Only a phrase that is in enough ads to make a launch by itself qualifies.
+    # A phrase qualifies only if its ads would make a launch by themselves. A launch adds at least
+    # half as many ads again, so the phrase's `share` must be at least a third of the running ads.
     candidates = [
         event
         for event in events

@@ -61,13 +61,21 @@ FROM unnest(CAST(:domains AS text[]), CAST(:first_days AS date[])) AS asked (nam
 JOIN events ON {_IN_PERIOD_SQL}
 """)
 
-# One row per story (one offer's moves) to load, with its event `ids`; other rows count the rest.
-# `moves` unpacks the owner's moves of the period.
-# `measured` adds each move's reach, and the launch or stop in whose days it falls.
-# `grouped` sums the reach of the same move in all wordings, such as one cut in 42 towns.
-# `steps` and `stories` join the moves of the same wordings, such as that cut and its end.
-# `placed` gives each story a section (a row of its own, under an act, among the many price
-# changes of a product feed, or minor), and marks the first of each section. The rest is counted.
+# Ranks each domain's *stories*: the moves of one offer, such as a price cut and its end. Each of
+# the top stories gets a row with its event `ids`. Rows without `ids` count the remaining stories.
+# - `moves` unpacks the owner's moves. A `topic` identifies an offer ($60), `old_topic` the offer
+#   before a change ($80), `wording` the text around the amount, and `family` similar phrases.
+#   `share` is the fraction of ads affected. Only an offer's ending has `away_since`.
+# - `measured` adds the reach, and the act in whose days the move falls. `same_move` is a grouping
+#   key. For endings it is the negated day number, which cannot collide with a topic.
+# - `grouped` sums the reach of the same move in all wordings, such as one cut in 42 towns within a
+#   week. A beginning or ending that is only a step of its wording's story is not summed.
+# - `steps` assigns each move to a story, and `stories` aggregates them. `fall` is the reach of the
+#   price cuts minus that of the rises.
+# - `placed` gives each story a section: its 'own' row, 'under' an act, among the many price changes
+#   of a product 'feed', or 'minor' (dropped). `is_read` marks the top stories of each section.
+# `IS NOT false` lets NULL pass. `OFFSET 0` stops the planner from inlining, and thus repeating, the
+# expressions of a CTE.
 _SELECT_BIGGEST_MOVES = text(f"""
 SELECT name AS domain, chosen.*
 FROM unnest(
@@ -218,21 +226,22 @@ def read_biggest_moves(  # noqa: PLR0913 - its released arguments stay
         event for event in feed_moves if event.move and event.move.changes_price
     )
     example_ids = {event.domain.name: event.id for event in reversed(changes)}
-    further, under = Counter[tuple[str, str]](), Counter[int]()
+    unloaded_by_kind, unloaded_by_act = Counter[tuple[str, str]](), Counter[int]()
     for row in (row for row in rows if not row.ids):
         if row.section == "feed":
             example = events[example_ids[row.domain]]
-            unread, fall = example.unread + row.changes, example.net_reach_of_rest + row.fall
-            events[example.id] = replace(example, unread=unread, net_reach_of_rest=fall)
+            unread, net_reach = example.unread + row.changes, example.net_reach_of_rest + row.fall
+            events[example.id] = replace(example, unread=unread, net_reach_of_rest=net_reach)
         elif row.section == "under":
-            under[row.act_id] += row.stories
+            unloaded_by_act[row.act_id] += row.stories
         else:
-            further[row.domain, row.kind] += row.stories
+            unloaded_by_kind[row.domain, row.kind] += row.stories
     others = (
-        replace(event, more_under=under[event.id]) if under[event.id] else event for event in beside
+        replace(event, more_under=unloaded_by_act[event.id]) if unloaded_by_act[event.id] else event
+        for event in beside
     )
     return _BiggestMoves(
-        [*others, *events.values()], further, frozenset(row[0] for row in advertisers)
+        [*others, *events.values()], unloaded_by_kind, frozenset(row[0] for row in advertisers)
     )
 
 
@@ -268,6 +277,7 @@ def _read_act_windows(
 
 def _kind_parameters() -> Mapping[str, object]:
     return {
+        # Default sizes, for moves without an amount. `capped` kinds never exceed theirs.
         "sizes": msgspec.json.encode({kind: NEWS[kind].size for kind in MoveKind}).decode(),
         "major": [kind.value for kind in MoveKind if NEWS[kind].weight < Weight.OTHER],
         "capped": list(map(str, CAPPED)),

@@ -27,9 +27,10 @@ from ppcfetch.tracking.news.rows.reach import reach_of
 from ppcfetch.tracking.news.rows.stories import assign_change_ids
 from ppcfetch.tracking.phrases.moves import MIN_REACH
 
-# The already reported events that the new events may continue. The branches find the same change of
-# amounts; an offer in over half as many ads as a launch; and an arrival, return or new format of
-# that size.
+# Finds the already reported events that the new events may continue. The three branches find a
+# change between the same two amounts (topics); an offer in over half as many ads as a launch; and a
+# new advertiser, return or new format of that size. `|| ''` and `OFFSET 0` only steer the planner:
+# the first rules out indexes on `domain`, and the second keeps one look-up per event.
 _SELECT_EARLIER_IDS = planned_once(f"""
 SELECT DISTINCT earlier.id FROM events new
 CROSS JOIN LATERAL (
@@ -126,6 +127,7 @@ def _was_announced(launch: Event, updates: Sequence[Event]) -> bool:
         if update.move:
             return window is not None and window.includes(update)
         if update.act and launch.act:
+            # Two acts have the same ads if they share a format and their days overlap.
             shares_format = not update.act.started.keys().isdisjoint(launch.act.started)
             return (
                 shares_format

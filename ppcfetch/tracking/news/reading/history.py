@@ -1,8 +1,9 @@
-"""Helpers for the pages and reports that list a domain's events over a period.
+"""Present a domain's events on pages and in reports: choose a headline, and list the history.
 
-They choose the *headline* (the one event to show first), order and describe the rows, and explain
-why events may be missing. A *takedown* is the removal of almost all of a domain's ads from Google's
-archive. An *act* is a launch, stop or similar change in the number of ads.
+The *headline* is the one event to show first, such as "Oak launched 25 video ads". *Warnings*
+outrank other events: ads by an advertiser marked as "somebody else", use of a client's brand, or a
+*takedown* (almost all ads have left Google's archive). An event's `act` is a launch, stop or
+similar change in the number of ads, and its `move` a change to their text, such as a price cut.
 """
 
 from collections.abc import Iterable, Sequence
@@ -79,15 +80,19 @@ def headline_among(events: Iterable[Event], takedowns: Sequence[Event], on: date
         for event in _recent_events(list(events), on)
         if not (event.move and event.move.is_minor)
     ]
-    rows = merge(event for event in recent if event.kind is not Kind.TAKEN_DOWN)
-    rows = [event for event in rows if not event.is_doubted]
-    return_fetch_id = max((event.fetch_id for event in rows if event.ends_takedown), default=0)
-    current = (event for event in rows if event.fetch_id >= return_fetch_id or is_warning(event))
-    return next((event for event in current if weigh(event) <= Weight.CHANGED), None)
+    # Merge related events, the most important first, and drop unconfirmed amounts.
+    ranked = merge(event for event in recent if event.kind is not Kind.TAKEN_DOWN)
+    ranked = [event for event in ranked if not event.is_doubted]
+    # The ID of the check (a fetch) that found the ads to be back. Later checks have higher IDs.
+    ads_back_in = max((event.fetch_id for event in ranked if event.ends_takedown), default=0)
+    eligible = (event for event in ranked if event.fetch_id >= ads_back_in or is_warning(event))
+    # Lower weights are more important. A headline must matter at least as much as a price change.
+    return next((event for event in eligible if weigh(event) <= Weight.CHANGED), None)
 
 
 def sort_for_history(ranked: Iterable[Event]) -> list[Event]:
     """Sort ranked events: warnings first, in their given order, then the others newest first."""
+    # The sort is stable. The distance to `date.max` is smallest for the newest event.
     return sorted(
         ranked, key=lambda event: 0 if is_warning(event) else 1 + (date.max - event.day).days
     )
@@ -150,6 +155,7 @@ def _recent_events(events: Sequence[Event], on: date) -> Iterable[Event]:
 
 def _news_day(event: Event) -> date:
     """Return the day from which a headline ages: for a warning, the day on which it was found."""
+    # Only events that were reported as news have a `position`; backfilled events do not.
     is_reported_warning = event.position is not None and is_warning(event)
     return archive_day(event.known_at) if is_reported_warning else event.day
 

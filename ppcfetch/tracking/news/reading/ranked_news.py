@@ -48,7 +48,7 @@ class BiggestEvents:
     """A request for a period's events without routine new ads, and with only the biggest moves."""
 
     moves_of_each: Mapping[DomainName, int]
-    """The domains, each with the number of rows of moves to load."""
+    """Maps each domain to the maximum number of rows that its moves may get."""
     first_day: date
     last_day: date
     kinds: Collection[Kind] = REPORTED_KINDS
@@ -64,7 +64,7 @@ class BiggestEvents:
 
 @dataclass(frozen=True, slots=True)
 class _Selected:
-    """The `events` to fold into rows. The other fields are passed on to `RankedNews`."""
+    """The `events` to fold: those `stored`, plus additions. Other fields match `RankedNews`."""
 
     stored: Sequence[Event]
     events: Sequence[Event]
@@ -109,7 +109,7 @@ def read_ranked_news(
     """Return the wanted events, folded into rows and ranked for the user with the ID `viewer`.
 
     `beside` adds events from elsewhere, such as the findings of brand alerts. Before folding,
-    `adapt` may filter the events or mark them, for example as a client's or a rival's.
+    `adapt` may filter the events or mark them, say as a rival's. The default only copies them.
     """
     if isinstance(wanted, AllEvents):
         selected = _select_all(connection, wanted, viewer, beside, adapt=adapt)
@@ -130,7 +130,7 @@ def _select_all(
     connection: Connection,
     wanted: AllEvents,
     viewer: int,
-    beside: Sequence[Event],
+    extra_events: Sequence[Event],
     *,
     adapt: Callable[[Sequence[Event]], Sequence[Event]],
 ) -> _Selected:
@@ -143,28 +143,37 @@ def _select_all(
         for event in events_in_span
         if (until := wanted.skipped_until.get(event.domain.name)) is None or event.known_at > until
     ]
-    events = with_follow_ups(connection, [*stored, *beside], span.after, viewer, adapt=adapt)
+    # Demote events that only continue earlier news. Here `adapt` is applied to that earlier news.
+    events = with_follow_ups(connection, [*stored, *extra_events], span.after, viewer, adapt=adapt)
     return _Selected(stored, events)
 
 
 def _select_biggest(
-    connection: Connection, wanted: BiggestEvents, viewer: int, beside: Sequence[Event]
+    connection: Connection, wanted: BiggestEvents, viewer: int, extra_events: Sequence[Event]
 ) -> _Selected:
     """Select moves last, because a move that is grouped under an act needs no row of its own."""
-    domains, first, last = wanted.moves_of_each, wanted.first_day, wanted.last_day
+    row_limits, first, last = wanted.moves_of_each, wanted.first_day, wanted.last_day
     span, kinds = (
         EventFilter(first_day=first, last_day=last, with_move=False),
         {*wanted.kinds} - ACT_KINDS,
     )
-    stored = read_events(connection, domains, span, viewer, kinds=kinds, summed=True, routine=False)
+    stored = read_events(
+        connection, row_limits, span, viewer, kinds=kinds, summed=True, routine=False
+    )
     if wanted.with_acts:
-        acts = read_acts(connection, domains, first, last, viewer=viewer)
+        acts = read_acts(connection, row_limits, first, last, viewer=viewer)
         stored += acts if wanted.with_payers else without_third_parties(acts)
-    events, further, changed = [*stored, *beside], Counter[tuple[str, str]](), frozenset[str]()
-    for row_limit in set(domains.values()):
+    events, unloaded, changed = (
+        [*stored, *extra_events],
+        Counter[tuple[str, str]](),
+        frozenset[str](),
+    )
+    # Domains with the same limit are loaded together. Each call returns the events passed as
+    # `beside` plus the moves that it loaded, so `events` grows with every pass.
+    for row_limit in set(row_limits.values()):
         moves = read_biggest_moves(
             connection,
-            {domain: first for domain in domains if domains[domain] == row_limit},
+            {domain: first for domain in row_limits if row_limits[domain] == row_limit},
             last,
             viewer,
             of_each=row_limit,
@@ -172,10 +181,10 @@ def _select_biggest(
             beside=events,
             of_any_reach=wanted.of_any_reach,
         )
-        events, further, changed = moves.events, further + moves.further, changed | moves.changed
+        events, unloaded, changed = moves.events, unloaded + moves.further, changed | moves.changed
     # Stops are not shown, so the endings that a stop would explain need their own rows.
     if not wanted.with_acts:
         events = [
             replace(event, is_explained=False) if event.is_explained else event for event in events
         ]
-    return _Selected(stored, events, further, changed)
+    return _Selected(stored, events, unloaded, changed)

@@ -104,6 +104,7 @@ _SOMEBODY_ELSE_SQL = f"""
 SELECT domain, advertiser_id FROM ({viewer_verdicts_sql(_OF_DOMAINS)}) seen
 WHERE verdict = '{Verdict.OTHER}'
 """
+# Events from the day `:warned_from` on, plus older ads of somebody else that were found since.
 _BEGUN_OR_WARNED_SQL = f"""(
     day >= :warned_from
     OR is_news AND known_at >= {start_of_sql("CAST(:warned_from AS date)")}
@@ -235,8 +236,8 @@ def _build_events(
         if row[_PAYLOAD] and row[0] not in ACT_KINDS
     }
     owners = read_move_advertisers(connection, moves, verdicts, viewer)
-    names = {domain: DomainName(domain) for domain, _account in keys}
-    events = [_build_event(row, names, verdicts, owners) for row in rows]
+    domain_names = {domain: DomainName(domain) for domain, _account in keys}
+    events = [_build_event(row, domain_names, verdicts, owners) for row in rows]
     events = with_explained_endings(connection, attribute_acts(connection, events, viewer))
     events = with_explained_messages(connection, events)
     return with_restored_prices(connection, with_running_ads(connection, events))
@@ -304,6 +305,7 @@ def with_details(connection: Connection, events: Sequence[Event], ads: int = 1) 
 
     Unless `ads` is 0, an act gets up to three distinct examples.
     """
+    # Load the events and their steps (one offer's successive moves) together, then nest them again.
     steps = [step for event in events for step in event.steps]
     detailed = with_act_details(connection, _with_names_and_ads(connection, [*events, *steps], ads))
     detailed_steps = iter(detailed[len(events) :])
@@ -380,6 +382,8 @@ def _build_query(
 ) -> TextClause:
     """Fill a template's `{limits}` with the conditions for the named fields of `EventFilter`."""
     where = " AND ".join(_SPAN_CONDITIONS[name] for name in limits) or "true"
+    # A query by days skips events that a backfill has replaced. A query for news includes ads that
+    # were found too late to be new (`only_warns`) only if they are somebody else's.
     if not {"after", "known_after"}.intersection(limits):
         where += " AND NOT is_superseded"
     else:
@@ -411,6 +415,7 @@ def _build_event(
     else:
         extra_fields = {
             "move": _MOVE_DECODER.decode(row[_PAYLOAD]),
+            # A key is absent only if the advertiser is unknown or is followed directly.
             "is_owners": key not in verdicts,
         }
     return Event(_KINDS_BY_VALUE[kind], names[domain], *fields, **extra_fields)

@@ -88,6 +88,7 @@ CROSS JOIN LATERAL (
 ) largest
 """)
 
+# The viewer's clients: domains followed as a client, or listed as one and not followed as a rival.
 _SELECT_CLIENTS = planned_once(f"""
 SELECT domain FROM (
     SELECT domain FROM ({listed_domains_sql(":viewer")}) listed WHERE NOT is_rival
@@ -138,6 +139,7 @@ def read_period_advertisers(
     # An advertiser that is followed directly has its ID in place of the domain, and always counts.
     (first, last), followed = period, {key for key in keys if key[0] == key[1]}
     verdicts, _main = read_verdicts_and_owners(connection, {*keys} - followed, viewer)
+    # Cover the period with 30-day ranges, counting back from its end, and evaluate each range.
     months = range((last - first) // ACTIVE_PERIOD + 1)
     month_ends = {max(last - month * ACTIVE_PERIOD, min(first + _MONTH, last)) for month in months}
     days = {domain: month_ends for domain, _advertiser in verdicts}
@@ -201,6 +203,7 @@ def _select_accounts(
         client_names = set(
             connection.scalars(_SELECT_CLIENTS, {"viewer": viewer, "domains": domains})
         )
+    # A verdict, given or inferred, applies on all days (None). Otherwise the fractions decide.
     selected: dict[AdvertiserKey, Collection[date] | None] = {
         key: None
         for key, verdict in reviewed.items()

@@ -105,11 +105,13 @@ def read_latest(
     rows = [
         row if row.is_at_rival == is_rival else replace(row, is_at_rival=is_rival) for row in merged
     ]
+    # Move minor changes and routine new ads to the end, and choose the top rows.
     rows.sort(key=lambda row: not is_update(row))
     row_count = len(rows)
     rows = [row for row in rows if row.kind is not Kind.NEW_ADS or is_warning(row)] or rows
     omitted_count = row_count - len(rows[:_LATEST_ROWS])
     rows = _top_rows_with_newest(rows)
+    # Add the chart's latest marker if it is missing: after the important rows, or last if old.
     last_marker = max(marks, key=lambda marker: marker.day, default=None)
     if last_marker and last_marker.id not in by_id and last_marker.day <= (on or date.max):
         is_old = effective_date(last_marker.kind, last_marker.day) < first_day

@@ -39,6 +39,7 @@ class ActWindow:
         move = event.move
         return (
             move is not None
+            # `old_topic` is the offer before a change, and `away_since` an ended offer's last day.
             and (not move.old_topic or move.kind is MoveKind.ALSO_ADVERTISED)
             and self.of_endings == (event.away_since is not None)
             and self.first <= (event.away_since or event.day) <= self.last
@@ -90,6 +91,7 @@ def fold_third_party_acts(rows: Sequence[Event]) -> list[Event]:
         for row in sorted(rows, key=lambda row: row.day, reverse=True)
         if is_third_party_act(row) and row.kind not in FALL_KINDS
     }
+    # Each act is merged at most once. Both collections identify rows by `id()`.
     replacements, absorbed = dict[int, Event](), set[int]()
     for row in rows if acts else ():
         act = acts.get((row.domain, row.advertiser_id))

@@ -51,6 +51,7 @@ def fold_price_feeds(rows: Iterable[Event]) -> Iterator[Event]:
         moves = (event for row in group for event in row.members)
         changes = biggest_first(event for event in moves if event.move and event.move.changes_price)
         top = changes[0]
+        # `unread` counts further changes that were not loaded, which only a summary can report.
         if top.move is None or (len(group) < MANY and not any(event.unread for event in changes)):
             yield from group
             continue
@@ -101,6 +102,7 @@ def _without_redundant_spreads(events: Sequence[Event]) -> Sequence[Event]:
     spreads = [event for event in events if event.move and event.move.kind is MoveKind.OFFER_SPREAD]
     if not spreads:
         return events
+    # When each offer (`topic`) began or changed. Only moves about an amount have a `level`.
     start_days = {
         (event.domain, event.move.topic): event.day
         for event in events
@@ -120,10 +122,10 @@ def _without_redundant_spreads(events: Sequence[Event]) -> Sequence[Event]:
 def _as_one_row(members: Sequence[Event]) -> Event:
     """Merge moves into a row that is led by the biggest, counting each ad once."""
     parts = biggest_first(members)
-    named = {key for part in parts for key in part.ad_keys}
+    ad_keys = {key for part in parts for key in part.ad_keys}
     # An event stores only its first ad IDs. Assume that events with equal IDs share the others too.
-    unnamed = {
+    ads_without_id = {
         tuple(part.creative_ids) or part.id: part.ads - len(part.creative_ids) for part in parts
     }
-    ads = len(named) + sum(unnamed.values())
+    ads = len(ad_keys) + sum(ads_without_id.values())
     return replace(parts[0], parts=parts, ads=ads, known_at=max(part.known_at for part in parts))

@@ -53,6 +53,7 @@ def weigh(event: Event) -> Weight:
     """Return an event's urgency for the viewer for whom it was loaded."""
     if event.verdict is WARNING_VERDICT and event.kind in _ADVERTISING_KINDS:
         return Weight.SOMEBODY_ELSE
+    # A row that has absorbed a brand alert's finding is as urgent as that finding.
     if event.parts and event.parts[-1].finding:
         return weigh(event.parts[-1])
     if is_minor(event):
@@ -61,6 +62,7 @@ def weigh(event: Event) -> Weight:
         return Weight.UNREVIEWED_ADVERTISER
     if event.is_offer and event.kind is Kind.WORDING_NEW and event.move is None:
         return Weight.NEW_OFFER
+    # `row.weight` is the kind's default. Of an offer's successive `steps`, the top one counts.
     return min(step.row.weight for step in event.steps or (event,))
 
 
@@ -137,15 +139,17 @@ def rank(events: Iterable[Event]) -> list[Event]:
     """
 
     def sort_key(event: Event) -> tuple[object, ...]:
-        weight, age = weigh(event), -event.day.toordinal()
+        weight, newest_first = weigh(event), -event.day.toordinal()
         is_newcomer = event.kind is Kind.ADVERTISER_ACTIVE and event.away_since is None
-        priority = age if is_newcomer and weight is Weight.SOMEBODY_ELSE else -reach_of(event)
+        priority = (
+            newest_first if is_newcomer and weight is Weight.SOMEBODY_ELSE else -reach_of(event)
+        )
         urgency = (
             not event.concerns_client,
             *_tier(event, weight),
             bool(event.is_doubted and event.move),
         )
-        return *urgency, priority, weight, -event.ads, age, event.domain.name, event.id
+        return *urgency, priority, weight, -event.ads, newest_first, event.domain.name, event.id
 
     return sorted(events, key=sort_key)
 
@@ -167,6 +171,7 @@ def merge(events: Iterable[Event], *, folds_moves: bool = True) -> list[Event]:
     latest_first = sorted(
         _fold_takedown_ends(events), key=lambda event: (event.day, event.id), reverse=True
     )
+    # Set aside each advertiser's latest arrival, and assign the new ads to their rows.
     arrivals: dict[tuple[str, str | None], list[Event]] = {}
     new_ads: dict[tuple[str, str | None], list[Event]] = defaultdict(list)
     merged = []
@@ -183,6 +188,7 @@ def merge(events: Iterable[Event], *, folds_moves: bool = True) -> list[Event]:
                 arrivals[key].append(event)
             else:
                 new_ads[key if is_warning(event) else (key[0], None)].append(event)
+    # Fold the other events, then add the rows of arrivals and new ads.
     merged = list(fold_earlier_phrases(merged))
     if folds_moves:
         merged = list(fold_price_feeds(put_under_acts(list(fold_wordings(fold_stops(merged))))))
@@ -272,8 +278,10 @@ def _fold_findings(rows: Sequence[Event]) -> Sequence[Event]:
         return rows
     merged, absorbed = [], set()
     for row in rows:
-        pays = row.kind is Kind.ADVERTISER_ACTIVE or (row.kind is Kind.NEW_ADS and is_warning(row))
-        finding = findings.pop((row.domain, row.advertiser_id or ""), None) if pays else None
+        advertises = row.kind is Kind.ADVERTISER_ACTIVE or (
+            row.kind is Kind.NEW_ADS and is_warning(row)
+        )
+        finding = findings.pop((row.domain, row.advertiser_id or ""), None) if advertises else None
         absorbed.add(id(finding))
         merged.append(replace(row, parts=[*(row.parts or [row]), finding]) if finding else row)
     return [row for row in merged if id(row) not in absorbed]

@@ -25,6 +25,7 @@ def assign_change_ids(events: Iterable[Event]) -> dict[int, int]:
     for event in sorted(
         (event for event in events if event.move), key=lambda event: (event.day, event.id)
     ):
+        # Only a move that says something about an amount has a `level`.
         if event.move and event.move.old_topic and event.move.level:
             key = event.domain.name, event.is_owners, event.move.old_topic, event.move.topic
             previous, latest[key] = latest.get(key), event
@@ -52,6 +53,7 @@ def join_steps(events: Iterable[Event]) -> Iterator[Event]:
         if step.move and step.id in change_ids:
             wordings[change_ids[step.id]].add(step.move.wording)
     for chain in chain_moves(steps):
+        # Start a new story where two successive changes affect different sets of wordings.
         stories = [chain[:1]]
         for pair in pairwise(chain):
             wording_sets = [wordings[change_ids[step.id]] for step in pair if step.id in change_ids]

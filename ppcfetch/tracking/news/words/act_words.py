@@ -61,6 +61,7 @@ def describe_act(event: Event, act: Act, today: date, page: str = "") -> EventTe
 
 def quoted_launch_move(event: Event) -> Event | None:
     """Return the launch's biggest new offer or phrase, if it is reliable enough to quote."""
+    # `opened` lists the act's offers, the biggest first. `away_since` marks an offer's end.
     first = next(iter(event.opened), None) if event.act else None
     if first is None or first.away_since or first.is_doubted or first.is_single_day:
         return None
@@ -89,6 +90,7 @@ def act_data(event: Event, act: Act) -> dict[str, Any]:
 
 
 def _describe_launch(event: Event, act: Act, today: date) -> tuple[str, str, str]:
+    """Return (template, link text, suffix): "{who} launched {what}", "25 ads", " on 15 May"."""
     suffix = _format_days(event, act, today) + _describe_growth(event, act, today)
     if not event.is_owners:
         template = (
@@ -98,6 +100,7 @@ def _describe_launch(event: Event, act: Act, today: date) -> tuple[str, str, str
             + _for_domain(event)
         )
         return template, count_ads(event.ads), suffix
+    # An owner's launch has `parts` only if it was merged with a return after a pause.
     template = _("{who} came back and launched {what}") if event.parts else event.row.sentence
     return template, _format_started(act), suffix
 

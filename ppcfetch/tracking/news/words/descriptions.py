@@ -3,6 +3,7 @@
 `describe` is the entry point. It delegates acts (launches, stops and the like) to `act_words`, and
 moves (changes to a phrase or offer) to `move_words`. The other kinds are described here, as a
 prefix, a linked subject and a suffix: "New advertiser:", "Summit", ", 14 ads since Thursday".
+In an `EventText` (a `line`), these three are `event`, `subject` and `rest`.
 `event.row` supplies each kind's default template and label.
 """
 

@@ -68,6 +68,7 @@ def describe_move(event: Event, today: date) -> EventText:
     line = fill_template(
         template, link_text, who=_actor_name(event), old=_quoted(event.old_phrase), **amounts
     )
+    # Append the ad's other text, the dates, the other wordings and the advertiser.
     also = _(" (the ad also says {})").format(_quoted(aside)) if aside else ""
     details, others = (
         claim(event, also, _older_ad_suffix(event, today), _describe_timing(event, today)),
@@ -82,7 +83,7 @@ def describe_move(event: Event, today: date) -> EventText:
         is_sentence=True,
         has_days=bool(event.steps or event.away_since or _older_ad_suffix(event, today)),
         evidence=_quote_old_phrase(event) if "{now}" in template and event.old_phrase else "",
-        note=_note(event),
+        note=_footnote(event),
         is_doubted=event.is_doubted and not is_summary(event),
     )
 
@@ -97,6 +98,7 @@ def _root_clause(row: Event, others: Clause) -> Clause:
         return Clause((), grounds_of(*row.members), is_shared=True)
     moves = [part.move for part in row.parts if part.move]
     names_amounts = "{now}" in row.row.sentence
+    # The sentence fits all wordings if they have one kind and, where it names them, equal amounts.
     claims = {(move.kind, names_amounts and (move.topic, move.old_topic)) for move in moves}
     is_shared = row.is_offer and len(claims) == 1 and "{old}" not in row.row.sentence
     return Clause((), (*grounds_of(row), *(others.grounds if is_shared else ())), is_shared)
@@ -234,6 +236,7 @@ def _quoted(phrase: str) -> str:
 
 def _changed_amounts(event: Event) -> Mapping[str, str]:
     """Return `was` and `now` for the amount that a move has changed; nothing if there is none."""
+    # `phrases` has the new phrase and then the old one. Their `terms` are the parsed offers.
     terms = [phrase.terms for phrase in event.phrases if phrase.terms]
     # An ad that says "$60, was $80" supplies its own old price.
     if len(terms) == 1 and event.phrases[0].says_was and (former := terms[0].former):
@@ -259,19 +262,23 @@ def _split_quotation(event: Event) -> tuple[str, str]:
     If only the delivery is new, "20% Off Tents - Free Delivery" is split between its two phrases.
     """
     parts = (event.message_quote or event.phrase).split(QUOTE_JOINER)
-    aside = _beside_message(event, parts) if event.message_quote else _beside_offer(event, parts)
+    aside = (
+        _text_around_message(event, parts)
+        if event.message_quote
+        else _unrelated_offers(event, parts)
+    )
     relevant = [part for part in parts if part not in aside]
     return QUOTE_JOINER.join(relevant) or event.phrase, QUOTE_JOINER.join(dict.fromkeys(aside))
 
 
-def _beside_message(event: Event, parts: Sequence[str]) -> list[str]:
+def _text_around_message(event: Event, parts: Sequence[str]) -> list[str]:
     """Return the text quoted around a new non-offer phrase, unless it only continues the phrase."""
     if parts[0] == event.phrase and not any(map(read_terms, parts[1:])):
         return []
     return [part for part in parts if not event.phrase.startswith(part.removesuffix("…"))]
 
 
-def _beside_offer(event: Event, parts: Sequence[str]) -> list[str]:
+def _unrelated_offers(event: Event, parts: Sequence[str]) -> list[str]:
     """Return the other offers in the quoted headline, except those that the row is about too."""
     if not event.phrases or event.old_phrase or is_summary(event):
         return []
@@ -324,6 +331,7 @@ def _describe_steps(event: Event, later: Sequence[Event], today: date) -> str | 
     end = later[0]
     is_cut = event.move is not None and event.move.kind in CUTS
     is_restored = is_cut and end.is_restoration and not end.has_rough_day
+    # An offer or cut that simply ended gets a duration: " for four days, 12 to 15 January".
     if len(later) == 1 and (is_restored or end.away_since):
         last = max(event.day, end.away_since or end.day - timedelta(days=1))
         duration = _format_duration(event.day, last, today)
@@ -436,6 +444,7 @@ def _further_quotes(event: Event) -> Clause:
         for index, (part, variant) in enumerate(zip(event.parts[1:], variants, strict=False))
         if not _is_quoted_in(variant, [event.phrase, *variants[:index]])
     ]
+    # Wordings that already appear within a quoted headline do not count towards "3 more".
     repeated = len(event.opened[1 + _MAX_QUOTES :]) - len(_unquoted_members(event))
     if more := event.count - 1 - len(variants) - repeated:
         quotes.append(
@@ -461,7 +470,7 @@ def _quote_old_phrase(event: Event) -> str:
     return "" if old == new else _("Before: {}").format(_quoted(event.old_phrase))
 
 
-def _note(event: Event) -> str:
+def _footnote(event: Event) -> str:
     if is_summary(event):
         return ""
     notes = [count_ads(event.ads)]
