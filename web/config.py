@@ -72,7 +72,7 @@ class SiteConfig:
     is_public_as_demo: bool = False
     """Whether `public` is true only because that is the default with the emulator."""
     source_problem: str = ""
-    """Why no checks can run (`is_drill`, or real and sample ads would mix); normally empty."""
+    """Why no checks can run, for example because real and sample ads would mix; normally empty."""
     source_advice: str = ""
     """What an operator can do about `source_problem`."""
     previews: int = 2_000

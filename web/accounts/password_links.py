@@ -84,11 +84,11 @@ def set_new(token: str) -> Response:
     try:
         user = links.owner(token)
         # The count is None if the user has no second factor.
-        with_code = second_factors().recovery_codes_left(user.id) is not None
-        method = "password link"
+        needs_code = second_factors().recovery_codes_left(user.id) is not None
+        method = "password link"  # how the user signed in, for the audit log
         try:
             passwords.check(password, email=user.email)
-            if with_code:
+            if needs_code:
                 method += " and " + second_factors().use_code(user.id, request.form.get("code", ""))
         except NotAllowedNow as error:
             return _new_password_form(user, str(error))
@@ -97,7 +97,7 @@ def set_new(token: str) -> Response:
         return forgotten_form(HTTPStatus.GONE, str(expired))
     structlog.get_logger().info("user.password_changed", user=user.id)
     response = redirect(return_url() or url_for("pages.home"), HTTPStatus.SEE_OTHER)
-    sign_in(response, user, with_code=with_code, method=method)
+    sign_in(response, user, with_code=needs_code, method=method)
     remind_of_keys(response, user)
     return response
 
@@ -150,6 +150,7 @@ def send_queued_mail() -> None:
     queue, send_mail = services().account_mail, services().send_mail
     if queue is not None and send_mail is not None:
         send_next = partial(queue.send_next, send_mail, site().address)
+        # `try_chore` runs the function, and logs any failure under the given name.
         Thread(target=try_chore, args=("account mail", send_next), daemon=True).start()
 
 

@@ -30,6 +30,7 @@ from web.http.visitor import current_session, require_user, services, session_to
 from web.rendering.formatting import qr_code
 
 _SECRET_PATTERN = re.compile("[A-Z2-7]{32}")
+"""A TOTP secret is 32 characters of base32."""
 
 blueprint = Blueprint("second_factor", __name__)
 
@@ -141,6 +142,7 @@ def _derive_secret() -> str:
 
 def _qr_code(secret: str, user: User) -> Markup:
     """Return an SVG QR code that gives an authenticator app the secret, site and account."""
+    # In the URI, a colon separates issuer and account, so an IPv6 host must lose its colons.
     host = (urlsplit(site().address).hostname or "").replace(":", "")
     uri = pyotp.TOTP(secret).provisioning_uri(user.email, issuer_name=f"ppcfetch {host}")
     return qr_code(uri)

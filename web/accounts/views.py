@@ -80,6 +80,7 @@ def send_sign_in() -> Response:
     account = _find_submitted_account()
     password = request.form.get("password", "")
     passwords = services().passwords
+    # Verify even without an account, so that the response time does not reveal whether it exists.
     is_correct = passwords.verify(account.password_hash if account else None, password)
     if account is None or not is_correct:
         structlog.get_logger().warning("login.failed")
@@ -87,6 +88,7 @@ def send_sign_in() -> Response:
         return sign_in_form(HTTPStatus.UNPROCESSABLE_ENTITY, WRONG_CREDENTIALS)
     if account.is_disabled:
         return sign_in_form(HTTPStatus.FORBIDDEN, DISABLED)
+    # Rehash a password that was stored with older hashing parameters.
     if passwords.is_outdated(account.password_hash):
         services().users.set_password(account.user.id, passwords.hash(password))
     if account.has_second_factor:

@@ -26,17 +26,23 @@ from web.http.request_buffer import RequestBuffer, RequestRefused
 SECONDS_TO_SEND = 15
 """The time allowed for sending a request. It restarts after every `RECV_BYTES` received."""
 MAX_BUFFERED_BYTES = max(LARGE_FORMS.values())
+"""The largest request body that any form of the site accepts."""
 MAX_WAITING_BYTES = 64 * 2**20
 """The limit on all buffered requests in a process. Above it, only small ones are accepted."""
 RECV_BYTES = 65_536
 SEND_BUFFER_BYTES = 1_048_576
 """Responses up to this size fit in the kernel's buffer, so a slow reader blocks no thread."""
 SOCKET_SEND_TIMEOUT = struct.pack("@ll", 10, 0)
-"""A larger response is abandoned if the client reads nothing for this long (a C `timeval`)."""
+"""A larger response is abandoned if the client reads nothing for 10 seconds (a C `timeval`)."""
 
 
 class BufferingWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no types
-    """A threaded worker that handles one request per connection, so it needs `keepalive = 0`."""
+    """A threaded worker that handles one request per connection, so it needs `keepalive = 0`.
+
+    Gunicorn calls `enqueue_req` for a new connection, `on_pending_socket_readable` whenever bytes
+    arrive, and `finish_request` after the response. We store each connection's buffer in
+    `conn.request`, which is None while we only wait for a refused client to disconnect.
+    """
 
     _bytes_in_threads = 0
 
@@ -84,6 +90,7 @@ class BufferingWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no ty
         if (raw := request.add(data)) is not None:
             chunks = (raw[i : i + RECV_BYTES] for i in range(0, len(raw), RECV_BYTES))
             conn.parser = RequestParser(self.cfg, chunks, conn.client)
+            # Gunicorn now sets `data_ready`, and calls `enqueue_req` a second time.
             super().on_pending_socket_readable(conn, conn.sock)
         elif interim := request.interim_response():
             conn.sock.sendall(interim)
@@ -111,6 +118,7 @@ class BufferingWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no ty
             self._watch(conn)
 
     def _watch(self, conn: TConn) -> None:
+        """Wait for input in gunicorn's poller, with a fresh timeout."""
         conn.sock.settimeout(0)
         conn.timeout = time.monotonic() + SECONDS_TO_SEND
         self.pending_conns.append(conn)

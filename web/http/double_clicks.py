@@ -62,6 +62,7 @@ def install(app: Flask) -> None:
         if request.endpoint not in ONE_TIME_ENDPOINTS or is_cross_site(request):
             return None
         limit_form_size()
+        # `form_answers` is the cache in Redis, and `StreamUnavailable` means that Redis is down.
         if request.form.get(TOKEN_FIELD) and (cache := services().form_answers):
             with suppress(StreamUnavailable):
                 key = _submission_key()
@@ -73,6 +74,7 @@ def install(app: Flask) -> None:
 
     @app.teardown_request
     def release_reservation(_error: BaseException | None) -> None:
+        # If the key is still reserved, nothing was cached. Let a duplicate be handled normally.
         if "form_claim" in g:
             cache, key = g.pop("form_claim")
             with suppress(StreamUnavailable):
@@ -92,6 +94,7 @@ def _with_caching(view: Callable[..., object]) -> Callable[..., Response]:
         response = make_response(view(**arguments))
         if "form_claim" in g and response.status_code < HTTPStatus.BAD_REQUEST:
             cache, key = g.pop("form_claim")
+            # The view may have changed the session, and the duplicate may carry either cookie.
             tokens = [old_token, _browser_token()]
             entry = [tokens, response.get_data(as_text=True), response.status, [*response.headers]]
             with suppress(StreamUnavailable):

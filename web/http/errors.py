@@ -87,12 +87,14 @@ def install(app: Flask, forms: Mapping[str, FormRenderer]) -> None:
         status = _status_of(error)
         if is_api():
             return _api_error(status, error)
+        # Repair a link that was pasted with trailing punctuation, as in `/domains/oak.example).`
         if _is_broken_link(status) and (url := address_without_stray_ending()):
             keep_private()  # It may be a secret link.
             return redirect(url, HTTPStatus.MOVED_PERMANENTLY)
         text = _specific_message(error) or _default_explanation(status)[1]
         _log(status, error)
         _resolve_user(status)
+        # Try to keep the user at a rejected form. An oversized form cannot be read at all.
         response = None
         if request.method not in SAFE_METHODS and status != HTTPStatus.REQUEST_ENTITY_TOO_LARGE:
             render_form = forms.get(request.endpoint or "")
@@ -200,6 +202,7 @@ def _redirect_back(status: int, text: str, error: Exception) -> BaseResponse | N
     if page_url is None or isinstance(error, NotOverHttps):  # a flash message needs a cookie
         return None
     response = redirect(page_url, HTTPStatus.SEE_OTHER)
+    # A user with too many running checks (updates of a domain's ads) gets a link to their list.
     checks_url = url_for("accounts.show", _anchor="checks")
     details_url = checks_url if isinstance(error, TooManyActive) else None
     set_flash(response, FlashMessage(_with_request_id(status, text), details_url, is_refusal=True))
@@ -220,7 +223,7 @@ def _error_page(status: int, text: str) -> Response:
         status=status,
         title=_default_explanation(status)[0],
         text=text,
-        back=g.get("back"),
+        back=g.get("back"),  # a URL to return to, if the view has set one
         reference=request_id() if is_server_error else None,
     )
     return make_response(body, status)

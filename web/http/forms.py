@@ -98,6 +98,7 @@ def is_cross_site(sent: Request) -> bool:
     """
     fetch_site = sent.headers.get("Sec-Fetch-Site")
     if fetch_site is not None:
+        # "none" means that the user started the request, for example from a bookmark.
         return fetch_site not in {"same-origin", "none"}
     origin = sent.headers.get("Origin")
     return origin is not None and _host(origin) != sent.host
@@ -163,6 +164,7 @@ def _is_valid_token(token: str) -> bool:
     except ValueError:
         return False
     mask, masked = decoded[:MASK_BYTES], decoded[MASK_BYTES:]
+    # The previous secret key is accepted too, so that open forms survive a key rotation.
     return len(masked) == MASK_BYTES and any(
         hmac.compare_digest(_xor(masked, mask), _unmasked_token(key))
         for key in site().accepted_keys

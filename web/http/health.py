@@ -98,6 +98,7 @@ class HealthChecker:
         deadline = time.monotonic() + self._timeout
         futures = {name: self._start_probe(name) for name in self._probes}
         errors = {name: self._await_error(future, deadline) for name, future in futures.items()}
+        # The database probe returns the schema's version, and whether this release fits it.
         facts = None if errors["database"] else futures["database"].result()
         health = Health(
             database=facts is not None,

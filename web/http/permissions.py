@@ -238,6 +238,7 @@ def _authorise_request() -> Response | None:
     Raises: Unauthorized, Forbidden.
     """
     endpoint = request.endpoint
+    # First deal with API keys, and with users who have not set up a required second factor.
     if is_api():
         user = current_user()  # a wrong key is refused, even where none is needed
         if user is None and endpoint is not None and not _allows_anonymous(endpoint):
@@ -247,16 +248,18 @@ def _authorise_request() -> Response | None:
             raise Forbidden("set up a second factor first")
         setup_redirect = redirect(url_for("second_factor.show"), HTTPStatus.SEE_OTHER)
         return None if endpoint in _SECOND_FACTOR_SETUP else setup_redirect
+    # Allow what the visitor may use. Without an endpoint, Flask reports its own routing error.
     if endpoint is None or _allows_anonymous(endpoint):
         return None
     keep_private()
     if request.blueprint == OPERATOR_BLUEPRINT and (user := current_user()) and user.operator:
         return None
-    is_listed = endpoint in PUBLIC | SIGNED_IN
-    if is_listed and current_user():
+    allows_users = endpoint in PUBLIC | SIGNED_IN
+    if allows_users and current_user():
         return None
+    # Access is denied. Offer to sign in if that could help.
     next_url = return_url()
-    if (is_listed or _is_anonymous_console_visit()) and next_url and not is_long_form():
+    if (allows_users or _is_anonymous_console_visit()) and next_url and not is_long_form():
         return redirect(url_for("accounts.show_sign_in", next=next_url), HTTPStatus.SEE_OTHER)
     raise Forbidden("sign in first")
 
@@ -282,6 +285,7 @@ def _allows_anonymous(endpoint: str) -> bool:
     """Return whether the site's settings allow this request without signing in."""
     if endpoint in ALWAYS_OPEN:
         return True
+    # An advertiser's pages name its domains, so they too reveal what users have looked up.
     is_browsing = endpoint in BROWSING or is_about_advertiser()
     return endpoint in PUBLIC and not site().signed_in_only and (site().public or not is_browsing)
 

@@ -41,8 +41,10 @@ API_READS = (
     "list_lists",
     "search",
 )
+"""The read-only API endpoints that each allow 300 requests a minute."""
 
 SITE_NETWORK_BITS = 64
+"""An IPv6 visitor usually controls a whole /64 network, so its addresses share one counter."""
 LIMITER_KEY_PREFIX = "{ppcfetch}:limit"
 """The key prefix of the counters. Our Redis users cannot access keys outside `{ppcfetch}:`."""
 
@@ -106,6 +108,7 @@ ENDPOINT_LIMITS = (
     ("api.read_all_of_advertiser", "60 per minute;600 per hour", user_or_network),
     ("api.request_advertiser_check", "60 per minute;600 per hour", user_or_network),
     ("api.request_check", "60 per minute;600 per hour", user_or_network),
+    # Signing in and managing an account.
     ("accounts.send_sign_in", "20 per minute;100 per hour", visitor_network),
     ("accounts.send_sign_in", "5 per minute;20 per hour", network_and_account),
     ("accounts.send_register", "10 per minute;20 per hour", visitor_network),
@@ -121,6 +124,7 @@ ENDPOINT_LIMITS = (
     ("passwords.send", "10 per minute;20 per hour", visitor_network),
     ("passwords.send", "5 per hour", account_in_form),
     ("passwords.set_new", "20 per minute;100 per hour", visitor_network),
+    # Updating and watching a domain, and classifying its advertisers.
     ("domains.refresh", "60 per minute;600 per hour", user_or_network),
     ("pages.mark_advertiser", "60 per minute", user_or_network),
     ("domains.judge", "60 per minute", user_or_network),
@@ -130,6 +134,7 @@ ENDPOINT_LIMITS = (
     ("domains.watch", "60 per minute", user_or_network),
     ("domains.unwatch", "60 per minute", user_or_network),
     ("deciding.decide", "120 per minute;1200 per hour", user_or_network),
+    # Brand alerts, and downloads of evidence.
     ("brands.index", "60 per minute", user_or_network),
     ("brands.show", "120 per minute", user_or_network),
     ("brands.save", "20 per minute;100 per hour", user_or_network),
@@ -143,6 +148,7 @@ ENDPOINT_LIMITS = (
     ("evidence.of_ad", "30 per minute", user_or_network),
     ("evidence.of_advertiser", "10 per minute;100 per hour", user_or_network),
     ("evidence.prepare", "60 per minute", user_or_network),
+    # Lists of domains.
     ("lists.show", "120 per minute", user_or_network),
     ("lists.progress", "300 per minute", user_or_network),
     ("lists.download", "30 per minute", user_or_network),
@@ -169,10 +175,12 @@ ENDPOINT_LIMITS = (
     ("lists.remove", "60 per minute", user_or_network),
     ("lists.delete", "60 per minute", user_or_network),
     ("lists.watch", "60 per minute", user_or_network),
+    # Notifications by e-mail and webhook.
     ("messages.add", "10 per minute;60 per hour", user_or_network),
     ("messages.change", "60 per minute", user_or_network),
     ("messages.test", "3 per minute;10 per hour", user_or_network),
     ("messages.stop", "60 per minute", visitor_network),
+    # Requests to Google's ad archive, and the operators' console.
     ("pages.request_preview", "60 per minute", user_or_network),
     ("pages.request_details", "60 per minute", user_or_network),
     ("ops.change_account", "10 per minute;60 per hour", user_or_network),
@@ -181,6 +189,7 @@ ENDPOINT_LIMITS = (
     ("api.request_suggestions", "20 per minute;200 per hour", user_or_network),
     ("pages.request_name_search", "20 per minute;200 per hour", user_or_network),
     ("pages.name_search", "600 per minute", user_or_network),
+    # Pages and feeds that may be open to anonymous visitors.
     ("pages.search", "120 per minute", visitor_network),
     ("pages.domain_index", "120 per minute", visitor_network),
     ("pages.sitemap", "30 per minute", visitor_network),
@@ -190,6 +199,7 @@ ENDPOINT_LIMITS = (
     ("domains.show_history", "120 per minute", visitor_network),
     ("pages.domain_feed", "120 per minute", visitor_network),
     ("pages.watch_feed", "30 per minute", visitor_network),
+    # Client reports, and the inbox of watched domains.
     ("reports.change_logo", "10 per minute", user_or_network),
     ("reports.compose", "30 per minute", user_or_network),
     ("reports.preview", "60 per minute", user_or_network),
@@ -230,6 +240,7 @@ def _build_limiter(app: Flask, storage: str) -> Limiter:
         pool = make_pool(
             storage.replace("redis+unix:", "unix:"), answer=timeout, connecting=timeout
         )
+        # The pool has the real address. The bare URL only selects the Redis backend.
         storage, options = "redis://", {"connection_pool": pool, "key_prefix": LIMITER_KEY_PREFIX}
     return Limiter(
         visitor_network,

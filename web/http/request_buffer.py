@@ -14,6 +14,7 @@ MAX_CHUNKS = 50_000
 """Body chunks are limited because a single thread parses them for all connections."""
 
 _HEAD_END_PATTERN = re.compile(rb"\n\r?\n")
+# Framing headers announce a body, and say how to find its end.
 _FRAMING_PATTERN = re.compile(rb"\n(content-length|transfer-encoding)", re.IGNORECASE)
 _FRAMING_HEADERS = frozenset({b"content-length", b"transfer-encoding"})
 
@@ -55,6 +56,7 @@ class RequestBuffer:
         """
         self.received += len(data)
         if self._parser is None:
+            # Collect bytes up to the blank line that ends the head.
             data = self._initial_bytes = (self._initial_bytes + data).lstrip(b"\r\n")
             head_end = _HEAD_END_PATTERN.search(data, 0, MAX_HEAD_BYTES)
             if head_end is None:
@@ -82,6 +84,7 @@ class RequestBuffer:
         return self._parser.send(response)
 
     def _process_events(self, parser: h11.Connection) -> bytes | None:
+        """Return the complete request, only its head if it is oversized, or None to wait."""
         while True:
             match parser.next_event():
                 case h11.Request() as request:

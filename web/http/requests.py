@@ -22,10 +22,12 @@ def check_service() -> CheckRequests:
         fetches=site_services.fetches,
         imports=site_services.imports,
         publisher=site_services.publisher,
-        window=config.stale_window,
-        reach=config.reach,
+        window=config.stale_window,  # the age at which a domain needs a new check
+        reach=config.reach,  # how far back in the archive a check reads
         at_once=config.fetches_at_once,
         pages_per_day=config.pages_per_day,
+        # A form states the highest cost, in paid searches, that the user was shown. An API client
+        # is unattended: it cannot be shown a cost.
         accepts=None if is_api else request.form.get("max_searches", type=int),
         is_unattended=is_api,
     )

@@ -27,6 +27,7 @@ SIGNING_IN = frozenset(
 
 MAX_QUOTED_LENGTH = 2_000
 """Longer URLs lose their query string, since servers refuse long request lines."""
+# The characters that `quote` leaves unescaped in a path, and in an already encoded query.
 PATH_SAFE = "/:@!$&'()*+,;=~"
 QUERY_SAFE = PATH_SAFE + "%?[]"
 
@@ -70,6 +71,7 @@ def _local_referrer() -> str | None:
 
 
 def _short_safe_url(url: str) -> str | None:
+    """Drop the query of an overlong URL. Return None unless the URL is a path on this site."""
     if len(quote(url)) > MAX_QUOTED_LENGTH:
         url = url.partition("?")[0]
     return safe_path(url, "") or None

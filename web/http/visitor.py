@@ -29,6 +29,7 @@ API_PREFIX = "/api/v1/"
 """Under this path, only API keys authenticate, and errors are returned as JSON."""
 _CODE_ENTRY_TIMEOUT = timedelta(minutes=10)
 _USUAL_PORTS = {"", "80", "443", "8000"}
+"""These ports do not appear in cookie names. 8000 is the site's default port."""
 
 
 def services() -> Services:
@@ -202,6 +203,7 @@ def install(app: Flask) -> None:
     @app.before_request
     def warn_of_unknown_proxy() -> None:
         if "X-Forwarded-For" in request.headers and not site().proxy_hops:
+            # Log the warning once per process, but count every such request.
             if not app.extensions.get(UNKNOWN_PROXY_METRIC):
                 structlog.get_logger().warning("proxy.unknown", set="PPCFETCH_PROXY_HOPS=1")
             app.extensions[UNKNOWN_PROXY_METRIC] = True
@@ -239,7 +241,11 @@ def _set_api_cache_headers(response: Response) -> None:
 
 
 def _full_cookie_name(name: str) -> str:
-    """Include an unusual port in the name (`session-8001`): a host's ports share their cookies."""
+    """Return a cookie's name with its security prefix and any unusual port: `session-8001`.
+
+    Browsers share cookies between a host's ports, so two sites would overwrite each other's. The
+    port comes from the Host header, or else from the configured URL.
+    """
     ports = (host.rpartition(":")[2] for host in (request.host, urlsplit(site().address).netloc))
     port = next(filter(str.isdecimal, ports), "")
     return _prefixed_cookie_name(name if port in _USUAL_PORTS else f"{name}-{port}")

@@ -87,6 +87,7 @@ def name_search() -> str | Response:
 def request_name_search() -> Response:
     """Queue a name search, and redirect to the page that waits for its result."""
     text = validate_search_text(request.form.get("q", ""))
+    # If the search is refused, the error page links back to this URL.
     g.back = url_for("pages.name_search", q=text)
     queue_name_search(text, require_user().id)
     return redirect(g.back, HTTPStatus.SEE_OTHER)
@@ -94,6 +95,7 @@ def request_name_search() -> Response:
 
 def _build_section(query: str) -> NameSearchSection:
     """Load the search for `query`. Best matches come first, then advertisers with more ads."""
+    # `read(f, ...)` calls `f` with a database connection as its first argument.
     read = services().catalogue.read
     search = read(read_search, query, require_user().id)
     if (result := search.answer) is None:

@@ -48,6 +48,7 @@ from web.search.name_search import name_search_section
 MAX_QUERY_CHARS = 200
 SEARCH_AD_LIMIT = 300
 """A search considers at most this many matching ads, the most recently shown first."""
+# How many cards (groups of identical ads) the page shows at first, and after "more".
 CARDS, MORE_CARDS = 12, 60
 MAX_FACET_VALUES = 10
 """The maximum number of values listed for each filter."""
@@ -58,24 +59,30 @@ SUGGEST_CACHE_CONTROL = "public, max-age=60"
 def search() -> str | BaseResponse:
     """Redirect to the domain, advertiser or ad that the query names, or show search results."""
     query = request.args.get("q", "")
+    # A pasted URL from the archive may be much longer than an ordinary query.
     reference = ArchiveReference.parse(query[: MAX_QUERY_CHARS * 4])
     if not may_browse():
         return _open_domain((reference and reference.domain) or query)
     catalogue = services().catalogue
-    words = SearchWords.parse(sanitise_text(query, MAX_QUERY_CHARS))
+    parsed_query = SearchWords.parse(sanitise_text(query, MAX_QUERY_CHARS))
     # Search ad texts if the query has a % or currency symbol, or search syntax. Symbols and parser
     # warnings (`notes`) do not count in a query with a slash, which is probably a URL.
     has_price_symbol = signs_in(query[:MAX_QUERY_CHARS]) and "/" not in query
-    if has_price_symbol or words.filters or words.excluded or (words.notes and "/" not in query):
+    if (
+        has_price_symbol
+        or parsed_query.filters
+        or parsed_query.excluded
+        or (parsed_query.notes and "/" not in query)
+    ):
         return _render_results(_run_search(query), check=None, why="")
     if reference is not None:
         return _open_reference(reference, sanitise_text(query, MAX_QUERY_CHARS))
-    domain, why = None, ""
+    domain, domain_error = None, ""
     try:
         domain = _parse_query_target(query)
     except InvalidDomain as error:
         is_word = query.strip().isalpha() and len(query) <= MAX_QUERY_CHARS
-        why = "" if is_word else _domain_error(query, error)
+        domain_error = "" if is_word else _domain_error(query, error)
     # Open the domain, unless it seems to be a typo of a stored domain, or an advertiser's name.
     if domain and not (
         catalogue.read(find_intended_domain, domain)
@@ -83,7 +90,7 @@ def search() -> str | BaseResponse:
     ):
         return _redirect_to_domain(domain, query)
     results = _run_search(query)
-    return _render_results(results, check=domain or _guess_domain(results), why=why)
+    return _render_results(results, check=domain or _guess_domain(results), why=domain_error)
 
 
 def _redirect_to_domain(domain: DomainName, query: str) -> BaseResponse:
@@ -109,6 +116,7 @@ def _domain_error(query: str, error: InvalidDomain) -> str:
 
 
 def _run_search(query: str) -> Results:
+    """Search the stored data. `catalogue.read(f, ...)` calls `f` with a database connection."""
     user = current_user()
     user_id = user.id if user else None
     results = services().catalogue.read(
@@ -213,6 +221,7 @@ def _render_results(results: Results, *, check: DomainName | None, why: str) -> 
         card_count=len(cards),
         more=url_for("pages.search", q=results.search.written(), more=1, _anchor="ads"),
         is_cut=hits.is_cut,
+        # How many ads match in their text, not just in their URL or name, and a link to those.
         saying=sum(ad_text_matches(stored, results.search) for stored in hits.ads),
         only_saying=_search_url(results.search.filtered([*results.search.filters, IN_TEXT])),
         mark_parts=highlight_name,
@@ -221,6 +230,7 @@ def _render_results(results: Results, *, check: DomainName | None, why: str) -> 
 
 
 def _heading(hits: AdHits) -> str:
+    # The search stopped at its limit, so more ads may match.
     if hits.is_cut:
         return _("At least {}").format(count_ads(hits.count))
     return count_ads(hits.count)
@@ -233,6 +243,7 @@ def _facets(
 
     `namesakes` holds the advertisers that share a name with another, so their labels include IDs.
     """
+    # Ads that were fetched by advertiser have that advertiser's ID in place of a domain.
     domains = Counter(stored.domain for stored in hits.ads if not stored.domain.advertiser_id)
     advertisers = Counter(stored.ad.advertiser_id for stored in hits.ads)
     names = {
@@ -240,10 +251,15 @@ def _facets(
     }
     names |= {key: id_first(names[key], key) for key in namesakes if key in names}
     countries = Counter(code for stored in hits.ads for code in stored.content.countries or ())
+    # Each group is (filter name, heading, {value: (label, number of ads)}).
     groups = (
-        ("domain", _("Domain"), {host.name: (host.unicode, n) for host, n in domains.items()}),
-        ("advertiser", _("Advertiser"), {i: (names[i] or i, n) for i, n in advertisers.items()}),
-        ("country", _("Country"), {code: (code, n) for code, n in countries.items()}),
+        ("domain", _("Domain"), {host.name: (host.unicode, ads) for host, ads in domains.items()}),
+        (
+            "advertiser",
+            _("Advertiser"),
+            {key: (names[key] or key, ads) for key, ads in advertisers.items()},
+        ),
+        ("country", _("Country"), {code: (code, ads) for code, ads in countries.items()}),
     )
     return [
         FacetGroup(title, list(_facet_options(search, name, values)))
@@ -271,6 +287,7 @@ def _active_filters(search: SearchWords) -> Sequence[Option]:
 
 
 def _search_url(search: SearchWords, **filters: str | None) -> str:
+    """Return the URL of a search with changed filters. `written` turns it back into a query."""
     return url_for("pages.search", q=search.written(**filters), _anchor="ads")
 
 
