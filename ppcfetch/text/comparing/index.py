@@ -84,6 +84,8 @@ def _spelling_query(spelling: Spelling, *, is_open: bool) -> str:
     that is run together are not required.
     """
     query = _and_query(_lexemes_of_part(spelling.parts[-1])) + ":*" * is_open
+    # Work backwards from the last word. `:*` matches a prefix. Where the term has "&" or "and", the
+    # text may attach that to either word: "pikeand perch", "pike andperch".
     joints = zip(pairwise(spelling.parts), spelling.joints, strict=True)
     for (part, following), joint in reversed(list(joints)):
         and_words = () if joint is Joint.PLAIN else JOINABLE_AND_WORDS

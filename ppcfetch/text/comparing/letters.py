@@ -63,6 +63,7 @@ _REPLACEMENTS = str.maketrans(
     | _TO_ASCII_DIGITS
 )
 _PLAIN_ASCII_PATTERN = re.compile(r"[a-zA-Z0-9 .,!?%$&|:/]*")
+# In decomposed text, matches the dots of ä, ö and ü, the ring of å, and the position after ø.
 _UMLAUT_PATTERN = re.compile("(?<=[aouAOU])\u0308|(?<=[aA])\u030a|(?<=[øØ])")
 _ACCENT_PATTERN = re.compile(
     "[\u0300-\u036f\u1ab0-\u1aff\u1dc0-\u1dff\u20d0-\u20ff"
@@ -106,6 +107,7 @@ def normalised_forms(text: str) -> Sequence[str]:
 def forms_with_spans(text: str) -> Iterator[tuple[str, Sequence[tuple[int, int]]]]:
     """Yield each normalised form in lower case, with every character's span in the original."""
     text = _without_placeholders(text)
+    # Normalise each letter, with its combining marks, separately, to know where it came from.
     starts = [index for index, letter in enumerate(text) if not (index and _is_combining(letter))]
     spans = list(zip(starts, [*starts[1:], len(text)], strict=False))
     for mode in (False,) if text.isascii() else (False, True):

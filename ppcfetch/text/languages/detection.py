@@ -48,6 +48,7 @@ def language_of(text: str, context: str = "") -> str:
     for code in () if OTHER_LANGUAGES in context_best else (*context_best, *hinted):
         # Ads in every language have some English, and many countries have a dollar.
         is_sure = code != ENGLISH or (_is_english_name(text) and _score_text(context)[ENGLISH] >= 0)
+        # If only English is hinted at, a few chance words in the ad do not decide the language.
         if hinted == [ENGLISH] and _has_too_few_words_of(code, context):
             continue
         if is_sure and not any(
@@ -94,6 +95,7 @@ def _score_word(word: str) -> tuple[tuple[str, int], ...]:
 
     A capitalised Latin word gets no penalty, since a name like "Málaga" fits any language.
     """
+    # A foreign script rules a language out. A foreign accent cancels two typical words.
     penalty = _RULED_OUT_SCORE if _NON_LATIN_PATTERN.search(word) else -2 * word.islower()
     return tuple(
         (code, penalty if is_foreign else 1)

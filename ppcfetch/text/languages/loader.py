@@ -70,6 +70,7 @@ def vocab_pattern(language: str, part: str, name: str = "") -> re.Pattern[str]:
     expressions = (
         _expand_part(vocabularies()[code], part, name) for code in _applicable_codes(language)
     )
+    # Apply the extra syntax: optional spaces, bounded repeats, and a `\W` that excludes amounts.
     regex = _unaccented("|".join(filter(None, expressions))).replace(" ", r"[\s-]?") or "(?!)"
     regex = _REPEAT_PATTERN.sub(lambda match: "{0,24}" if match[0] == "*" else "{1,24}", regex)
     regex = _CAPTURE_PATTERN.sub("(?:", regex).replace(r"\W", r"[^\w#%¤]")

@@ -99,6 +99,7 @@ def find_amounts(text: str) -> Iterator[Amount]:
             yield amount
             position = match.end()
         else:
+            # Skip only the first half of a rejected match: the second may begin a real amount.
             position = max(match.end("leading"), match.end("before_unit"), match.start() + 1)
 
 
@@ -194,7 +195,14 @@ def _canonical_currency(unit: str) -> str:
 
 @cache
 def _amount_pattern() -> re.Pattern[str]:
-    """Compile the regex for all notations: "$80", "50p", "3천원", "80 €" and "80:-"."""
+    """Compile the regex for all notations, with one alternative and set of groups for each.
+
+    - "$80k": `leading` is the unit, `after_unit` the number, and `factor` the multiplier.
+    - "50p": `small` is the number, and `coin` the unit.
+    - "3천원": `compound` is the number, and `word` the unit.
+    - "80k €" or "9€99": `before_unit`, `early_factor`, the unit in `trailing`, and `cents`.
+    - "80:-": `kronor` is the number.
+    """
     symbols = {*SYMBOLS_FILE.read_text(encoding="utf-8").split("\n")[:-1]}
     symbols |= {*split_entries(vocabularies()[OTHER_LANGUAGES]["symbols"])}
     symbols |= {symbol.removesuffix(".") for symbol in symbols}

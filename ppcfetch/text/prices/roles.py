@@ -25,6 +25,7 @@ _NEAR_PERCENT_PATTERN = re.compile(
     r"(?:(?<![^\s|])[^\s|]+\s+){0,5}(?<![^\s|])[^\s|]*%\s*(?:[^\s|,.:!–-]+\s*){0,2}"
 )
 """Matches a percentage with up to five words before it and two after it."""
+# In these patterns, `#` is the sum being classified. This matches a clause's end after the sum.
 _CLAUSE_END_PATTERN = re.compile(r"(?:[,;!|·]|\s[-–+&]\s)(?!.*#)")
 _MAX_USUAL_DISCOUNT = 90
 """A higher percentage is a discount only if the next word says so, unlike "Sale: 95% Cotton"."""
@@ -118,6 +119,7 @@ def _role_of_percentage(mention: AmountInContext) -> AmountRole | None:
 def _is_beside_product(mention: AmountInContext) -> bool:
     """Return whether the text is like "Tents $40", not "See what $40 can do for a family"."""
     words = [word for word in mention.around.split() if any(map(str.isalpha, word))]
+    # A sum without words is a price if a neighbouring phrase may name the product.
     if not words or not mention.language:
         return not words and mention.is_named
     digits = mention.amount.value.normalize().as_tuple().digits

@@ -95,6 +95,7 @@ def read_terms(text: str, *, context: str = "", is_named: bool = True) -> Terms 
     perk = _find_perk(words, language)
     mentions = _find_mentions(text, words, language, has_perk=bool(perk), is_named=is_named)
     mentions = [replace(mention, ad=context) for mention in mentions]
+    # The first kind of offer that fits wins: amounts, a bundle, a trial, a perk, and then a sale.
     if terms := _amount_terms([mention for mention in mentions if not _perk_of_zero(mention)]):
         return terms
     perk = _payment_perk(lower_unaccented(text), language) or perk
@@ -228,9 +229,11 @@ def _parse_bundle(words: str, language: str) -> str:
     if match := vocab_pattern(language, "pay_for").search(words):
         counts = _parse_numbers(match[0], language)[:2] or [2]
         gets, pays = max(counts), min(counts) if counts[1:] else counts[0] - 1
+        # Reject implausible bundles, in which the buyer gets over three times what is paid for.
         if pays < gets <= 3 * pays:
             return f"{gets}/{pays}"
     if match := vocab_pattern(language, "get_more").search(words):
+        # A number that the text omits defaults to 1.
         paid, free, *_ = *_parse_numbers(match[0], language), 1, 1
         return f"{paid + free}/{paid}"
     if match := vocab_pattern(language, "part_price").search(words):

@@ -40,21 +40,25 @@ def classify_change(old: Terms, new: Terms) -> tuple[MoveKind, float]:
     if not pairs or not _DIRECTED_ROLES.issuperset(roles) or roles.count(roles[0]) > 1:
         return MoveKind.OFFER_CHANGED, 0
     before, after = pairs[0]
-    was, value = before.amount.value, after.amount.value
+    old_value, new_value = before.amount.value, after.amount.value
     is_paired = len(old.of_role(after.role)) == len(new.of_role(after.role))
     # A plain $ may be another dollar than US$.
     is_other_dollar = (before.amount.unit == "$") != (after.amount.unit == "$")
-    is_implausible = after.role is AmountRole.PRICE and _is_implausible_jump(was, value)
-    if not is_paired or not was or is_other_dollar or is_implausible:
+    is_implausible = after.role is AmountRole.PRICE and _is_implausible_jump(old_value, new_value)
+    if not is_paired or not old_value or is_other_dollar or is_implausible:
         return MoveKind.OFFER_CHANGED, 0
     if after.role is AmountRole.PRICE and len(new.amounts) == 1 and (old.is_up_to or new.is_up_to):
         return MoveKind.OFFER_CHANGED, 0  # "Gifts Under $50" is a ceiling, not a product's price.
     if after.role is AmountRole.PRICE and after.amount.unit == PERCENT:
         return MoveKind.OFFER_CHANGED, 0  # A percentage of a percentage would only confuse.
-    size = float(abs(value - was) / (100 if after.amount.unit == PERCENT else was))
+    # Percentages change by points: from 20% off to 30% off has the size 0.1.
+    size = float(abs(new_value - old_value) / (100 if after.amount.unit == PERCENT else old_value))
     if after.role is AmountRole.DISCOUNT:
-        return MoveKind.BIGGER_DISCOUNT if value > was else MoveKind.SMALLER_DISCOUNT, size
-    return MoveKind.HIGHER_PRICE if value > was else MoveKind.LOWER_PRICE, size
+        return (
+            MoveKind.BIGGER_DISCOUNT if new_value > old_value else MoveKind.SMALLER_DISCOUNT,
+            size,
+        )
+    return MoveKind.HIGHER_PRICE if new_value > old_value else MoveKind.LOWER_PRICE, size
 
 
 def size_of_launch(terms: Terms) -> float:
@@ -109,6 +113,7 @@ def _is_implausible_jump(first: Decimal, second: Decimal) -> bool:
 
 def _ocr_corrections(value: Decimal, *, any_digit: bool) -> Iterator[Decimal]:
     """Yield the values that OCR could have misread as `value`."""
+    # OCR may add or lose the decimal point before the cents.
     yield from (value * 100, value / 100)
     text = f"{value:f}"
     for index, digit in enumerate(text):

@@ -33,15 +33,16 @@ def correct_claims(
 
     A move corrects a claim about the same text in the same ad, at most a week apart.
     """
-    by_ad_text: defaultdict[tuple[str, str, str], list[StoredClaim]] = defaultdict(list)
+    claims_by_text: defaultdict[tuple[str, str, str], list[StoredClaim]] = defaultdict(list)
+    # Endings, which have `away_since` (the last day shown), are left to `ClaimReview`.
     for claim in (claim for claim in claims if not claim.finding.away_since):
         for creative in claim.finding.creative_ids:
-            by_ad_text[claim.finding.advertiser_id, creative, claim.text].append(claim)
+            claims_by_text[claim.finding.advertiser_id, creative, claim.text].append(claim)
     by_event_id: dict[int | None, DatedMove] = {}
     # Each claim is matched once, so major moves choose first, and changes before launches.
     for event in (
         sorted(found, key=lambda event: (event.move.is_minor, not event.move.old_topic))
-        if by_ad_text
+        if claims_by_text
         else ()
     ):
         move = event.move
@@ -49,10 +50,11 @@ def correct_claims(
         ad_texts = [
             (event.advertiser_id, event.creative_ids[0], history.phrases[move.phrase_id].text)
         ]
+        # A change of amount must match in words and amount; other moves only in meaning (`topic`).
         is_change = move.old_topic and move.wording
         key = variant_hash(history.phrases[move.phrase_id]) if is_change else move.topic
         ad_texts += ((*version.ad, phrase.text) for version, phrase in history.sightings[key])
-        candidates = (claim for key in ad_texts for claim in by_ad_text.get(key, ()))
+        candidates = (claim for key in ad_texts for claim in claims_by_text.get(key, ()))
         unmatched = [claim for claim in candidates if claim.finding.event_id not in by_event_id]
         nearest = min(unmatched, key=lambda claim: abs(claim.finding.day - event.day), default=None)
         if nearest and abs(nearest.finding.day - event.day) <= RECENT_PERIOD:

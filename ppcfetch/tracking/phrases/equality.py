@@ -56,6 +56,7 @@ def are_equal_ads(history: PhraseHistory, new: Sighting, old: Sighting) -> bool:
     ):
         new_ad, old_ad = sorted(new_ad, key=_sort_key), sorted(old_ad, key=_sort_key)
     is_exact = new.version.picture is None and old.version.picture is None
+    # Other phrases may repeat the offer's change of amount, but must not differ in anything else.
     offer_change = _changed_values(new.phrase, old.phrase)
     return all(
         _is_same_text(_masked_text(new_phrase), _masked_text(old_phrase), is_exact=is_exact)
@@ -95,12 +96,14 @@ def are_comparable(history: PhraseHistory, new: Sighting, old: Sighting) -> bool
         return False
     if _differ_in_one_amount(new.phrase, old.phrase) or _is_was_price_for(new.phrase, old.phrase):
         return True
+    # Differently worded offers need a bare amount, and an old ad that stopped just before the new.
     day = new.version.first_day
     is_followed = day - ARCHIVE_LAG <= old.version.last_day < day
     if not (is_followed and (old.phrase.is_bare or new.phrase.is_bare)):
         return False
     if not can_replace(terms_of(old.phrase), terms_of(new.phrase)):
         return False
+    # The new offer must name the old product. `own_words` includes a bare amount's headline.
     product_words = set(old.phrase.words)
     for phrase in history.phrases_in(old.version):
         if not phrase.terms and phrase.text in old.phrase.own_words.split(QUOTE_JOINER):

@@ -43,6 +43,7 @@ def split_by_wording(
     The older ones include matches in `earlier`, and in the versions that edits have `replaced`.
     """
 
+    # Sightings are similar if they share their wording, the other phrases of their ad, or the ad.
     def lookup_keys(sighting: Sighting) -> tuple[object, ...]:
         return wording_hash(sighting.phrase), history.rest_of(sighting), sighting.version.ad
 
@@ -88,14 +89,14 @@ def gather_evidence(
     """Return both sides of a change, and whether a third amount disputes its direction."""
     kind, _size = change_of(new, old)
     ad_keys = {history.rest_of(sighting) for sighting in (*new, *old)}
-    others = group_by_amount(history, new, (), day - _DAY)
-    others.pop(new[0].phrase.topic, None)
-    old = [*dict.fromkeys([*old, *others.pop(old[0].phrase.topic, ())])]
+    other_amounts = group_by_amount(history, new, (), day - _DAY)
+    other_amounts.pop(new[0].phrase.topic, None)
+    old = [*dict.fromkeys([*old, *other_amounts.pop(old[0].phrase.topic, ())])]
     # Put each third amount from otherwise equal ads in place of the old amount (or of the new, if
     # it began on `day`). The change is disputed if that gives a different kind of move.
     is_disputed = any(
         change_of(*((new, third) if first_seen(third) < day else (third, old)))[0] is not kind
-        for third in others.values()
+        for third in other_amounts.values()
         if first_seen(third) <= day and not ad_keys.isdisjoint(map(history.rest_of, third))
     )
     latest_first = sorted(old, key=lambda sighting: sighting.version.last_day, reverse=True)

@@ -85,6 +85,7 @@ class MoveLog:
         if move.old_topic and move.kind is not MoveKind.VARIANT:
             self.replaced_on[move.old_topic] = finding.day
             self.replaced_by[move.old_topic] = finding
+        # A move with both an old topic and a level is a change from one amount to another.
         if move.old_topic and move.level:
             self._last_changes[advertiser_id, move.wording] = finding
 

@@ -120,6 +120,7 @@ class MoveDetector:
             is_recent = event.event_id is None or event.day >= self._history.today - RECENT_PERIOD
             if is_recent and move.kind not in ENDINGS:
                 self._revise_move(event)
+            # Only launches and changes of offers have a level. Later ads may confirm them.
             if move.level:
                 self.offers.settle(event)
                 offer_moves.append(event)
@@ -132,6 +133,7 @@ class MoveDetector:
 
     def kind_of_ending(self, topic: int, final: list[Sighting]) -> MoveKind | None:
         """Classify a topic's ending from its last sightings; None if it is not reported."""
+        # `began` is the move that introduced the topic. A replaced or misread phrase has no ending.
         began, phrase = self._moves.began.get(topic), best_phrase(final)
         since = max(began.day if began else date.min, last_seen(final) - REPLACEMENT_GRACE)
         is_replaced = topic in self._moves.replaced_on and self._moves.replaced_on[topic] >= since
@@ -144,6 +146,8 @@ class MoveDetector:
         if phrase.is_offer and not began and self._is_duplicate_ending(phrase, last_seen(final)):
             return None
         if phrase.is_offer:
+            # Say "ended" only if the text is certain and its ads stopped, or several dropped it.
+            # Otherwise, and for a minor sale, say only that the offer is no longer seen.
             is_clear = is_sure and (has_stopped or len({seen.version.ad for seen in final}) > 1)
             if phrase.is_sale and (
                 began.move.is_minor if began else phrase.place is not Place.HEADLINE
@@ -171,6 +175,7 @@ class MoveDetector:
                 [*history.topics_in(version).values(), *history.offers_in(version)]
             ):
                 shown[phrase.topic].append(Sighting(version, phrase))
+        # Look up what was known before this day, while the history still lacks the day's versions.
         offers = [
             group for group in shown.values() if group[0].phrase.terms and day >= self._first_day
         ]
@@ -195,6 +200,7 @@ class MoveDetector:
             moves = self.offers.judge(day, group, earlier[topic] + same_day, replaced)
             day_moves += without_misread_repeats(history, self._moves, moves)
             done_topics.add(topic)
+        # Flag likely OCR errors, then group the moves that belong in one row of news.
         self.offers.doubt(day_moves)
         self.offers.gather(day_moves)
         reported_ads = {
@@ -256,19 +262,20 @@ class MoveDetector:
 
         def showing(sightings: Iterable[Sighting]) -> list[Sighting]:
             current = (seen for seen in sightings if seen.version.last_day >= event.day)
-            return [seen for seen in current if not key or variant_hash(seen.phrase) == key]
+            return [seen for seen in current if not variant or variant_hash(seen.phrase) == variant]
 
         # A change is about one wording of an offer, and a launch about all.
-        key = move.old_topic and move.wording and variant_hash(history.phrases[move.phrase_id])
-        shown = showing(history.sightings[key or move.topic])
+        variant = move.old_topic and move.wording and variant_hash(history.phrases[move.phrase_id])
+        shown = showing(history.sightings[variant or move.topic])
         self._update_ad_count(
             event, showing(self._newly_shown[move.topic]) if event.event_id else shown, shown
         )
-        if move.old_topic and not key:
+        if move.old_topic and not variant:
             event.is_doubted = not all(
                 is_certain(history.sample(topic)) for topic in (move.topic, move.old_topic)
             )
         elif move.kind in _NEW_PHRASE_KINDS and not history.phrases[move.phrase_id].terms:
+            # Demote a phrase that follows an older template; promote a rare one that gained ads.
             family, kind = move.family or self._families.get(move.topic), move.kind
             if family and any(
                 sighting.version.first_day < event.day for sighting in history.sample(family)

@@ -13,7 +13,7 @@ from ppcfetch.text.languages import language_of
 from ppcfetch.text.languages.loader import OTHER_LANGUAGES, lower_unaccented, vocab_pattern
 from ppcfetch.text.prices.terms import OfferKind, Terms
 
-_SYMBOLS = str.maketrans({"$": "s", "£": "e", "€": "e", "™": ""})
+_SYMBOL_LOOKALIKES = str.maketrans({"$": "s", "£": "e", "€": "e", "™": ""})
 _LOOKALIKES = str.maketrans("a0i1c5f", "oollest")
 _OCR_CORRECTIONS = {"l": "i", "I": "l", "1": "l", "0": "o", "o": "a", "c": "e", "f": "t"}
 """Maps a character in OCR output to the letter that it may really be."""
@@ -33,7 +33,7 @@ _WORD_PATTERN = re.compile(
 def ocr_key(text: str) -> str:
     """Reduce a text to its letters and digits, merging those that OCR confuses (0/o, rn/m)."""
     return (
-        fold_text(text.translate(_SYMBOLS))
+        fold_text(text.translate(_SYMBOL_LOOKALIKES))
         .replace(" ", "")
         .replace("rn", "m")
         .translate(_LOOKALIKES)
@@ -117,6 +117,7 @@ def within_one_edit(one: str, other: str) -> bool:
     shorter, longer = sorted((len(one), len(other)))
     if longer - shorter > 1 or longer < _MIN_FUZZY_LENGTH:
         return one == other
+    # The common prefix and the common suffix must together cover all letters but one.
     prefix = _shared_prefix_length(one, other)
     return prefix + _shared_prefix_length(one[prefix:][::-1], other[prefix:][::-1]) >= longer - 1
 

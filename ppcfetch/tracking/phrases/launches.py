@@ -50,6 +50,7 @@ def find_launch(
         return build_move(MoveKind.OFFER_SPREAD, day, shown) if is_spread else None
     if is_unnamed_perk(offer) or (offer.is_sale and _is_routine_sale(history, shown, day)):
         return build_move(MoveKind.VARIANT, day, shown)
+    # Prefer to quote "Was $80, Now $60", which proves a cut without an older ad.
     quoted = [sighting for sighting in shown if sighting.phrase.says_was] or [
         sighting for sighting in shown if sighting.phrase is offer
     ]
@@ -147,11 +148,12 @@ def _has_doubled(history: PhraseHistory, offer: Phrase, day: date) -> bool:
     advertiser, week_ago = offer.advertiser_id, day - RECENT_PERIOD
     # An ad's previews rotate, so one day's count may be low by chance. Take the highest of six.
     before = max(history.count_showing(offer, week_ago - step * ARCHIVE_LAG) for step in range(6))
-    now = history.count_showing(offer, day)
-    if not 0 < before < MAX_COUNTED_ADS or now < max(MIN_SPREAD_ADS, before + MANY):
+    new_count = history.count_showing(offer, day)
+    if not 0 < before < MAX_COUNTED_ADS or new_count < max(MIN_SPREAD_ADS, before + MANY):
         return False
     # Google's archive lists some running ads late, so the count of the last days is too low.
     total = max(
         history.count_ads(advertiser, when) for when in (day, min(day, history.today - ARCHIVE_LAG))
     )
-    return now * history.count_ads(advertiser, week_ago) >= 2 * before * total
+    # This compares the two fractions of all ads, cross-multiplied to avoid dividing by zero.
+    return new_count * history.count_ads(advertiser, week_ago) >= 2 * before * total

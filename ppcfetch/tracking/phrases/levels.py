@@ -95,6 +95,8 @@ def _has_old_amount_stopped(history: PhraseHistory, evidence: AmountSightings) -
     ]
     if not old or first_seen(old) > evidence.day:
         return False
+    # Google reports up to `ARCHIVE_LAG` (3 days) late, so stopped ads seem to run for a while.
+    # `lead`, the time by which the new amount has outlasted the old, can show the stop sooner.
     lead = last_seen(evidence.new) - last_seen(old)
     if any(history.is_running(sighting.version) for sighting in old):
         return last_seen(old) < evidence.day and lead >= _MIN_HANDOVER_LEAD

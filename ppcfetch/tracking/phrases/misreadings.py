@@ -29,7 +29,8 @@ def is_misread(
     pictures, other_pictures = (
         {sighting.version.picture for sighting in side} for side in (read, other)
     )
-    # Two of many pictures can have the same mistake: beside the old price, or in its place.
+    # Two pictures normally confirm an amount. But against four or more pictures with the other
+    # amount (`MANY` is 3), two may well have the same OCR error.
     is_rare = (
         (is_other_running or is_edit)
         and None not in pictures
@@ -73,6 +74,7 @@ def without_misread_repeats(
 def credibility(history: PhraseHistory, read: Sequence[Sighting]) -> tuple[bool, int, bool, int]:
     """Return a sort key: the higher it is, the likelier OCR has read an amount correctly."""
     offer = read[0].phrase
+    # Real prices and discounts mostly end in 0, 5 or 9.
     has_usual_ending = all(
         f"{term.amount.value:f}"[-1] in "059" for term in terms_of(offer).amounts
     )

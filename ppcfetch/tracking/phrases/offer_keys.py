@@ -53,6 +53,7 @@ def former_price_hash(offer: Phrase) -> int:
 def mentioned_hashes(text: str, terms: Terms) -> frozenset[int]:
     """Return the keys of all benefits in a phrase: "Spring Sale: 20% Off" also shows the sale."""
     keys = _keys_of_terms(text, terms)
+    # Amounts take precedence in parsing, so parse again without them to find a sale or a perk.
     if terms.amounts and (extra := read_terms(words := without_amounts(text, terms))):
         keys += _keys_of_terms(words, extra) if extra.amounts else mentioned_hashes(words, extra)
     if not terms.detail:  # An amount of unknown role may be a discount, unless it is a deposit.
@@ -88,6 +89,7 @@ def _amount_key(role: AmountRole, amount: Amount) -> int:
 
 
 def _hash_key(*parts: object) -> int:
+    # Map the checksum to the negative half of PostgreSQL's `integer`.
     return -1 - crc32(" ".join(map(str, parts)).encode()) // 2
 
 

@@ -1,8 +1,9 @@
 """Detect *moves* of offers: changed amounts, launches, and returns to an earlier amount.
 
-`MoveDetector` calls this for the ads that begin on each day; each move is reported only once. A
-`Sighting` is one phrase in one version of an ad. Offers with equal amounts share a `topic`, while a
-*wording* is an offer's text without its amount. `levels` decides what two ads prove.
+When "Tents $60" appears, it may be a cut from "Tents $80", a new offer, or an OCR error. This
+module finds the older ads to compare it with, and reports each move only once. A `Sighting` is one
+phrase in one version of an ad. "Tents $60" shares its `topic` with "Boots $60", and its *wording*
+with "Tents $80". A *claim* is what the ads prove; a move of `level` 1 has a proven direction.
 """
 
 from collections import defaultdict
@@ -80,6 +81,7 @@ class OfferMoveDetector:
                 changes.append(change)
                 covered |= ads
                 together -= ads
+        # If no amount has changed, the offer may have spread to many more ads, or be a launch.
         if not changes and (spread := find_outgrown(history, self._moves, day, shown)):
             return [spread]
         unended = [seen for seen in earlier if not self._moves.has_ended(seen, day)]
@@ -122,27 +124,28 @@ class OfferMoveDetector:
         """
         history, returns = self._history, []
         for change in self._moves.last_changes(topics):
-            move, (shown, old) = change.move, new_and_old_ads(self._history, change)
-            if not shown or not (move.level == 1 or move.follows_pause):
+            move, (new, old) = change.move, new_and_old_ads(self._history, change)
+            if not new or not (move.level == 1 or move.follows_pause):
                 continue
             # Until a change is confirmed, the two amounts may only seem to alternate.
             is_confirmed = move.level == 1 or (
-                move.kind in REPLACING_KINDS and last_seen(shown) >= change.day + ARCHIVE_LAG
+                move.kind in REPLACING_KINDS and last_seen(new) >= change.day + ARCHIVE_LAG
             )
-            since = last_seen(shown) + (_DAY if is_confirmed else ARCHIVE_LAG)
+            since = last_seen(new) + (_DAY if is_confirmed else ARCHIVE_LAG)
             reported = self._moves.changes_to(
                 move.old_topic or 0, change.advertiser_id, change.day + _DAY
             )
+            # The old amount is back if an ad shows it from `since` on, and no move says so yet.
             quoted = {event.move.phrase_id for event in reported if event.move.old_topic}
             unreported = (sighting for sighting in old if sighting.phrase.id not in quoted)
             begun = (seen for seen in unreported if seen.version.first_day <= since + RECENT_PERIOD)
             if resumed := [seen for seen in begun if _last_listed(seen.version) >= since]:
                 self.settle(change, has_paused=True)
-                day = max(change.day, min(history.today, last_seen(shown) + _DAY))
-                evidence = AmountSightings(day, resumed, shown, has_paused=True)
+                day = max(change.day, min(history.today, last_seen(new) + _DAY))
+                evidence = AmountSightings(day, resumed, new, has_paused=True)
                 claim = strongest_claim(history, evidence)
-                if names_old_price(shown[0].phrase, resumed[0].phrase):
-                    claim = Statement(MoveKind.PRICE_RISE, resumed[0], shown[-1], move.size)
+                if names_old_price(new[0].phrase, resumed[0].phrase):
+                    claim = Statement(MoveKind.PRICE_RISE, resumed[0], new[-1], move.size)
                 if claim.old:
                     returns.append(reversal := self._build_move(evidence, claim))
                     reversal.move = replace(reversal.move, is_inferred=change.event_id is None)
@@ -200,11 +203,12 @@ class OfferMoveDetector:
             if event.move.kind is MoveKind.NEW_OFFER and not phrases[event.move.phrase_id].is_sale
         }
         for event in (event for event in found if event.move.level):
-            move, quoted = event.move, event.creative_ids[0]
-            is_lone_sale = phrases[move.phrase_id].is_sale and quoted not in with_other_offer
-            ad = None if is_lone_sale or move.kind is MoveKind.NEW_AMOUNT else quoted
+            move, quoted_ad = event.move, event.creative_ids[0]
+            is_lone_sale = phrases[move.phrase_id].is_sale and quoted_ad not in with_other_offer
+            ad = None if is_lone_sale or move.kind is MoveKind.NEW_AMOUNT else quoted_ad
             group_key = (move.topic, move.old_topic) if move.old_topic else (move.kind, ad)
             groups[event.advertiser_id, group_key].append(event)
+        # The ID is that of the family's first phrase. A launch on its own gets no family.
         for first, *others in groups.values():
             family = (self._moves.same_change(first, RECENT_PERIOD) or first).move
             for event in (first, *others) if others or first.move.old_topic else ():
@@ -215,6 +219,7 @@ class OfferMoveDetector:
     ) -> DatedMove | None:
         """Return the change that an offer makes in one wording, if there is an older amount."""
         history, offer = self._history, new[0].phrase
+        # `before` gets the earlier sightings of this amount; `amounts` keeps the other amounts.
         amounts = group_by_amount(self._history, new, similar, day - ACTIVE_PERIOD)
         before = [
             sighting
@@ -285,10 +290,10 @@ class OfferMoveDetector:
                 for other in older
             )
             is_equal = have_equal_ads(history, new[:1], old)
-            is_in_place = any(sighting.version.ad in ads for sighting in old)
+            is_same_ad = any(sighting.version.ad in ads for sighting in old)
             is_recent = last >= day - RECENT_PERIOD
             began = max(sighting.version.first_day for sighting in old)
-            return is_credible, is_recent and is_equal, last, is_in_place, began
+            return is_credible, is_recent and is_equal, last, is_same_ad, began
 
         if not older:
             return None
@@ -305,6 +310,7 @@ class OfferMoveDetector:
         """Return whether a change is more than two alternating amounts, or a repetition."""
         move, (new, old) = change.move, new_and_old_ads(self._history, change)
         old = old or new
+        # The "new" amount was already shown during the old amount's time, so the two may alternate.
         ran_beside = before and last_seen(before) > first_seen(old)
         if ran_beside and (
             move.kind is MoveKind.ALSO_ADVERTISED or last_seen(old) < last_seen(before)
@@ -353,17 +359,20 @@ class OfferMoveDetector:
         for move in (event.move for event in reversed(reported)):
             if move.old_topic and move.phrase_id == old.phrase.id:
                 return move.wording
-        days = {
+        # If this wording's earlier changes were in other ads, use the old phrase's ID as a new key.
+        change_days = {
             event.day
             for event in reported
             if event.move.wording == wording and event.move.old_topic
         }
-        began = {
+        old_start_days = {
             sighting.version.first_day
             for sighting in evidence.old
             if sighting.version.ad == old.version.ad or sighting.phrase.id == old.phrase.id
         }
-        is_other_ad = days and days.isdisjoint(began) and claim.kind not in UNDIRECTED
+        is_other_ad = (
+            change_days and change_days.isdisjoint(old_start_days) and claim.kind not in UNDIRECTED
+        )
         return old.phrase.id if is_other_ad else wording
 
     def _build_move(self, evidence: AmountSightings, claim: Statement) -> DatedMove:

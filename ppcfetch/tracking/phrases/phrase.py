@@ -85,6 +85,7 @@ class Phrase:
         )
         amount_end = min((text.rfind(amount) + len(amount) for amount in amounts), default=0)
         if len(text) > MAX_NAME_LENGTH and amount_end >= MAX_NAME_LENGTH:
+            # Start the second half early enough to include the amount and some words before it.
             tail_start = min(amount_end - half // 2, len(text) - half + len(QUOTE_ELLIPSIS))
             # Avoid cutting through a word or a number.
             head = re.sub(r"\s\S{0,20}$|[\d.,]+$", "", text[:half])
@@ -103,6 +104,7 @@ class Phrase:
         The parts are sorted, so "Tents - From £49" and "From £49 - Tents" give "Tents - From #".
         """
         parts = [self.text]
+        # The product is named by the preceding phrase ("Adults. £20."), or else by the headline.
         if self.name and self.name.place is not Place.HEADLINE and self.needs_label:
             is_in_list = self.place is Place.TITLE or not self.is_bare
             parts = [self.name.text, self.text] if is_in_list else self.quote.split(QUOTE_JOINER)

@@ -40,6 +40,7 @@ MAX_PHRASES_PER_KEY = 50
 
 _MAX_SHORT_WORDS = 4
 _CUT_NUMBER_PATTERN = re.compile(r"[\d.,]+…$")
+# Matches what OCR may leave of a separator: "|" read as I or l, punctuation, or only a space.
 _MISREAD_SEPARATOR_PATTERN = re.compile(
     r" [Il] | ?[Il](?=[A-Z])|(?<=[a-z])I |[,.] ?(?=\S)| ?[-–](?!\d+ ?%) ?| "
 )
@@ -113,6 +114,7 @@ class Phrasebook:
                 return []  # The truncated text does not identify the offer.
         elif parts := self._split_merged(piece):
             return [*chain(*(self._recognise(advertiser_id, part) for part in parts))]
+        # An offer takes its topic from a phrase with the same terms, however that is worded.
         if new.terms and not (match and match.is_sale and new.is_sale):
             match = next(iter(self._lookup(offer_key(new))), None)
             new = replace(new, is_variant=match is not None and not new.words <= match.words)
@@ -158,6 +160,7 @@ class Phrasebook:
             return match
         if (outline or new.terms) and (alike := self._lookup(outline_key(new))):
             return alike[0]
+        # Allow one wrong letter, unless both texts are exact (not from OCR).
         for old in chain(*map(self._lookup, end_keys(new))):
             if (old.is_exact and new.is_exact) or not _is_same_kind(old, new):
                 continue
@@ -196,6 +199,7 @@ class Phrasebook:
             is_likely = any(
                 phrase.place is piece.place and " " in phrase.text for phrase in matches
             )
+            # Split if both sides are known phrases. At a likely boundary, one known side is enough.
             is_boundary = separator in {" I ", " -", " –"} or (is_sentence and is_likely)
             is_known = len(matches) == len(sides) and not (separator == " " and matches[-1].is_bare)
             if is_known or (matches and is_boundary):

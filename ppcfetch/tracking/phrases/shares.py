@@ -63,6 +63,7 @@ def find_outgrown(
         return None
     size, ads = size_for_reach(launches[0].move), history.count_showing(offer, day)
     has_doubled = ads >= max(MIN_SPREAD_ADS, 2 * history.count_showing(offer, day - RECENT_PERIOD))
+    # The second test is `size * ads / running ads >= MIN_REACH`: the offer is now big enough.
     if has_doubled and size * ads >= MIN_REACH * _count_running(history, day):
         return build_move(MoveKind.OFFER_SPREAD, day, shown, size=size)
     return None

@@ -19,7 +19,10 @@ _MIN_FRAME_WORDS = 2
 
 
 def find_families(history: PhraseHistory) -> Mapping[int, int]:
-    """Map each topic ID in a group of three or more with one frame to the group's first."""
+    """Map the ID (`topic`) of each phrase to that of the first phrase with the same frame.
+
+    A frame needs three or more phrases. A phrase that fits several joins the largest group.
+    """
     members: defaultdict[Hashable, list[int]] = defaultdict(list)
     for topic in history.topics:
         if (sightings := history.sample(topic)) and not sightings[0].phrase.terms:
@@ -40,6 +43,7 @@ def _frames(phrase: Phrase) -> Iterator[Hashable]:
         " ".join(word for word in phrase.text.split() if not _MODEL_PATTERN.search(word))
     ).split()
     is_number = [not word.isalpha() and word in numbers for word in fold_text(phrase.text).split()]
+    # A slot has at most four words and half the phrase (rounded up), and leaves two fixed words.
     for length in range(
         1, min(_MAX_SLOT_WORDS, len(words) - _MIN_FRAME_WORDS, (len(words) + 1) // 2) + 1
     ):

@@ -18,6 +18,7 @@ _COUNTDOWN_PATTERN = re.compile(r"\{=?(?:GLOBAL_)?COUNTDOWN\([^{}]{0,80}\}?", re
 """Matches the tag that Google replaces with the time remaining."""
 _PLACEHOLDER_PATTERN = re.compile(r"\{[^:{}]{3,30}:([^{}]*)\}?")
 """Matches a tag such as "{KeyWord:Tents}", and captures its default text."""
+# Matches "…" and its OCR variants, such as ".." and ",.", but not the placeholder "[…]".
 _ELLIPSIS_PATTERN = re.compile(r"(?<!\[)(?:…|[.,]?\.[.,]?\.+|,\.,?(?= |$))")
 _SEPARATOR_PATTERN = re.compile(r" [-–—] | ?[|\uff5c] ?| [-–—](?=…)")
 # OCR loses a space beside a dash, and reads a bar as a letter. In "-l5%", the dash is a minus.
@@ -85,6 +86,7 @@ def ends_in_ellipsis(text: str) -> bool:
 
 @cache
 def _sentence_end() -> re.Pattern[str]:
+    """Compile a regex for the gap between sentences. Abbreviations and initials end none."""
     abbreviations = (
         entry
         for parts in vocabularies().values()

@@ -16,7 +16,9 @@ from ppcfetch.tracking.phrases.postgres.phrase_store import read_phrases
 
 _MOVE_DECODER = msgspec.json.Decoder(Move)
 
-# One row per requested ad and confirmed change to one of its current offers, oldest first.
+# One row per requested ad and confirmed change to one of its current offers, oldest first. `place`
+# is the ad's index in the arrays, and `topic` an offer's ID. `domain || ''` and `OFFSET 0` make
+# PostgreSQL look up the events in the index by topic.
 _SELECT_CHANGES = planned_once("""
 SELECT place - 1 AS place, creative_ids, CAST(move AS text) AS move
 FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
@@ -40,6 +42,7 @@ def read_earlier_headlines(
     connection: Connection, domain: DomainName, wordings: Sequence[SameAds], day: date
 ) -> Mapping[int, str]:
     """Return headlines with their old amounts, by index in `wordings` (groups of equal ads)."""
+    # `face` is the ad that represents its group.
     ads = [wording.face.ad for wording in wordings]
     parameters = {
         "domain": domain.name,
@@ -47,6 +50,7 @@ def read_earlier_headlines(
         "advertisers": [ad.advertiser_id for ad in ads],
         "creatives": [ad.creative_id for ad in ads],
     }
+    # Keep the changes with a proven direction (level 1) that name one of the group's ads.
     changes = [
         (row.place, move.old_phrase_id, move.phrase_id)
         for row in connection.execute(_SELECT_CHANGES, parameters)
@@ -69,6 +73,6 @@ def _with_old_amount(old: Phrase, new: Phrase) -> str:
     words = new.text
     for was, now in changed_terms(old.terms, new.terms) if old.terms and new.terms else ():
         start, end = now.amount.start, now.amount.end
-        if words[start:end] == now.amount.written:  # Hiding a name moves the amounts.
+        if words[start:end] == now.amount.written:  # Redacting a name shifts the offsets.
             return words[:start] + was.amount.written + words[end:]
     return words

@@ -18,9 +18,11 @@ from ppcfetch.tracking.phrases.phrase import Phrase
 _MOVE_DECODER = msgspec.json.Decoder(Move)
 _MAX_MOVES_PER_TOPIC = 2_000
 
-# One row per event: each topic's latest start, ending and replacement. Products with one price
-# share a topic, so `with_unsettled` adds the other recent moves from and to it.
-# `domain || ''` matches only the indexes by topic, so stale statistics cannot favour another.
+# One row per event. The first three branches find each topic's latest start, ending and
+# replacement. A `variant` (a known phrase for another product) replaces nothing, and is no start if
+# its `family` is the topic itself. Products with one price share a topic, so with `with_unsettled`
+# the last two branches add the other recent moves from and to it. `domain || ''` matches only the
+# indexes by topic, so stale statistics cannot favour another.
 _SELECT_TOPIC_MOVES = text(f"""
 SELECT CAST(move AS text), day, advertiser_id, ads, creative_ids, old_creative_id, is_doubted,
     away_since, id

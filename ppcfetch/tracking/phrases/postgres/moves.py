@@ -46,6 +46,7 @@ WHERE domain = :domain AND kind = '{Kind.TRACKING_BEGAN}' AND advertiser_id IS N
 LIMIT 1
 """)
 
+# A position is an event's serial number in the news. This finds the highest one at a past time.
 _SELECT_POSITION_AT = text("""
 SELECT coalesce(max(position), 0) FROM events
 WHERE domain = :domain AND is_news AND known_at <= :known_at
@@ -62,13 +63,13 @@ def write_moves(
     Return `queued.first_day` when finished, a later day if another batch can follow immediately, or
     None if the remaining versions must wait.
     """
-    domain = connection.execute(_SELECT_DOMAIN, {"domain": queued.domain}).one_or_none()
-    if domain is None:
+    domain_row = connection.execute(_SELECT_DOMAIN, {"domain": queued.domain}).one_or_none()
+    if domain_row is None:
         return queued.first_day
-    progress = _process_batch(connection, queued, domain, most)
+    progress = _process_batch(connection, queued, domain_row, most)
     if progress != queued.first_day and (progress or has_unrecorded(connection, queued.domain)):
         return progress  # Skip the offers: the next batches would queue the same ads again.
-    today = archive_day(domain.checked_at)
+    today = archive_day(domain_row.checked_at)
     # Each evaluated version may also queue the ad that it has replaced.
     if not offer_store.store_offers(connection, queued.domain, today, 2 * most):
         return queued.first_day + timedelta(days=1)
@@ -78,16 +79,17 @@ def write_moves(
 
 
 def _process_batch(
-    connection: Connection, queued: QueuedDays, domain: Row[Any], limit: int
+    connection: Connection, queued: QueuedDays, domain_row: Row[Any], limit: int
 ) -> date | None:
     batch, unfinished = (
-        _Batch(connection, queued, domain, limit),
+        _Batch(connection, queued, domain_row, limit),
         queued.first_day + timedelta(days=1),
     )
+    # The queue measures progress in days, so any day after `first_day` means "call again".
     if not (batch.upgrade_rules() and batch.correct()):
         return unfinished
-    active_ads = read_all_older(connection, queued.domain, domain.checked_at)
-    ready = read_readiness(connection, active_ads, domain)
+    active_ads = read_all_older(connection, queued.domain, domain_row.checked_at)
+    ready = read_readiness(connection, active_ads, domain_row)
     batch.note_days(active_ads.active)
     batch.usual["read_ads"] = ready.read_ads
     if not batch.judge(ready.groups) or (ready.is_all and not batch.review()):
@@ -150,6 +152,7 @@ class _Batch:
     def note_days(self, active: int) -> None:
         """Record which versions were replaced and, once per check, which stopped or resumed."""
         connection, name, today = self._connection, self._domain_name, self._today
+        # `dated_at` is the time of the last check that this method has processed.
         dated_at, checked_at = self._rules.dated_at, self._domain.checked_at
         if dated_at == checked_at:
             sightings.update_shown_dates(connection, name, today)
@@ -167,7 +170,7 @@ class _Batch:
         connection.execute(_UPDATE_DATED_AT, {"domain": name, "checked_at": checked_at})
 
     def judge(self, groups: Sequence[PendingGroup]) -> bool:
-        """Write the moves of pending versions."""
+        """Detect and store the moves in the groups' versions, up to the batch's limit."""
         capacity, ids = self._limit, dict[PendingGroup, list[int]]()
         for group in groups:
             ids[group] = read_pending_ids(self._connection, self._domain_name, group, capacity)
@@ -204,6 +207,7 @@ class _Batch:
         versions = loader.read_versions(ids)
         topics = loader.topics_in(versions.values())
         history, detector = self._build_detector(loader, [*versions.values()])
+        # Endings are not news while almost all the domain's ads are missing from Google's archive.
         news_from = date.max if domain.is_taken_down else self._queued.news_from or date.max
         is_tracked = self._today > domain.tracked_from
         moves = [(event, is_tracked) for event in detector.offers.find_returns(topics)]
@@ -237,6 +241,7 @@ class _Batch:
         connection, loader = self._connection, self._new_loader()
         versions, history, detector, topics = self._load_pending(loader, ids)
         rules_upgrade.inherit_topics(connection, self._rules, loader.named)
+        # Claims are the moves that earlier rules stored. A matching move takes over their event.
         claims = rules_upgrade.read_claims_near(connection, self._rules, [*versions.values()])
         moves = detector.judge(versions.values(), is_inferred=True)
         matched = correct_claims(history, moves, claims)

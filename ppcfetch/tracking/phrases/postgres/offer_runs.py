@@ -113,6 +113,7 @@ def _build_row(
     """Build one run's row. `stopped` counts ads by their first day without the offer."""
     is_shown = any(cohort.is_shown for cohort in ads)
     arrivals = [event for event in moves if event.move.topic == topic and _begins_offer(event)]
+    # A change to another amount only counts near the run's end, and not before its last arrival.
     since = max([run.last_day - REPLACEMENT_GRACE, *(event.day for event in arrivals)])
     replacements = (
         event

@@ -1,7 +1,7 @@
 """Maintain the tables that list a domain's offers, such as "20% off", and when they ran.
 
 `offer_ads` has the days on which each ad showed an offer; `offer_runs` merges those over all ads.
-An offer is identified by its advertiser (`payer` in the SQL) and its `topic` ID. Triggers put an ad
+An offer's key is its advertiser (`payer` in the SQL) and topic ID (`number`). Triggers put an ad
 into `offer_queue` when its text versions or events change, and `store_offers` rewrites its rows.
 
 Neither table has ad text, advertiser verdicts or takedowns: `reports.offers` adds those on reading.
@@ -47,6 +47,7 @@ WHERE domain = :domain AND all_read_on IS DISTINCT FROM :today
 """)
 
 # No index serves `domain || ''`, so stale statistics cannot make each lookup scan the domain.
+# `OFFSET 0`, here and below, makes PostgreSQL run the subquery as one index lookup per row.
 _DELETE_ADS = text("""
 DELETE FROM offer_ads WHERE ctid = ANY(ARRAY(
     SELECT stored.ctid
@@ -60,7 +61,9 @@ RETURNING advertiser_id, topic
 """)
 
 # Inserts one row per ad, offer and period; `last_day` is 'infinity' while the ad shows the offer.
-# An ad's versions share a row unless they are over a week apart, which may end a run.
+# `shown` has a row for each offer in each version of an ad's text, with the day on which the ad
+# last showed it before (`previous_day`). A gap of over a week may end a run, so `numbered` starts a
+# new `part` there. Each part becomes one row, and shorter gaps count towards `longest_pause`.
 _INSERT_ADS = text(f"""
 WITH shown AS (
     SELECT payer, creative, version.id, topic, phrase_id, first_day, last_day, longest_pause,
@@ -103,6 +106,7 @@ RETURNING advertiser_id, topic
 """)
 
 # An offer may be in thousands of ads, so these two queries group the ads by first and by last day.
+# Python has no infinite dates: '0001-01-01' stands for an unknown start until `_INSERT_RUNS`.
 _COUNT_STARTS = text("""
 SELECT payer, number, phrase_id, last_day = 'infinity', ads, greatest(first_day, '0001-01-01'),
     coalesce(nullif(last_day, 'infinity'), greatest(first_day, :today)), pause
@@ -125,8 +129,9 @@ CROSS JOIN LATERAL (
 ) alike
 """)
 
-# One row per offer and event that leads to or from it. `is_doubted` (possible OCR error) is
-# recomputed, because the event's flag is also set if only the old amount came from one picture.
+# One row per offer and event that leads to or from it. The event's `is_doubted` (possible OCR
+# error) is also set if only the old amount is unsure. So here it only counts if a sample of 16
+# sightings of this offer all come from the same picture.
 _SELECT_MOVES = text(f"""
 SELECT payer, number, id, day, away_since, ads, read_ads, CAST(move AS text) AS move,
     move ->> 'kind' = '{MoveKind.PERHAPS_CHANGED}' OR is_doubted AND (
@@ -170,7 +175,8 @@ FROM jsonb_populate_recordset(NULL::offer_runs, CAST(:rows AS jsonb))
 """)
 
 # Sets `steady_from`: the day since which a run has been its topic's only run, with the same ads and
-# no further event. It is 'infinity' for every other run.
+# no further event. It is 'infinity' for every other run. `runs` has the rows whose value changes,
+# and the UPDATE looks up each new value by row address (`ctid`) in a JSON object.
 _UPDATE_STEADY_FROM = text("""
 WITH runs AS MATERIALIZED (
     SELECT own.* FROM unnest(CAST(:topics AS integer[])) AS number

@@ -26,13 +26,18 @@ _TEXT_AD = FORMAT_CODES[AdFormat.TEXT]
 
 _MAX_FETCH_ID = 2**63 - 1
 
+# `ended` counts the ads last shown on a day. The empty advertiser ID holds the domain's total.
 _COUNT_ACTIVE_ADS = text("""
 SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
 WHERE domain = :domain AND advertiser_id = '' AND day >= :first_day
 """)
 
-# One row per domain whose older ads are read. `unasked.most` is the preview limit. Ads whose text
-# will never arrive (a failed preview, a deleted picture) count as read.
+# One row per domain whose older ads are read. `asked` holds the fields of `NewAds`, and
+# `unasked.most` is the preview limit. A domain with more active ads than the limit is ready once
+# 90% of the limit are read; the OFFSET tests that without counting them all. Any other domain is
+# ready if the search for an unread, older, active ad finds none. An undated ad counts as older. An
+# ad is read if it has text (`wording`), or awaits neither its download nor OCR (`to_transcribe`),
+# as after a failed preview or a deleted picture. `OFFSET 0` forces one index lookup per ad.
 _SELECT_READY_DOMAINS = text(f"""
 SELECT asked.domain, CASE WHEN asked.active > unasked.most THEN unasked.most END AS read_ads
 FROM unnest(

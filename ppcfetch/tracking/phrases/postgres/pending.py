@@ -1,10 +1,11 @@
-"""Select which ad versions are ready to be evaluated for *moves*, such as price cuts.
+"""Decide which stored ad texts can now be evaluated for *moves*, such as price cuts.
 
-A *version* is an ad's text over a range of days, and a *check* is one update of a domain's ads. A
-check's versions wait until the older active ads have been read, since any of those may have the
-same text. Pictures that were pruned unread are not waited for.
+A *check* (an update of a domain's ads, `fetch` in names) may find a new ad with "20% off". That is
+only news if no older active ad says so too, but OCR may take hours to read those. So the new text,
+a row of `ad_versions`, waits for them. Pictures that were pruned unread are not waited for.
 
 Until a version is evaluated, its column `pending` says how to report its moves:
+
 - `news`: a check saw the ad begin or change.
 - `first`: the ad began in the week before the domain's first check. Only major offers are news.
 - `past`: the moves are inferred from the ads' dates, and are not news.
@@ -49,6 +50,7 @@ LEFT JOIN LATERAL (
 ORDER BY pending = 'past' DESC, fetch_id, pending
 """)
 
+# `OFFSET 0`, here and below, makes PostgreSQL run the subquery as one index lookup per row.
 _SELECT_OCR_MODELS = text("""
 SELECT DISTINCT split_part(read_by, '/', 1) FROM ad_versions
 CROSS JOIN LATERAL (
@@ -75,6 +77,8 @@ SELECT EXISTS (
 )
 """)
 
+# Selects the versions of one `PendingGroup`. `IS NOT false` lets a NULL `only_check` match any
+# check. The `coalesce` computes a version's `is_later`, which is false if there is no `news_check`.
 _SELECT_VERSION_IDS = text(f"""
 SELECT id FROM ad_versions
 CROSS JOIN LATERAL (
@@ -114,16 +118,25 @@ class Readiness(NamedTuple):
 
 
 def read_readiness(connection: Connection, every: NewAds, domain: Row[Any]) -> Readiness:
-    """Return the groups that are ready, in order. `every` covers all the domain's active ads."""
+    """Return the groups that are ready, in the order in which to evaluate them.
+
+    `every` has the domain's name, and cut-offs by which all its active ads count as older ads.
+    `domain` is a database row, which supplies the current time as `now`.
+    """
     parameters = {"domain": every.domain}
-    all_read = read_ready_domains(connection, [every])
-    pending = connection.execute(_SELECT_PENDING_GROUPS, parameters).all()
-    ready = list(_ready_groups(connection, pending, every, domain, is_all_read=bool(all_read)))
+    # This mapping has an entry for the domain only if enough of its active ads are read.
+    ready_domains = read_ready_domains(connection, [every])
+    group_rows = connection.execute(_SELECT_PENDING_GROUPS, parameters).all()
+    ready = list(
+        _ready_groups(connection, group_rows, every, domain, is_all_read=bool(ready_domains))
+    )
     # Query this last, so that all text that was counted as read is also stored as versions.
-    if not (ready or all_read) or has_unrecorded(connection, every.domain):
+    if not (ready or ready_domains) or has_unrecorded(connection, every.domain):
         return Readiness((), is_all=False)
-    is_all = bool(all_read) and len(ready) == len(pending)
-    return Readiness(list(_order_groups(ready, pending)), is_all, all_read.get(every.domain))
+    is_all = bool(ready_domains) and len(ready) == len(group_rows)
+    return Readiness(
+        list(_order_groups(ready, group_rows)), is_all, ready_domains.get(every.domain)
+    )
 
 
 def has_unrecorded(connection: Connection, domain: str) -> bool:
@@ -142,15 +155,16 @@ def read_pending_ids(
 
 def _ready_groups(
     connection: Connection,
-    pending: Sequence[Row[Any]],
+    group_rows: Sequence[Row[Any]],
     active_ads: NewAds,
-    domain: Row[Any],
+    domain_row: Row[Any],
     *,
     is_all_read: bool,
 ) -> Iterator[Row[Any]]:
     """Yield the ready rows: inferred ones first, then each check until one has to wait."""
     checks = []
-    for check in (row for row in pending if row.pending not in INFERRED):
+    for check in (row for row in group_rows if row.pending not in INFERRED):
+        # Wait for the ads that the previous check knew, or that began too early to be new.
         older = active_ads
         if check.base and check.found_at:
             older = replace(active_ads, base=check.base, start=_new_ad_cutoff(check))
@@ -158,7 +172,7 @@ def _ready_groups(
             break
         if (
             check.pending == "news"
-            and (check.found_at or domain.now) > domain.now - OCR_RETRY_TIMEOUT
+            and (check.found_at or domain_row.now) > domain_row.now - OCR_RETRY_TIMEOUT
         ):
             models = connection.scalars(
                 _SELECT_OCR_MODELS, {"domain": active_ads.domain, "fetch": check.fetch_id}
@@ -166,15 +180,23 @@ def _ready_groups(
             if awaits_rereading(connection, active_ads.domain, models.all()):
                 break
         checks.append(check)
-    past = [row for row in pending if row.pending in INFERRED]
-    if checks or is_all_read or any(row.recorded_at <= domain.now - _PAST_TIMEOUT for row in past):
-        yield from past
+    # Inferred versions are the history that news is compared with, so a ready check frees them.
+    inferred = [row for row in group_rows if row.pending in INFERRED]
+    if (
+        checks
+        or is_all_read
+        or any(row.recorded_at <= domain_row.now - _PAST_TIMEOUT for row in inferred)
+    ):
+        yield from inferred
     yield from checks
 
 
-def _order_groups(ready: Sequence[Row[Any]], pending: Sequence[Row[Any]]) -> Iterator[PendingGroup]:
+def _order_groups(
+    ready: Sequence[Row[Any]], group_rows: Sequence[Row[Any]]
+) -> Iterator[PendingGroup]:
     """Yield `past` versions as one group, then the other groups, then later `past` versions."""
-    news = [row for row in pending if row.pending not in INFERRED and row.base and row.found_at]
+    news = [row for row in group_rows if row.pending not in INFERRED and row.base and row.found_at]
+    # One group covers the `past` versions of all checks, so this list has at most one item.
     past = [PendingGroup("past", row.fetch_id) for row in ready if row.pending == "past"][:1]
     if past and news:
         day = archive_day(_new_ad_cutoff(news[0]))
@@ -185,7 +207,7 @@ def _order_groups(ready: Sequence[Row[Any]], pending: Sequence[Row[Any]]) -> Ite
         for row in ready
         if row.pending != "past"
     )
-    if past and news and len(ready) == len(pending):
+    if past and news and len(ready) == len(group_rows):
         yield past[0]._replace(is_later=True)
 
 

@@ -29,6 +29,8 @@ _PHRASE_FIELDS = (
     *("former_topics", "language"),
 )
 
+# `name_id` is the phrase quoted as context, usually the ad's headline. `OFFSET 0`, here and below,
+# makes PostgreSQL run the subquery as one index lookup per row.
 _SELECT_PHRASES = planned_once("""
 SELECT asked.domain, found.*
 FROM unnest(CAST(:domains AS text[]), CAST(:ids AS integer[])) AS asked (domain, number)
@@ -59,7 +61,7 @@ SELECT :domain, * FROM unnest(CAST(:keys AS integer[]), CAST(:ids AS integer[]))
 ON CONFLICT DO NOTHING
 """)
 
-# Hiding a name changes the text of stored phrases, and so their search keys.
+# An operator can redact an advertiser's name, after which a phrase's stored keys no longer fit.
 _SELECT_REDACTED = text(f"""
 SELECT id FROM phrases
 WHERE domain = :domain AND strpos(text, '{HIDDEN_MARKER}') > 0
@@ -107,6 +109,7 @@ _MARK_REPLACED = text("""
 UPDATE ad_versions SET replaced_on = :day, shown_until = NULL, review_on = :day WHERE id = :id
 """)
 
+# Replaces a version's phrases, and clears what was derived from them, so that it is indexed again.
 _CORRECT_VERSION = text("""
 WITH unseen AS (DELETE FROM sightings WHERE version_id = :id)
 UPDATE ad_versions SET phrase_ids = CAST(:phrase_ids AS integer[]), named_ids = '{}',
@@ -166,6 +169,7 @@ def record_words(connection: Connection, domain: str, ads: Sequence[NewWords]) -
         for piece in preview.pieces
     )
     store_phrases(connection, domain, book.added)
+    # Add a version per text. Only an ad without a version can have several texts (`previews`).
     versions = []
     for row, ad, previews in parsed:
         edited_on = ad.seen_on if row.version_id else None
@@ -277,6 +281,7 @@ def _search_unloaded(
 
 
 def _checksum(key: str) -> int:
+    # Shift the unsigned CRC into the range of PostgreSQL's `integer`.
     return crc32(key.encode()) - 2**31
 
 

@@ -46,6 +46,8 @@ _MAX_VERSIONS_PER_AD = 400
 
 _SELECT_STATE = text("SELECT * FROM phrase_rules WHERE domain = :domain")
 
+# Deletes the domain's search keys and sightings, and records where the new phrase IDs will start.
+# `next_version_id` is the cursor of step 1. A domain without phrases has nothing to upgrade.
 _BEGIN_UPGRADE = text("""
 WITH unkeyed AS (DELETE FROM phrase_keys WHERE domain = :domain),
     unsighted AS (DELETE FROM sightings WHERE domain = :domain)
@@ -58,6 +60,7 @@ ON CONFLICT (domain) DO UPDATE SET rules = excluded.rules,
 RETURNING *
 """)
 
+# `rules` is a checksum of the rules. Despite its name, the task 'endings' detects all moves.
 _QUEUE_OUTDATED = text("""
 WITH outdated AS (
     SELECT domain FROM phrase_rules WHERE rules <> :rules
@@ -70,6 +73,7 @@ UPDATE phrase_rules SET is_upgrading = true
 WHERE domain IN (SELECT domain FROM outdated) AND NOT is_upgrading
 """)
 
+# `id + 0` keeps PostgreSQL from walking the primary key through the versions of all domains.
 _SELECT_OLD_VERSIONS = text("""
 SELECT id, advertiser_id, phrase_ids, picture IS NULL AS is_exact FROM ad_versions
 WHERE domain = :domain AND id + 0 >= :next ORDER BY id + 0 LIMIT :most
@@ -81,6 +85,8 @@ _MARK_CORRECTED_AS_PAST = text("""
 UPDATE ad_versions SET pending = 'past' WHERE domain = :domain AND pending = 'corrected'
 """)
 
+# One row per advertiser and text, with all IDs that grouped the text under earlier rules: its
+# topics (groups of equivalent phrases) and its moves' families (groups of similar moves).
 _SELECT_FORMER_TOPICS = text("""
 SELECT advertiser_id, text, array_agg(DISTINCT known) FROM phrases
 CROSS JOIN unnest(former_topics || topic || ARRAY(
@@ -165,10 +171,10 @@ def reparse_versions(connection: Connection, state: Row[Any], most: int) -> bool
     domain = state.domain
     parameters = {"domain": domain, "next": state.next_version_id, "most": most}
     rows = connection.execute(_SELECT_OLD_VERSIONS, parameters).all()
-    old = read_phrases(connection, domain, {key for row in rows for key in row.phrase_ids})
+    old_phrases = read_phrases(connection, domain, {key for row in rows for key in row.phrase_ids})
     pieces = {}
     for row in rows:
-        phrases = [old[phrase_id] for phrase_id in row.phrase_ids]
+        phrases = [old_phrases[phrase_id] for phrase_id in row.phrase_ids]
         context = ". ".join(phrase.text for phrase in phrases)
         parts = (Piece(phrase.text, phrase.place, row.is_exact, context) for phrase in phrases)
         pieces[row.id] = [(row.advertiser_id, piece) for piece in parts]

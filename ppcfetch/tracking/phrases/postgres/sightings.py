@@ -32,6 +32,9 @@ _DAY = timedelta(days=1)
 
 # One row per evaluated version whose stored dates are stale. `began` and `stopped` are the ad's
 # first and last day, and `until` is the version's last day. The last two are NULL while it runs.
+# `moved` finds the ads that may have stopped or resumed. `wanted` has the versions to examine:
+# those awaiting review, all those of a large domain, and those of `moved`. `OFFSET 0` makes
+# PostgreSQL run a subquery as one index lookup per row.
 _SELECT_CHANGED_DATES = text(f"""
 WITH moved AS (
     SELECT stopped.* FROM unnest(CAST(:formats AS smallint[])) AS asked (format)
@@ -73,7 +76,9 @@ CROSS JOIN LATERAL (
 WHERE pending IS NULL AND (stopped, until) IS DISTINCT FROM (ad_stopped_on, shown_until)
 """)
 
-# Copying the ad's dates saves lists from looking up stopped ads, which in time are the majority.
+# Copying the ad's dates saves lists from looking up stopped ads, which in time are the majority. A
+# changed last day makes a review due today. If a stopped version has resumed, the days from its old
+# last day to the previous check (`checked_before`) count as a pause.
 _UPDATE_DATES = text("""
 WITH sighted AS (UPDATE sightings SET shown_until = :until WHERE version_id = :id)
 UPDATE ad_versions SET ad_began_on = :began, ad_stopped_on = :stopped, shown_until = :until,
@@ -118,6 +123,7 @@ def update_shown_dates(
     With `since`, also cover all ads shown from that day on; `active` is the number of active ads.
     With `dated_at`, the time of the last check so processed, skip running ads unless they resumed.
     """
+    # Google reports late, so an ad last shown within `ARCHIVE_LAG` (3 days) may still be running.
     running_from = start_of(today - ARCHIVE_LAG + _DAY) if dated_at else FAR_FUTURE
     is_every_version = since is not None and active > _LARGE_DOMAIN_ADS
     parameters = {

@@ -37,7 +37,7 @@ from ppcfetch.tracking.phrases.postgres.phrase_store import (
 
 _DAY = timedelta(days=1)
 
-# One row per requested version, with the first and last day of its ad.
+# One row per requested version, with its ad's dates. `OFFSET 0` forces one index lookup per row.
 _SELECT_VERSIONS = text(f"""
 SELECT version.*, {archive_day_sql("first_shown")} AS first_day,
     {archive_day_sql("last_shown")} AS last_day
@@ -88,6 +88,7 @@ CROSS JOIN LATERAL (
 WHERE payer <> ''
 """)
 
+# In `ad_days`, `started` and `ended` count the ads that were first and last shown on each day.
 _COUNT_ACTIVE_ADS = text("""
 SELECT payer, (
     SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
@@ -115,7 +116,7 @@ class StoredHistory:
         self._connection, self._domain, self._today = connection, domain, today
         self.phrases: dict[int, Phrase] = {}
         self.named: Sequence[Phrase] = ()
-        """The phrases that `name` has added."""
+        """The new phrases that the last call of `name` stored: offers with their headlines."""
         self._versions: dict[int, AdVersion] = {}
         self._evaluated_ids: set[int] = set()
         self._topics: set[int] = set()
@@ -126,6 +127,7 @@ class StoredHistory:
         parameters = {"domain": self._domain, "ids": missing}
         rows = self._connection.execute(_SELECT_VERSIONS, parameters).all() if missing else ()
         for row in rows:
+            # An undated ad gets a very early day, with room to subtract days without overflow.
             first = row.edited_on or row.first_day or date.min + BACKFILL_PERIOD
             until = row.replaced_on - _DAY if row.replaced_on else date.max
             self._versions[row.id] = AdVersion(
@@ -185,20 +187,23 @@ class StoredHistory:
         self._load_phrases(similar_ids)
         # The same words with other amounts have moves of their own.
         wordings = set(map(wording_hash, offers))
-        alike = [
+        same_wording = [
             phrase
             for phrase in self.phrases.values()
             if phrase.terms and wording_hash(phrase) in wordings
         ]
         moves = read_topic_moves(connection, domain, topics, with_unsettled=True)
-        moves += read_topic_moves(connection, domain, {offer.topic for offer in alike} - topics)
+        moves += read_topic_moves(
+            connection, domain, {offer.topic for offer in same_wording} - topics
+        )
         self._load_move_phrases(moves)
+        # Only moves that involve one of these wordings, or no offer at all, need their ads loaded.
         alike_ids = {
             phrase.id
             for phrase in self.phrases.values()
             if phrase.terms and wording_hash(phrase) in wordings
         }
-        quoted = self._load_move_phrases(
+        move_phrases = self._load_move_phrases(
             event
             for event in moves
             if not event.move.wording
@@ -206,10 +211,13 @@ class StoredHistory:
         )
         # Load the ads of those moves and similar phrases, then the moves of the added topics.
         self._load_topics(
-            {phrase.topic for phrase in (*quoted, *map(self.phrases.__getitem__, similar_ids))}
+            {
+                phrase.topic
+                for phrase in (*move_phrases, *map(self.phrases.__getitem__, similar_ids))
+            }
         )
-        changed = [phrase for phrase in (*quoted, *alike) if phrase.terms]
-        self._load_topics({*map(variant_hash, changed), *map(wording_hash, changed)})
+        related_offers = [phrase for phrase in (*move_phrases, *same_wording) if phrase.terms]
+        self._load_topics({*map(variant_hash, related_offers), *map(wording_hash, related_offers)})
         moves += read_topic_moves(
             connection, domain, {topic for topic in self._topics - topics if topic > 0}
         )

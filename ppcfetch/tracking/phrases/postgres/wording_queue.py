@@ -37,6 +37,7 @@ BATCH = 2_000
 _SELECT_NOW = text("SELECT clock_timestamp()")
 
 # Takes a batch of the next due domain's rows, and sets their retry time in case processing fails.
+# The latest `retry_at` is tried too: it counts as due if it shows that the clock was set back.
 _TAKE_BATCH = text(f"""
 UPDATE wording_queue SET retry_at = {BACKOFF}
 WHERE id = ANY(ARRAY(
@@ -65,7 +66,8 @@ LIMIT 1
 """)
 
 # One row per queued ad. `fetch_id` is the first complete check since the ad was found, and ended at
-# `found_at`. `base` is the complete check before that, and ended at `compared`.
+# `found_at`. `base` is the complete check before that, and ended at `compared`. `is_past` marks
+# text that cannot be news, such as a picture read again. `OFFSET 0` forces one lookup per ad.
 _SELECT_QUEUED_ADS = text("""
 SELECT queued.id, queued.advertiser_id, queued.creative_id, is_inherited, is_past, first_shown,
     last_shown, first_fetch_id,
@@ -208,9 +210,9 @@ def _lock_for_new_words(connection: Connection, domain: str, today: date) -> boo
 def _classify_ad(row: Row[Any], domain_row: Row[Any]) -> NewWords:
     """Decide whether a queued ad's text is news, both as its first text and as an edit."""
     past = ReportingMode(row.fetch_id or domain_row.fetch_id, "past")
-    first = ReportingMode(row.fetch_id, "inherited" if row.is_inherited else "news")
+    if_first = ReportingMode(row.fetch_id, "inherited" if row.is_inherited else "news")
     if not _is_news(row, domain_row.now):
-        first = (
+        if_first = (
             ReportingMode(domain_row.fetch_id, "first")
             if _is_of_first_week(row, domain_row)
             else past
@@ -219,7 +221,7 @@ def _classify_ad(row: Row[Any], domain_row: Row[Any]) -> NewWords:
     return NewWords(
         row.advertiser_id,
         row.creative_id,
-        if_first=first,
+        if_first=if_first,
         if_edit=None
         if row.is_past or has_stopped
         else ReportingMode(domain_row.complete_fetch_id, "news"),
@@ -246,6 +248,8 @@ def _is_news(row: Row[Any], now: datetime) -> bool:
         return False
     is_recent = row.is_inherited or row.found_at > now - ACTIVE_PERIOD
     compared = min(row.compared, row.found_at)  # The clock may have been set back.
+    # An ad is new if it began in the week up to the previous check, or later. Google lists some ads
+    # late, so an ad that ran until that check or beyond may also be up to 30 days old.
     compared_day, earliest = archive_day(compared), new_ad_cutoff(compared)
     if (
         row.last_shown
