@@ -64,26 +64,28 @@ def upgrade(*, as_json: bool) -> None:
     do about them.
     """
     url = find_addresses(load_settings()).database
-    before = migrate.revision(url)
+    old_revision = migrate.revision(url)
     # Show progress only for an older schema, not for an empty or up-to-date database.
-    if before in migrate.revisions()[:-1]:
+    if old_revision in migrate.revisions()[:-1]:
         _upgrade_with_progress(url)
     else:
         migrate.upgrade(url)
-    after = migrate.revision(url)
+    new_revision = migrate.revision(url)
     with translate_db_errors(), maintenance_engine(url).connect() as connection:
         why_too_old, releases = why_outdated(connection), read_running_releases(connection)
     if as_json:
-        print_json({"before": before, "after": after})
+        print_json({"before": old_revision, "after": new_revision})
     elif why_too_old:
-        click.echo(f"{why_too_old} The schema ({after}) stays as it is.")
-    elif after not in migrate.revisions():
-        click.echo(f"The schema ({after}) is newer than this release, which can use it as it is.")
-    elif before == after:
-        click.echo(f"The schema is already at the newest revision ({after}).")
+        click.echo(f"{why_too_old} The schema ({new_revision}) stays as it is.")
+    elif new_revision not in migrate.revisions():
+        click.echo(
+            f"The schema ({new_revision}) is newer than this release, which can use it as it is."
+        )
+    elif old_revision == new_revision:
+        click.echo(f"The schema is already at the newest revision ({new_revision}).")
     else:
-        click.echo(f"Updated the schema from {before or 'nothing'} to {after}.")
-    for advice in advice_after_upgrade(releases, before):
+        click.echo(f"Updated the schema from {old_revision or 'nothing'} to {new_revision}.")
+    for advice in advice_after_upgrade(releases, old_revision):
         click.echo(advice, err=True)
 
 
@@ -102,6 +104,7 @@ def _kind(kind: str | None, reason: str | None, *, as_json: bool) -> None:
         if kind is not None:
             set_kind(connection, AdKind(kind))
             record_audit(connection, audit_entry(AuditAction.SET_KIND, reason), f"{kind} ads")
+        # The warning says why workers will not run, such as a source of the other kind.
         after, warning = read_kind(connection), read_origin(connection).warning
     if as_json:
         print_json({"before": before, "kind": after})
@@ -128,9 +131,9 @@ def _upgrade_with_progress(url: str) -> None:
         " on its disk. Ctrl-C undoes it."
     )
     migrate.upgrade(url, progress=lambda step, steps, title: echo(f"  {step} of {steps}, {title}"))
-    if (total := migrate.disk_space(url)[0] / 2**20) > size + _VACUUM_HINT_MIB:
+    if (new_mib := migrate.disk_space(url)[0] / 2**20) > size + _VACUUM_HINT_MIB:
         echo(
-            f"It now takes {total:,.0f} MiB. New rows reuse the space of old ones; to get it back"
+            f"It now takes {new_mib:,.0f} MiB. New rows reuse the space of old ones; to get it back"
             " at once, run VACUUM FULL while ppcfetch is stopped."
         )
 

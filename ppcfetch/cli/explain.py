@@ -49,6 +49,7 @@ def explain(what: str, *, as_json: bool) -> None:
         fetch_id = explanation.job.fetch_id
         fetch = services.fetches.get(fetch_id) if fetch_id else None
         domain_page = services.catalogue.state(fetch.domain) if fetch else None
+        # `away` marks the servers that are unreachable or refuse writes; print the other faults.
         print_broken_servers([server for server in broken if not server.away])
     if as_json:
         print_json([_explanation_to_json(explanation, fetch)])
@@ -83,6 +84,7 @@ def _print_explanation(explanation: Explanation) -> None:
         notes = (f", {name} {duration(age)} ago" for name, age in ages.items() if age is not None)
         click.echo(f"  run     by {explanation.holder}{''.join(notes)}")
     click.echo(
+        # `starts` counts runs without an outcome, as after a crash; `attempts` those with an error.
         f"  done    {job.pages:,} pages; since the last one {job.starts} starts,"
         f" {job.attempts} attempts"
     )

@@ -68,6 +68,7 @@ def fetch(
         target,
         FetchReason.COMMAND,
         force=not if_stale,
+        # `window` is how long a domain stays fresh; `reach` is how far back its ads are read.
         window=settings.stale_after,
         reach=replace(settings.reach, full=full),
         gives_consent=read_all or None,
@@ -87,6 +88,7 @@ def fetch(
             else:
                 click.echo(f"Nothing to do: {refusal}.")
             return
+        # Warn if workers will not start the job, as with a mismatched source or a paused pool.
         if warning := services.catalogue.read(read_origin).warning:
             click.echo(warning, err=True)
         for pool in sorted({pool for _job, pool in result.jobs}):
@@ -106,9 +108,9 @@ def fetch(
         if hint := consent_hint(finished):
             click.echo(hint, err=True)
         summary = services.catalogue.summary(target)
-        state = services.catalogue.state(target)
-    _print_result(finished, summary, state, as_json=as_json)
-    sys.exit(finished.state is not FetchState.DONE or state.is_unknown_advertiser)
+        page = services.catalogue.state(target)
+    _print_result(finished, summary, page, as_json=as_json)
+    sys.exit(finished.state is not FetchState.DONE or page.is_unknown_advertiser)
 
 
 def _print_country(catalogue: Catalogue, configured: str | None) -> None:
@@ -124,6 +126,7 @@ def _print_country(catalogue: Catalogue, configured: str | None) -> None:
 
 def _print_cost(catalogue: Catalogue, request: RefreshRequest) -> None:
     """Print the estimated cost at a paid provider, if it exceeds that of an ordinary check."""
+    # `read` calls a query function with a connection. Only a paid provider has a quota.
     if catalogue.read(read_quota) is None:
         return
     page = catalogue.state(request.domain)
@@ -184,6 +187,7 @@ def _wait_for_fetch(fetch: Fetch, catalogue: Catalogue, *, quiet: bool) -> Fetch
                 reason = error or page.waiting.error or page.waiting.pace.sentence
                 click.echo(f"ppcfetch: {printable(reason)}\n{advice}", file=sys.stderr)
             if fetch.pages:
+                # The archive gives the number of ads only as a range, so use its upper end.
                 total = fetch.total.upper if fetch.total and fetch.total.upper else None
                 progress = f"{fetch.pages:,} pages, {fetch.found:,} ads, {fetch.new:,} new"
                 done = min(fetch.found, total or fetch.found)
@@ -191,10 +195,8 @@ def _wait_for_fetch(fetch: Fetch, catalogue: Catalogue, *, quiet: bool) -> Fetch
     return fetch
 
 
-def _print_result(
-    fetch: Fetch, summary: DomainSummary, state: DomainPage, *, as_json: bool
-) -> None:
-    no_ads_reasons = {"is_unknown": state.is_unknown_advertiser, "is_political": state.is_political}
+def _print_result(fetch: Fetch, summary: DomainSummary, page: DomainPage, *, as_json: bool) -> None:
+    no_ads_reasons = {"is_unknown": page.is_unknown_advertiser, "is_political": page.is_political}
     if as_json:
         fields = {"fetch": asdict(fetch) | LEGACY_FETCH_FIELDS, "summary": asdict(summary)}
         print_json(fields | no_ads_reasons)
@@ -207,7 +209,7 @@ def _print_result(
     if fetch.domain.advertiser_id:
         title = "Ads of the advertiser"
         if fetch.state is FetchState.DONE:
-            empty = describe_no_ads(**no_ads_reasons, is_confirmed=state.is_confirmed_advertiser)
+            empty = describe_no_ads(**no_ads_reasons, is_confirmed=page.is_confirmed_advertiser)
     print_rows(rows, as_json=False, title=title, empty=empty)
     click.echo(describe_fetch(fetch))
     if fetch.warnings:

@@ -92,6 +92,7 @@ def import_list(
             settings.reach,
             rivals=_rivals_among(all_entries),
         )
+        # There is a quota only if ads come from a paid provider.
         is_billed = services.catalogue.read(read_quota) is not None
         if is_billed:
             all_entries = all_entries or list(entries)
@@ -119,6 +120,7 @@ def _print_cost(
 ) -> None:
     """Print what a paid provider of ad data will charge, before anything is queued."""
     domains = {entry.domain for entry in entries if entry.domain}
+    # `window` is how long a domain stays fresh; `reach` is how far back its ads are read.
     cost = services.catalogue.read(read_cost, domains, request.window, request.reach)
     if cost.searches:
         click.echo(f"These checks cost {cost.describe(is_unattended=True)}.", err=True)
@@ -264,7 +266,12 @@ def _no_domains_message(file: Path, entries: DomainList) -> str:
 
 
 def _print_report(
-    report: ImportResult, stopped: str | None, entries: DomainList, *, dry_run: bool, as_json: bool
+    report: ImportResult,
+    stopped: str | None,
+    entries: DomainList,
+    *,
+    dry_run: bool,
+    as_json: bool,
 ) -> None:
     """Print the counts, the rejected lines and, after an interruption, the line to resume at."""
     next_line = report.lines + 1 if stopped else None

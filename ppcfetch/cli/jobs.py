@@ -77,6 +77,7 @@ def jobs(
         after=after,
     )
     with open_commands(load_settings()) as services:
+        # Read one extra job, to find out whether there are more.
         matches = services.jobs.newest(job_filter, limit + 1)
     rows = [_job_row(job, as_json=as_json) for job in matches[:limit]]
     print_wide_rows(rows, as_json=as_json, title="Jobs", empty="There are no such jobs.")
@@ -158,6 +159,7 @@ def _cancel_imports(action: OperatorAction, *, as_json: bool) -> None:
                 bar.update(task, completed=processed)
                 if bar.disable and not as_json and processed % _PROGRESS_INTERVAL == 0:
                     click.echo(f"{processed:,} of {len(checks):,} checks …", err=True)
+        # Checks that are still active after the cancellation are needed by somebody else.
         kept = len(set(checks).intersection(services.catalogue.read(read_imported_checks)))
     if as_json:
         print_json({"cancelled": cancelled, "kept": kept})

@@ -89,6 +89,7 @@ def _describe_cost(source: Source, domain: DomainName, max_requests: int) -> str
     if not source.is_billed:
         risk = "" if source.is_invented else ", but each request can cause or prolong a block"
         return f"{opening}. That is free{risk}."
+    # For an advertiser, one request reads its profile, which may be billed as several searches.
     searches = max_requests + (source.profile_cost - 1 if domain.advertiser_id else 0)
     return f"{opening}, and may cost {plural(searches, '{} search', '{} searches')} of your plan."
 

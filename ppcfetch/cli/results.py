@@ -120,6 +120,7 @@ def export(
             if index and file_format == FileFormat.CSV:
                 first_chunk = first_chunk.partition(b"\n")[2]  # Drop the repeated CSV header.
             sys.stdout.buffer.writelines(chain([first_chunk], chunks))
+        # Warn of ads that a filter could not decide, and of domains that were only partly read.
         for gap in services.catalogue.export_gaps(selections):
             click.echo(gap, err=True)
         targets = None if every else [target for target in domains if target]
@@ -161,6 +162,7 @@ def _domain_rows(
     """Yield the statistics of `domains`, or of all checked domains if None, querying in batches."""
     remaining = iter(dict.fromkeys(domains or ()))
     batch: Sequence[DomainName] = ()
+    # Take the next slice of `domains`, or else the stored domains after the last batch's end.
     while batch := (
         list(islice(remaining, OVERVIEW_BATCH_SIZE))
         if domains is not None

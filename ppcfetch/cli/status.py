@@ -1,9 +1,9 @@
 """`ppcfetch status`, `doctor` and `check-settings`: report the health of an installation.
 
-`ppcfetch.operations` gathers the facts, and this module prints them. An *alarm* is a lasting
-problem reported to operators. An *egress* is a route to Google's ad archive, such as a proxy. A
-*fetch* is one update of a domain's ads. The *ledger* compares jobs in PostgreSQL with their
-messages in Redis. A *sweep* is a worker's periodic maintenance round, made up of *chores*.
+`status` shows what the job queue is doing, and the state of each *egress* (a route to Google's ad
+archive, such as a proxy). `doctor` says what is wrong and how to fix it. Each of its findings has a
+name (`check`), a severity (`verdict`), a description (`found`) and advice. `ppcfetch.operations`
+gathers the facts, and this module prints them.
 """
 
 import os
@@ -110,10 +110,12 @@ def status(
     settings = load_settings()
     with open_commands(settings, even_if_outdated=True) as services:
         if ledger:
+            # Compare the jobs in PostgreSQL with their messages in Redis.
             rows = [asdict(difference) for difference in differences(services.read_books)]
             empty = "Rows and messages agree."
             print_rows(rows, as_json=as_json, title="Differences", empty=empty)
         elif fetches:
+            # A fetch is one update of a domain's ads.
             rows = [_fetch_row(fetch) for fetch in notable_fetches(services.reading)]
             empty = "No fetch is active, and none has had problems in the last week."
             rows = with_legacy_keys(rows) if as_json else rows
@@ -137,6 +139,7 @@ def _print_overview(services: CommandServices, settings: Settings, *, as_json: b
     print_rows(output_rows, as_json=as_json, title="Pools", empty="There are no pools.")
     if not as_json:
         _print_egresses(services, settings, as_json=False)
+    # A sweep is a worker's periodic maintenance round, and a chore is one of its tasks.
     for chore in failed_chores(services.reading):
         click.echo(f"sweep: {chore}", err=True)
     for finding in diagnose_preview_hosts(services.catalogue.read(read_failing_hosts)):
@@ -259,6 +262,7 @@ def _check_country_for_worker(file: Path) -> None:
     The worker cannot do this itself, because it cannot read the file.
     """
     override = server_file()
+    # systemd sets INVOCATION_ID for the processes that it starts.
     is_for_worker = "INVOCATION_ID" in os.environ and override and override.name == "workers"
     if is_for_worker and (mistake := why_country_is_unread(file)):
         with open_commands(load_settings()) as services:
@@ -268,6 +272,7 @@ def _check_country_for_worker(file: Path) -> None:
 def _run_health_checks(services: CommandServices, settings: Settings) -> list[Diagnosis]:
     """Run the health checks of `doctor`, and return their results with alarms first."""
     findings = services.examine_servers()
+    # A server without a URL is embedded. Report which executable runs it.
     for server, address in (("postgres", settings.database_url), ("valkey", settings.redis_url)):
         if address is None and (program := program_of(settings.data_dir, server)):
             check = "database program" if server == "postgres" else "redis program"
@@ -275,8 +280,8 @@ def _run_health_checks(services: CommandServices, settings: Settings) -> list[Di
     severities = {finding.check: finding.verdict for finding in findings}
     if Severity.BAD not in severities.values():  # Queue advice is useless if a server is broken.
         pools = pool_states(services.reading, services.inspector)
-        turn = read_sweeper_lock(services.reading)
-        findings.extend(diagnose_queue(pools, turn, patience=settings.limits.lease))
+        sweeper_lock = read_sweeper_lock(services.reading)
+        findings.extend(diagnose_queue(pools, sweeper_lock, patience=settings.limits.lease))
         workers = read_workers(services.reading, services.inspector).workers
         lease = settings.limits.lease
         has_crash_loop = bool(services.catalogue.read(describe_crash_loop, lease))
@@ -292,10 +297,11 @@ def _run_health_checks(services: CommandServices, settings: Settings) -> list[Di
         )
     if severities.get("schema", Severity.BAD) is Severity.BAD:
         return findings
+    # The remaining checks query the tables. `read(query)` calls `query` with a connection.
     read = services.catalogue.read
     findings.append(read(read_running_releases).finding)
-    transcriber, backlog = read(read_transcriber), read(read_backlog).words
-    findings.append(diagnose_transcriber(transcriber, backlog, is_on=may_transcribe(settings)))
+    transcriber, ocr_backlog = read(read_transcriber), read(read_backlog).words
+    findings.append(diagnose_transcriber(transcriber, ocr_backlog, is_on=may_transcribe(settings)))
     if missing_models := read(read_awaited_models):
         findings.append(diagnose_ocr_models(missing_models))
     if quota := read(read_quota):
@@ -304,6 +310,7 @@ def _run_health_checks(services: CommandServices, settings: Settings) -> list[Di
     findings.extend(diagnose_preview_hosts(read(read_failing_hosts)))
     verification = read(last_verification)
     source = find_source(settings)
+    # Only Google's own archive needs its responses verified, unlike the emulator or a provider.
     if verification or not (source.is_invented or source.is_billed):
         findings.append(diagnose_verification(verification))
     backup_age, is_demo = read(read_backup_age), source.is_invented

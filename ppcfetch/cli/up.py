@@ -70,6 +70,7 @@ def up(
             _print_welcome(settings, password, emulated=is_demo, began=started_at)
             if warning:
                 click.secho(f"{click.wrap_text(warning)}\n", bold=True)
+        # This blocks until a signal asks us to stop.
         supervisor.watch(_make_monitor(stack, addresses.database, settings))
         _print_line("\nStopping …")
     finally:
@@ -109,6 +110,7 @@ def _prepare_database(settings: Settings, stack: LocalStack) -> tuple[str | None
     output = stack.run_once("preparation", "ppcfetch.cli.preparation", is_shown=False)
     is_new = login_file.exists() and not existed
     password = login_file.read_text(encoding="utf-8").split()[1] if is_new else None
+    # The subprocess reports its result as one line of JSON among its other output.
     results = [json.loads(line) for line in output if line.startswith('{"warning"')]
     return password, results[0]["warning"] if results else None
 

@@ -60,8 +60,10 @@ class CommandServices:
     jobs: JobViews
     dead_jobs: PostgresDeadJobs
     letters: RedisDeadLetters
+    """The dead letters: Redis messages of permanently failed jobs, and unreadable messages."""
     maintenance: RedisStreamMaintenance
     inspector: RedisInspector
+    """Reads the state of the queue and of the rate limits in Redis."""
     audit: PostgresAudit
     alarms: Alarms
     read_books: Callable[[], LedgerSnapshot]
@@ -96,7 +98,8 @@ def command_services(
     settings: Settings, reading: Engine, writing: Engine, clients: Connections
 ) -> CommandServices:
     """Return the services on connections that the caller closes."""
-    # `rest` is the general-purpose Redis client.
+    # `rest` is the general-purpose Redis client. `settings.window` limits how many queued jobs are
+    # kept ready for the workers.
     redis, keys = clients.rest, Keys()
     return CommandServices(
         reading=reading,

@@ -63,7 +63,11 @@ def open_engine(  # noqa: PLR0913 - keywords with defaults
     ping: bool = True,
     idle_seconds: float = IDLE_SECONDS,
 ) -> Engine:
-    """Return a pool of connections to the database; see `make_engine`."""
+    """Return a pool of database connections, whose timeouts are derived from `lease`.
+
+    `one_plan` plans each prepared statement only once, and `ping` tests a connection before use.
+    After `idle_seconds` without use, all connections but one are closed.
+    """
     engine = make_engine(
         url,
         application=application,
@@ -117,6 +121,8 @@ def open_client(  # noqa: PLR0913 - half are keyword-only
         connect=connect,
         clock=clock,
     )
+    # With a limiter, the client reports its follow-up requests (`on_extra`), and can ask whether it
+    # is sending the trial request that follows a cooldown.
     client = (
         make_client(
             on_extra=limiter.charge,
@@ -131,6 +137,7 @@ def open_client(  # noqa: PLR0913 - half are keyword-only
 
 
 def _client_factory(settings: Settings, url: str, pay: Pay | None) -> Callable[..., ArchiveClient]:
+    # `running.find` looks for a running `ppcfetch up`, whose source of ads is the fallback.
     has_source = settings.source_address or running.find(settings.data_dir)
     source = find_source(settings) if has_source else None
     if source is None or not source.is_billed:
@@ -150,7 +157,7 @@ def _client_factory(settings: Settings, url: str, pay: Pay | None) -> Callable[.
 
 def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarms:
     """Return the alarms, which workers evaluate and commands display."""
-    lease, folder = settings.limits.lease, settings.data_dir / "postgres"
+    lease, db_folder = settings.limits.lease, settings.data_dir / "postgres"
     post = make_alarm_sender(settings)
     return Alarms(
         engine,
@@ -159,12 +166,13 @@ def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarm
             redis.rest,
             lease=lease,
             egresses=settings.egresses,
-            folder=folder if settings.database_url is None and folder.is_dir() else None,
+            folder=db_folder if settings.database_url is None and db_folder.is_dir() else None,
             pictures_mb=settings.pictures_mb,
             backup_overdue=settings.backup_overdue,
             every=settings.schedule_every,
             https_address=settings.certificate_address,
         ),
+        # `patience` is the grace period, and `quiet` names the alarms that need no test now.
         patience=lease,
         # A copy that was restored as a rehearsal (a drill) must not notify anybody.
         post=(lambda news: not is_drill(engine) and post(news)) if post else None,

@@ -109,6 +109,7 @@ class LocalStack:
         addresses = self._start_servers()
         has_demo_shops = _keep_demo_shops(self._folder)
         ensure_secret_key(self._folder)
+        # Publish the servers' URLs in the data folder, where other ppcfetch processes find them.
         running.announce(self._folder, addresses)
         self._stack.callback(running.withdraw, self._folder)
         self._print_line("Updating the database schema …")
@@ -174,6 +175,7 @@ class LocalStack:
             if cause is None:
                 self._start_transcriber()
                 return
+            # Meanwhile, restart any subprocess that has exited.
             self._supervisor.look()
             waited = time.monotonic() - started_at
             if waited > READY_SECONDS:
@@ -220,11 +222,13 @@ class LocalStack:
 
     def _start_server(self, server: EmbeddedServer) -> None:
         server.start()
+        # `loss` is a message that is set if the server could only start by discarding its data.
         if server.loss is not None:
             structlog.get_logger().warning("server.emptied", name=server.name, why=server.loss)
             self._print_line(f"{server.loss} Waiting jobs are published again from the database.")
 
     def _run(self, name: str, *arguments: str, module: str = "ppcfetch") -> None:
+        """Start a supervised subprocess, which on Linux is forked to share the imported code."""
         self._supervisor.start(replace(self._program(name, module, *arguments), shares_code=True))
 
     def _program(self, name: str, module: str, *arguments: str) -> Program:

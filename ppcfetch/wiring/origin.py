@@ -37,6 +37,7 @@ def register_source(database: Engine, source: Source) -> DataOrigin:
     undo a later choice of all countries in `ppcfetch setup`.
     """
     with translate_db_errors(), database.begin() as connection:
+        # A worker that reads the emulator must not choose the country of a database of real ads.
         if source.only_country and not (
             source.is_invented and read_kind(connection) is AdKind.REAL
         ):
@@ -51,7 +52,7 @@ def register_source(database: Engine, source: Source) -> DataOrigin:
 def refuse_mistyped_country(database: Engine, mistake: str) -> None:
     """Raise ConfigurationError if a mistyped setting would let a first check read all countries.
 
-    `mistake` comes from `why_country_is_unread`, and is usually empty.
+    `mistake` says why the country setting could not be read, and is empty if nothing is wrong.
     """
     if not mistake:
         return

@@ -1,9 +1,8 @@
-"""Build a worker's rate limiters for Google's ad archive from the settings.
+"""Build a worker's rate limiters, so that Google's ad archive does not block it.
 
 Each *lane* (kind of request) has its own limit: searches, and the pictures and scripts that are the
-*previews* of ads. The limits are token buckets in Redis, one per *egress* (proxy or direct
-connection). A *rest* is an egress's cooldown after being blocked, and the *reserve* is the part of
-a bucket that bulk jobs leave for waiting users. `is_billed` means that a paid provider is used.
+*previews* of ads. A limit is a token bucket in Redis, one per *egress* (proxy or direct
+connection). If a paid provider is used (`is_billed`), its quota also limits the searches.
 """
 
 from collections.abc import Mapping
@@ -53,6 +52,7 @@ def build_pace_limits(settings: Settings) -> PaceLimits:
     cooldown = None
     if settings.block_rest_minutes is not None:
         cooldown = timedelta(minutes=settings.block_rest_minutes)
+    # "Cautious" means that the archive may be Google's own and no rate is configured.
     elif settings.is_cautious or (settings.source_address and not is_invented(settings)):
         cooldown = FIRST_BLOCK_COOLDOWN
     picture_rate = settings.pictures_per_second
@@ -61,7 +61,7 @@ def build_pace_limits(settings: Settings) -> PaceLimits:
         Lane.PICTURES: picture_rate,
         Lane.SCRIPTS: picture_rate and picture_rate * SCRIPT_RATE_FACTOR,
     }
-    plan = PaceLimits(
+    limits = PaceLimits(
         settings.egresses,
         rates,
         settings.requests_per_day,
@@ -71,10 +71,10 @@ def build_pace_limits(settings: Settings) -> PaceLimits:
         is_billed=settings.is_billed,
         ordinary_searches=settings.ask_above_pages or DEFAULT_SEARCH_CEILING,
     )
-    reserve = _lane_rules(settings, plan, Lane.SEARCHES).reserve_at(
+    reserve = _lane_rules(settings, limits, Lane.SEARCHES).reserve_at(
         settings.requests_per_second or 0
     )
-    return replace(plan, reserve=reserve)
+    return replace(limits, reserve=reserve)
 
 
 def publish_limits(
@@ -85,13 +85,13 @@ def publish_limits(
     A new provider or key resets blocks and buckets. A worker whose source or country does not
     match the database runs no jobs, so it stores nothing.
     """
-    plan = build_pace_limits(settings)
+    limits = build_pace_limits(settings)
     with translate_db_errors(), database.begin() as connection:
         origin = read_origin(connection)
         if origin.kind and not origin.accepts(find_source(settings)):
             return
-        record_pace_limits(connection, plan)
-        provider = settings.source if plan.is_billed else None
+        record_pace_limits(connection, limits)
+        provider = settings.source if limits.is_billed else None
         key = settings.source_key and settings.source_key.get_secret_value()
         if is_changed := choose_provider(connection, provider, key or None):
             forget_search_blocks(connection)
@@ -104,17 +104,17 @@ def open_limiters(
 ) -> Limiters:
     """Publish the limits, and return a limiter for each lane. `consumer` is the worker's name."""
     publish_limits(settings, database, redis, clock, consumer=consumer)
-    plan = build_pace_limits(settings)
+    limits = build_pace_limits(settings)
     buckets = partial(_buckets, settings, database, redis, clock, consumer=consumer)
 
     def limiter(lane: Lane) -> PoliteRateLimiter:
-        if not plan.is_billed:
-            return PoliteRateLimiter(buckets(lane=lane), database, lane, plan, clock=clock)
+        if not limits.is_billed:
+            return PoliteRateLimiter(buckets(lane=lane), database, lane, limits, clock=clock)
         if lane.is_preview:
             # Providers do not bill previews, so the daily limit does not apply to them.
-            uncapped = replace(plan, per_day=None)
+            uncapped = replace(limits, per_day=None)
             return PoliteRateLimiter(buckets(lane=lane), database, lane, uncapped, clock=clock)
-        return BilledRateLimiter(buckets(lane=lane), database, lane, plan, clock=clock)
+        return BilledRateLimiter(buckets(lane=lane), database, lane, limits, clock=clock)
 
     return {lane: limiter(lane) for lane in Lane}
 
@@ -136,23 +136,23 @@ def _buckets(
     lane: Lane,
     consumer: str,
 ) -> RedisRateLimiter:
-    plan = build_pace_limits(settings)
-    rules = _lane_rules(settings, plan, lane)
-    is_billed = plan.is_billed and not lane.is_preview
+    limits = build_pace_limits(settings)
+    rules = _lane_rules(settings, limits, lane)
+    is_billed = limits.is_billed and not lane.is_preview
     return RedisRateLimiter(
         redis.rest,
         _REDIS_KEYS[lane],
-        egresses=plan.egresses,
-        rate_per_second=plan.rates[lane],
+        egresses=limits.egresses,
+        rate_per_second=limits.rates[lane],
         clock=clock,
         asker=consumer,
         rules=rules,
-        read_limits=partial(_provider_limits, database, plan, rules) if is_billed else None,
+        read_limits=partial(_provider_limits, database, limits, rules) if is_billed else None,
     )
 
 
 def _provider_limits(
-    database: Engine, plan: PaceLimits, rules: RateRules
+    database: Engine, limits: PaceLimits, rules: RateRules
 ) -> tuple[float | None, RateRules]:
     """Return the search rate and bucket rules that the provider's quota currently allows.
 
@@ -163,24 +163,31 @@ def _provider_limits(
         quota = read_quota(connection)
     if quota is None or quota.ends_at is None:
         return None, rules
-    plan = plan.within(quota)
-    reserve = plan.reserve / (plan.burst or 1)
-    rules = replace(rules, burst=plan.burst, reserve=reserve, starts_full=True)
-    return plan.rates[Lane.SEARCHES], rules
+    limits = limits.within(quota)
+    # `PaceLimits` counts the reserve in requests, but `RateRules` needs a fraction of the bucket.
+    reserve = limits.reserve / (limits.burst or 1)
+    rules = replace(rules, burst=limits.burst, reserve=reserve, starts_full=True)
+    return limits.rates[Lane.SEARCHES], rules
 
 
-def _lane_rules(settings: Settings, plan: PaceLimits, lane: Lane) -> RateRules:
+def _lane_rules(settings: Settings, limits: PaceLimits, lane: Lane) -> RateRules:
+    """Return a lane's bucket size (`burst`), reserve and cooldowns after a block ("rests").
+
+    The reserve is the fraction of a bucket that background jobs leave for waiting users. For
+    example, 0.93 of a bucket of 24 keeps about 22 pictures for a user who opens a page.
+    """
     # With long cooldowns, a reduced rate recovers day by day instead of with each response.
-    rules = RateRules(recovery=0, longest_rest=plan.first_rest) if plan.first_rest else RateRules()
+    rules = (
+        RateRules(recovery=0, longest_rest=limits.first_rest) if limits.first_rest else RateRules()
+    )
     # Limit the trial request after a cooldown: if its worker dies, all others wait for it.
     rules = replace(rules, trial=min(rules.trial, settings.limits.lease / 2))
     if lane is Lane.SCRIPTS:
-        return replace(rules, burst=max(MIN_SCRIPT_BURST, plan.rates[lane] or 0))
+        return replace(rules, burst=max(MIN_SCRIPT_BURST, limits.rates[lane] or 0))
     if lane is Lane.PICTURES:
         rules = replace(rules, burst=PICTURE_BURST)
         is_default = settings.previews_per_second is None
         return replace(rules, reserve=0.93, starts_full=True) if is_default else rules
-    # "Cautious" means that the archive may be Google's own and no rate is configured.
     if settings.is_cautious:
         return replace(rules, burst=SEARCH_BURST, reserve=0.75, starts_full=True)
-    return replace(rules, starts_full=(plan.rates[lane] or 0) >= FULL_BUCKET_RATE)
+    return replace(rules, starts_full=(limits.rates[lane] or 0) >= FULL_BUCKET_RATE)

@@ -28,6 +28,7 @@ def start_quota_updates(
             update_quota(database, client.account, force=force)
 
     first_update = partial(update, force=True)
+    # `try_chore` logs a failure, here of the task "account", instead of raising it.
     Thread(target=try_chore, args=["account", first_update], name="account", daemon=True).start()
 
     def update_if_due() -> None:

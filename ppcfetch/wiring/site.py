@@ -66,6 +66,7 @@ class Services:
 
     catalogue: Catalogue
     """Read-only queries on the stored ads."""
+    # Accounts and signing in.
     users: Users
     sessions: Sessions
     visits: Visits
@@ -77,6 +78,7 @@ class Services:
     """Exports the personal data of the user with this ID."""
     send_mail: Callable[[Mail], None] | None
     """None if no mail server is set."""
+    # Requesting and tracking ads.
     fetches: PostgresFetches
     """Requests updates of one domain's ads; `imports` does so in bulk."""
     content: ContentRequests
@@ -90,6 +92,7 @@ class Services:
     verdicts: PostgresVerdicts
     """Users' decisions on whether an advertiser is a domain's owner, a partner or somebody else."""
     subscriptions: Subscriptions
+    # Health checks, metrics and rate limits.
     database_facts: Callable[[], DatabaseFacts]
     read_metrics: Callable[[], bytes]
     """Returns the metrics in Prometheus format."""
@@ -97,6 +100,8 @@ class Services:
     """Raises if Redis does not accept writes."""
     limiter_storage: str = field(repr=False)
     """The Redis URL for the site's rate limit counters."""
+    # Further features. Despite the defaults, `open_site` sets all of them, except that `can_mail`
+    # needs a mail server.
     account_mail: AccountMail | None = None
     can_mail: Callable[[str], bool] | None = None
     """Asks the mail server whether it supports an e-mail address."""
@@ -130,6 +135,7 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
         reading = open_pool(read_only=True, idle_seconds=_READERS_IDLE_SECONDS)
         writing = open_pool()
         clients = open_redis(stack, addresses.redis, patience=SITE_REDIS_TIMEOUT)
+        # `rest` is the general-purpose Redis client.
         redis = clients.rest
         publisher = RedisPublisher(redis, Keys())
         probe = ConnectionProbe(addresses.database)
@@ -149,6 +155,7 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
             delete_user=partial(delete_user, writing, keep_an_operator=True),
             read_own_data=partial(read_own_data, writing),
             send_mail=None if mail_server is None else partial(send, mail_server),
+            # `window` limits how many queued jobs are kept ready for the workers.
             fetches=PostgresFetches(writing, settings.window),
             content=ContentRequests(
                 writing, publisher, previews=settings.previews, window=settings.window

@@ -36,6 +36,7 @@ def site_background(settings: Settings) -> Iterator[None]:
         application = with_release(SITE_CONNECTION)
         engine = open_engine(stack, addresses.database, application, size=1, ping=False)
         redis = open_redis(stack, addresses.redis, patience=SITE_REDIS_TIMEOUT)
+        # Only one process checks the alarms at a time: `holder` takes a lock that lasts for `turn`.
         check_alarms = partial(
             watch_without_workers,
             engine,
@@ -44,15 +45,17 @@ def site_background(settings: Settings) -> Iterator[None]:
             holder=LeaseHolder("site", this_process()),
             turn=every * SWEEP_LOCK_ROUNDS,
         )
+        # Store the settings, so that `ppcfetch doctor` can compare them between processes.
         try_chore("settings", partial(record_shared_settings, engine, "the site", settings.shared))
         stack.enter_context(repeat_in_background("alarms", check_alarms, every))
         server = settings.mail_server
         sender = None if server is None else partial(send, server)
-        mail, site = AccountMail(engine), settings.links_to
+        mail, site_url = AccountMail(engine), settings.links_to
         stack.enter_context(
-            repeat_in_background("account mail", partial(mail.send_due, sender, site), every)
+            repeat_in_background("account mail", partial(mail.send_due, sender, site_url), every)
         )
-        prune = partial(mail.work, None, site)
+        # Without a sender, `work` deletes old mail and unconfirmed accounts but sends nothing.
+        prune = partial(mail.work, None, site_url)
         stack.enter_context(
             repeat_in_background("old account mail", prune, every * _ROUNDS_TO_PRUNE)
         )

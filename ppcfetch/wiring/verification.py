@@ -82,12 +82,14 @@ class Verifier:
         if (due := _due(self._settings, self._database)) is None:
             return
         with translate_db_errors(), self._database.connect() as connection:
+            # `continues_at` is set while a block or an exhausted budget stops all requests.
             if read_pace(connection).continues_at:
                 return
             country = read_only_country(connection)
         search_limiter = self._limiters[Lane.SEARCHES]
         with open_session(self._settings, Journal(), limiter=search_limiter) as session:
             session.archive.only_country = country
+            # Send every probe's request through the worker's rate limiters.
             session.paced = self._send
             _ask_what_is_due(due, session, self._database)
 
@@ -135,7 +137,7 @@ def _ask_what_is_due(due: DueVerification, session: ProbeContext, database: Engi
         record_good_response(database)
         return True
     probes = verify(session, with_one_search=due is DueVerification.FIRST_PAGE)
-    # If even the first probe was inconclusive, there is nothing to store.
+    # If even the first probe was inconclusive (`holds` is None), there is nothing to store.
     if probes[0].holds is not None:
         store_verification(database, probes)
     return False
@@ -157,6 +159,7 @@ def open_session(
     clock = SystemClock()
     if acquire is None:
         local_limiter = LocalRateLimiter(settings.egresses, settings.requests_per_second, clock)
+        # This process may use the whole configured rate.
         local_limiter.shared_by(1)
         acquire = local_limiter.acquire
 

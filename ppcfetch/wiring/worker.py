@@ -141,7 +141,7 @@ class Tools:
 
 def build_handlers(tools: Tools) -> Mapping[str, Handler]:
     """Return the handler for each built-in kind of job."""
-    settings, patience = tools.settings, tools.settings.limits.lease
+    settings, max_wait = tools.settings, tools.settings.limits.lease
     source = find_source(settings)
     if source.is_billed and not settings.is_billed:
         raise ConfigurationError(
@@ -152,11 +152,16 @@ def build_handlers(tools: Tools) -> Mapping[str, Handler]:
         raise ConfigurationError(
             f"PPCFETCH_COUNTRIES: {source.title} cannot search in {', '.join(unsupported)}"
         )
+    # Build the archive client, with the rate limits and spending limits that all searches share.
     limiters = _limiters(tools)
     rate_limiter = limiters[Lane.SEARCHES]
     gate = _gate(tools) if settings.requests_per_second else None
-    ordinary = build_pace_limits(settings).ordinary_searches
-    meter = Meter(tools.database, ordinary, settings.pages_per_day) if source.is_billed else None
+    default_search_limit = build_pace_limits(settings).ordinary_searches
+    meter = (
+        Meter(tools.database, default_search_limit, settings.pages_per_day)
+        if source.is_billed
+        else None
+    )
     archive = open_client(
         tools.stack,
         settings,
@@ -167,6 +172,7 @@ def build_handlers(tools: Tools) -> Mapping[str, Handler]:
         pay=meter.pay if meter else None,
         control_history=PostgresControlHistory(tools.database),
     )
+    # `hurry` makes the client give up slow requests, so that the worker can stop in time.
     tools.stopping.callback(archive.hurry)
     finish = partial(
         finish_walk,
@@ -180,7 +186,7 @@ def build_handlers(tools: Tools) -> Mapping[str, Handler]:
         pages=PostgresPages(tools.database, finish),
         rate_limiter=rate_limiter,
         clock=tools.clock,
-        patience=patience,
+        patience=max_wait,
         ask_above=settings.ask_above_pages,
         meter=meter,
         gate=gate,
@@ -189,8 +195,10 @@ def build_handlers(tools: Tools) -> Mapping[str, Handler]:
         if source.is_billed
         else None,
     )
-    access = ArchiveAccess(archive, rate_limiter, tools.clock, patience, gate, meter)
+    access = ArchiveAccess(archive, rate_limiter, tools.clock, max_wait, gate, meter)
 
+    # The remaining jobs add content to stored ads, or send notifications. `settings.previews` is
+    # the number of a domain's ads whose content is read automatically.
     def countries(run: JobRun) -> Iterator[None]:
         return read_countries(
             run,
@@ -215,8 +223,8 @@ def build_handlers(tools: Tools) -> Mapping[str, Handler]:
         database=tools.database,
         steps=tools.steps,
     )
-    outlet = NotificationSender(settings.links_to, settings.mail_server, settings.private_networks)
-    message = partial(send_message, database=tools.database, steps=tools.steps, outlet=outlet)
+    sender = NotificationSender(settings.links_to, settings.mail_server, settings.private_networks)
+    notify = partial(send_message, database=tools.database, steps=tools.steps, outlet=sender)
 
     def if_supported(feature: Feature, handler: Handler) -> Handler:
         return handler if source.offers(feature) else partial(_skip_job, steps=tools.steps)
@@ -243,9 +251,10 @@ def build_handlers(tools: Tools) -> Mapping[str, Handler]:
             ),
         ),
     }
+    # A database may be restricted to one country, which then applies to every search.
     in_country = partial(with_database_country, tools.database, archive, tools.clock)
     handlers = {kind: in_country(handler) for kind, handler in search_handlers.items()}
-    return {**handlers, PREVIEWS: previews, MESSAGE: message}
+    return {**handlers, PREVIEWS: previews, MESSAGE: notify}
 
 
 def _skip_job(run: JobRun, *, steps: JobStepStore) -> Iterator[None]:
@@ -322,6 +331,8 @@ def open_worker(
     addresses, limits, keys = find_addresses(settings), settings.limits, Keys()
     process = this_process(settings.worker_name)
     with ExitStack() as stack:
+        # Connect and validate first. `redis.renewing` is a client reserved for heartbeats, so that
+        # they never wait; `redis.rest` is the general-purpose client.
         open_pool = partial(
             _open_pool, stack, addresses.database, process=process, lease=limits.lease
         )
@@ -335,7 +346,8 @@ def open_worker(
         name = _register_worker(
             stack, engine, redis, pool=pool, settings=settings, threads=threads, process=process
         )
-        mark_crashed = _record_run(stack, engine, process, pool)
+        mark_crashed = _track_crashes(stack, engine, process, pool)
+        # Have stored ad texts analysed again, if this release has changed the rules for that.
         queue_outdated(engine)
         consumer = name.holder.consumer
         tools = Tools(stack, settings, addresses, engine, redis, SystemClock(), consumer, kinds)
@@ -345,6 +357,7 @@ def open_worker(
         open_jobs = partial(PostgresJobs, limits=limits, kinds=kinds, runs=handlers.keys())
         leasing = open_pool(f"ppcfetch lease {pool}", size=LEASE_CONNECTIONS, one_plan=True)
         yield WorkerPorts(
+            # Taking jobs, renewing their leases (`beat_jobs`), and acknowledging their messages.
             holder=name.holder,
             name=name,
             jobs=open_jobs(leasing),
@@ -364,6 +377,7 @@ def open_worker(
             pauses=pauses,
             handlers=handlers,
             clock=tools.clock,
+            # Periodic tasks. `queue_messages` queues notifications, and `watch` checks alarms.
             schedule=_make_scheduler(settings, engine, redis, pauses),
             queue_messages=partial(queue_due, engine, settings.schedule_every),
             update_alerts=partial(
@@ -377,8 +391,10 @@ def open_worker(
                 _derive_events, engine, settings, _chart_sampler(engine, settings)
             ),
             watch=_make_monitor(tools),
-            # Needed even without a rate limit: jobs may still be waiting under an earlier one.
+            # Wakes the jobs that wait for the rate limit. This is needed even without a limit,
+            # because jobs may still be waiting under an earlier one.
             call_next=partial(_gate(tools).call_next, RedisPublisher(redis.rest, keys)),
+            # Hooks for shutdown, for skipping idle tasks, and for reporting the worker's health.
             hurry=tools.stopping.close,
             idle_chores=partial(idle_chores, engine),
             note_database=watch_database(engine, redis, settings),
@@ -417,7 +433,7 @@ def _chart_sampler(database: Engine, settings: Settings) -> ChartSampler | None:
 
 
 def _derive_events(database: Engine, settings: Settings, sampler: ChartSampler | None) -> int:
-    """Process the follow-up work queued by finished checks, and return how many items were done.
+    """Process the follow-up work queued by finished walks, and return how many items were done.
 
     Each of the four tasks gets a quarter of the sweep interval, and runs even if another fails.
     """
@@ -460,6 +476,7 @@ def _require_healthy_servers(database: Engine, redis: Connections) -> None:
         partial(read_epoch, database),
     )
     faults = [finding for finding in findings if finding.verdict is Severity.BAD]
+    # `away` means that a server is unreachable or refuses writes; `found` describes the fault.
     if any(fault.away for fault in faults):
         raise Unavailable("; ".join(fault.found for fault in faults if fault.away))
     if faults:
@@ -491,14 +508,16 @@ def _register_worker(
 
     stack.callback(release)
     stack.enter_context(sharing_counts(redis.rest, Keys()))
-    turn = settings.sweep_every * SWEEP_LOCK_ROUNDS
+    registration_ttl = settings.sweep_every * SWEEP_LOCK_ROUNDS
     mark_dead_workers(database, name.holder.consumer)
-    register_worker(database, name.holder, turn, threads=threads, lease=lease)
+    register_worker(database, name.holder, registration_ttl, threads=threads, lease=lease)
     record_shared_settings(database, "workers", settings.shared)
     return name
 
 
-def _record_run(stack: ExitStack, database: Engine, process: str, pool: Pool) -> Callable[[], None]:
+def _track_crashes(
+    stack: ExitStack, database: Engine, process: str, pool: Pool
+) -> Callable[[], None]:
     """Record this process until it exits cleanly. A record that remains counts as a crash.
 
     The record remains if the returned function was called, or after an exception other than a

@@ -95,6 +95,7 @@ def setup(file: Path, *, no_mail: bool, no_input: bool, **options: str | Path | 
 
 
 def _ask_and_save(questions: Questions, env_file: SettingsFile, stack: ExitStack) -> None:
+    """Ask all the questions, and only then write the database and the settings file."""
     # Restore the Ctrl-C handler at the end; it is disabled below.
     stack.callback(signal.signal, signal.SIGINT, signal.getsignal(signal.SIGINT))
     _choose_data_dir(questions)
@@ -103,6 +104,7 @@ def _ask_and_save(questions: Questions, env_file: SettingsFile, stack: ExitStack
     open_database = cache(partial(_open_database, stack, settings))
     is_new = settings.database_url is None and not (settings.data_dir / "postgres").exists()
     engine = None if is_new else _engine_if_migrated(*open_database())
+    # `engine` is None if there is no schema yet. A drill is a backup restored as a rehearsal.
     if engine is not None and is_drill(engine):
         raise NotAllowedNow(
             "this database is a copy for a drill, and setup would try the source and the mail"
@@ -123,6 +125,7 @@ def _ask_and_save(questions: Questions, env_file: SettingsFile, stack: ExitStack
         migrate.upgrade(url)
     country = questions.answers["only_country"]
     with translate_db_errors(), database.begin() as connection:
+        # `choose_country` returns the country in effect, which differs if it is already final.
         require_same_country(choose_country(connection, country, replaces=True), country)
     old_address = questions.old_address
     if old_address and (old_account := Users(database).by_email(EmailAddress(old_address))):
@@ -146,6 +149,7 @@ def _ask_for_country(questions: Questions, engine: Engine | None) -> None:
 
 def _choose_data_dir(questions: Questions) -> None:
     """Choose a writable data folder. Add it, and any port and site URL, to the answers."""
+    # `saved` comes from the settings file, and `given` from options and the environment.
     values = {**questions.saved, **questions.given}
     location = {name: value for name, value in values.items() if name in {"port", "site_url"}}
     # If the file names a real source but no folder, real ads are already in ./var and stay there.
@@ -155,6 +159,7 @@ def _choose_data_dir(questions: Questions) -> None:
     elif not (has_real_ads or "data_dir" in values or "database_url" in values):
         location["data_dir"] = str(Path.home() / _REAL_ADS_FOLDER)
     folder = questions.settings(**location).data_dir
+    # The folder may not exist yet, so test the nearest part of its path that does.
     nearest = next(path for path in (folder, *folder.absolute().parents) if os.path.lexists(path))
     if "database_url" not in values and not (os.access(nearest, os.W_OK) and nearest.is_dir()):
         raise ConfigurationError(f"{PREFIX}DATA_DIR: {nearest} is no folder that you may write to")

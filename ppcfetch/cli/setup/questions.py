@@ -71,6 +71,7 @@ class Questions:
         for name, value in trial.items():
             if value and value != self.saved.get(name):
                 line_for(name, value)  # Raises if the value cannot be quoted.
+        # Blank the old values, so that an invalid one cannot fail an earlier question.
         unasked = dict.fromkeys((*_SOURCE_SETTINGS, "only_country", *_MAIL_SETTINGS))
         return settings_from({**self.saved, **self.given, **unasked, **self.answers, **trial})
 
@@ -90,6 +91,7 @@ class Questions:
         default = stored or self.saved.get("only_country") or "all"
 
         def try_country(given: Mapping[str, str]) -> str | None:
+            # `given` is empty on a retry, which prompts even in a script.
             typed = given.get("only_country") or (default if is_script and given else None)
             typed = typed or self._ask("Country, such as UK, or all", "--only-country", default)
             settings = self.settings(only_country=parse_only_country(typed))
@@ -196,6 +198,7 @@ class Questions:
         trial = {"mail_url": url, "mail_from": sender}
         # Whoever first sets up mail receives the alarms. Alarms turned off later stay off.
         alarms = self._current_value("alarm_mail") or (None if saved_url else email.text)
+        # If the alarms went to the user's former address, they follow it to the new one.
         alarm_setting = {
             "alarm_mail": email.text if alarms and alarms == self.old_address else alarms
         }
@@ -225,6 +228,7 @@ class Questions:
         if "@" in server or "/" in server:
             raise ConfigurationError("Give only the mail server's name, and perhaps its port.")
         try:
+            # Only validate the host and port; the sender is a placeholder.
             MailServer.parse(f"smtp://{server}", "any@mail.example")
         except ValueError:
             raise ConfigurationError("Give a name, and after a colon a port up to 65535.") from None

@@ -49,6 +49,7 @@ class SettingsFile:
 def line_for(name: str, value: str) -> str:
     """Return a `PPCFETCH_NAME=value` line. Raises: ConfigurationError if no quoting is safe."""
     variable = f"{PREFIX}{name.upper()}"
+    # Try no quotes, then single, then double: the first in which no character is special.
     if re.fullmatch(r"[\w@%+=:,./-]+", value, re.ASCII):
         return f"{variable}={value}\n"
     if value.isprintable() and not re.search(r"['\\]|\$\{", value):
