@@ -151,12 +151,12 @@ class NewsKind:
     is_reported: bool = True
     """Whether a client report lists it. No report lists a minor move."""
     size: float = 0.02
-    """Ranks news without an amount (`news.rows.reach`): 0.2 equals a 20% cut in as many ads."""
+    """The importance of news that has no amount: 0.2 ranks like a 20% price cut in as many ads."""
     past: str = ""
     """Replaces a present-tense `sentence` when a past period is described."""
 
 
-_NEW, _ENDED = "new_wordings", "ended_wordings"
+_NEW, _ENDED = "new_wordings", "ended_wordings"  # The webhook fields that most moves share.
 
 NEWS: Mapping[Kind | MoveKind, NewsKind] = {
     Kind.BRAND: NewsKind(

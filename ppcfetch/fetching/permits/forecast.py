@@ -1,9 +1,11 @@
-"""Estimate when a job may send its rate-limited requests, for progress displays and operators.
+"""Estimate how long a job waits for the rate limit: "next page in 20 s, done in 3 minutes".
 
-Every request to Google's ad archive needs a permit, and a `PermitRequest` is a job's request for
-one. The forecast simulates the scheduling rule (see `rule`) on the permit queue, assuming that no
+Every request to Google's ad archive needs a permit. We replay the permit queue, assuming that no
 new jobs arrive. Look-ups, which users wait for, go before background work. Users take turns, and so
 do each user's requesters, such as their lists and their schedule.
+
+A `claim` is a job's application for its next permit (a `PermitRequest`). A `fetch` is the row of a
+check, the download of one domain's ads, whose job has the kind "walk".
 """
 
 from collections import Counter
@@ -37,13 +39,16 @@ MAX_SIMULATION_COST = 3000
 MAX_COUNTED = 20_000
 """At most this many waiting jobs are counted for each requester."""
 
-_LAST_TURN = 2**62
+_LAST_TURN = 2**62  # A queue position behind every real job.
 
+# A sample of the checks that are running or about to run, and so will soon need permits too.
 _SELECT_ADMITTED_JOBS = text("""
 SELECT id FROM jobs
 WHERE state IN ('queued', 'running') AND admitted AND kind = 'walk' ORDER BY pool DESC, id LIMIT 32
 """)
 
+# `lower` and `upper` bound the domain's number of ads. `rereads` means that the check is only
+# rereading its first pages. `last_refresh` is the pages of the last check, if it was not full.
 _READ_SIZES = text("""
 SELECT job_id, fetches.kind = 'full' AS is_full, fetches.pages, jobs.checkpoint ? 'lap' AS rereads,
     coalesce(fetches.total_lower, domains.total_lower) AS lower,
@@ -124,38 +129,41 @@ class _Work:
 
 def read_forecast(connection: Connection, job_id: int) -> Forecast | None:
     """Return an active job's forecast; None if the rate limit is not what the job waits for."""
-    plan = read_pace_limits(connection)
-    if plan is None or not (rate := plan.rates.get(Lane.SEARCHES)):
+    limits = read_pace_limits(connection)
+    if limits is None or not (rate := limits.rates.get(Lane.SEARCHES)):
         return None
     queue = read_permit_queue(
-        connection, plan, [job_id, *connection.scalars(_SELECT_ADMITTED_JOBS)]
+        connection, limits, [job_id, *connection.scalars(_SELECT_ADMITTED_JOBS)]
     )
     if not any(claim.job == job_id for claim in queue.claims):
         return None
     job = queue.jobs[job_id]
-    if (plan.is_billed or rate * len(plan.egresses) > MAX_FORECAST_RATE) and not job.needs_permit:
+    # At a paid provider or a high rate, only a job already in the permit queue waits for the limit.
+    if (
+        limits.is_billed or rate * len(limits.egresses) > MAX_FORECAST_RATE
+    ) and not job.needs_permit:
         return None
     pace = read_pace(connection, pool=Pool(job.pool))
     if pace.outage:
         return None
-    work = _all_work(connection, queue, plan, job)
+    work = _read_all_work(connection, queue, limits, job)
     interval = 1 / (pace.per_second or rate)
     # The token bucket was empty at the last permit, or when the queue formed.
-    began = min(row.due_at.timestamp() for row in queue.jobs.values())
-    elapsed = max(queue.now - max(queue.turns.last, began), 0)
+    queued_since = min(row.due_at.timestamp() for row in queue.jobs.values())
+    elapsed = max(queue.now - max(queue.turns.last, queued_since), 0)
     # Background work resumes only after the bucket has refilled its reserve for look-ups.
     is_drained = queue.turns.used_reserve or any(map(_is_urgent, queue.claims))
-    refill = round(plan.reserve * len(plan.egresses)) if is_drained else 0
+    refill = round(limits.reserve * len(limits.egresses)) if is_drained else 0
 
     def simulate(requests: int) -> tuple[int, timedelta]:
         """Return the permits granted, and the time taken, until the job has sent `requests`."""
         target = replace(work[job_id], left=requests)
-        permits, needs_refill = _Simulation({**work, job_id: target}, queue, plan, interval).until(
-            job_id
-        )
+        permits, needs_refill = _Simulation(
+            {**work, job_id: target}, queue, limits, interval
+        ).until(job_id)
         extra = refill if needs_refill else 0
-        credit = timedelta(seconds=min(elapsed, interval * (1 + extra)))
-        return permits, max(pace.time_for(permits + extra) - credit, pace.wait)
+        waited = timedelta(seconds=min(elapsed, interval * (1 + extra)))
+        return permits, max(pace.time_for(permits + extra) - waited, pace.wait)
 
     permits, next_wait = simulate(1)
     requests, end_wait = simulate(work[job_id].left)
@@ -164,14 +172,17 @@ def read_forecast(connection: Connection, job_id: int) -> Forecast | None:
 
 def read_upcoming(connection: Connection, count: int = 10) -> Sequence[Upcoming]:
     """Return the next requests in their order; none while no job waits for the rate limit."""
-    plan = read_pace_limits(connection)
-    if plan is None or not (rate := plan.rates.get(Lane.SEARCHES)):
+    limits = read_pace_limits(connection)
+    if limits is None or not (rate := limits.rates.get(Lane.SEARCHES)):
         return []
-    queue = read_permit_queue(connection, plan, connection.scalars(_SELECT_ADMITTED_JOBS).all())
+    queue = read_permit_queue(connection, limits, connection.scalars(_SELECT_ADMITTED_JOBS).all())
     if not any(job.needs_permit for job in queue.jobs.values()):
         return []
     simulation = _Simulation(
-        _front_work(connection, queue, plan)[0], queue, plan, 1 / rate / len(plan.egresses)
+        _read_front_work(connection, queue, limits)[0],
+        queue,
+        limits,
+        1 / rate / len(limits.egresses),
     )
     served = [simulation.step() for _ in range(count) if simulation.work]
     user_ids = [int(claim.person) for claim, _ in served if claim.person != OPERATOR]
@@ -183,15 +194,15 @@ def read_upcoming(connection: Connection, count: int = 10) -> Sequence[Upcoming]
     ]
 
 
-def _front_work(
-    connection: Connection, queue: PermitQueue, plan: PaceLimits
+def _read_front_work(
+    connection: Connection, queue: PermitQueue, limits: PaceLimits
 ) -> tuple[dict[int, _Work], float]:
     """Return the work of the queue's jobs by job ID, and the average pages of recent checks."""
     fetches = {
         row.job_id: row for row in connection.execute(_READ_SIZES, {"ids": list(queue.jobs)})
     }
     average_pages = float(
-        connection.execute(_SELECT_AVERAGE_PAGES, {"most": plan.bulk_pages}).scalar_one()
+        connection.execute(_SELECT_AVERAGE_PAGES, {"most": limits.bulk_pages}).scalar_one()
     )
     work: dict[int, _Work] = {}
     for claim in queue.claims:
@@ -199,21 +210,21 @@ def _front_work(
             fetch, pages = fetches.get(claim.job), queue.jobs[claim.job].pages
             size = _estimate_requests(fetch) if fetch else pages + 1
             remaining = max((size or round(average_pages)) - pages, 1)
-            if plan.is_billed:  # The job stops at its spending limit.
+            if limits.is_billed:  # The job stops at its spending limit.
                 job = queue.jobs[claim.job]
                 remaining = min(
-                    remaining, max((job.max_searches or plan.ordinary_searches) - job.searches, 1)
+                    remaining, max((job.max_searches or limits.ordinary_searches) - job.searches, 1)
                 )
             work[claim.job] = _Work((), remaining, pages, is_known=size is not None)
         work[claim.job].claims = [*work[claim.job].claims, claim]
     return work, average_pages
 
 
-def _all_work(
-    connection: Connection, queue: PermitQueue, plan: PaceLimits, job: Row[Any]
+def _read_all_work(
+    connection: Connection, queue: PermitQueue, limits: PaceLimits, job: Row[Any]
 ) -> dict[int, _Work]:
     """Return all waiting work by job ID. Groups of jobs further back get negative IDs."""
-    work, average = _front_work(connection, queue, plan)
+    work, average = _read_front_work(connection, queue, limits)
     parameters = {
         "requesters": list({claim.requester for claim in queue.claims if not _is_urgent(claim)}),
         "known": list(queue.jobs),
@@ -248,11 +259,11 @@ class _Simulation:
     """Grants permits on a copy of the queue, one every `interval` seconds."""
 
     def __init__(
-        self, work: Mapping[int, _Work], queue: PermitQueue, plan: PaceLimits, interval: float
+        self, work: Mapping[int, _Work], queue: PermitQueue, limits: PaceLimits, interval: float
     ) -> None:
         self.work = {job_id: replace(item) for job_id, item in work.items()}
         self._turns = deepcopy(queue.turns)
-        self._queue, self._plan, self._interval = queue, plan, interval
+        self._queue, self._limits, self._interval = queue, limits, interval
         self._granted = 0
 
     def step(self) -> tuple[PermitRequest, Urgency]:
@@ -267,7 +278,7 @@ class _Simulation:
         if not item.left:
             del self.work[claim.job]
         elif _is_urgent(claim) or claim.first_check_pages is not None:
-            item.claims = permit_requests(self._queue.jobs[claim.job], self._plan, item.pages)
+            item.claims = permit_requests(self._queue.jobs[claim.job], self._limits, item.pages)
         return claim, urgency
 
     def until(self, job: int) -> tuple[int, bool]:
@@ -277,7 +288,7 @@ class _Simulation:
         """
         while job in self.work:
             urgent = sum(
-                min(item.left, self._plan.interactive_pages - item.pages)
+                min(item.left, self._limits.interactive_pages - item.pages)
                 for item in self.work.values()
                 if _is_urgent(item.claims[0])
             )
@@ -286,20 +297,21 @@ class _Simulation:
             elif _is_urgent(self.work[job].claims[0]):
                 return self._granted + urgent + urgent // (BACKGROUND_EVERY - 1), False
             else:
-                background = _count_background_permits(job, self.work, self._turns, self._plan)
+                background = _count_background_permits(job, self.work, self._turns, self._limits)
                 return self._granted + urgent + background, True
         return self._granted, False
 
 
 def _count_background_permits(
-    job: int, work: Mapping[int, _Work], turns: PermitTurns, plan: PaceLimits
+    job: int, work: Mapping[int, _Work], turns: PermitTurns, limits: PaceLimits
 ) -> int:
     """Return how many permits all background work uses until the given background job is done."""
     target, [job_claim] = work[job], work[job].claims
     # The jobs of one requester alternate in rounds of `bulk_pages` pages.
-    rounds = ceil((target.pages % plan.bulk_pages + target.left) / plan.bulk_pages)
+    rounds = ceil((target.pages % limits.bulk_pages + target.left) / limits.bulk_pages)
     needed = target.left
-    # A domain's first check lets some later first checks overtake it; see `PermitRequest.may_pass`.
+    # After one page, a domain's first check lets the next few first checks read a page each. So a
+    # one-page target can overtake longer jobs, and a longer target can be overtaken.
     giving_way = [peer.claims[0] for peer in work.values() if peer.pages + peer.left > 1]
     overtaken = [
         claim.turn for claim in giving_way if target.left == 1 and job_claim.may_pass(claim)
@@ -311,11 +323,12 @@ def _count_background_permits(
         if other is target or _is_urgent(claim):
             continue
         if claim.requester == job_claim.requester:
-            # `cap` is the most pages that the other job reads before the target job finishes.
+            # `cap` is the most pages that the other job reads before the target job finishes: it
+            # gets as many rounds as the target, or one fewer if it is queued behind it.
             is_behind = (claim.turn, claim.job) > (job_claim.turn, job_claim.job)
             cap = (
                 rounds - is_behind
-            ) * plan.bulk_pages * other.jobs - other.pages % plan.bulk_pages
+            ) * limits.bulk_pages * other.jobs - other.pages % limits.bulk_pages
             if overtaken and claim.turn >= min(overtaken):
                 cap = min(cap, int(claim.first_check_pages == 0))
             elif job_claim in giving_way and claim.may_pass(job_claim):
@@ -325,6 +338,7 @@ def _count_background_permits(
             by_requester[claim.requester] += other.left
         else:
             by_user[claim.person] += other.left
+    # Add the permits of the user's other requesters, and then those of the other users.
     served_at = partial(turns.served_at, Urgency.BACKGROUND)
     needed = _round_robin_total(
         needed, by_requester, job_claim.requester, partial(served_at, job_claim.person)

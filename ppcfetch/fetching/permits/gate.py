@@ -1,11 +1,15 @@
-"""Grant jobs their permits to call Google's ad archive, in the fair order that `rule` defines.
+"""Decide which job may call Google's ad archive next, when more want to than the limit allows.
 
-A worker calls `Gate.acquire` just before each search, so a late start never causes a burst. If it
-is not the job's turn, the job frees its thread and joins the permit queue, from which
+A worker calls `Gate.acquire` for a permit just before each search, so a late start never causes a
+burst. If it is not the job's turn, the job frees its thread and joins the permit queue, from which
 `Gate.call_next` wakes it. That wait counts neither as an attempt nor as running time.
 
 Jobs keep their positions while the archive blocks us. A priority class whose daily request budget
 is used up is skipped. Without Redis no job can be woken, so jobs wait in their threads.
+
+`buckets.free()` gives the permits available to each pool, or None without Redis. The interactive
+pool may use them all, while the bulk pool must leave a reserve. `queue.claims` holds the waiting
+jobs' requests for permits.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -1,8 +1,8 @@
 """Read and update the permit queue: the jobs that wait, without a thread, for the rate limit.
 
-A permit allows one call to Google's ad archive, and a `PermitRequest` is a job's request for one.
-The queue consists of the rows of `jobs` with `needs_permit`, grouped by requester (such as `user:7`
-or `schedule:7`). `rule` defines their order; `gate` and `forecast` are the main callers.
+A permit allows one call to Google's ad archive. The queue consists of the rows of `jobs` with
+`needs_permit`, grouped by requester (such as `user:7` or `schedule:7`) and ordered by `turn`. Among
+the parameters, `claim` is a job's request for a permit, and `plan` holds the rate limits.
 """
 
 from collections import Counter
@@ -42,7 +42,9 @@ SELECT clock_timestamp() AS now, (SELECT value FROM facts WHERE name = 'permits'
 """)
 
 # One row for each of the first waiting jobs of every requester, and for each active job in :also.
-# `requesters` is an index skip scan, so the cost does not grow with a requester's backlog.
+# `requesters` jumps through the index from one requester to the next, so that a long backlog costs
+# nothing, and `chosen` takes the first jobs of each. `followers` are the users who wait for the
+# job. `begins_first_check` means that it has read at most one page of a domain that is new to us.
 _SELECT_FRONT_JOBS = text("""
 WITH RECURSIVE requesters AS (
     (
@@ -143,6 +145,7 @@ def read_permit_queue(
         if row.id in also or not (row.pool in stalled_pools or row in late or row.due_at > now)
     ]
     sent_today = requests_today(connection, now) if plan.per_day else 0
+    # Skip jobs for which the paid provider allows no search now; `quota.hold` returns the reason.
     if plan.is_billed and (quota := read_quota(connection)):
         waiting = [row for row in waiting if not quota.hold(is_automatic=is_automatic(row))]
     claims = [

@@ -40,6 +40,7 @@ _RETRY_DELAY = timedelta(hours=1)
 
 _CHARGED_JOB: ContextVar[Job] = ContextVar("paying")
 
+# `fence` grows with each lease, so a worker that has lost the job gets no row.
 _LOCK_JOB = text("""
 SELECT searches, max_searches, requester, pool, payer, reason, asked_by,
     coalesce(task ->> 'domain', task ->> 'advertiser') AS domain
@@ -113,19 +114,21 @@ class Meter:
         # Searches beyond the default ceiling are "agreed": somebody has accepted their cost.
         purpose = "agreed" if row.searches + searches > self._default_ceiling else "ordinary"
         purpose = "automatic" if is_automatic(row) else purpose
-        # Only a check's job has a `reason`. Commands and deleted users have no user ID.
+        # Without an explicit payer, charge whoever requested the check (only checks have a
+        # `reason`), or else queued the job. Commands and deleted users have no user ID.
         payer = row.payer or (str(row.asked_by) if row.reason else person_of(row.requester))
         user_id = int(payer) if payer.isdigit() else None
         ceiling = max(row.max_searches or 0, self._default_ceiling)
         if purpose == "agreed" and _is_payer_gone(connection, row, user_id):
-            ceiling = row.searches
+            ceiling = row.searches  # Allow nothing more.
         if row.searches + searches > ceiling:
             message = f"it has used the {ceiling:,} searches that it may"
             if job.kind == WALK:
                 raise NeedsConsent(f"{message}: the rest is read when somebody agrees to its price")
             raise CeilingReached(f"{message}: an operator's retry allows as many again")
         connection.execute(_LOCK_QUOTA)
-        # If the whole plan is on hold, do not raise: the job keeps its place in the permit queue.
+        # Enforce the payer's own limits, unless the provider allows nobody to search now
+        # (`quota.hold()`). In that case the job should keep its place in the permit queue.
         if (quota := read_quota(connection)) and not quota.hold():
             allowance = read_allowance(connection, quota, user_id, self._daily_allowance)
             limit = allowance.limit_reached(purpose, searches)

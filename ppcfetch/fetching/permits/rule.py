@@ -56,7 +56,10 @@ def person_of(requester: str) -> str:
 
 @dataclass(frozen=True, slots=True)
 class PermitRequest:
-    """A job's request for its next permit. A shared look-up has one for each waiting user."""
+    """A job's request for its next permit, called `claim` in parameters.
+
+    `person` is a user ID or `OPERATOR`. A shared look-up has a request for each waiting user.
+    """
 
     job: int
     person: str
@@ -83,7 +86,10 @@ class PermitTurns:
     """The round-robin state: who has had permits recently. Times are in seconds."""
 
     served: dict[str, dict[str, float]] = field(default_factory=dict)
-    """By user, the time of the last permit for each urgency ("3 ") and requester ("3 lists:7")."""
+    """When each user last had a permit, by urgency and requester.
+
+    `served["7"]["3 "]` is the time of user 7's last permit of urgency 3, and `served["7"]["3
+    lists:7"]` that of the last such permit for their lists."""
     firsts: dict[str, list[float]] = field(default_factory=dict)
     """By user, the times of the last few `Urgency.FIRST` permits."""
     since_background: int = 0
@@ -97,6 +103,7 @@ class PermitTurns:
         best = min(claims, key=lambda claim: self.rank(claim, now))
         if best.first_check_pages != 1:
             return best
+        # `best` is the second page of a first check, which gives way to other first pages.
         overtaking = (claim for claim in claims if claim.may_pass(best))
         return min(overtaking, key=lambda claim: (claim.turn, claim.job), default=best)
 

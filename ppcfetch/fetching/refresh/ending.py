@@ -45,7 +45,7 @@ class EndedCheck:
     doubted_from: datetime | None = None
 
     # How it compares with earlier checks. That is looked up only if it `has_read_to_end`.
-    list_end: ListEnd = ListEnd.ORDINARY
+    list_end: ListEnd = ListEnd.ORDINARY  # Whether the archive's listing ended too early.
     shrinkage: Shrinkage = field(default_factory=Shrinkage)
 
     @property
@@ -94,7 +94,7 @@ def decide_ending(check: EndedCheck) -> Ending:
         listed = f"{check.found:,} of at least {check.total_lower:,} ads"
         error = f"the archive’s list broke off after {listed}"
         return _incomplete(error, since=check.checked_at or partly_read_at)
-    if check.shrinkage.shrunk:
+    if check.shrinkage.shrunk:  # Almost all ads have vanished: report nothing until confirmed.
         return Ending(FetchState.DONE)
     return Ending(FetchState.DONE, tells=EventScope.EVERYTHING, since=check.checked_at)
 

@@ -128,7 +128,7 @@ class Fetch:
     in_order: bool = True
     """False once a page was not sorted by last-shown time, which turns a short check into full."""
     shrunk: bool = False
-    """Whether the check found almost none of the ads that it expected; see `has_shrunk`."""
+    """Whether the check found under 5% of the expected ads, and that loss is unconfirmed."""
     job_id: int | None = None
     lost: int = 0
     """The number of ads gone from the archive, if this check confirmed a takedown."""
@@ -137,10 +137,10 @@ class Fetch:
     broke_off: bool = False
     """Whether the listing ended far below the archive's reported total.
 
-    Such a check is partial, unless this has lasted long enough to be accepted; see `list_end`."""
+    Such a check is partial, until the listing has stayed that short for 14 days."""
 
     def is_requested_by(self, user_id: int | None) -> bool:
-        """Return whether a user requested the check. A scheduled check is only charged to them."""
+        """Return whether the user requested the check, rather than their schedule."""
         is_charged = user_id is not None and self.asked_by == user_id
         return is_charged and self.reason is not FetchReason.SCHEDULE
 

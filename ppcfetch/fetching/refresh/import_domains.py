@@ -56,17 +56,18 @@ def import_domains(
     callback, which gets the totals after each batch. An interrupted import can safely be repeated.
     Raises: DatabaseUnavailable.
     """
-    report, seen = ImportResult(), set[str]()
+    totals, seen = ImportResult(), set[str]()
     remaining = iter(entries)
     while batch := list(islice(remaining, BATCH)):
         domains = _take_unseen_domains(batch, seen)
         if not dry_run:
             keep(domains)
+        # `ask` creates the checks, while `look` only counts the domains that would be skipped.
         result = imports.look(domains, wish) if dry_run else imports.ask(domains, wish)
-        report = _add_batch(report, batch, domains, fresh=result.fresh, active=result.active)
+        totals = _add_batch(totals, batch, domains, fresh=result.fresh, active=result.active)
         publish_committed(publisher, result.jobs)
-        told(report)
-    return report
+        told(totals)
+    return totals
 
 
 def request_domains(
@@ -95,7 +96,7 @@ def _take_unseen_domains(batch: Sequence[ListEntry], seen: set[str]) -> list[Dom
 
 
 def _add_batch(
-    report: ImportResult,
+    totals: ImportResult,
     batch: Sequence[ListEntry],
     domains: Sequence[DomainName],
     *,
@@ -106,12 +107,12 @@ def _add_batch(
     valid = len(batch) - len(refused)
     return ImportResult(
         lines=batch[-1].line,
-        asked=report.asked + len(domains) - fresh - active,
-        duplicate=report.duplicate + valid - len(domains),
-        fresh=report.fresh + fresh,
-        active=report.active + active,
-        refusals=report.refusals + len(refused),
-        refused=(report.refused + refused)[:MAX_REFUSED],
+        asked=totals.asked + len(domains) - fresh - active,
+        duplicate=totals.duplicate + valid - len(domains),
+        fresh=totals.fresh + fresh,
+        active=totals.active + active,
+        refusals=totals.refusals + len(refused),
+        refused=(totals.refused + refused)[:MAX_REFUSED],
     )
 
 

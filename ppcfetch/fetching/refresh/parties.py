@@ -83,14 +83,21 @@ class Parties:
         return bool(others.people or others.background) or has_free_visit
 
     def successors(self) -> list[str]:
-        """Return the parties to charge next, the payer first; none while `charged` is a party."""
+        """Return the parties whose daily allowance could be charged next, the payer's first.
+
+        The list is empty while the account that is charged now still wants the check.
+        """
         parties = [party for party in (*self.people, *self.background) if party != UNKNOWN]
         if self.charged in map(account_of, parties):
             return []
         return sorted(parties, key=lambda party: account_of(party) != self.payer)
 
     def next_payer(self, leaving: Collection[str]) -> NewPayer | None:
-        """Return who pays once `leaving` have withdrawn; None if the payer stays the same."""
+        """Return who pays once `leaving` have withdrawn; None if the payer stays the same.
+
+        The first choice is the last account that accepted the cost, then the schedule that queued
+        the check, and then the first remaining party.
+        """
         # A colleague may pay for a team's list, so the payer can differ from the list's owner.
         may_lose_payer = self.payer in map(account_of, leaving) or self.queued_by in leaving
         others = self.without(leaving)

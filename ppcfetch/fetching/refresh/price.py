@@ -77,6 +77,7 @@ class CheckCost:
     estimate: int
     ceiling: int
     ordinary: int
+    """The default ceiling, which needs no consent. `ceiling` applies once a user has agreed."""
     unattended: int
     """The ceiling if no user can be prompted: in the schedule, the API and commands."""
     is_known: bool = True
@@ -96,15 +97,18 @@ class CheckCost:
 
 def price_check(size: DomainSize, reach: WalkScope, running: Fetch | None = None) -> CheckCost:
     """Return the cost of a domain's next check, or the remaining cost of the check `running`."""
+    # Decide how far back the check reads. `reach` holds the settings for that.
     kind = choose_fetch_kind(
         size.mark, size.walked_at, now=size.now, full_every=reach.full_every, full=reach.full
     )
     until = size.mark - reach.overlap if size.mark and kind is FetchKind.REFRESH else None
+    # An unconfirmed loss of ads calls for a full check. If that is ruled out, repeat the short one.
     if size.doubted_from and reach == reach.without_full_checks:
         kind, until = FetchKind.REFRESH, size.doubted_from
     # A check keeps its kind, except that continuing a partly read domain always reads everything.
     if running and not (running.needs_consent and size.partly_read_ads):
         kind, until = running.kind, running.until
+    # Estimate the pages. The archive's total is a range, ignored if we have found many more ads.
     found_ads = max(size.partly_read_ads, running.found if running else 0)
     total = running.total if running else None
     if total and found_ads > total.upper * _TOTAL_TOLERANCE:
@@ -124,6 +128,7 @@ def price_check(size: DomainSize, reach: WalkScope, running: Fetch | None = None
     estimate = max(estimate - pages_read, 1)
     if running and running.finished_at and size.now - running.finished_at > REREAD_TOP_AFTER:
         estimate += pages_read if running.needs_consent else 0  # The first pages must be reread.
+    # Derive the ceilings. A stopped check (`needs_consent`) also needs room for an expired cursor.
     ceiling = with_margin(estimate) if estimate > size.ordinary else size.ordinary
     if running and running.needs_consent and is_known:
         ceiling = max(ceiling, estimate + RETRY_SEARCHES)
@@ -171,6 +176,7 @@ def estimate_remaining(size: DomainSize, stopped: Fetch) -> int:
             total_pages = min(total_pages, _full_check_cost(total.upper))
         is_outdated = stopped.finished_at and size.now - stopped.finished_at > REREAD_TOP_AFTER
         remaining = max(total_pages - stopped.pages, 1) + (stopped.pages if is_outdated else 0)
+    # Assume at least a third more pages than any recent attempt that failed to finish.
     tried = max(size.tried_pages, stopped.pages)
     return max(remaining, with_margin(tried) - stopped.pages) if tried > 1 else remaining
 

@@ -48,6 +48,7 @@ _TIME_FIELDS = frozenset({"oldest", "newest", "until"})
 class Checkpoint:
     """Where a walk resumes. The job queue stores it as opaque JSON."""
 
+    # The position in the current pass.
     cursor: str | None = None
     """The cursor of the next page; None for the first page."""
     mark: str | None = None
@@ -61,6 +62,7 @@ class Checkpoint:
     lap: int = 0
     lap_pages: int = 0
     """The number of pages stored in this pass."""
+    # What has happened so far.
     whole: bool = False
     """Whether pass 0 reads, or has read, to the end of the listing."""
     dirty: bool = False
@@ -71,6 +73,7 @@ class Checkpoint:
     restarts: int = 0
     rejected_after: int = 0
     """How many pages this pass had when its cursor was last rejected."""
+    # How to send the next requests.
     identifies: bool = False
     """Whether the next request asks if the advertiser exists, because its listing was empty."""
     provider: str | None = None
@@ -104,7 +107,10 @@ class Checkpoint:
 
     @property
     def may_restart(self) -> bool:
-        """Whether to restart after a rejected cursor. Twice at the same page is not an expiry."""
+        """Whether to restart after a rejected cursor, which has probably just expired.
+
+        A second rejection at the same page must have another cause, so restarting would not help.
+        """
         is_other_page = not self.restarted or self.lap_pages != self.rejected_after
         return self.cursor is not None and is_other_page and self.restarts < MAX_RESTARTS
 
@@ -208,6 +214,7 @@ def lacks_cursor(before: Checkpoint, page: ArchivePage) -> bool:
         return False
     if (before.lap_pages + 1) * PAGE_SIZE >= page.total.upper:
         return False
+    # More ads are wanted if this pass would have continued, had the page come with a cursor.
     with_cursor = checkpoint_after(before, replace(page, next_cursor="any"))
     return with_cursor.lap == before.lap and not with_cursor.ended
 
@@ -244,6 +251,7 @@ def _cannot_catch_up(after: Checkpoint, walk_pages: int, found: int) -> bool:
 
 def _next_pass(after: Checkpoint) -> Checkpoint:
     """Return the start of the next pass if one is needed, else the checkpoint as it is."""
+    # A one-page pass has missed nothing. With `leaves_top`, longer passes are accepted too.
     is_short = after.lap_pages < (_LONG_PASS_PAGES if after.leaves_top else 2)
     if not after.ended or is_short or after.dirty or after.lap == MAX_LAPS:
         return after

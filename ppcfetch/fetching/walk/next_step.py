@@ -114,6 +114,7 @@ def decide_next_step(at: WalkState, reply: Reply) -> _Step:
         return StartFromTop(at.checkpoint.from_the_top())
     if is_empty(reply):
         return _after_empty_page(at, reply)
+    # A full page that should have a cursor, but has none, is requested once more.
     if lacks_cursor(at.checkpoint, reply) and not at.checkpoint.is_repeat:
         return _store_and_repeat(at, reply)
     return _accept_page(at, reply)
@@ -146,17 +147,21 @@ def _store_and_repeat(walk: WalkState, page: ArchivePage) -> Store:
 def _after_empty_page(walk: WalkState, page: ArchivePage) -> _Step:
     """Handle an empty page, which may mean the listing's end, a glitch or an expired cursor."""
     job, before = walk.job, walk.checkpoint
+    # Retry once first. `has_doubted_reply` means that this request already was the retry.
     if before.cursor is not None and not has_doubted_reply(job):
         return AskAgain(ArchiveUnavailable(EMPTY_PAGE_ERROR, reason=WaitReason.EMPTY_PAGE))
     if before.cursor is None and _should_retry_empty_top(walk):
         message = "the archive lists none of the known ads"
         return AskAgain(ArchiveUnavailable(message, reason=WaitReason.EMPTY_TOP))
+    # An old cursor has probably expired: restart if that is still allowed, and otherwise fail.
     if walk.may_have_expired:
         return StartFromTop(before.restart())
     if before.is_old and before.cursor is not None:
         return Fail(ArchiveRejected(EMPTY_PAGE_ERROR))
+    # A recent cursor gets three tries before its empty page counts as the listing's end.
     if is_suspicious_end(job, before, page):
         return AskAgain(ArchiveUnavailable(EMPTY_PAGE_ERROR, reason=WaitReason.EMPTY_PAGE))
+    # An advertiser without ads may not exist. `identifies` makes the next request find out.
     if walk.is_advertiser and not job.pages:
         return Store(page, replace(before, identifies=True))
     return _accept_page(walk, page)

@@ -118,17 +118,17 @@ class PageChanges:
 
 def compute_changes(ads: Iterable[Ad], known: StoredPageData, fetch_id: int) -> PageChanges:
     """Compare a page's ads with the stored data, and return the rows and counter changes."""
-    page = PageChanges()
+    changes = PageChanges()
     for ad in deduplicate_ads(ads):
         before = known.ads.get((ad.advertiser_id, ad.creative_id))
-        page.add(before, _updated_row(before, ad, fetch_id))
-    page.new_advertisers = len(page.advertisers.keys() - set(known.in_domain))
-    page.names = {
+        changes.add(before, _updated_row(before, ad, fetch_id))
+    changes.new_advertisers = len(changes.advertisers.keys() - set(known.in_domain))
+    changes.names = {
         advertiser: change.name
-        for advertiser, change in page.advertisers.items()
+        for advertiser, change in changes.advertisers.items()
         if advertiser not in known.names or change.name not in {None, known.names[advertiser]}
     }
-    return page
+    return changes
 
 
 def deduplicate_ads(ads: Iterable[Ad]) -> Iterable[Ad]:

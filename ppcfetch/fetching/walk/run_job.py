@@ -110,7 +110,7 @@ def run_job(  # noqa: PLR0913 - all but one are named
     - `patience` is the longest wait in this thread; for longer waits the job is postponed.
     - `ask_above` is the number of pages after which a domain's first check stops for consent.
     - `meter` limits billed requests. It replaces all page limits except `is_newest_page`.
-    - `provider` is the paid service in use, if any; `billing` describes how searches are saved.
+    - `provider` is the paid service that reads the archive for us, if any.
     - `read_history` shows whether an empty first page is suspicious (without a provider). It also
       counts the ads found, so that a walk that cannot keep up with the listing ends early.
 
@@ -118,6 +118,7 @@ def run_job(  # noqa: PLR0913 - all but one are named
     """
     access = ArchiveAccess(archive, rate_limiter, clock, patience, gate, meter)
     task, before = _parse_job(run.lease.job)
+    # Unless billed, a first check without consent stops at `ask_above`, others at their own limit.
     max_pages = None if meter else ask_above if task.is_unconfirmed else task.max_pages
     max_pages = 1 if task.is_newest_page else max_pages
     _enforce_page_limit(run.lease.job, before, max_pages)  # The last run may have been killed.
@@ -126,6 +127,7 @@ def run_job(  # noqa: PLR0913 - all but one are named
     history = (
         retry_while_leased(run, clock, partial(provider.read_history, task)) if provider else None
     )
+    # `before` is the checkpoint before each request. After a long wait, its cursor may be expired.
     before = replace(before, is_old=True) if history and history.has_waited else before
     while True:
         state = WalkState(
@@ -167,11 +169,11 @@ def _send_request(
     if state.history:
         query = state.history.query_for(query, state.job, state.checkpoint)
     try:
-        if state.checkpoint.identifies:
+        if state.checkpoint.identifies:  # No ads were listed, so ask whether the advertiser exists.
             request = partial(access.archive.advertiser, query.domain.name)
             advertiser = yield from ask_archive(run, request, access=access)
             return ArchivePage((), None, None, advertiser=advertiser)
-        if state.probes_top:
+        if state.probes_top:  # The cursor keeps failing. Try the first page to rule out an outage.
             uncached = replace(query, bypasses_cache=True)
             return (yield from fetch_page(run, uncached, None, access=access))
         return (yield from fetch_page(run, query, state.checkpoint.cursor, access=access))
@@ -200,8 +202,9 @@ def _store_page(
 def _detect_endless_listing(before: Checkpoint, after: Checkpoint, progress: Progress) -> str:
     """Return the reason why the walk would never end, or "" if it is making progress.
 
-    A later pass can repeat earlier ads, so it may be as long as all pages up to the last new ad.
-    The counts come from the database, because a run may end after any page.
+    A walk may reread its first pages in a later pass, so pages without a new ad are normal. But if
+    the last new ad came on page 10, a pass that is still going after 12 pages (`lap_pages`) is
+    endless. The counts come from the database, because a run may end after any page.
     """
     if before.is_cycle(after.cursor) and not after.is_repeat:
         return "the archive's cursors go in a circle"

@@ -33,7 +33,9 @@ FROM jobs JOIN fetches ON fetches.job_id = jobs.id WHERE jobs.id = :job
 
 _LOCK_JOB = text("SELECT FROM jobs WHERE id = :job FOR UPDATE")
 
-# If the task has the key `confirmed_by`, the Stop button revokes the agreement.
+# Sets the payer, allows :searches more, and lifts any limit to one page (`newest_page`). A
+# revocable agreement gets `confirmed_by`, a list of consenting users from which the Stop button
+# removes them.
 _SET_PAYER = text("""
 UPDATE jobs SET payer = :payer, error = NULL, wait_reason = NULL,
     max_searches = coalesce(searches + CAST(:searches AS bigint), max_searches),
@@ -46,7 +48,7 @@ WHERE id = :job
 class RemainingCost:
     """The remaining cost of a running or stopped check, and whether a user may take it over."""
 
-    price: CheckCost
+    price: CheckCost  # Its field `ordinary` is the default ceiling, which needs no agreement.
     searches_left: int
     """The searches left before the check reaches its ceiling."""
     is_asking: bool
@@ -91,6 +93,7 @@ def join_billed(
         if request.gives_consent and fetch.job_id:
             add_consent(connection, fetch.job_id, request.asked_by)
         return True
+    # Joining means paying. `accepted` is the number of searches that the user agreed to, if any.
     price, accepted = cost.price, request.accepts
     if accepted is None and request.gives_consent:
         accepted = price.ceiling
@@ -102,6 +105,7 @@ def join_billed(
         raise _allowance_error(connection, request, cost.allowance)
     if accepted is None and price.needs_agreement and not request.is_unattended:
         return False
+    # A program (`is_unattended`) that has accepted no cost pays, but cannot raise the ceiling.
     keeps_ceiling = accepted is None and request.is_unattended
     searches = None if keeps_ceiling else price.allowed(accepted)
     is_revocable = price.needs_agreement and not keeps_ceiling
@@ -133,7 +137,7 @@ def continue_for_user(
     """
     user_id, per_day = request.asked_by, request.pages_per_day
     searches = pages = None
-    if quota is None:
+    if quota is None:  # No provider bills us, so only the user's daily pages limit the check.
         require_allowance(connection, user_id, per_day)
         # A check that the user started counts as at most a quarter of their allowance anyway.
         is_own_check = fetch.reason is FetchReason.PERSON and fetch.asked_by == user_id

@@ -18,7 +18,8 @@ from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMIT_CODES
 from ppcfetch.fetching.refresh.request import TooManyActive
 from ppcfetch.words import _, format_moment, plural
 
-# The maximum charge for one look-up. It is null for no limit, which `least` ignores.
+# The maximum charge for one look-up (`reason = 'person'`). It is null, which `least` ignores, if
+# there is no allowance or if a provider bills us, as a row in `quota` shows.
 _LOOK_UP_CAP = """(
     SELECT greatest(CAST({per_day} AS bigint) / 4, 1)
     WHERE CAST({per_day} AS bigint) IS NOT NULL AND NOT EXISTS (SELECT FROM quota)
@@ -29,7 +30,8 @@ _LOOK_UP_CAP = """(
 # 2. searches for advertisers by name;
 # 3. searches by country or platform;
 # 4. others' checks that the user promoted: at most 20 pages, as the user cannot stop them.
-# A `handover` splits a check between two users; see `handover.py`. OFFSET 0 forces index lookups.
+# After a withdrawal, the first user pays `handover.pages` (part 1) and the next the rest (part 4).
+# OFFSET 0 keeps the planner from merging a subquery, so that each job is found by its index.
 _CHARGES_SQL = f"""
 SELECT asked_at AS charged_at, state = 'active' AND handover.pages IS NULL AS is_active,
     least(own.pages, handover.pages, CASE WHEN reason = 'person' THEN {_LOOK_UP_CAP} END) AS pages
@@ -78,6 +80,7 @@ WHERE user_id = :user AND sent_at BETWEEN now() - interval '1 day' AND now()
     AND EXISTS (SELECT FROM quota)
 """)
 
+# True if a job is blocked by a spending limit of somebody other than :payer. It can be null.
 _WAITS_FOR_OTHER_PAYER = """(
     wait_reason = ANY(CAST(:limits AS text[])) AND coalesce(payer, CAST(asked_by AS text)) <> :payer
 )"""
@@ -86,9 +89,10 @@ _SELECT_WAITS_FOR_OTHER_PAYER = text(f"""
 SELECT {_WAITS_FOR_OTHER_PAYER} FROM fetches JOIN jobs ON jobs.id = job_id WHERE fetches.id = :fetch
 """)  # noqa: S608 -- our own text
 
-# A check that the user has withdrawn from does not count here, though its pages are still charged.
-# A promoted check continues for its list or import, so it counts while in the interactive pool.
-# A check blocked by another paying user's limit does not count: this user cannot end that wait.
+# Counts the active checks that the user started, promoted or pays for. A check from which they have
+# withdrawn (no row in `followers`) is left out, though its pages are still charged. But a promoted
+# check continues for its list or import, so it counts while in the interactive pool. A check
+# blocked by another paying user's limit does not count: this user cannot end that wait.
 _COUNT_ACTIVE_CHECKS = text(f"""
 WITH requested AS (
     SELECT fetch_id FROM followers WHERE user_id = :user

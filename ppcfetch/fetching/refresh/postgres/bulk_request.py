@@ -1,8 +1,10 @@
 """Create checks for many domains in one transaction, for imports, domain lists and the schedule.
 
-A check (a `Fetch`) is one update of a domain's ads. As with a single request, a fresh (recently
-checked) domain is skipped, and an active check is joined rather than duplicated. A check's ceiling
-is the most billed searches that it may use. A watcher is a user who has a domain checked regularly.
+A check is one update of a domain's ads: a row of `fetches`, with a job (`walk_job`) that does the
+work. When a user imports 500 domains, those checked recently ("fresh") are skipped, checks that are
+already active are shared, and each other domain gets a new check.
+
+A check stops at its ceiling, the most billed searches that it may use, and can be continued later.
 """
 
 from collections.abc import Mapping, Sequence
@@ -51,9 +53,9 @@ CROSS JOIN LATERAL (
 ) kept
 """)
 
-# One row per domain: the ID of its active check, and whether it is fresh. Active takes precedence.
-# OFFSET 0 forces one lookup per domain: an import grows the tables, so with table scans each batch
-# would be slower than the last.
+# One row per domain: the ID of its active check, and whether it is fresh. A check that recently
+# stopped at its ceiling counts as active too, except for the schedule. OFFSET 0 forces one index
+# lookup per domain: an import grows the tables, so table scans would make each batch slower.
 _SELECT_STATES = text(f"""
 SELECT asked.domain, active.id AS active,
     (known.checked_at > clock_timestamp() - CAST(:window AS interval)
@@ -77,8 +79,13 @@ _COUNT_STOPPED = text(
     "SELECT count(*) FROM fetches WHERE id = ANY(CAST(:ids AS bigint[])) AND needs_consent"
 )
 
-# Moves shared jobs into :requester's queue if they start sooner there, so that neither requester
-# can delay the other. Finding a queue's front may scan the whole queue, so `fronts` does it once.
+# Each requester has a queue of jobs, in which `turn` is the position. A shared job moves to the end
+# of :requester's queue if fewer jobs are ahead of it there, so that neither can delay the other.
+# - `own`: the next free position in :requester's queue, and that queue's length.
+# - `waiting`: the shared jobs that wait in other queues.
+# - `fronts`: the first position of each such queue, computed once because it may need a full scan.
+# - `theirs`: how many jobs are `ahead` of each shared job, and its `place` among the shared jobs.
+# - `moved`: the jobs that gain by moving, with their new positions.
 _MOVE_JOBS_AHEAD = text("""
 WITH own AS MATERIALIZED (
     SELECT next_turn('bulk', :requester, 0) AS turn, count(*) AS jobs FROM jobs
@@ -136,13 +143,13 @@ class BulkRequest:
     """A domain counts as fresh if its last complete check is younger than this."""
     requester: str
     """The name under which the jobs are queued, such as `lists:7` or `import:3fa9`."""
-    reach: WalkScope = field(default_factory=WalkScope)
+    reach: WalkScope = field(default_factory=WalkScope)  # How far back the checks read.
     asked_by: int | None = None
     """The ID of the requesting user."""
     pages_per_day: int | None = None
     """The user's daily allowance of archive pages; None for no limit."""
     is_paced: bool = False
-    """Whether the checks count against the part of the request rate that watchers get."""
+    """Whether the checks count against the part of the request rate for scheduled checks."""
     is_unattended: bool = True
     """Whether the request comes from a program, so that no user can be shown the cost."""
     is_accepted: bool = False
@@ -152,7 +159,7 @@ class BulkRequest:
     payer: int | None = None
     """The user who is charged, instead of `asked_by`, for checks above the default ceiling."""
     ceilings: Mapping[DomainName, int] = field(default_factory=dict, hash=False)
-    """The ceilings that the schedule has set for these domains, out of the watcher's budget."""
+    """The ceilings that the schedule has set for these domains, out of the user's budget."""
     newest_page_only: frozenset[DomainName] = frozenset()
     """The domains whose checks stop after their first page."""
     rivals: frozenset[DomainName] = frozenset()
@@ -174,6 +181,7 @@ class PostgresImports:
     """Stores bulk requests. The domains passed to a method must be distinct."""
 
     def __init__(self, engine: Engine, window: int) -> None:
+        """`window` is how many jobs the queue admits (offers to workers) at a time, not an age."""
         self._engine = engine
         self._admission_window = window
 
@@ -185,6 +193,7 @@ class PostgresImports:
         with translate_db_errors(), self._engine.begin() as connection:
             fresh, active, needed = _classify(connection, domains, wish)
             if active:
+                # Join the active checks as a party, so that they go on if others withdraw.
                 party = party_of(wish.requester)
                 # A check can be cancelled until it is locked, so classify again after locking.
                 lock_requests(connection, _not_yet_joined(connection, active, party))
@@ -193,6 +202,7 @@ class PostgresImports:
                 record_allowance(connection, joined, wish.pages_per_day)
                 add_party(connection, joined, party)
                 connection.execute(_MOVE_JOBS_AHEAD, {"ids": active, "requester": wish.requester})
+            # Create as many checks as the user's daily allowance covers, at one page each.
             if needed:
                 require_allowance(connection, wish.asked_by, wish.pages_per_day)
             affordable = needed[: checks_left(connection, wish.asked_by, wish.pages_per_day)]
@@ -214,12 +224,18 @@ class PostgresImports:
         return BulkResult(fresh, len(active), asking=stopped_count)
 
     def resume(self, fetch: Fetch, user_id: int, wish: BulkRequest) -> BulkResult:
-        """Continue a stopped check for a watcher, as far as its entry in `ceilings` allows."""
-        limit = wish.ceilings[fetch.domain]
-        options = Continuation(POOLS[wish.reason], wish.requester, searches=limit, pages=limit)
+        """Continue a stopped check for a user who has its domain checked regularly.
+
+        `wish.ceilings` limits how much more it reads. The result's `active` is 1 if the check could
+        not be continued, and 0 if it was.
+        """
+        ceiling = wish.ceilings[fetch.domain]
+        continuation = Continuation(
+            POOLS[wish.reason], wish.requester, searches=ceiling, pages=ceiling
+        )
         with translate_db_errors(), self._engine.begin() as connection:
             resumed = continue_for_watcher(
-                connection, fetch, options, user_id, is_paced=wish.is_paced
+                connection, fetch, continuation, user_id, is_paced=wish.is_paced
             )
         return BulkResult(
             0, int(not resumed), admit_committed(self._engine, self._admission_window)
@@ -240,17 +256,14 @@ class PostgresImports:
 
 
 def _classify(
-    connection: Connection, domains: Sequence[DomainName], request: BulkRequest
+    connection: Connection, domains: Sequence[DomainName], options: BulkRequest
 ) -> tuple[int, list[int], list[str]]:
-    """Return (number of fresh domains, IDs of active checks, names of domains needing a check).
-
-    A check that has just stopped at its ceiling counts as active, except for the schedule.
-    """
-    parameters = {"domains": [domain.name for domain in domains], "window": request.window}
-    rows = connection.execute(_SELECT_STATES, {**parameters, "reason": str(request.reason)}).all()
-    active = [row.active for row in rows if row.active is not None]
+    """Return (number of fresh domains, IDs of active checks, names of domains needing a check)."""
+    parameters = {"domains": [domain.name for domain in domains], "window": options.window}
+    rows = connection.execute(_SELECT_STATES, {**parameters, "reason": str(options.reason)}).all()
+    active_ids = [row.active for row in rows if row.active is not None]
     needed = [row.domain for row in rows if row.active is None and not row.fresh]
-    return len(rows) - len(active) - len(needed), active, needed
+    return len(rows) - len(active_ids) - len(needed), active_ids, needed
 
 
 def _not_yet_joined(connection: Connection, fetch_ids: Sequence[int], party: str) -> list[int]:
@@ -258,43 +271,44 @@ def _not_yet_joined(connection: Connection, fetch_ids: Sequence[int], party: str
     return [check.fetch_id for check in checks if party not in check]
 
 
-def _create_checks(connection: Connection, domains: Sequence[str], request: BulkRequest) -> int:
+def _create_checks(connection: Connection, domains: Sequence[str], options: BulkRequest) -> int:
     """Insert the domains, their checks and their jobs; return the number of checks created."""
     domain_rows = {"domains": domains, "titles": [DomainName(domain).title for domain in domains]}
     connection.execute(_ADD_DOMAINS, domain_rows)
     if len(connection.execute(_LOCK_DOMAINS, {"domains": domains}).all()) < len(domains):
         connection.execute(_ADD_DOMAINS, domain_rows)
     sizes = read_sizes(connection, domains)
-    price_of = price_short_check if request.postpones_full else price_check
-    prices = {domain: price_of(size, request.reach) for domain, size in sizes.items()}
+    price_of = price_short_check if options.postpones_full else price_check
+    prices = {domain: price_of(size, options.reach) for domain, size in sizes.items()}
     parameters = {
         "domains": list(prices),
-        "rivals": [domain for domain in prices if DomainName(domain) in request.rivals],
+        "rivals": [domain for domain in prices if DomainName(domain) in options.rivals],
         "kinds": [str(price.kind) for price in prices.values()],
         "ends": [price.until for price in prices.values()],
-        "reason": str(request.reason),
-        "user": request.asked_by,
-        "is_paced": request.is_paced,
-        "postpones_full": request.postpones_full,
+        "reason": str(options.reason),
+        "user": options.asked_by,
+        "is_paced": options.is_paced,
+        "postpones_full": options.postpones_full,
     }
     jobs, costly_job_ids = [], []
     for row in connection.execute(_ADD_FETCHES, parameters).all():
         price, is_first = prices[row.domain], sizes[row.domain].checked_at is None
-        accepted = price.ceiling if request.is_accepted else None
-        limit = price.allowed(accepted, is_unattended=request.is_unattended)
-        limit = request.ceilings.get(DomainName(row.domain), limit)
+        # The schedule's ceiling takes precedence, then an accepted cost, then the default.
+        accepted = price.ceiling if options.is_accepted else None
+        ceiling = price.allowed(accepted, is_unattended=options.is_unattended)
+        ceiling = options.ceilings.get(DomainName(row.domain), ceiling)
         job = walk_job(
             row,
-            POOLS[request.reason],
-            request.requester,
+            POOLS[options.reason],
+            options.requester,
             is_first=is_first,
-            max_searches=limit,
-            is_newest_page=DomainName(row.domain) in request.newest_page_only,
+            max_searches=ceiling,
+            is_newest_page=DomainName(row.domain) in options.newest_page_only,
         )
         jobs.append(job)
-        if price.needs_agreement and limit > price.ordinary:
+        if price.needs_agreement and ceiling > price.ordinary:
             costly_job_ids.append(row.job_id)
     enqueue_jobs(connection, jobs)
-    if costly_job_ids and request.payer:
-        connection.execute(_SET_PAYER, {"ids": costly_job_ids, "payer": str(request.payer)})
+    if costly_job_ids and options.payer:
+        connection.execute(_SET_PAYER, {"ids": costly_job_ids, "payer": str(options.payer)})
     return len(jobs)

@@ -20,7 +20,9 @@ from ppcfetch.queue.postgres.kinds import enqueue_jobs
 # Adding a check takes a shared lock on this row, so none is added until the transaction ends.
 _LOCK_DOMAIN = text("SELECT FROM domains WHERE domain = :domain FOR UPDATE")
 
-# After a long stop, dropping `leaves_top` from the checkpoint makes the job reread the first pages.
+# What the new job inherits. `handover` splits the cost between two users. New ads reach the first
+# pages during a long stop, so after :same_top the flag that skips rereading them (`leaves_top`)
+# goes.
 _SELECT_STOPPED_JOB = text("""
 SELECT jobs.pages, jobs.searches, task -> 'handover' AS handover,
     CASE WHEN stopped.finished_at > clock_timestamp() - CAST(:same_top AS interval)
@@ -83,6 +85,7 @@ def continue_check(connection: Connection, fetch: Fetch, rest: Continuation) -> 
     checkpoint = _widen_checkpoint(old.checkpoint) if is_widened else old.checkpoint
     job_id: int = connection.execute(_REOPEN_FETCH, parameters).scalar_one()
     task = WalkTask(fetch.id, fetch.domain, max_pages=rest.pages and old.pages + rest.pages)
+    # `rest` holds the extra pages and searches allowed. `is_old` says the cursor may have expired.
     job = NewJob(
         kind=WALK,
         task={**task.to_json(), "handover": old.handover} if old.handover else task.to_json(),

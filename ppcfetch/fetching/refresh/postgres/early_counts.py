@@ -16,9 +16,10 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.early_count import EarlyCount, choose_count, has_read_all_running
 from ppcfetch.infrastructure.database.driver import RawConnection, run_prepared
 
-# One row: the ads running on the check's first day (all `stored`, and those it `found`), how far
-# back it `reached`, and how long it `took` to read them. A checkpoint with `lap` means that the
-# first pass is finished: it reached `until`, or the end of the listing.
+# One row: the ads running on the check's first day (all `stored`, and those it `found`). An ad is
+# running if it had started by then and was shown within `lag` days. `reached` is the last-shown
+# time that the check has read back to, or null if the listing was unsorted or cut short. With `lap`
+# in the checkpoint, it has read all that it had to. `took` ends at the page of the last running ad.
 _COUNT_RUNNING_ADS = b"""
 SELECT fetches.domain, fetches.pages, day, running.stored, running.found,
     early_count, early_count_day, is_early_count_exact,
@@ -49,7 +50,8 @@ SET early_count = %(ads)s, early_count_day = %(day)s, is_early_count_exact = %(i
 WHERE domain = %(domain)s
 """
 
-# Falls back on `ad_days`: no count is stored during the first check, or by earlier releases.
+# No count is stored during the first check, or by earlier releases. The fallback sums `ad_days`,
+# where `ended` counts the ads last shown on a day, and the advertiser '' stands for all.
 _SELECT_COUNTS = text("""
 SELECT domain, known.day, is_early_count_exact AS is_exact, coalesce(early_count, (
     SELECT CAST(sum(ended) AS bigint) FROM ad_days

@@ -50,14 +50,17 @@ ORDER BY fetches.id
 FOR UPDATE OF fetches
 """
 
-# Stores the endings in `fetches`, updates their `domains`, and returns (id, finished_at) per check.
-# - `found` counts every ad once, so subtracting it gives `unseen` without counting millions of
-#   rows.
-# - A retried job may end an older check after a newer one. The domain then keeps the newest
-#   complete check and its `mark` (the time before which all ads are stored).
-# - The `walked_` columns describe the last full check. `is_doubted` means an unconfirmed loss of
-#   ads.
+# Stores the endings, and returns (id, finished_at) per check. `over` updates `fetches`:
+# - `is_doubted` is an unconfirmed loss of ads, `shrunk` a large one, and `lost` a confirmed number.
+# - `unseen` is the stored ads that the check did not find. Subtracting avoids counting millions.
 # - The IDs are passed twice, because the planner cannot see how few rows the JSON has.
+# The main statement then updates `domains`:
+# - `attempted_at` is the end of any check, and `checked_at` of a complete one. Until there is a
+#   complete check, `partly_read_at` is when a check last stopped at its spending limit (ceiling).
+# - `mark` is the time before which all ads are stored. Null makes the next check read all pages.
+# - `walked_at`, `walked_ads` and `walked_in` are the end, ad count and ID of the last full check.
+# - `agreed_ads` is the most ads of any complete check. Reading as many again needs no consent.
+# A retried job may end an older check after a newer one, so only the `newest` moves the mark.
 _END_FETCHES = b"""
 WITH over AS (
     UPDATE fetches SET
@@ -186,6 +189,7 @@ def _compare_with_earlier(raw: RawConnection, check: EndedCheck) -> EndedCheck:
 def _store_endings(
     raw: RawConnection, endings: Mapping[EndedCheck, Ending], *, saw_all: bool
 ) -> None:
+    """Write the checks' final states, update their domains, and record the resulting events."""
     rows = [
         {
             "id": check.id,
@@ -205,9 +209,10 @@ def _store_endings(
     }
     finished_at = dict(run_prepared(raw, _END_FETCHES, parameters).fetchall())
     for check, ending in endings.items():
+        # A domain without any complete check gets a provisional count of its running ads.
         if ending.state is not FetchState.DONE and check.checked_at is None and check.found:
             store_early_count(raw, check.id)
-        if ending.tells is not EventScope.NOTHING:
+        if ending.tells is not EventScope.NOTHING:  # `tells` is which events may be written.
             _write_events(raw, check, ending, finished_at[check.id])
 
 

@@ -149,12 +149,12 @@ def store_request(connection: Connection, request: RefreshRequest) -> tuple[Row[
     """
     if request.limit is not None and request.asked_by is not None:
         connection.execute(_LOCK_USER, {"user": request.asked_by})
-    domain = {"domain": request.domain.name}
+    parameters = {"domain": request.domain.name}
     # Retry if a concurrent transaction ends or creates a check, or deletes the domain.
     for _attempt in range(_MAX_ATTEMPTS):
         if request.is_visit:
             _refuse_if_tried_lately(connection, request)
-        active = connection.execute(_SELECT_ACTIVE, domain).one_or_none()
+        active = connection.execute(_SELECT_ACTIVE, parameters).one_or_none()
         if active is not None:
             if lock_for_joining(connection, active.id):
                 _join_check(connection, request, active)
@@ -163,7 +163,7 @@ def store_request(connection: Connection, request: RefreshRequest) -> tuple[Row[
         if stopped := _reuse_stopped_check(connection, request):
             return stopped, True
         _refuse_if_fresh_or_at_limit(connection, request)
-        connection.execute(_ADD_DOMAIN, domain | {"title": request.domain.title})
+        connection.execute(_ADD_DOMAIN, parameters | {"title": request.domain.title})
         created = _create_check(connection, request)
         if created is not None:
             return created, False
@@ -201,6 +201,8 @@ def _join_check(connection: Connection, request: RefreshRequest, active: Row[Any
         promote_on_visit(connection, request, fetch)
         return
     if POOLS[request.reason] is Pool.INTERACTIVE and not request.is_visit:
+        # An explicit request promotes the check. If a provider bills us (there is a `quota`), the
+        # user may have to take over its cost, and does not join if they cannot or have not agreed.
         require_room_to_promote(connection, request, fetch)
         quota = read_quota(connection)
         if quota and not join_billed(connection, quota, request, fetch):
@@ -222,6 +224,7 @@ def _reuse_stopped_check(connection: Connection, request: RefreshRequest) -> Row
     if (stopped := connection.execute(_SELECT_STOPPED, parameters).one_or_none()) is None:
         return None
     quota = read_quota(connection)
+    # Unless the request says otherwise, continue only if no provider bills the searches.
     consents = quota is None if request.gives_consent is None else request.gives_consent
     if not consents or POOLS[request.reason] is not Pool.INTERACTIVE:
         return stopped if stopped.is_recent else None
@@ -236,6 +239,7 @@ def _reuse_stopped_check(connection: Connection, request: RefreshRequest) -> Row
         # Without a provider's billing, nothing else would charge this user for the pages.
         count_as_promoted(connection, fetch.id, request.asked_by)
     record_allowance(connection, [fetch.id], request.pages_per_day)
+    # If the user who was charged so far has withdrawn, charge a remaining requester instead.
     for check in read_parties(connection, [fetch.id]):
         hand_over(connection, check)
     return connection.execute(_SELECT_ACTIVE, parameters).one()
@@ -251,6 +255,7 @@ def _refuse_if_tried_lately(connection: Connection, request: RefreshRequest) -> 
 
 
 def _refuse_if_fresh_or_at_limit(connection: Connection, request: RefreshRequest) -> None:
+    """Raise if the domain was checked within `request.window`, or the user is at a limit."""
     row = connection.execute(_READ_DOMAIN, {"domain": request.domain.name}).one_or_none()
     if row is not None and not request.force:
         freshness = Freshness(row.checked_at, row.attempted_at)
@@ -278,6 +283,7 @@ def _create_check(connection: Connection, request: RefreshRequest) -> Row[Any] |
     row = connection.execute(_ADD_FETCH, parameters).one_or_none()
     if row is not None:
         pool, is_first = POOLS[request.reason], domain.checked_at is None
+        # The job's spending limit depends on the cost that the user was shown (`accepts`).
         ceiling = price.allowed(request.accepts, is_unattended=request.is_unattended)
         job = walk_job(row, pool, request.requester, is_first=is_first, max_searches=ceiling)
         enqueue_jobs(connection, [job])
@@ -288,7 +294,7 @@ def _create_check(connection: Connection, request: RefreshRequest) -> Row[Any] |
     return row
 
 
-_SELECT = text(f"SELECT {FETCH_COLUMNS} FROM fetches WHERE id = :id")  # noqa: S608 -- our own names
+_SELECT_FETCH = text(f"SELECT {FETCH_COLUMNS} FROM fetches WHERE id = :id")  # noqa: S608 -- our own names
 
 
 class PostgresFetches:
@@ -312,7 +318,7 @@ class PostgresFetches:
     def get(self, fetch_id: int) -> Fetch:
         """Return a fetch as it is now."""
         with translate_db_errors(), self._engine.begin() as connection:
-            row = connection.execute(_SELECT, {"id": fetch_id}).one_or_none()
+            row = connection.execute(_SELECT_FETCH, {"id": fetch_id}).one_or_none()
         if row is None:
             raise NotFound(f"there is no fetch {fetch_id}")
         return fetch_of(row)

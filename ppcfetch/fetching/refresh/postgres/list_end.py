@@ -17,8 +17,9 @@ from ppcfetch.fetching.refresh.list_end import (
 )
 from ppcfetch.infrastructure.database.driver import RawConnection, run_prepared
 
-# One row with the keyword arguments of `classify_list_end`. `had` includes the growth since the
-# last full check (`walked_in`). Without such a check, all previously stored ads count.
+# One row. `had` is the ads that the domain had: the `walked_ads` of its last full check (ID
+# `walked_in`) plus later growth, or else all previously stored ads. `broken_for` is how long its
+# listings have been breaking off, and `stayed_short` whether the last complete check's did too.
 _SELECT_EARLIER_CHECKS = b"""
 SELECT greatest(coalesce(walked_ads + later.new, ads - %(new)s), later.found) AS had, (
     SELECT coalesce(clock_timestamp() - min(finished_at), interval '0') FROM fetches

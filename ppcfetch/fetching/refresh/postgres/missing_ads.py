@@ -28,19 +28,23 @@ _SHORTCUT_MIN_ADS = 10_000
 _SHORTCUT_MIN_RUNNING = 1_000
 """The same threshold for a short check, which must also find over half of the running ads."""
 
+# `ended` counts the ads that were last shown on a day. The advertiser '' stands for all.
 _COUNT_SHOWN_SINCE = b"""
 SELECT coalesce(sum(ended), 0) AS ads FROM ad_days
 WHERE domain = %(domain)s AND advertiser_id = '' AND day >= %(day)s
 """
 
-# The baseline is the latest earlier check that is complete and not doubted.
+# The baseline is the latest earlier check that is complete and not doubted. Its `start_mark` is the
+# newest last-shown time on its first page.
 _SELECT_BASELINE = b"""
 SELECT id, start_mark FROM complete_checks
 WHERE domain = %(domain)s AND id < %(fetch)s AND NOT is_doubted ORDER BY id DESC LIMIT 1
 """
 
-# One row per advertiser, with its numbers of expected, missing and found ads. An ad first found
-# after the baseline (`believed`) is not expected: it may belong to a third-party advertiser.
+# One row per advertiser, with its numbers of expected, missing and found ads. An ad is expected if
+# it was known at the baseline check (ID `believed`), was seen in or since the last full check (ID
+# `walked_in`), and has not simply aged out of the archive (`listed_for`). Ads first found after the
+# baseline may belong to a third party. OFFSET 0 keeps the planner from merging the subquery.
 _TALLY_SQL = """
 SELECT advertiser_id, count(*) FILTER (WHERE is_expected) AS expected,
     count(*) FILTER (WHERE is_expected AND NOT is_found) AS missing,
@@ -103,7 +107,7 @@ def detect_takedown(raw: RawConnection, check: EndedCheck) -> Shrinkage:
         None if all_rows is None else _sum_rows(all_rows),
         was_doubted=check.was_doubted,
     )
-    if shrinkage.lost:
+    if shrinkage.lost:  # The takedown is confirmed.
         advertisers = [row.advertiser_id for row in all_rows or () if row.missing]
         found_json = json.dumps({row.advertiser_id: row.found for row in all_rows or ()})
         run_prepared(

@@ -26,8 +26,10 @@ WHERE id = ANY(ARRAY(SELECT job_id FROM fetches WHERE id = ANY(CAST(:ids AS bigi
 ORDER BY id FOR UPDATE
 """)
 
-# One row per check, with the data for its `Parties`. Each job is looked up separately (OFFSET 0),
-# so that no batch of an import scans the whole table.
+# One row per check (a row of `fetches`). `confirmed_by` lists who has accepted its cost. The
+# `promoted_` columns say who raised its priority; if a mere visit to the page did, `promoted_from`
+# has the job's original requester. OFFSET 0 forces one lookup per job, so that no batch of an
+# import scans the whole table.
 _READ_PARTIES = text("""
 SELECT id, job_id, reason, asked_by, also_wanted, payer,
     task -> 'wanted_by' AS wanted_by, task -> 'confirmed_by' AS confirmed_by,
@@ -110,6 +112,7 @@ def leave_checks(
             continue
         if (background := check.without(leaving).background) != check.background:
             parties_by_job[check.job_id] = background
+        # Pass on both costs: the billed searches (the payer), and the daily pages (`hand_over`).
         others = check.without(excluded)
         if payer := check.next_payer(excluded):
             others = replace(others, payer=payer.account or check.payer)

@@ -54,9 +54,10 @@ class _Promotable(Enum):
 def _read_promotable(connection: Connection, fetch_id: int) -> _Promotable:
     """Decide whether a check may be promoted. Both the site's pages and requests use this rule."""
     check = connection.execute(_READ_WAITING_CHECK, {"fetch": fetch_id}).one_or_none()
+    # Only a background check that is in the bulk pool and has read no page needs promotion.
     if check is None or check.pool != Pool.BULK or check.pages or check.reason not in _BULK_REASONS:
         return _Promotable.NO
-    was_demoted = check.promoted_at is not None
+    was_demoted = check.promoted_at is not None  # Promoted once, but back in the bulk pool.
     # A visit must not take a scheduled check out of the budget for automatic checks.
     is_auto_billed = check.is_billed and check.reason == FetchReason.SCHEDULE
     needs_other_payer = check.wait_reason in PAYER_LIMIT_CODES

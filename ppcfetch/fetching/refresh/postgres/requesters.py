@@ -44,7 +44,7 @@ ORDER BY fetches.id LIMIT :count
 
 _REMOVE_FOLLOWER = text("DELETE FROM followers WHERE fetch_id = :fetch AND user_id = :user")
 
-# `confirmed_by` lists who has consented: user IDs, or "command".
+# Moves or adds :who (a user ID, or "command") to the end of `confirmed_by`, the list of consents.
 _ADD_CONSENT = text("""
 UPDATE jobs SET task = (task - 'unconfirmed') || jsonb_build_object(
     'confirmed_by',

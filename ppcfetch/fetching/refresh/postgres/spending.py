@@ -42,9 +42,12 @@ PAYER_LIMITS: Mapping[WaitReason, str] = {
 PAYER_LIMIT_CODES = [str(limit) for limit in PAYER_LIMITS]
 """Those limits as stored in `jobs.wait_reason`."""
 
-# One row per domain, with the fields of `DomainSize`. `tried_pages` ignores a stopped check if the
-# archive has fewer ads now or its listing was out of order: it then predicts nothing about the next
-# check.
+# One row per domain, with the fields of `DomainSize`. OFFSET 0 forces one index lookup per domain.
+# - `sizes`: what complete checks have shown, such as the number of ads.
+# - `partly`: what is known if checks have only stopped at their spending limit (`needs_consent`).
+# - `tried`: the most pages of a recent check that stopped so, after the last complete check. It
+#   predicts nothing, and is ignored, if its listing was out of order or the archive reports fewer
+#   ads now. `IS NOT true` keeps the check if a total is unknown.
 _SELECT_SIZES = text("""
 SELECT asked.domain, clock_timestamp() AS now, mark, walked_at, checked_at, ads, agreed_ads,
     short_requests, doubted_from, partly_read_ads, partly_read_mark, tried_pages, early_count
@@ -67,6 +70,8 @@ LEFT JOIN LATERAL (
 ) tried ON true
 """)
 
+# A user's searches in 24 hours (`today`), and by purpose since the billing period :began. `share`
+# is their budget for automatic work, from a JSON object whose keys are user IDs (:name).
 _SUM_SPENDING = text("""
 SELECT (SELECT operator FROM users WHERE id = :user) AS is_operator,
     (SELECT CAST(value AS jsonb) ->> :name FROM facts WHERE name = 'shares') AS share,
@@ -89,7 +94,10 @@ class Allowance:
     """The searches left in this billing period for the user's watches, lists and alerts."""
 
     def left(self, ordinary: int = 0) -> int | None:
-        """Return the user's budget for a check with `ordinary` searches to its default limit."""
+        """Return how many searches the user can spend on one check; None for no limit.
+
+        The check has `ordinary` searches left within its default limit, which do not use `agreed`.
+        """
         return self.today if self.agreed is None else self.agreed + max(ordinary, 0)
 
     def refusal(self, purpose: str, searches: int) -> str | None:

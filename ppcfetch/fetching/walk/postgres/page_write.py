@@ -45,8 +45,9 @@ from ppcfetch.verdicts.store import MARKED_OTHER
 _PLAN_AT_EACH_RUN = b"SET LOCAL plan_cache_mode = force_custom_plan"
 
 # Locks the domain, and returns the thresholds for `_pending_ads`. No ad first shown before
-# `new_from` can be new: the last complete check is no older than the last full check, and a
-# day is added for rounding. `others` are the advertisers marked as neither owner nor partner.
+# `new_from` can be new. It is counted back from the last complete check (`checked_at`) or, to be
+# safe, the last full check (`walked_at`), with a day added for rounding. Ads shown since
+# `running_from` are running. `others` are the advertisers marked as neither owner nor partner.
 _LOCK_DOMAIN = f"""
 SELECT least(checked_at, walked_at, now(), (SELECT asked_at FROM fetches WHERE id = %(fetch)s))
         - CASE WHEN checked_at IS NULL THEN {RECENT_PERIOD.days + 1}
@@ -94,7 +95,8 @@ SELECT %(domain)s, {AD_COLUMNS} FROM json_populate_recordset(NULL::ads, %(rows)s
 
 _RUNNING_FROM = start_of_sql(f"{archive_day_sql('checked_at')} - {ARCHIVE_LAG.days - 1}")
 
-# `resumed_after` flags ads that had stopped, so that later analysis need not scan all running ads.
+# If an ad that had stopped by the last check is shown again, `resumed_after` gets the time of that
+# check. Later analysis can then find such ads without scanning all running ads.
 _UPSERT_ADS = (
     _INSERT_ADS
     + f"""
@@ -124,6 +126,7 @@ ON CONFLICT (advertiser_id) DO UPDATE SET name = coalesce(excluded.name, adverti
 
 _ACTIVE_FROM = start_of_sql(f"{archive_day_sql('checked_at')} - {ACTIVE_PERIOD.days - 1}")
 
+# `came_later` marks an advertiser that first appeared after the domain's first complete check.
 _UPDATE_ADVERTISER_COUNTS = b"""
 INSERT INTO domain_advertisers AS stored
     (domain, advertiser_id, ads, first_shown, last_shown, seen_in, came_later)
@@ -154,6 +157,7 @@ WHERE domain = %(domain)s AND paused_at < {_ACTIVE_FROM} AND shown_at >= {_ACTIV
     )
 """.encode()  # noqa: S608 -- our own text
 
+# `started` and `ended` count the ads that were first shown and last shown on a day.
 _UPDATE_DAY_COUNTS = b"""
 INSERT INTO ad_days AS stored (domain, advertiser_id, format, day, started, ended)
 SELECT %(domain)s, advertiser_id, format, day, started, ended
@@ -231,14 +235,14 @@ class PostgresPages:
                 locked = _lock_and_read(raw, page.ads, parameters)
                 if locked is None:
                     return _progress(lease, checkpoint, _read_logged_counts(raw, parameters))
-                known, domain = locked
-                changed = compute_changes(page.ads, known, task.fetch_id)
+                known, thresholds = locked
+                changes = compute_changes(page.ads, known, task.fetch_id)
                 if page.advertiser:
                     store_profile(connection, page.advertiser)
-                if resumed := list(_possibly_resumed(changed, known)):
+                if resumed := list(_possibly_resumed(changes, known)):
                     _send_rows(raw, _INSERT_RESUMED_ADS, parameters, resumed)
                 counts = _write_changes(
-                    raw, changed, parameters, list(_pending_ads(changed, known, domain))
+                    raw, changes, parameters, list(_pending_ads(changes, known, thresholds))
                 )
                 if checkpoint.ended:
                     close_fetches(connection, [lease.job.id], saw_all=checkpoint.saw_all)
@@ -261,7 +265,7 @@ def _query_parameters(
         "cursor": checkpoint.cursor,
         "newest": checkpoint.newest,
         "in_order": not checkpoint.dirty,
-        "to_end": checkpoint.whole or checkpoint.dirty,
+        "to_end": checkpoint.whole or checkpoint.dirty,  # An unsorted listing is read in full too.
         "lower": total and total.lower,
         "upper": total and total.upper,
         "ads": len(page.ads),
@@ -305,9 +309,9 @@ def _read_logged_counts(raw: RawConnection, parameters: Mapping[str, Any]) -> _C
     return row.new, row.changed, row.found, row.barren
 
 
-def _possibly_resumed(page: PageChanges, known: StoredPageData) -> Iterator[Mapping[str, Any]]:
+def _possibly_resumed(changes: PageChanges, known: StoredPageData) -> Iterator[Mapping[str, Any]]:
     """Yield ads whose last-shown time jumped by 30 days or more: a gap in showings or in checks."""
-    for ad in (stored.ad for stored in page.ads):
+    for ad in (stored.ad for stored in changes.ads):
         before = known.ads.get((ad.advertiser_id, ad.creative_id))
         paused_at = before and before.ad.last_shown
         if paused_at and ad.last_shown and ad.last_shown - paused_at >= ACTIVE_PERIOD:
@@ -316,13 +320,16 @@ def _possibly_resumed(page: PageChanges, known: StoredPageData) -> Iterator[Mapp
 
 
 def _pending_ads(
-    page: PageChanges, known: StoredPageData, domain: Any
+    changes: PageChanges, known: StoredPageData, thresholds: Any
 ) -> Iterator[Mapping[str, Any]]:
-    """Yield newly found ads that may be news: recent, or running for one of `domain.others`."""
-    for ad in (stored.ad for stored in page.ads):
-        is_recent = ad.first_shown is not None and ad.first_shown >= domain.new_from
-        is_running = ad.last_shown is not None and ad.last_shown >= domain.running_from
-        may_warn = is_running and ad.advertiser_id in domain.others
+    """Yield the newly found ads that may be news, to be reported when the check ends.
+
+    They are recent ads, and running ads of an advertiser marked as neither owner nor partner.
+    """
+    for ad in (stored.ad for stored in changes.ads):
+        is_recent = ad.first_shown is not None and ad.first_shown >= thresholds.new_from
+        is_running = ad.last_shown is not None and ad.last_shown >= thresholds.running_from
+        may_warn = is_running and ad.advertiser_id in thresholds.others
         if (is_recent or may_warn) and (ad.advertiser_id, ad.creative_id) not in known.ads:
             key = {"advertiser_id": ad.advertiser_id, "creative_id": ad.creative_id}
             yield {**key, "first_shown": ad.first_shown or ad.last_shown, "may_warn": may_warn}
@@ -330,22 +337,22 @@ def _pending_ads(
 
 def _write_changes(
     raw: RawConnection,
-    page: PageChanges,
+    changes: PageChanges,
     parameters: Mapping[str, Any],
     pending_ads: Sequence[Mapping[str, Any]],
 ) -> _Counts:
     """Write the ads and all counters; return the counts for `Progress`."""
     counts = {
         **parameters,
-        "found": page.found,
-        "new": page.new,
-        "changed": page.changed,
-        "text_ads": page.formats[AdFormat.TEXT],
-        "image_ads": page.formats[AdFormat.IMAGE],
-        "video_ads": page.formats[AdFormat.VIDEO],
-        "new_advertisers": page.new_advertisers,
+        "found": changes.found,
+        "new": changes.new,
+        "changed": changes.changed,
+        "text_ads": changes.formats[AdFormat.TEXT],
+        "image_ads": changes.formats[AdFormat.IMAGE],
+        "video_ads": changes.formats[AdFormat.VIDEO],
+        "new_advertisers": changes.new_advertisers,
     }
-    names = [{"advertiser_id": id_, "name": name} for id_, name in page.names.items()]
+    names = [{"advertiser_id": id_, "name": name} for id_, name in changes.names.items()]
     advertisers = [
         {
             "advertiser_id": id_,
@@ -353,7 +360,7 @@ def _write_changes(
             "first_shown": change.first_shown,
             "last_shown": change.last_shown,
         }
-        for id_, change in page.advertisers.items()
+        for id_, change in changes.advertisers.items()
     ]
     days = (
         {
@@ -363,13 +370,13 @@ def _write_changes(
             "started": change.started,
             "ended": change.ended,
         }
-        for (advertiser, ad_format, day), change in page.days.items()
+        for (advertiser, ad_format, day), change in changes.days.items()
         if change.started or change.ended
     )
     with raw.pipeline():
         # Looking for conflicts costs a search for each row, and new ads have none.
-        statement = _INSERT_ADS if page.new == len(page.ads) else _UPSERT_ADS
-        _send_rows(raw, statement, parameters, map(make_row, page.ads))
+        statement = _INSERT_ADS if changes.new == len(changes.ads) else _UPSERT_ADS
+        _send_rows(raw, statement, parameters, map(make_row, changes.ads))
         if pending_ads:
             _send_rows(raw, _INSERT_PENDING_ADS, parameters, pending_ads)
         if names:
@@ -380,7 +387,7 @@ def _write_changes(
         run_prepared(raw, _LOG_PAGE, counts)
         fetch_update = run_prepared(raw, _UPDATE_FETCH_COUNTS, counts)
     fetch = fetch_update.fetchall()[0]
-    return page.new, page.changed, fetch.found, fetch.barren
+    return changes.new, changes.changed, fetch.found, fetch.barren
 
 
 def _send_rows(
