@@ -53,8 +53,8 @@ def chapters_of(
     for domain in dict.fromkeys((*with_news, *rivals, *included, *offered)):
         chapter = _client_chapter(included.get(domain) or RivalChanges(domain, (), {}, 0))
         if choices := offered.get(domain):
-            has_further = choices.key_of_further not in report.left_out
-            chapter = _form_chapter(chapter, choices, has_further=has_further)
+            is_group_ticked = choices.key_of_further not in report.left_out
+            chapter = _form_chapter(chapter, choices, is_group_ticked=is_group_ticked)
         is_included = domain in included or domain in rivals or bool(ticked_ads.get(domain))
         if is_included or in_form:
             chapters[domain] = replace(chapter, has_ads=domain in with_ads, is_told=is_included)
@@ -76,10 +76,12 @@ def _client_chapter(included: RivalChanges) -> _Chapter:
     return _Chapter(listed, further, included.more)
 
 
-def _form_chapter(included: _Chapter, offered: RivalChanges, *, has_further: bool) -> _Chapter:
+def _form_chapter(included: _Chapter, offered: RivalChanges, *, is_group_ticked: bool) -> _Chapter:
     """Return the author's view of a chapter, in which unticked rows keep their positions."""
+    # `offered` has all rows: main (`listed`) and collapsed (`further`). Rows may share a key, and
+    # only the first gets form fields. A lone collapsed row is shown as a main row (`is_short`).
     included_keys = {row.change.key for row in (*included.listed, *included.folded)}
-    is_short = has_further and offered.more == len(offered.further) <= 1
+    is_short = is_group_ticked and offered.more == len(offered.further) <= 1
     listed = [row for row in included.listed if is_mention(row.change)]
     collapsed, with_fields = list[_Row](), set[str]()
     for index, change in enumerate((*offered.listed, *offered.further)):

@@ -29,6 +29,7 @@ def row_clause(domain: DomainName, row: RivalChange) -> Clause:
 def opening_grounds(domain: DomainName, row: RivalChange) -> Sequence[str]:
     """Return the grounds of a row's opening claim, on which its date and details also depend."""
     frame = row_clause(domain, row)
+    # A shared clause covers several events. Its first two grounds are the domain and first event.
     return frame.grounds[:2] if frame.is_shared else frame.grounds
 
 
@@ -68,6 +69,7 @@ def figures_clause(sentence: str, shown: ShownFacts) -> Clause:
         return Clause((sentence,), idle)
     if not phrase:
         return Clause((sentence,))
+    # For example: count "12 running ads", remark ", down from about 40", caveat "none since …".
     remark, caveat = shown.endings
     fall = () if shown.facts.numbers.is_average else shown.fall_ground.split()
     count = phrase.removesuffix(remark + caveat)

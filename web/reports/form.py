@@ -134,7 +134,7 @@ def parse_brief(list_id: int, form: MultiDict[str, str]) -> Brief:
 
 
 def rivals_in(form: MultiDict[str, str]) -> Sequence[str]:
-    """Return the rivals that are ticked or typed."""
+    """Return the rivals from the checkboxes (`rival`) and from the text area (`rivals`)."""
     return re.findall(r"[^\s,;]+", " ".join(form.getlist("rival") + form.getlist("rivals")))
 
 
@@ -145,6 +145,7 @@ def read_checkboxes(
 
     `suggests` also ticks recently saved ads and confirmed findings, unless they were unticked.
     """
+    # Collect the saved ads and the findings (`uses` of the brand) that get a checkbox.
     read, domains = services().catalogue.read, {brief.client, *(brief.rivals or ())}
     all_saved = saved_ads().of_list(brief.list_id, brief.user_id)
     saved = {str(ad.id): ad for ad in all_saved if ad.domain in domains}
@@ -156,29 +157,31 @@ def read_checkboxes(
         }
         all_uses = [use for use in all_uses if use.to_client or use.target not in rivals]
     uses = {use.target: use for use in all_uses[:_MAX_FINDINGS]}
-    keys = {target: _finding_key(brief.client, target) for target in uses}
+    opt_in_keys = {target: _finding_key(brief.client, target) for target in uses}
     # Findings accuse somebody, so only those marked "somebody else" are ticked by default.
     preticked = {use.target for use in all_uses[:_MAX_PRETICKED] if use.is_other}
-    _confirm_new_ticks(form, {target: keys[target] for target in uses.keys() - preticked})
+    _confirm_new_ticks(form, {target: opt_in_keys[target] for target in uses.keys() - preticked})
+    # Read the ticks. An opt-in finding arrives under its key, and is mapped back to its target.
     confirmed = set(filter(ROW_KEY.fullmatch, form.getlist("confirmed")))
     if len(confirmed) > _MAX_KEYS:
         raise NotAllowedNow(_("At most {} rows can be ticked.").format(number(_MAX_KEYS)))
     ticked = confirmed.union(form.getlist("ticked"))
     was_ticked = set(form.getlist("was_ticked"))
-    opted_in = {target for target, key in keys.items() if key in confirmed}
+    opted_in = {target for target, key in opt_in_keys.items() if key in confirmed}
     # Forms from an earlier release preticked more findings. Ignore those, but record no untick.
     suggested = (ticked & uses.keys()) - preticked - opted_in
     ticked = (ticked - suggested) | opted_in
     was_ticked = (was_ticked - suggested) | {
-        target for target, key in keys.items() if key in was_ticked
+        target for target, key in opt_in_keys.items() if key in was_ticked
     }
     for box in (field for field in form if field.endswith("/further")):
-        # A group's checkbox toggles each collapsed row, so none can surface in a link later.
+        # `oak.example/further` is the checkbox for all of a rival's collapsed rows, whose keys the
+        # field of that name lists. Toggle each row too, so that none can surface in a link later.
         if box in was_ticked - ticked:
             ticked -= set(form.getlist(box))
         elif box in ticked - was_ticked:
             ticked |= set(form.getlist(box))
-    rows = set(filter(ROW_KEY.fullmatch, was_ticked)).difference(keys.values())
+    rows = set(filter(ROW_KEY.fullmatch, was_ticked)).difference(opt_in_keys.values())
     # Left out: unticked earlier or in this submission, and not ticked again.
     left_out = {*unticked, *was_ticked & {*saved, *uses, *rows}} - ticked
     if len(left_out) > _MAX_KEYS:
@@ -205,7 +208,7 @@ def read_checkboxes(
         findings=[
             _finding_box(use, target, "ticked", ticked)
             if target in preticked and target not in opted_in
-            else _finding_box(use, keys[target], "confirmed", ticked)
+            else _finding_box(use, opt_in_keys[target], "confirmed", ticked)
             for target, use in uses.items()
         ],
         more_findings=len(all_uses) - len(uses),

@@ -1,10 +1,12 @@
 """Restore the client report form from its saved state, and save the changes of each submission.
 
-Each saved field has a hidden `was_` copy with the value that it was rendered with: its baseline.
-Only differences from the baseline are saved, so a stale tab undoes nothing. Some fields apply to
-all of a client's reports; the others form the draft of one period, which the hidden field
-`draft_of` names. `views` passes in `CheckboxState`: the checkbox state and the report's parameters
-(`brief`).
+An author who changes the title in an old tab must not undo a comment saved from a newer tab. So
+each field has a hidden copy of the value that it was rendered with, its baseline (`was_title`), and
+only differences from the baseline are saved.
+
+Fields such as the title apply to all of a client's reports. Others, such as the comment, form the
+draft of one period, which the hidden field `draft_of` names. `ticks` holds the state of the
+checkboxes, and `ticks.brief` the report's parameters.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -59,7 +61,7 @@ def open_form(list_id: int, links: Sequence[ReportLink], form: Form) -> SavedFor
     except (InvalidDomain, NotAllowedNow):
         _set_baseline(
             form,
-            {key: value for key, value in _parse_fields(form).items() if _outlasts_period(key)},
+            {key: value for key, value in _parse_fields(form).items() if _is_for_all_periods(key)},
         )
         return None
     saved = report_choices().read_form(_form_key(list_id, client, period, links))
@@ -93,17 +95,18 @@ def save_changes(
     """
     brief, shown_period = ticks.brief, _shown_period(form)
     baseline, current, period = _parse_fields(form, _WAS_PREFIX), _parse_fields(form), brief.period
-    # If the author switched periods after typing, the text belongs to the period shown.
+    # If the author typed first, and then pressed a `period` button or changed the dates (the page's
+    # script sends `typed_before_dates`), the text belongs to the period that was shown.
     if shown_period and ("period" in form or "typed_before_dates" in form):
         period = shown_period
     elif shown_period != period:  # Text typed along with new dates belongs to the new period.
         unchanged = {
             key
             for key, value in baseline.items()
-            if current.get(key) == value and not _outlasts_period(key)
+            if current.get(key) == value and not _is_for_all_periods(key)
         }
         current = {key: value for key, value in current.items() if key not in unchanged}
-        baseline = {key: value for key, value in baseline.items() if _outlasts_period(key)}
+        baseline = {key: value for key, value in baseline.items() if _is_for_all_periods(key)}
     key = _form_key(brief.list_id, brief.client, period, links)
     if _DRAFT_OF not in form:  # A script sent the form, so its values overwrite the saved ones.
         saved = report_choices().read_form(key).fields
@@ -172,6 +175,7 @@ def drafts_context(form: Form, saved: SavedForm | None) -> Mapping[str, object]:
             for pair in form.items(multi=True)
             if pair[0] == _DRAFT_OF or (pair[0].startswith(_WAS_PREFIX) and pair[0] != "was_ticked")
         ],
+        # Goes into a field's name, so that Chromium does not restore outdated text after Back.
         "revision": sha256(
             repr(sorted(_parse_fields(form, _WAS_PREFIX).items())).encode()
         ).hexdigest()[:12],
@@ -212,7 +216,7 @@ def _shown_period(form: Form) -> ReportPeriod | None:
         return None
 
 
-def _outlasts_period(field: str) -> bool:
+def _is_for_all_periods(field: str) -> bool:
     return field in CLIENT_FIELDS or is_preset(field)
 
 
@@ -220,7 +224,7 @@ def _period_texts(draft: ReportDraft) -> Fields:
     return {
         key: value
         for key, value in draft.fields.items()
-        if is_text(key) and not _outlasts_period(key)
+        if is_text(key) and not _is_for_all_periods(key)
     }
 
 

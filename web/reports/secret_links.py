@@ -55,11 +55,14 @@ def show(secret: str) -> tuple[str, int]:
         return _show_legacy_link(secret)
     logo_secret = report_logos().secret_of(link.author)
     logo = url_for("reports.show_logo", secret=logo_secret) if logo_secret else ""
+    # `fallen` names the parts to omit, such as a rival that has since left the author's list.
     body = show_page(
         link.page, fallen=link.fallen, pictures=link.pictures, root=site().prefix, logo=logo
     )
+    # A stored page keeps its texts apart from its markup, and the first is always its title.
     context = {"title": link.page.texts[0], "style": link.style, "logo": logo}
     context["corrections"] = _with_date_headings(link.corrections)
+    # The template inserts the corrections directly after the opening <main> tag.
     parts = [Markup(part) for part in body.partition("<main>")]  # noqa: S704 - escaped
     return render_template("reports/stored.html", parts=parts, **context), HTTPStatus.OK
 
@@ -80,7 +83,7 @@ def _show_legacy_link(secret: str) -> tuple[str, int]:
     brief, read = report_links().find(secret), services().catalogue.read
     if brief is None:
         return render_template("reports/shared.html", report=None), HTTPStatus.NOT_FOUND
-    if brief.with_changes:
+    if brief.with_changes:  # False in the oldest links, which have no news about rivals.
         context = report_context(read(read_competitor_report, brief))
     else:
         context = {"report": read(read_report, brief), "verdicts": VERDICT_LABELS}
@@ -89,12 +92,17 @@ def _show_legacy_link(secret: str) -> tuple[str, int]:
 
 
 def create_link(brief: Brief) -> None:
-    """Store a report under a new link. Raises: NotAllowedNow, as when its preview is outdated."""
+    """Render a report and store it under a new link.
+
+    The posted field `seen` is a fingerprint of the preview that the author read. Raises:
+    NotAllowedNow if the report has changed since, or the link is refused.
+    """
     report = services().catalogue.read(read_competitor_report, brief, is_over=is_over(brief.period))
     if has_changed(report, request.form.get("seen", "")):
         raise NotAllowedNow(
             _("The report has changed meanwhile. Read it, then create the link again.")
         )
+    # `is_drill=False` keeps the banner of a backup-restore rehearsal out of the stored page.
     document = render_template(
         "reports/shared.html", logo=_LOGO_PLACEHOLDER, is_drill=False, **report_context(report)
     )
@@ -116,8 +124,10 @@ def report_context(report: CompetitorReport, *, in_form: bool = False) -> dict[s
 
     `in_form` adds the author's editing controls.
     """
+    # Warn if a domain has more ads than the site reads the text of (`previews`).
     max_ads = max((entry.trend.active for entry in report.compared.values()), default=0)
     limit_note = describe_wording_limit(site().previews, max_ads)
+    # Take the fingerprint for `create_link`, then redact the author's texts and notes on ads.
     seen, brief = fingerprint(report), report_links().without_hidden_names(report.brief)
     notes = {
         original.note: redacted.note

@@ -1,9 +1,8 @@
 """The views with which a user composes, previews and shares a report for a client.
 
 The report compares one domain of a list, the client, with its rivals. The author ticks what to
-include; `CheckboxState` holds that checkbox state and the resulting report parameters (`brief`).
-`form` parses the fields, `saving` keeps drafts, and `secret_links` stores and serves shared
-reports.
+include: `ticks` is the state of those checkboxes, `ticks.brief` the resulting report parameters,
+and `unticked` has the keys of the items that the author excluded on earlier visits.
 """
 
 from collections.abc import Collection
@@ -146,7 +145,7 @@ def _handle_form(
     form, unticked = prefill_form(list_id, roles, submitted, is_posted=is_posted)
     links = report_links().of_list(list_id, user.id)
     saved = None if is_posted else open_form(list_id, links, form)
-    report, ticks, search_text, is_withheld = None, None, "", False
+    report, ticks, search_text, is_rejected = None, None, "", False
     logo = report_logos().secret_of(user.id)
     if domain_list.domains:
         try:
@@ -158,12 +157,14 @@ def _handle_form(
                     return _render_for_print(report, logo, _form_url(list_id, form))
                 if leads_to_saved_form(submitted):
                     return redirect(_form_url(list_id, form), HTTPStatus.SEE_OTHER)
+                # Pick up anything that another tab has saved meanwhile.
                 saved, has_changed = reload_form(ticks, form, links)
                 unticked = saved.unticked
                 if has_changed:
                     ticks, report = _build_report(list_id, form, unticked)
         except (InvalidDomain, NotAllowedNow) as error:
-            problem, is_withheld = str(error), True
+            # Show the error above a report without the author's texts, so that no tick is lost.
+            problem, is_rejected = str(error), True
             if leads_to_saved_form(submitted):  # Stay on the period of the rejected text.
                 form["from"], form["to"] = submitted.get("from", ""), submitted.get("to", "")
             scope = MultiDict(pair for pair in form.items(multi=True) if pair[0] in _SCOPE_FIELDS)
@@ -189,7 +190,7 @@ def _handle_form(
         typed=edits,
         unshown=unshown_fields(form, report, [box.key for box in ticks.findings] if ticks else ()),
         search=report and search_offers(report, form.get("find_in", ""), search_text, edits.pins),
-        is_withheld=is_withheld,
+        is_withheld=is_rejected,
         logo=logo,
         logo_advice=g.get("logo_advice"),
         logo_rule=LOGO_RULE,

@@ -81,6 +81,7 @@ def content_context(report: CompetitorReport, *, in_form: bool = False) -> Mappi
         "has_figures": _key_of_figures(report) not in report.left_out,
         "key_of_ad": partial(_key_of_ad, report),
         "ticked_ads": ticked_ads,
+        # Whether to explain that the table's averages differ from the daily counts in the news.
         "has_daily_counts": any(
             facts[rival.domain].facts.numbers.is_average and facts[rival.domain].chart.events
             for rival in report.changes
@@ -100,6 +101,7 @@ def content_context(report: CompetitorReport, *, in_form: bool = False) -> Mappi
         "unconfirmed": len(unconfirmed_keys(report.choices).intersection(report.left_out)),
         "offers_of_unticked_rows": keys_of_offers(report.choices, brief.unticked),
         "summary": _summary(report, facts),
+        # Functions that the template calls: first for formatting, then to list a part's grounds.
         "short_day": partial(_short_day, period),
         "around": _split_around,
         "in_a_row": partial(format_list, locale=LOCALE),
@@ -186,6 +188,7 @@ def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
             fall_ground=f"{FALL}:{domain.name}" if display.direction < 0 else "",
             idle_ground=f"{IDLE}:{domain.name}/{since}/{facts.day}" if since else "",
         )
+        # `rest` is the sentence after the count. Omit it where a row reports the stop.
         is_explained = domain in with_ending and facts.running_ads == 0
         displays[domain] = (
             replace(display, rest="") if is_explained or not report.brief.with_acts else display
@@ -218,6 +221,7 @@ def _summary(
     ]
     if not sentences and _key_of_figures(report) not in report.left_out:
         sentences = [_summarise_figures(report, facts)]
+    # The last paragraph counts the remaining rivals and the brand uses, as (sentence, grounds).
     others, uses = rivals[_MAX_SUMMARY_RIVALS:], [use for use in report.brand_uses if use.ads]
     more = (
         plural(
@@ -308,7 +312,7 @@ def _uncounted_names(report: CompetitorReport) -> Sequence[str]:
 
 
 def _caption(period: ReportPeriod, stored: StoredAd, until: date) -> str:
-    """Return an ad's days, after its format or the headline that its picture hides."""
+    """Return a caption such as "“Spring Sale”, since 3 May", or with the ad's format as name."""
     ad = stored.ad
     if ad.first_shown is None or ad.last_shown is None:
         return AD_KIND_LABELS[ad.format]

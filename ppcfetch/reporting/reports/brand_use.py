@@ -24,8 +24,10 @@ from ppcfetch.verdicts.accounts import read_accounts
 from ppcfetch.verdicts.store import MARKED_OTHER
 from ppcfetch.words import sanitise_text
 
-# One row per alert and suspect, with the suspect's matching ads in the period. `said` is an example
-# [brand word, quotation]; `named` is the brand word in the suspect's name.
+# One row per brand alert and target (advertiser or domain) that has a brand word in its name
+# (`named`) or in ads of the period, unless a review has cleared it. `said` is an example [brand
+# word, quotation]. `IS NOT true` admits ads without a start date, and `OFFSET 0` makes the planner
+# look up each alert separately.
 _SELECT_FINDINGS = text(f"""
 SELECT finding.*, used.* FROM brand_alerts brand
 CROSS JOIN LATERAL (SELECT * FROM ({FINDINGS}) every WHERE alert_id = brand.id OFFSET 0) finding
@@ -106,6 +108,8 @@ def read_brand_uses(
     """
     if only is not None and not only:
         return []
+    # `brief.values` binds :user and :client. `period.values` binds :until, the period's last day,
+    # and :recent and :quiet, which are both the day before the period.
     period = brief.period
     parameters = (
         brief.values | period.values | {"start": period.start, "after": start_of(period.after)}

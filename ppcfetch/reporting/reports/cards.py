@@ -34,8 +34,9 @@ _OLDEST_LIMIT = 1_000
 _MAX_SCANNED = 5_000
 """A domain with up to this many stored ads is searched completely."""
 
-# The newest ad for each advertiser and distinct text or picture (`face`), newest first. `is_read`
-# says whether the ad's content has been downloaded.
+# The newest ad for each advertiser and distinct text or picture (`face`), among the `:looked_at`
+# newest of each format. `is_read` says whether the ad's content has been downloaded. Here and
+# below, `OFFSET 0` makes the planner look up each ad by key.
 _SELECT_NEWEST_ADS = text("""
 SELECT asked.domain, different.*
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
@@ -143,6 +144,7 @@ def read_candidates(
     )
     advertisers = read_period_advertisers(connection, accounts, days, viewer, clients=clients)
     by_duration = [row for row in by_duration if (row[0], row[1]) in advertisers]
+    # Reversed, so each domain's top row wins. Only a row from the oldest ads counts as proof.
     longest_ids = {row[0]: row.creative_id if row.is_early else "" for row in reversed(by_duration)}
     by_start = [row for row in by_start if (row[0], row[1]) in advertisers]
     newest = _first_keys(by_start, 1)  # Fallback for domains without any ad content.
@@ -205,7 +207,8 @@ def has_visible_content(stored: StoredAd) -> bool:
 def _distinct(ads: Sequence[StoredAd]) -> Sequence[StoredAd]:
     """Deduplicate ads by headline or similar picture, keeping the first of each group.
 
-    Headlines that begin like an earlier one sort later, and raw placeholders such as {City} last.
+    For variety, "Oak - Boots" moves back if "Oak - Tents" came before. Headlines with a raw
+    placeholder, such as {City}, go last.
     """
     ranked: dict[object, tuple[bool, bool, StoredAd]] = {}
     openings = set()

@@ -1,9 +1,11 @@
-"""Turn the news about a client's rivals into the rows of a report, for `competitor_report`.
+"""Turn the news about a client's rivals into report rows, such as "Elm cut $80 to $60".
 
-A row describes an act (a launch, stop or similar change in the number of ads), a move (a change to
-an offer or phrase, such as a price cut), a takedown or a new advertiser. A topic is the ID shared
-by equivalent phrases. Each row has a key, such as `oak.example/event12`, under which the author can
-untick it to leave it out.
+The input is `Event`s. An event has an `act` if the number of ads changed (a launch or stop), or a
+`move` if an offer or phrase did; a move with `away_since` is an ending. Related events arrive
+merged into one, which lists them in `parts`, `steps` and `members`. A topic is an offer's ID.
+
+Each output row has a key, such as `oak.example/event12`, by which the report's author can untick it
+to leave it out. A doubted (unconfirmed) row has an amount that OCR may have misread.
 """
 
 from collections import Counter, defaultdict
@@ -175,10 +177,9 @@ def read_changes(  # noqa: PLR0913 - its released arguments stay
 ) -> Sequence[RivalChanges]:
     """Return the changes of each rival that has any, the rival with the biggest news first.
 
-    A rival `in_detail` gets `listed` main rows. An earlier takedown that still lasts is included,
-    since it explains the figures. No launch quotes an `unticked` offer. `with_feeds` allows a
-    summary row for many price changes, and `with_payers` the acts of accounts other than a rival's
-    own.
+    `listed` is the number of main rows for a rival that is `in_detail`. `unticked` has the keys of
+    offers that a launch's row must not quote. `with_feeds` sums up many price changes in one row,
+    `with_payers` includes third-party advertisers' acts, and `is_over` forces the past tense.
     """
     query = BiggestEvents(
         {
@@ -192,14 +193,16 @@ def read_changes(  # noqa: PLR0913 - its released arguments stay
         with_payers=with_payers,
         of_any_reach=not with_feeds,
     )
+    # If Google removed a rival's ads before the period, say so too: it explains the figures.
     takedowns = [event for event in read_takedowns(connection, rivals) if event.day < period.first]
     news = read_ranked_news(connection, query, author, beside=takedowns, adapt=_for_client)
+    # `news.further` counts the smaller moves that were not loaded, by domain and kind.
     unloaded = defaultdict[str, Counter[ChangeKind]](Counter)
     for (name, kind), count in news.further.items():
         unloaded[name][_CHANGE_KINDS.get(kind, ChangeKind.OTHER)] += count
     ranked = _rank_major_rows(news.rows, with_feeds=with_feeds and with_acts)
     events_by_rival = group_events(ranked, lambda row: row.domain)
-    # Only the rows that are listed in detail get an ad beside them.
+    # Load the texts of the events that will be shown. Only detailed main rows get an example ad.
     detailed = [events for domain, events in events_by_rival.items() if domain in in_detail]
     short_rows = (
         events[:_MAX_SHORT_ROWS]
@@ -211,19 +214,20 @@ def read_changes(  # noqa: PLR0913 - its released arguments stay
     )
     [with_ad] = news.detailed([row for events in detailed for row in events[:listed]])
     [without_ad] = news.detailed(list(others), ads=0)
-    shown_rows = [
+    shown_events = [
         _renamed(_without_current_count(in_tense_of(period, row, is_over=is_over)), names or {})
         for row in with_ad + without_ad
     ]
     # Long quotations could reveal an unticked offer, so shorten them for those rivals.
     edited_domains = {key.partition("/")[0] for key in unticked}
-    shown_rows = [
-        _with_bare_messages(row) if row.domain.name in edited_domains else row for row in shown_rows
+    shown_events = [
+        _with_bare_messages(row) if row.domain.name in edited_domains else row
+        for row in shown_events
     ]
     ranks = {row.id: index for index, row in enumerate(ranked)}
     rows = {
         domain: [replace(_build_row(row, period, unticked), place=ranks[row.id]) for row in events]
-        for domain, events in group_events(shown_rows, lambda row: row.domain).items()
+        for domain, events in group_events(shown_events, lambda row: row.domain).items()
     }
     return [
         _build_rival_changes(events, rows[domain], unloaded[domain.name], listed)
@@ -375,6 +379,7 @@ def _can_feature(event: Event, ad: StoredAd) -> bool:
 
 def _build_row(row: Event, period: ReportPeriod, unticked: Collection[str]) -> RivalChange:
     """Build a row with its nested rows. Its text omits the unconfirmed and unticked ones."""
+    # `under` has all moves nested under an act; `opened` has the first few, with texts loaded.
     members = row.opened if row.under else ()
     children = [
         _build_change(replace(child, brand=row.brand, title=row.title), period) for child in members
@@ -390,7 +395,7 @@ def _build_row(row: Event, period: ReportPeriod, unticked: Collection[str]) -> R
     change = replace(_build_change(row, period), under=children)
     if is_price_feed(
         row
-    ):  # Unticking hides only this month's summary, not the offers that it counts.
+    ):  # Unticking a summary of many prices hides only this month's, and none of its offers.
         key = f"{change.key}{period.last:%Y%m}"
         return replace(change, key=key, former_keys=[key, *change.former_keys], topics=())
     return change

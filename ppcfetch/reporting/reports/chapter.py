@@ -33,7 +33,8 @@ MAX_EXAMPLE_ADS = 24
 
 _IN_PERIOD = "last_shown >= :start AND (first_shown > :end) IS NOT TRUE"
 
-# One row per large or recent advertiser with ads in the period, with its ad counts.
+# One row per large or recent advertiser with ads in the period, with its ad counts. :quiet is the
+# day before the period. `ad_days` counts ads without a start date under '-infinity'.
 _SELECT_ADVERTISERS = text(f"""
 WITH held AS MATERIALIZED (SELECT * FROM domain_advertisers WHERE domain = :domain AND {_IN_PERIOD})
 SELECT advertiser_id, name, first_shown, counted.active, counted.new,
@@ -54,9 +55,12 @@ CROSS JOIN LATERAL (
 WHERE counted.active > 0 ORDER BY counted.active DESC, advertiser_id
 """)
 
-# One row per example ad with a distinct text or picture (`face`), plus the sample's totals. New ads
-# are picked round-robin by advertiser and format, so that a large advertiser cannot hide a small
-# one. Older ads are ranked by how long they had run by the end of the period.
+# One row per example ad, each with the sample's totals; without examples, one row of totals.
+# `latest` samples each format, and `shown` keeps the ads of the period (`OFFSET 0` makes the
+# planner look up their content by key). `different` keeps one ad per advertiser and text or picture
+# (`face`). `by_format` and `by_advertiser` number the ads round-robin, so that a large advertiser
+# cannot hide a small one. `kept` ranks new ads by that number, and older ads by how long they had
+# run (`age`).
 _SELECT_EXAMPLE_ADS = text(f"""
 WITH latest AS MATERIALIZED (
     SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
@@ -157,6 +161,7 @@ def read_chapter(
     )
     span = EventFilter(first_day=period.first, last_day=period.last)
     arrivals = read_events(connection, [domain], span, author, kinds={Kind.ADVERTISER_ACTIVE})
+    # An advertiser with `away_since` has returned after a break, and is no newcomer.
     newcomers = {event.advertiser_id for event in arrivals if event.away_since is None}
     advertisers = [
         _build_advertiser(row, accounts[key].verdict, unique_names, newcomers)

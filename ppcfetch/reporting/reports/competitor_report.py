@@ -50,8 +50,8 @@ from ppcfetch.tracking.news.reading.history import is_unfinished
 from ppcfetch.tracking.news.reading.selection import read_ads_by_key
 from ppcfetch.tracking.news.rows.ranking import MAX_RIVAL_ROWS
 
-# Events found after a link was created, except replacements for superseded events about the same
-# ads: newer rules report a headline change, which the author has read, again as a phrase change.
+# The events found after a link was created (:listed_by). An event does not count if it replaces an
+# older one about the same ads (`told`), because the author has already read that news.
 _SELECT_LATER_EVENTS = text("""
 SELECT id FROM events later
 WHERE id = ANY(CAST(:ids AS bigint[])) AND known_at > :listed_by AND NOT EXISTS (
@@ -108,7 +108,7 @@ class CompetitorReport:
     left_out: Collection[str] = ()
     """The keys of the rows that are unticked, or unconfirmed and not ticked."""
     shops: Sequence[Shop] = ()
-    """What the client and the first rivals offer at the end of the period."""
+    """The offer table: what the client and the largest rivals offer at the period's end."""
     more_shops: int = 0
     facts: Mapping[DomainName, Facts] = field(default_factory=dict)
     """Each domain's figures and sample ads: the client first, then rivals by running ads."""
@@ -138,6 +138,7 @@ def read_competitor_report(
 
     `is_over` says whether the period has ended in the reader's time zone (default: the archive's).
     """
+    # Count the ads. `standings` has an entry per checked domain, the largest first.
     base = read_base_report(connection, brief)
     if is_over is None:
         is_over = brief.period.last < archive_day(base.made_at)
@@ -146,6 +147,7 @@ def read_competitor_report(
     early_counts = _read_early_counts(connection, base)
     brand_names = read_brand_names(connection, {*domains, *base.unchecked_names, *early_counts})
     names = {domain: brief.edits.names.get(domain, name) for domain, name in brand_names.items()}
+    # Read all news. Each rival has main rows (`listed`) and collapsed rows (`further`).
     mentions = read_mention_rows(connection, brief, names)
     all_changes = read_changes(
         connection,
@@ -170,6 +172,7 @@ def read_competitor_report(
     ticked = (without_unticked(rival, left_out) for rival in all_changes)
     reported = [rival for rival in ticked if rival.listed or rival.more]
     changes = with_mentions(reported, mentions, brief.ticked or ())
+    # Read the other sections, in which the news that was left out must not reappear.
     saved = read_ticked_ads(connection, brief)
     ads = read_ads_by_key(connection, {ad.key for ad in saved})
     choices = [with_unticked_keys(rival, brief.unticked) for rival in all_changes]

@@ -64,7 +64,8 @@ def correct_page(
         for ground, claim in losses.claims.items()
         if claim.withdrawn_on and (sentence := _describe_claim(body, ground, claim))
     ]
-    # The correction of a stop or cutback already covers that domain's figures (FALL, IDLE).
+    # FALL ("down from 40") and IDLE ("none since May") are remarks beside a domain's figures. They
+    # need no correction of their own if that domain's stop or cutback gets one.
     domains_with_fall = {
         claim.domain for claim, _correction in described if claim.kind in FALL_KINDS
     }
@@ -73,6 +74,7 @@ def correct_page(
         for claim, correction in described
         if not (claim.kind in {FALL, IDLE} and claim.domain in domains_with_fall)
     }
+    # Pages from older releases do not mark their clauses, so `cut_claims` parses their text.
     (cut_clauses if has_clauses(body) else cut_claims)(body, losses.claims)
     return page.with_body(body), sorted(corrections)
 

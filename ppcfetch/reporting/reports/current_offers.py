@@ -27,6 +27,8 @@ from ppcfetch.text.prices.benefits import Benefit as Benefit  # noqa: PLC0414 - 
 from ppcfetch.text.prices.benefits import measure_terms
 from ppcfetch.tracking.news.reading.selection import read_tracking_began
 
+# `is_read` means that an empty list of offers can be trusted: the domain has no ads, has stored
+# offers, or has ad texts of which none still waits in `offer_queue`.
 _SELECT_CHECKED_DOMAINS = text("""
 SELECT domain, checked_at,
     ads = 0 OR EXISTS (SELECT FROM offer_runs WHERE domain = domains.domain) OR (
@@ -148,6 +150,7 @@ def read_shops_of_report(connection: Connection, basis: Report) -> Sequence[Shop
     )
     # Links from earlier releases keep the lowest prices: their authors could untick no others.
     select = selection.current if brief.with_acts else selection.best
+    # Both are keyed by (domain, topic). Pinned offers are added first, so that they lead.
     pins, rows = {}, {}
     for domain in domains:
         for key, row in sorted(select_pinned(selection, domain, brief.edits.pins).items()):
@@ -241,13 +244,14 @@ def _with_offers(
     shop: Shop, rows: Sequence[Row[Any]], by_topic: Mapping[tuple[str, int], Offer], day: date
 ) -> Shop:
     """Return the shop with its confirmed offers as of `day`, and with its offer counts."""
+    # A doubted offer may be misread. `alike` counts the offers with a row's benefit and doubt.
     confirmed, current = [row for row in rows if not row.is_doubted], []
     for row in confirmed:
         if (offer := by_topic.get((row.domain, row.topic))) and offer.run:
-            measure, since = measure_terms(offer.terms)[1:], offer.run.since
+            value_unit_written, since = measure_terms(offer.terms)[1:], offer.run.since
             is_inferred = (since or date.min) < (shop.tracked_since or date.max)
             benefit = Benefit(row.benefit)
-            entry = CurrentOffer(offer, benefit, *measure, since, is_inferred, row.rank)
+            entry = CurrentOffer(offer, benefit, *value_unit_written, since, is_inferred, row.rank)
             has_paused = offer.last_day < min(day, shop.checked_on or day) - ARCHIVE_LAG
             current.append(replace(entry, last_seen=offer.last_day) if has_paused else entry)
     return replace(

@@ -28,7 +28,8 @@ _LOCK_HIDDEN_NAMES = text(
     "SELECT pg_advisory_xact_lock_shared(hashtextextended('ppcfetch.hidden names', 0))"
 )
 
-# One row per text, with its redacted form. No rows if no hidden name concerns the list's domains.
+# One row per text (`typed`) with its redacted form (`shown`). The subquery builds one regular
+# expression from the hidden names that occur at the list's domains; without any, there are no rows.
 _REDACT_HIDDEN_NAMES = text(f"""
 SELECT typed, without_name(typed, pattern) AS shown
 FROM unnest(CAST(:texts AS text[])) AS typed, (

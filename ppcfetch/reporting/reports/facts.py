@@ -230,17 +230,18 @@ def with_newest_ads(  # noqa: PLR0913 - its released arguments stay
     pools = read_candidates(
         connection, domains, period, viewer, clients=clients, with_longest=with_longest
     )
-    candidates = (stored for pool in pools.values() for stored in (*pool.newest, *pool.lasting))
-    allowed = {(stored.domain, stored.ad.creative_id) for stored in sift([*featured, *candidates])}
+    # Filter all domains' candidates in one call, then choose each domain's ads from what is left.
+    candidates = (card for pool in pools.values() for card in (*pool.newest, *pool.lasting))
+    allowed = {(card.domain, card.ad.creative_id) for card in sift([*featured, *candidates])}
     for domain, pool in pools.items():
         featured_ads, newest, lasting = (
-            [stored for stored in ads if (domain, stored.ad.creative_id) in allowed]
+            [card for card in ads if (domain, card.ad.creative_id) in allowed]
             for ads in (featured, pool.newest, pool.lasting)
         )
         featured_ads = [
-            stored
-            for stored in featured_ads
-            if stored.domain == domain and (stored.ad.last_shown or period.start) >= period.start
+            card
+            for card in featured_ads
+            if card.domain == domain and (card.ad.last_shown or period.start) >= period.start
         ]
         cards = choose_cards(featured_ads, newest, lasting, facts[domain].day)
         result[domain] = replace(

@@ -52,7 +52,7 @@ def read_move_kinds(connection: Connection, grounds: Collection[str]) -> Mapping
 def read_invalid_grounds(
     connection: Connection, brief: Brief, grounds: Collection[str], told_moves: Mapping[str, str]
 ) -> set[str]:
-    """Return a link's invalidated grounds. `told_moves` was stored from `read_move_kinds`."""
+    """Return a link's invalidated grounds. `told_moves` has the reported kinds by event ID."""
     domains = read_report_domains(connection, brief)
     valid = set(domains)
     if uses := keys_of_kind("use", grounds):
@@ -88,10 +88,11 @@ def supports_claim(event: Row[Any], told: str | None) -> bool:
     """
     if event.is_withdrawn or told is None:
         return not event.is_withdrawn
+    # These dummy moves serve only to look up the properties of the two kinds.
     reported, current = (Move(MoveKind(kind), 0, 0) for kind in (told, event.move))
     if reported.is_minor or (reported.kind in _NEW_TEXT_KINDS and current.kind is MoveKind.VARIANT):
         return True
-    # Only moves of claim level 1 state a direction, such as a cut or a rise.
+    # Level 1 states a direction, so its kind must stay or be confirmed ("lower price" to "cut").
     keeps_direction = reported.level != 1 or current.kind in {
         reported.kind,
         CONFIRMED_KINDS.get(reported.kind),

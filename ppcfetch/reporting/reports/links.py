@@ -1,12 +1,11 @@
 """Create, open and revoke the secret links by which authors share client reports.
 
+A link stores the HTML that its author saw. If a price in it later proves to be misread, `open`
+returns the page without that claim, and with a correction. Legacy links, from earlier releases,
+store only the report's parameters (`Brief`), which `find` returns so that it can be rebuilt.
+
 PostgreSQL generates each secret, and queries use its hash, so the secret is in no statement that
 could be logged. It is stored unhashed, so that the author can copy the link again.
-
-A link stores the HTML that its author saw. That page can later lose parts, but gains only
-`corrections`. Legacy links, from earlier releases, store just the report's parameters (`Brief`) and
-are rebuilt on each visit. When an operator hides an advertiser's name, the SQL function
-`hide_in_links` erases it from both kinds.
 """
 
 import json
@@ -73,6 +72,8 @@ WHERE picture = ANY(CAST(:pictures AS bytea[]))
     AND domain = ANY(CAST(:rivals AS text[]) || CAST(:client AS text))
 """)
 
+# Erases from the new link every advertiser name that an operator has hidden. The same SQL function
+# erases a name that is hidden later from existing links, including legacy links.
 _REDACT_HIDDEN_NAMES = text("""
 SELECT hide_in_links(advertiser_id, :id) FROM (SELECT DISTINCT advertiser_id FROM hidden_names) one
 """)
@@ -90,8 +91,15 @@ _SELECT_USER_LINKS = text(
     "SELECT * FROM reports WHERE user_id = :user AND list_id = :list ORDER BY id DESC"
 )
 
-# The user's links that may need a correction, so that the form need not open every link. The hour's
-# margin is there because a report is read shortly before its link is created.
+# The user's links that may need a correction, so that the form need not open every link. Stored
+# HTML names the facts that it depends on by keys, which this query searches for.
+# The first EXISTS finds `idle:oak.example/2026-09-22` ("no ads since that day") where the domain's
+# last day with ads is now another. The second finds claims that were revised after the link was
+# created, less an hour because the report was read a little earlier. Its CASE means:
+# - A launch or stop (`act`) by the period's end always counts, since figures depend on it.
+# - A misread ad (`ad:<ID>`) counts if the page quotes that rival naming the client (`mention:`).
+# - An event found after the link was created cannot be on the page.
+# - Any other claim counts if the page has its key, such as `event:12`.
 _SELECT_AFFECTED_LINKS = text("""
 SELECT reports.* FROM reports JOIN report_pages ON report_id = id
 WHERE user_id = :user AND list_id = :list AND (EXISTS (
@@ -138,7 +146,7 @@ class _OpenedLink:
     style: bytes
     """The hash of its stylesheet."""
     fallen: Collection[str]
-    """The keys of facts that users have since removed, such as a rival; see `grounds`."""
+    """The keys of the page's parts to omit, such as `elm.example` if that rival left the list."""
     pictures: Collection[bytes]
     """The hashes of the page's pictures that are still stored."""
     corrections: Sequence[Correction]
@@ -158,16 +166,17 @@ class ReportLinks:
         """
         edits = msgspec.json.encode(brief.edits, order="sorted").decode()
         parameters = {
-            **brief.values,
+            **brief.values,  # user, list, client, rivals
             "sender": brief.sender,
             "comment": brief.comment,
             "changes": brief.with_changes,
-            "acts": brief.with_acts,
-            "edits": edits if brief.is_concise else None,
+            "acts": brief.with_acts,  # Whether launches and stops are listed.
+            "edits": edits if brief.is_concise else None,  # NULL marks the older, longer layout.
             "title": brief.title,
             "notes": json.dumps({ad.id: ad.note for ad in brief.saved}),
             "findings": sorted(brief.findings),
             "client_name": brief.client_name,
+            # The keys of the rows that the author excluded, and of the opt-in rows they included.
             "unticked": sorted(brief.unticked),
             "ticked": None if brief.ticked is None else sorted(brief.ticked),
             "first": brief.period.first,
@@ -215,8 +224,10 @@ class ReportLinks:
             if row is None:
                 return None
             saved = read_saved(connection, row.list_id, row.user_id) if row.notes else ()
-            ticked = [ad for ad in saved if str(ad.id) in row.notes]
-            brief = _brief_from_row(row, [replace(ad, note=row.notes[str(ad.id)]) for ad in ticked])
+            included = [ad for ad in saved if str(ad.id) in row.notes]
+            brief = _brief_from_row(
+                row, [replace(ad, note=row.notes[str(ad.id)]) for ad in included]
+            )
             return replace(brief, edits=without_hidden_names(connection, row.list_id, brief.edits))
 
     def open(self, secret: str) -> _OpenedLink | None:
@@ -232,7 +243,9 @@ class ReportLinks:
                 _SELECT_AFFECTED_LINKS, {"list": list_id, "user": user_id}
             ).all()
             opened = ((row.id, _open_link(connection, row)) for row in rows)
-            return {key: link.corrections for key, link in opened if link and link.corrections}
+            return {
+                link_id: link.corrections for link_id, link in opened if link and link.corrections
+            }
 
     def find_style(self, digest: bytes) -> str | None:
         """Return the stylesheet of stored pages that has this hash."""
@@ -252,10 +265,10 @@ def _open_link(connection: Connection, link: Row[Any]) -> _OpenedLink | None:
     if stored is None:
         return None
     page = StoredPage(stored.markup, stored.texts)
-    losses = read_losses(connection, _brief_from_row(link), page, stored.moves)
-    page, corrections = correct_page(page, losses)
+    invalid = read_losses(connection, _brief_from_row(link), page, stored.moves)
+    page, corrections = correct_page(page, invalid)
     return _OpenedLink(
-        link.user_id, page, stored.style, losses.removed, stored.pictures, corrections
+        link.user_id, page, stored.style, invalid.removed, stored.pictures, corrections
     )
 
 
@@ -268,6 +281,7 @@ def _add_page(
         "css": css,
         "markup": page.markup,
         "texts": list(page.texts),
+        # Record what kind of change each event is now ("price_cut"), to detect later revisions.
         "moves": json.dumps(read_move_kinds(connection, page.grounds)),
         "pictures": list(page.pictures),
     }

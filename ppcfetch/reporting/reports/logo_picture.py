@@ -52,6 +52,7 @@ def make_logo(file: bytes) -> LogoPicture:
         raise
     on_white = Image.new("RGB", image.size, "white")
     on_white.paste(image, mask=image)
+    # Find the visible pixels, those with any channel clearly below white, and crop to them.
     red, green, blue = on_white.split()
     darkest = ImageChops.darker(red, ImageChops.darker(green, blue))
     ink_mask = darkest.point(lambda value: 255 * (value <= _NEARLY_WHITE))
@@ -84,12 +85,13 @@ def _decode(file: bytes) -> Image.Image:
 
 def _downscale(image: Image.Image) -> Image.Image:
     """Shrink an image and convert it to 8 bits a channel, in strips to avoid a full-size copy."""
-    factor = -(-max(image.size) // _MAX_WORKING_SIDE)
+    factor = -(-max(image.size) // _MAX_WORKING_SIDE)  # Divides, rounding up.
     is_16_bit = image.mode.startswith("I")
     mode = "CMYK" if image.mode == "CMYK" else "RGBA"
     small = Image.new(mode, (-(-image.width // factor), -(-image.height // factor)))
     for top in range(0, image.height, _STRIP_ROWS * factor):
         strip = image.crop((0, top, image.width, min(top + _STRIP_ROWS * factor, image.height)))
+        # Dividing by 257 maps 0..65535 to 0..255.
         if is_16_bit:
             strip = strip.point(lambda value: value / 257).convert("L")
         small.paste(strip.convert(mode).reduce(factor), (0, top // factor))

@@ -1,12 +1,16 @@
-"""Query the offers that domains ("shops") advertised in a period; `offers` then loads their text.
+"""Query the offers that domains ("shops") advertised in the period from :first to :last.
 
-A topic is an offer's ID, a run is a range of days on which an advertiser showed the offer, and a
-move is a change such as a price cut. A benefit is a price, discount, trial or perk. Each offer has
-one row: its latest run in the period, preferably by an account of the domain's owner. Ads and moves
-are looked up only for the rows returned.
+A row of `offer_runs` is a run: one advertiser showed one offer (`topic`), say "Tents $80", from
+`first_day` to `last_day`. It counts as ended from `ends_on`, up to 30 days later; both are
+'infinity' while it is shown. `moves` has its launch and changes, dated by `move_days`. Its
+`benefit` is a price, discount, trial or perk, and a lower `cost` is better for the buyer.
 
 Most of a retailer's runs are *steady*: nothing about them changed in the period. They are only
-counted and sorted by stored columns, so a page's cost depends mainly on what changed.
+counted and sorted by stored columns, so a page's cost depends mainly on what changed. Ads and moves
+are looked up only for the rows returned.
+
+Two idioms only steer the planner: `domain || ''` chooses the index on that expression and rules out
+others, and `OFFSET 0` keeps a subquery from being merged into the outer query.
 """
 
 import re
@@ -24,8 +28,8 @@ from ppcfetch.reporting.reports.period import DAY, ReportPeriod
 from ppcfetch.tracking.news.reading.shown_payers import read_period_advertisers
 from ppcfetch.verdicts.store import read_user_verdicts
 
-# The advertisers that may belong to each domain's owner. A marketplace has thousands, so those that
-# its summary already lists as third parties (`strangers`) are not evaluated again.
+# The advertisers that may belong to each domain's owner: the three largest and, if there are more,
+# all with offers. A marketplace has thousands, so known third parties (`strangers`) are skipped.
 _SELECT_OWNER_CANDIDATES = planned_once("""
 SELECT name, advertiser_id FROM unnest(CAST(:domains AS text[])) AS name
 CROSS JOIN LATERAL (
@@ -40,7 +44,9 @@ CROSS JOIN LATERAL (
 ) paying
 """)
 
-# One row per domain checked since the period began. The fragments below use its columns.
+# One row per domain (`name`) checked since the period began; the fragments below use its columns.
+# `owners` are the owner's advertiser IDs, and `all_read_on` is the last day on which all ad texts
+# were known. After Google has removed the domain's ads (`removed_on`), no run counts as steady.
 _SHOPS_SQL = f"""
 SELECT name, string_to_array(accounts, ' ') AS owners, checked_on, removed_on,
     (SELECT all_read_on FROM phrase_rules WHERE domain = name),
@@ -62,8 +68,10 @@ SELECT *, advertiser_id = ANY(owners) IS true AS is_owners FROM offer_runs
 WHERE domain || '' = name AND ends_on = 'infinity' AND steady_from <= steady_by
 """
 
-# One row per run of one shop that is not steady. `width_bucket` finds a day's index in a sorted
-# array. For some days after a takedown or a change, only the ads show whether a run has continued.
+# One row per run of one shop that is not steady, with its ad count and last move in the period.
+# `started` and `stopped` are running totals of ads for each of `days`, and `width_bucket` finds a
+# day's index in that array. For some days after a removal or a change of amount (`cut_off`), a run
+# still looks open; it `is_cut_off` if none of its ads has been shown since.
 _CHANGING_SQL = f"""
 SELECT *, advertiser_id = ANY(owners) IS true AS is_owners,
     started[width_bucket(:last, days)]
@@ -86,7 +94,8 @@ WHERE domain || '' = name AND ends_on > :first AND first_day <= :last AND steady
     AND (last_day >= :first OR ends_on > checked_on)
 """
 
-# One row per offer of one shop, with its state and the move (`told`) that caused that state.
+# One row per offer of one shop: its latest run, preferably the owner's, with its state and the move
+# or ending (`told`) that caused it. An offer whose only news is being replaced is omitted.
 _OFFERS_SQL = f"""
 SELECT *, CASE WHEN move IS NULL THEN CASE WHEN has_ended THEN 'ended' ELSE 'running' END
         WHEN CAST(move -> 'is_change' AS boolean) THEN 'changed' ELSE 'new' END AS state,
@@ -104,9 +113,10 @@ FROM (
 WHERE move IS NOT NULL OR NOT is_replaced
 """
 
-# One row per top-ranked offer, with totals. A story is an offer's successive moves, so a replaced
-# offer belongs to its successor's story. A move is minor as in `news.rows.ranking`: because of its
-# kind, because a reseller made it, or because its effect is small.
+# The `:most` top-ranked offers, each with the totals of all. `offers` has the changing offers, and
+# `steady` the others. After a cut from $80 to $60, only the $60 offer is listed (`is_story`).
+# `weighed` marks an offer as minor if a reseller made it, or its move is of a minor kind or has
+# little effect. `points` is a move's size times the fraction of ads affected.
 _SELECT_TOP_STORIES = planned_once(f"""
 WITH shops AS MATERIALIZED ({_SHOPS_SQL}), offers AS MATERIALIZED (
     SELECT name AS domain, topic, advertiser_id, first_day, is_owners, has_ended, ads,
@@ -257,9 +267,11 @@ WHERE (topic = ANY(CAST(:topics AS integer[]))) IS NOT false
 ORDER BY ads DESC, cost, topic LIMIT :most
 """)
 
-# One row per requested offer, in order: its dates, latest ads and last move. Runs count an ad twice
-# if it dropped the offer and resumed it, so the duplicates are subtracted. `since` extends back
-# across gaps that were reported as neither an end nor a launch.
+# One row per requested offer (`number` is its topic, `payer` its advertiser), in the given order.
+# `run` is its latest run. `began` extends its start back across short gaps that were reported as
+# neither an end nor a replacement. `shown` has parallel arrays about its 16 latest ads, and `event`
+# is the requested move, or else its last. Runs count an ad twice if it dropped the offer and
+# resumed it (`previous_day`), so `ads` subtracts those duplicates.
 _SELECT_OFFER_DETAILS = planned_once(f"""
 SELECT nullif(run.first_day, '-infinity') AS first_day, nullif(since, '-infinity') AS since,
     shown.*, event.*,

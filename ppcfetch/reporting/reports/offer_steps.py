@@ -28,8 +28,10 @@ _MAX_STEPS = 8
 """A chart shows this many of the latest steps, and only counts earlier ones."""
 _Phrases = Mapping[tuple[str, int], Phrase]
 
-# One row per requested offer and ad: the phrase in that ad, and the last day on which any ad showed
-# that phrase in the same unbroken run of the offer.
+# One row (a "sighting") per requested offer and ad: the offer's phrase in that ad (`own`), and the
+# last day on which any ad showed that phrase in the same unbroken run of the offer (`latest`). Here
+# and below, (name, payer, creative, number) are the four fields of `OfferInAd`, and `domain || ''`
+# only steers the planner's choice of index.
 _SELECT_SIGHTINGS = planned_once(f"""
 SELECT name, payer, creative, number, phrase_id, nullif(first_day, '-infinity') AS first_day,
     latest.last_day
@@ -146,13 +148,16 @@ def read_steps(
     latest = sightings | _read_sightings(
         connection, list({*final_offers.values()} - {*sightings}), period
     )
-    keys = {(offer.domain, row.phrase_id) for offer, row in latest.items()}
+    phrase_keys = {(offer.domain, row.phrase_id) for offer, row in latest.items()}
     for offer, story in stories.items():
-        keys |= {(offer.domain, event.move.old_phrase_id or 0) for event in story if event.move}
-    phrases, charts = read_phrases_by_key(connection, keys), {}
-    tracked = (
+        phrase_keys |= {
+            (offer.domain, event.move.old_phrase_id or 0) for event in story if event.move
+        }
+    phrases, charts = read_phrases_by_key(connection, phrase_keys), {}
+    tracked_since = (
         read_tracking_began(connection, {offer.domain for offer in sightings}) if sightings else {}
     )
+    # Build each chart from its final amount backwards.
     for offer in sightings:
         row = latest.get(final_offers.get(offer, offer))
         if not (row and (phrase := phrases.get((offer.domain, row.phrase_id)))):
@@ -167,7 +172,7 @@ def read_steps(
             fields = (
                 steps[:_MAX_STEPS][::-1],
                 len(steps[_MAX_STEPS:]),
-                tracked.get(offer.domain, date.max),
+                tracked_since.get(offer.domain, date.max),
             )
             charts[offer] = OfferSteps(phrase.excerpt, offer.advertiser_id, *fields)
     return charts

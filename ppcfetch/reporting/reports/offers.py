@@ -134,6 +134,7 @@ def offers_from_rows(
     selection: OfferSelection, rows: Sequence[Row[Any]], current: Sequence[Row[Any]] = ()
 ) -> Iterator[Offer]:
     """Yield an `Offer` for each selected row. Offers that are also in `current` get a `run`."""
+    # Load everything in batches: each offer's latest ads and move, their phrases, and advertisers.
     connection, details = selection.connection, selection.details(rows)
     moves = [_MOVE_DECODER.decode(detail.move) if detail.move else None for detail in details]
     keys = {
@@ -163,6 +164,7 @@ def offers_from_rows(
         if move and row.event_id:
             offer = _with_move(offer, detail, move, phrases)
         if (is_doubted := doubted_by_topic.get((row.domain, row.topic))) is not None:
+            # The offer still runs. It dates from its last move, if that has the quoted text.
             move_phrase = phrases.get((row.domain, move.phrase_id)) if move else None
             is_dated = move_phrase and move_phrase.excerpt == offer.headline
             since = detail.day if is_dated else _first_day(ranked[0], row.domain, detail, phrases)
@@ -183,7 +185,11 @@ def _first_day(quoted: Phrase, domain: str, details: Row[Any], phrases: _Phrases
 
 
 def _may_be_reworded(phrase: Phrase, other: Phrase) -> bool:
-    """Return whether two phrases with the same terms share most words, or a price's headline."""
+    """Return whether two phrases with the same amounts may be about the same product.
+
+    That holds for a perk such as free delivery (not `is_for_a_thing`), for an identical sentence,
+    for a price under the same headline, and if most product words (`subject`) are shared.
+    """
     is_price = bool(phrase.terms and phrase.terms.of_role(AmountRole.PRICE))
     is_same_sentence = phrase.place is Place.DESCRIPTION and phrase.text == other.text
     if (

@@ -133,6 +133,7 @@ def read_overview(
         _compared_domains(roles),
         set(roles.rivals),
     )
+    # Rank the domains' news together with the findings of the viewer's brand alerts (`beside`).
     span = EventFilter(first_day=period.first, last_day=period.last)
     news = read_ranked_news(
         connection,
@@ -145,6 +146,7 @@ def read_overview(
         ],
         adapt=partial(with_clients, rivals=rivals),
     )
+    # List each domain's biggest rows. Count the others, including unloaded ones (`news.further`).
     ranked, further = split_biggest(news.rows)
     extra_counts = Counter(row.domain.name for row in further)
     extra_counts.update(name for name, _kind in news.further.elements())
@@ -156,6 +158,7 @@ def read_overview(
         {*extra_counts, *minor_domains, *news.changed}, key=lambda name: (-extra_counts[name], name)
     )
     trends = read_trends(connection, compared[:_MAX_CHARTS], period)
+    # A row that `is_only_listed` opens another period's page, and so cannot open this one.
     opening = news.opening(row for row in ranked if row.domain in rivals)
     if opening is None and (leading := [row for row in ranked if not row.is_only_listed]):
         [[opening]] = news.detailed(leading[:1])

@@ -1,12 +1,11 @@
 """Remove withdrawn claims from a report stored by release 0.9.0 or 0.10.0, by parsing its text.
 
-`corrections` calls this for old pages, and `clause_cuts` for later ones. The patterns and CSS
-classes here match stored HTML, and must not change.
+Suppose a row reports a launch and, after a semicolon, quotes one of its offers. If we withdraw the
+offer, only that clause goes. If we withdraw the launch, the row's opening claim, the whole row
+goes, together with its summary sentence, its ad and the totals that count it.
 
-Each news row lists its grounds, the keys of the facts that it depends on (`event:12`): a launch
-also lists its offers, and a price cut each of its wordings. A row is removed only if its opening
-claim is withdrawn, together with its summary sentence, its ad and the totals that count it.
-Otherwise it loses just the clause or collapsed line that quotes the withdrawn phrase.
+An element's `data-rests-on` lists its grounds, the keys of the claims that it depends on, such as
+`event:12`. The patterns and CSS classes here match stored HTML, and must not change.
 """
 
 import re
@@ -70,6 +69,7 @@ def cut_claims(body: HtmlElement, claims: Mapping[str, ReportedClaim]) -> None:
     for part in body.findall(".//*[@data-rests-on]"):
         grounds = element_grounds(part)
         lost = [withdrawn[ground] for ground in sorted(grounds & withdrawn.keys())]
+        # `row <= grounds` means that the element covers that whole row, as a total does.
         surviving_grounds = {ground for row in surviving if row <= grounds for ground in row}
         if not lost or (part in examples and all(claim.kind in ENDINGS for claim in lost)):
             continue
@@ -106,6 +106,7 @@ def _row_survives(row: HtmlElement, claims: Sequence[ReportedClaim]) -> bool:
         quoted = [claim for claim in claims if contains_phrase(subject, claim.phrase)]
         opening = [claim for claim in quoted if claim.kind not in ENDINGS] or quoted
         return bool(opening) and not any(claim.withdrawn_on for claim in opening)
+    # Claims without a phrase are launches, stops and the like.
     if acts := [claim for claim in claims if not claim.phrase]:
         return not any(claim.withdrawn_on for claim in acts)
     return not all(claim.withdrawn_on for claim in claims)  # The row counts many price changes.
@@ -117,16 +118,17 @@ def _plan_cut(row: HtmlElement, withdrawn: Sequence[ReportedClaim]) -> _Cut:
     suffix = suffix.partition(_PAID_FOR)[0]
     phrases = [claim.phrase for claim in withdrawn if not contains_phrase(subject, claim.phrase)]
     other_text = " ".join((suffix.partition(";")[2], *row.xpath("details//text()")))
-    has_step = any(
+    loses_later_step = any(
         claim.kind in ENDINGS or not contains_phrase(other_text, claim.phrase)
         for claim in withdrawn
     )
-    return _Cut(phrases, _FIRST_STEP_PATTERN.sub("", suffix, count=1) if has_step else "")
+    return _Cut(phrases, _FIRST_STEP_PATTERN.sub("", suffix, count=1) if loses_later_step else "")
 
 
 def _without_quotations(clause: str, cut: _Cut) -> str:
     """Remove withdrawn quotations from a clause that lists them; return "" if none remains."""
     for quote in map(re.escape, filter(cut.is_in, _QUOTE_PATTERN.findall(clause))):
+        # Remove it with its separator: without “B”, `“A”, “B” and “C”` becomes `“A” and “C”`.
         clause = re.sub(f"{quote}(?:,? and |, )(?=“)|(?<=”)(?:,? and |, ){quote}", "", clause)
     return "" if cut.is_in(clause) else clause
 

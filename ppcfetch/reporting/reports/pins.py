@@ -19,6 +19,8 @@ PIN_PATTERN = re.compile(r"([\w.-]{1,253})/running([1-9]\d{0,8}|0)", re.ASCII)
 """Matches a pin such as `oak.example/running7`, and captures its domain and topic."""
 
 # One row per pinned topic and topic that it became: the pinned topic itself first, then the newest.
+# The three branches give the pin, its topics under newer rules, and each change of amount from
+# there. `domain || ''` and `OFFSET 0` make the planner use the index on `old_topic`.
 _SELECT_SUCCESSORS = text(f"""
 WITH RECURSIVE followed (pinned, topic) AS (
     SELECT pinned, pinned FROM unnest(CAST(:topics AS integer[])) AS pinned

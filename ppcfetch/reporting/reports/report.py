@@ -34,6 +34,8 @@ MAX_TITLE, MAX_SENDER, MAX_COMMENT = 100, 100, 2_000
 ARCHIVE_RETENTION = timedelta(days=365)
 """How long the archive keeps an ad after it was last shown."""
 
+# The client and the chosen rivals (all if :rivals is NULL) that were in the list by :listed_by.
+# `is_known` means that the domain has been checked since the period began.
 _REPORT_DOMAINS_SQL = f"""
 SELECT domain, ads, created_at, checked_at, coalesce(checked_at >= :start, false) AS is_known
 FROM ({followed_domains_sql(":user", "CAST(:list AS bigint)")}) listed
@@ -50,6 +52,7 @@ SELECT count(*) AS listed, count(*) FILTER (WHERE NOT is_known) AS unchecked,
 FROM ({_REPORT_DOMAINS_SQL}) listed
 """)
 
+# In `ad_days`, advertiser '' holds a domain's totals. :quiet is the day before the period.
 _COUNT_ADS = text(f"""
 SELECT domain, created_at, checked_at, counted.active, counted.new FROM (
     SELECT * FROM ({_REPORT_DOMAINS_SQL}) listed WHERE is_known
@@ -189,6 +192,7 @@ def read_base_report(connection: Connection, brief: Brief) -> Report:
     if brief.listed_by is None:
         require_rivals(connection, brief)
     rows = connection.execute(_COUNT_ADS, parameters).all()
+    # Compare with the previous period only if the archive still had its ads when tracking began.
     earlier = brief.period.before
     comparable = [
         row.domain for row in rows if row.created_at - ARCHIVE_RETENTION <= start_of(earlier.first)

@@ -50,7 +50,7 @@ _CAN_EDIT = text(
     f"SELECT EXISTS (SELECT FROM ({editable_lists_sql(':user')}) edited WHERE id = :list)"
 )
 
-# The update changes nothing, but locks and returns a row that exists already.
+# Creates or locks the client's row; the update changes nothing. No row if the client is not listed.
 _LOCK_CHOICES = text(f"""
 INSERT INTO report_choices AS chosen (user_id, list_id, client, rivals, title, sender, client_name)
 SELECT :user, list_id, domain, string_to_array(:rival, ' '), :title, :sender, :client_name
@@ -174,6 +174,7 @@ def read_form(connection: Connection, key: FormKey) -> SavedForm:
     replaced = msgspec.convert(row.replaced, list[ReplacedText]) if row else []
     draft = draft_for(key.period, drafts, archive_today()) or key.linked
     fields = edit_fields(read_presets(connection, key.list_id, key.user_id))
+    # List editors share names and pins as presets. Other users keep their own in the draft.
     if draft:
         can_edit = connection.scalar(_CAN_EDIT, key.values)
         fields = (fields if can_edit else {}) | _draft_fields(draft.fields, can_edit=can_edit)
@@ -202,6 +203,7 @@ def save_form(connection: Connection, key: FormKey, edit: FormEdit) -> None:
     submissions = connection.scalar(_LOCK_CHOICES, key.values | _client_fields(was))
     if submissions is None or edit.submission in submissions:
         return
+    # Merge, and keep any text from another tab that this overwrites, so that it can be recovered.
     saved = read_form(connection, key)
     merged, overwritten = merge_fields(saved.fields, was, now)
     replaced = [entry for entry in saved.replaced if entry.id != edit.discard]

@@ -1,9 +1,8 @@
 """Keep the news that an author has excluded from a client report out of its other sections too.
 
-The author unticks rows, offers and ads by key, such as `oak.example/event12`. An unticked price cut
-or launch must not reappear in a chart, a quotation or a sample ad, so `competitor_report` filters
-those here. An act is a launch, stop or similar change in the number of ads; a topic is an offer's
-ID.
+If the author unticks "Elm cut $80 to $60", no chart, quotation or sample ad may reveal that cut.
+Rows, offers and ads are unticked by key, such as `elm.example/event12`; a row also answers to its
+`former_keys`. An act is a launch, stop or the like, and a topic is an offer's ID.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -28,7 +27,7 @@ from ppcfetch.tracking.phrases.keys import ocr_key
 from ppcfetch.tracking.phrases.phrase import QUOTE_ELLIPSIS, QUOTE_JOINER
 from ppcfetch.words import sanitise_text
 
-# One row per offer in each version of the given ads.
+# One row per offer in each version of the given ads. `OFFSET 0` forces look-ups by key.
 _SELECT_AD_OFFERS = text("""
 SELECT domain, creative_id, replaced_on IS NULL AS is_current, offer.*
 FROM unnest(CAST(:domains AS text[]), CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
@@ -153,6 +152,7 @@ class Unticked:
 
         def shorten(current: CurrentOffer) -> CurrentOffer:
             offer = current.offer
+            # The parts of an abridged quotation cannot be matched, so keep only the offer itself.
             if QUOTE_ELLIPSIS in offer.headline and any(
                 ad == offer.creative_id for ad, _text in hidden
             ):
@@ -184,7 +184,7 @@ class Unticked:
 
     @cached_property
     def _hidden_rows(self) -> dict[DomainName, list[RivalChange]]:
-        """Each rival's excluded rows, including nested ones."""
+        """Each rival's excluded rows: main (`listed`), collapsed (`further`), nested (`under`)."""
         return {
             rival.domain: [
                 row
@@ -208,11 +208,11 @@ class Unticked:
     def _read_launched(self, connection: Connection, ads: Sequence[StoredAd]) -> list[StoredAd]:
         """Return the ads of launches that are left out, and later ads that repeat one of those."""
         matches = []
-        for act in self.acts:
-            if act.act and act.kind not in FALL_KINDS and self.hides_act(act):
-                first, last = act_date_range(act.kind, act.day, act.act)
+        for event in self.acts:
+            if event.act and event.kind not in FALL_KINDS and self.hides_act(event):
+                first, last = act_date_range(event.kind, event.day, event.act)
                 start, end = start_of(first), start_of(last + DAY)
-                parameters = {"domain": act.domain.name, "start": start, "end": end}
+                parameters = {"domain": event.domain.name, "start": start, "end": end}
                 rows = connection.execute(
                     _SELECT_LAUNCH_CONTENT, parameters | {"formats": format_codes(None)}
                 )
@@ -220,7 +220,7 @@ class Unticked:
                 matches += [
                     stored
                     for stored in ads
-                    if stored.domain == act.domain
+                    if stored.domain == event.domain
                     and (began := stored.ad.first_shown)
                     and began >= start
                     if began < end or any(_is_duplicate(stored, row) for row in launched)

@@ -56,9 +56,12 @@ LEFT JOIN phrases phrase
 WHERE events.id = ANY(CAST(:ids AS bigint[]))
 """)
 
-# One row per withdrawn move (`told`) and event that replaces it (`later`). Re-evaluation gives the
-# move's phrase a new topic (the ID of equivalent phrases), under which the successor is found.
-# Products with one price share a topic, so the successor of a change must also share an ad.
+# One row per withdrawn move (`told`) and event at about the same time that replaces it (`later`).
+# Re-evaluating the move's phrase (`quoted`, now `reread`) may give it a new topic, the ID of
+# equivalent phrases. In the CASE, `away_since` marks an ending:
+# - An ending may be replaced by a change from that topic: "$80 ended" became "$80 cut to $60".
+# - Otherwise the successor has that topic, and both or neither are endings. Products with one price
+#   share a topic, so a change (`old_creative_id` is set) must also share an ad with it.
 _SELECT_SUCCESSORS = text(f"""
 SELECT told.id, later.is_withdrawn, later.is_doubted, later.move ->> 'kind' AS move
 FROM events told
@@ -96,8 +99,8 @@ WHERE domain = ANY(CAST(:domains AS text[])) AND claim = 'event:' || id AND is_w
 ORDER BY revised_at DESC
 """)
 
-# When we first found an ad that ran on a day reported as having none. Ads that merely shift the
-# date of a stop do not count.
+# When we first found an ad that ran on a day reported as having none: the end of that check, from
+# `fetches` or, once pruned, `fetch_times`. NOT EXISTS skips ads that merely shift a stop's date.
 _SELECT_LATE_AD_TIME = text(f"""
 SELECT min(coalesce(kept.finished_at, pruned.finished_at)) FROM ads
 LEFT JOIN fetches kept ON kept.id = first_fetch_id
@@ -160,6 +163,7 @@ def read_losses(
         claim = _build_claim(event, reported_kind, is_withdrawn=event.id in withdrawn_ids)
         claims.setdefault(f"event:{event.id}", claim)
     claims.update(_read_misread_uses(connection, brief, grounds))
+    # A quotation naming the client is gone. Its ads show whether it was edited or misread.
     for key in keys_of_kind(MENTION, invalid):
         rival, quote = key.partition("/")[0], find_quotation(key, page.texts)
         pair = brief.client.name, rival
@@ -220,6 +224,7 @@ def _read_disproved_idle_claim(
     connection: Connection, brief: Brief, key: str, withdrawn_falls: Sequence[Row[Any]]
 ) -> ReportedClaim | None:
     """Return a "no ads since" claim as withdrawn if ads listed later disprove it, else None."""
+    # `oak.example/2026-09-22/2026-10-01` claims that on 1 October no ad had run since 22 September.
     domain, *days = key.split("/")
     since, counted_on = map(date.fromisoformat, days)
     parameters = {
