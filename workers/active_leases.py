@@ -30,7 +30,7 @@ class ActiveLease:
         """`asked` is when the lease was requested, which counts as its first heartbeat."""
         self._lease = lease
         self.delivery = delivery
-        self.pages = 0
+        self.pages = 0  # The steps saved under this lease.
         self.began = asked
         self.revoked_at: float | None = None
         self._revoke_reason = ""
@@ -52,11 +52,12 @@ class ActiveLease:
     @property
     def is_suspect(self) -> bool:
         """Whether the job may have killed several workers lately, or one since its last step."""
+        # `starts` counts this lease, and those lost to a crash or hang since the last saved step.
         return self._lease.job.starts > 1 or self._lease.crashes_often
 
     @property
     def has_had_its_turn(self) -> bool:
-        """Whether a repeat suspect has saved a step and run long enough to yield to the next."""
+        """Whether a job that often crashes workers should now let the next suspect run."""
         ran_long_enough = self._now() - self.began >= self._limits.renew.total_seconds()
         return self._lease.crashes_often and self.pages > 0 and ran_long_enough
 
@@ -102,7 +103,7 @@ class ActiveLeases:
         self.suspects: dict[int, tuple[float, Delivery]] = {}
         """Suspects waiting to be leased, by job ID: (Unix time of the last lease, delivery)."""
         self.needs_repair = False
-        """Set after a lost lease or a server failure, which may strand a job; see `repair`."""
+        """Set after a lost lease or a server failure, so that stranded jobs are looked for."""
         self._lock = threading.Lock()
         self._by_job_id: dict[int, ActiveLease] = {}
         self._superseded: list[ActiveLease] = []

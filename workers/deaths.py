@@ -46,11 +46,13 @@ class DeathWatch:
         if self._presence is None or self._signs is None or not job_ids:
             return []
         queried_at = self._clock.monotonic()
+        # An absence is a lease whose worker has no database session. Redis may show that it lives.
         absences = self._presence.absences(job_ids)
         without_session = {absence.process_key for absence in absences if not absence.is_expired}
         alive = without_session - find_dead(without_session, self._signs)
         self.is_in_doubt |= bool(alive)
         absences = [absence for absence in absences if absence.process_key not in alive]
+        # The other workers are dead once they have been absent in every scan of the grace period.
         now = self._clock.monotonic()
         self._absent_since |= {absence: self._last_scan.get(absence, now) for absence in absences}
         dead = [

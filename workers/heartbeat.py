@@ -38,7 +38,7 @@ class Heartbeat:
     def round(self, *, stopping: bool) -> None:
         """Renew the leases, the deliveries and the lock on the consumer name, in that order.
 
-        An unavailable server is only logged; handlers continue until `limits.local_deadline`.
+        An unavailable server is only logged; jobs continue until their leases nearly expire.
         Raises: NameLost if another process has taken the consumer name.
         """
         self._round_began = monotonic()
@@ -70,7 +70,7 @@ class Heartbeat:
         return [run for run in self._leases.all() if run.is_unresponsive()]
 
     def keep_starts(self) -> None:
-        """Disable `_refund_starts`, because a job may have caused the worker's shutdown."""
+        """Let the shutdown count as a crash of the running jobs, which may have caused it."""
         self._may_refund = False
 
     def _revoke_stalled(self, runs: Sequence[ActiveLease]) -> list[ActiveLease]:
@@ -144,6 +144,7 @@ def beat_until(
             is_exiting = True
             structlog.get_logger().error("handler.stuck", jobs=[run.lease.job.id for run in stuck])
             leave(EXIT_STUCK)
+        # Sleep until the next round, but wake early when the shutdown begins or finishes.
         (finished if stopping.is_set() else stopping).wait(limits.renew.total_seconds())
 
 

@@ -9,7 +9,7 @@ message:
 - The job has ended, or is not yet due or admitted to the stream: delete the message.
 - The job crashed too often or does not exist, or the message is malformed: dead-letter it.
 - The job's kind is unknown: delete the message; the job is published again after a minute.
-- The job is a suspect: keep the message for `lease_suspect` or `offer_suspects`.
+- The job is a suspect: keep the message until no other suspect runs here, or pass it on.
 - The format version is unknown: leave the message for a newer worker, for up to 20 deliveries.
 """
 
@@ -87,6 +87,7 @@ class Leasing:
         suspects = self._leases.suspects
         if not suspects or self._is_running_suspect():
             return ()
+        # Each entry is (time of the job's last lease, delivery).
         job_id = min(suspects, key=lambda job_id: suspects[job_id][0])
         _, delivery = suspects.pop(job_id)
         with self._showing_life():

@@ -83,11 +83,13 @@ class WorkerPool:
         self._threads = threads
         self._exit_code = EXIT_OK
         self._alive_file = AliveFile(work.alive_file) if work.alive_file else None
+        # Watch for operators' pauses and refused logins. A `Signal` is a `threading.Event`.
         paused = threads.signal()
         self._pause_watcher = PauseWatcher(ports.pauses, pool=work.pool, paused=paused)
         self._login_watcher = LoginWatcher(
             ports.log_in, lease=work.limits.lease, now=ports.clock.monotonic
         )
+        # Obtain jobs, and keep their leases.
         self._admitter = Admitter(ports, woken=threads.signal())
         self._heartbeat = Heartbeat(ports, leases=self.leases, limits=work.limits)
         self._receiver = Receiver(ports, leases=self.leases, limits=work.limits)
@@ -106,6 +108,7 @@ class WorkerPool:
             admitter=self._admitter,
             showing_life=self._sign_of_life.leasing,
         )
+        # Run the jobs, and record their outcomes.
         self._permit_wakeup = threads.signal()
         self._settler = Settler(
             ports,
@@ -127,13 +130,13 @@ class WorkerPool:
 
     def run(self) -> int:
         """Run jobs until `stopping` is set, requeue the running jobs, and return the exit code."""
-        holder, work = self._ports.holder, self._config
-        log = structlog.get_logger().bind(consumer=holder.consumer, pool=str(work.pool))
+        holder, config = self._ports.holder, self._config
+        log = structlog.get_logger().bind(consumer=holder.consumer, pool=str(config.pool))
         self._start_threads()
-        log.info("worker.started", threads=work.threads, pid=os.getpid(), process=holder.process)
+        log.info("worker.started", threads=config.threads, pid=os.getpid(), process=holder.process)
         self._main_loop()
         log.info("worker.draining", running=len(self.leases.all()))
-        self._ports.hurry()
+        self._ports.hurry()  # Makes the handlers cut long waits short.
         self._drain()
         self._finished.set()
         log.info("worker.stopped", code=self._exit_code)
@@ -220,7 +223,7 @@ class WorkerPool:
         if not leased:
             deliveries = self._receiver.receive(free_slots)
             if not deliveries:
-                self._leasing.offer_suspects()
+                self._leasing.offer_suspects()  # Let other workers take the suspected jobs.
             elif self.stopping.is_set() or self._pause_watcher.is_paused():
                 # The jobs are not leased yet, so republishing is enough to hand them to others.
                 self._ports.acks.move(deliveries, self._config.pool)

@@ -51,6 +51,8 @@ class Receiver:
             recovered = self._recover(free) or self._recover_at_startup(free)
             return recovered or self._deliveries.receive(free, self._read_timeout())
         except Unavailable:
+            # An outage can strand jobs, and make live workers look dead. So request a repair,
+            # restart the detection of deaths, and scan again as soon as possible.
             self._leases.needs_repair = True
             self._deaths.begin_look()
             self._next_scan_at = -math.inf
@@ -64,16 +66,19 @@ class Receiver:
         if self._startup_deadline is None:
             self._startup_deadline = self._clock.monotonic() + _MAX_STARTUP_WAIT_SECONDS
         while (remaining := self._startup_deadline - self._clock.monotonic()) > 0:
+            # Wait only while a worker seems dead but is unconfirmed (`needs_second_look`), or has
+            # lost its database sessions and its Redis key may yet expire (`is_in_doubt`).
             may_expire_in_time = self._deaths.is_in_doubt and remaining > GRACE_SECONDS
             if not (self._deaths.needs_second_look or may_expire_in_time):
                 break
             self._clock.sleep(min(self._read_timeout().total_seconds(), remaining))
             if claimed := self._recover(free):
                 return claimed
-        self._startup_deadline = -math.inf
+        self._startup_deadline = -math.inf  # Never wait again.
         return ()
 
     def _read_timeout(self) -> timedelta:
+        """Return how long a read may block: until the next scan is due, within fixed bounds."""
         remaining = timedelta(seconds=self._next_scan_at - self._clock.monotonic())
         # Jobs suspected of crashing workers wait in memory, so no message will wake us for them.
         if self._leases.suspects:
@@ -110,6 +115,8 @@ class Receiver:
                 (delivery.token for delivery in claimed), self._clock.monotonic()
             )
         else:
+            # Nothing is left to recover. Forget the deliveries that are gone, and plan the next
+            # scan.
             self._is_starting = False
             self._first_seen = {
                 token: seen_at

@@ -64,6 +64,7 @@ class Settler:
             self._leases.drop(active)
         if not is_complete or len(remaining) < len(batch):
             self._leases.needs_repair = True
+        # These jobs were requeued without a delay, so they may already need a new message.
         yielded = [run for _, run in batch if isinstance(run.outcome, Spill | WaitForPermit)]
         self._admitter.wake(run.lease.job.id for run in yielded)
         if self._permit_wakeup and any(isinstance(run.outcome, WaitForPermit) for _, run in batch):

@@ -36,6 +36,7 @@ class _BackgroundChore:
         """Start the chore unless it is running; return its last count, or raise its last error."""
         result = self._last_result
         if self._thread is None or not self._thread.is_alive():
+            # A count is reset once reported, but an error (a string) stays until a run succeeds.
             self._last_result = result if isinstance(result, str) else 0
             self._thread = threading.Thread(target=self._run, name=self._name, daemon=True)
             self._thread.start()
@@ -71,6 +72,7 @@ class Sweeper:
         """Sweep until `stopping` is set. Runs in a daemon thread."""
         try_chore("look for loss", self._rebuild_if_lost)
         while not stopping.wait(self._jittered_interval()):
+            # The result is True after a sweep, 0 without the lock, or an error message.
             result = try_chore("round", self._try_sweep)
             self._report_database_status(result if isinstance(result, str) else None)
             if result is True:  # The sweep has already checked Redis for data loss.

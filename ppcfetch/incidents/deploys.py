@@ -25,7 +25,7 @@ from ppcfetch.pool import Pool
 
 DEPLOYS = 5
 EARLY_DOMAINS = [f"ads-{number}.example" for number in range(401, 404)]
-"""These domains are requested before the first worker starts."""
+"""These are requested before the first worker starts. `ads-401.example` has 401 ads."""
 LOAD_DOMAINS = [f"ads-{number}.example" for number in range(404, 404 + 2 * DEPLOYS + 2)]
 """These domains are requested two at a time, whenever a worker starts."""
 JOBS = [*EARLY_DOMAINS, *LOAD_DOMAINS]
@@ -45,7 +45,7 @@ def replay(rig: Rig) -> Replay:
     rig.behave(latency_ms=round(rig.lease * LATENCY * 1000))
     naive = _run_naive(rig)
     ours = _run_ppcfetch(rig)
-    rig.behave()
+    rig.behave()  # Restore the emulator's normal speed.
     is_reproduced = naive["lost"] >= len(EARLY_DOMAINS) + DEPLOYS
     return Replay("deploys", STORY, naive, ours, is_reproduced)
 
@@ -61,6 +61,7 @@ def _run_naive(rig: Rig) -> Figures:
         queue.publish([remaining.pop(), remaining.pop()])
         _wait_for_job_start(rig, queue, started_count)
         rig.stop([worker], number=SIGNALS[number % len(SIGNALS)])
+    # Let a final worker finish all that it can, and then count what is left behind.
     last_consumer = f"{HOST}-{DEPLOYS}"
     worker = rig.start_naive("deploys", last_consumer)
     queue.publish(remaining)

@@ -15,8 +15,8 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 Figures = Mapping[str, int | float]
 """The measurements of one queue in a replay, by name."""
 
-# One row per fetch, with the fields of `FetchEvidence`. `lap` numbers the passes over the archive's
-# listing; only the first pass is counted.
+# One row per fetch, with the fields of `FetchEvidence`. A fetch rereads its first pages on purpose,
+# so only its first pass (`lap`) is counted. `fence` is the number of leases that its job has had.
 _SELECT_FETCHES = text("""
 SELECT fetches.domain, fetches.state,
     extract(epoch FROM fetches.started_at - fetches.asked_at)::float8 AS waited,

@@ -87,11 +87,12 @@ class NaiveQueue:
         starts = [
             (domain, at) for event, _, domain, at in self._read_events() if event == "started"
         ]
-        return dict(reversed(starts))
+        return dict(reversed(starts))  # Reversed, so that the earliest start wins.
 
     def waits(self) -> dict[str, float]:
         """Return the seconds that each started task had waited, by domain."""
         entries = reversed(self._redis.xrange(self._stream))
+        # A message ID begins with the time of publishing, in milliseconds.
         published = {
             fields[b"domain"].decode(): int(message_id.partition(b"-")[0]) / 1000
             for message_id, fields in entries

@@ -150,6 +150,7 @@ def outcome_for_error(error: Exception, job: Job, *, max_attempts: int, jitter: 
         # A doubtful error may be a fluke, so it is final only the second time in a row.
         case Permanent() if not error.is_doubtful or (job.attempts and job.error == message):
             return Dead(message)
+    # Any other error counts as an attempt, and is retried until the attempts are used up.
     retry_after, reason = (
         (error.retry_after, error.reason) if isinstance(error, Retryable) else (None, None)
     )

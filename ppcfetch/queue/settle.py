@@ -112,7 +112,7 @@ def _settle_deliveries(runs: Sequence[EndedRun], acks: Acknowledger) -> None:
     to_republish: dict[Pool, list[Delivery]] = {}
     for run in runs:
         match run.outcome:
-            case HandBack():
+            case HandBack():  # The run was interrupted, so a new message offers the job again.
                 to_republish.setdefault(run.delivery.pool, []).append(run.delivery)
             case Dead(error):
                 acks.dead_letter(run.delivery, error)

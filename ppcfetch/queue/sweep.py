@@ -78,13 +78,19 @@ def sweep(  # noqa: PLR0913 - one for each chore
 ) -> SweepReport | None:
     """Run all chores, or return None if another worker has the right to sweep.
 
-    `holder`, the calling worker, acquires or renews that right for the duration `turn`.
-    `idle_chores` names the chores to skip for lack of work; it must name none while any chore's
-    error is stored.
+    `holder`, the calling worker, acquires or renews that right for the duration `turn`. `due` is
+    the queue's PostgreSQL side, and `maintenance` its Redis side.
+
+    The application supplies four chores: `schedule` starts due checks of domains, `queue_messages`
+    queues notifications, `update_alerts` updates brand alerts, and `judge_wordings` finds changes
+    in saved ads. `idle_chores` names the chores to skip for lack of work; it must name none while
+    any chore's error is stored.
+
     Raises: DatabaseUnavailable if the right to sweep cannot be determined.
     """
     if not due.take_turn(holder, turn):
         return None
+    # The keys are the fields of `SweepReport`. Pruning gets a quarter of the time.
     chores: dict[str, Callable[[], int]] = {
         "rebuilt": partial(
             rebuild_after_loss, due=due, publisher=publisher, maintenance=maintenance

@@ -90,6 +90,7 @@ class ConsumerNamePort(Protocol):
 class WorkerPorts:
     """The storage interfaces, job handlers and callbacks that a worker process uses."""
 
+    # The worker's identity, and the queue's storage.
     holder: LeaseHolder
     name: ConsumerNamePort
     jobs: Jobs
@@ -99,13 +100,14 @@ class WorkerPorts:
     deliveries: Deliveries
     acks: Acknowledger
     renewing_acks: Acknowledger
-    due: SweepStore
+    due: SweepStore  # Finds the jobs that are due to be published.
     publisher: Publisher
     maintenance: StreamMaintenance
     pauses: Pauses
     handlers: Mapping[str, Handler]
     """The handler for each kind of job."""
     clock: Clock
+    # Optional chores and callbacks.
     schedule: SweepChore = nothing_scheduled
     queue_messages: SweepChore = nothing_scheduled
     """The chore that queues due notifications."""
@@ -115,7 +117,7 @@ class WorkerPorts:
     """Called after each try to sweep, with the database's error message, or None on success."""
     update_alerts: SweepChore = nothing_scheduled
     call_next: Callable[[], timedelta | None] | None = None
-    """Wakes jobs waiting for the rate limit; returns the next poll's delay, None if none wait."""
+    """Wakes rate-limited jobs. Returns the delay until the next call, or None if no job waits."""
     judge_wordings: SweepChore = nothing_scheduled
     """The chore that derives events from saved ads, such as changed offers."""
     hurry: Callable[[], object] = lambda: None

@@ -249,6 +249,7 @@ class Settings(BaseSettings):
     # Without a URL, the embedded server of a running `ppcfetch up` is used.
     database_url: DatabaseUrl | None = None
     redis_url: RedisUrl | None = None
+    # Where the ads come from (Google's archive, a paid provider or the emulator), and how fast.
     source: Annotated[str, AfterValidator(_clean_source)] | None = None
     source_key: Annotated[SecretStr, AfterValidator(_clean_source_key)] | None = None
     source_url: Annotated[str, AfterValidator(_clean_source_url)] | None = None
@@ -262,6 +263,7 @@ class Settings(BaseSettings):
     requests_per_day: int | None = Field(default=None, ge=10, le=10**9, examples=[5000])
     block_rest_minutes: float | None = Field(default=None, gt=0, le=720, examples=[15])
     proxies: Annotated[SecretStr, AfterValidator(_check_proxies)] | None = None
+    # The site, and who may use it.
     secret_key: Annotated[SecretStr, AfterValidator(_check_secret)] | None = None
     previous_secret_key: Annotated[SecretStr, AfterValidator(_check_secret)] | None = None
     contact: (
@@ -273,16 +275,19 @@ class Settings(BaseSettings):
     registration: Annotated[str, AfterValidator(_clean_registration)] = "open"
     readers: Annotated[str, AfterValidator(_clean_readers)] = "everyone"
     public: bool | None = Field(default=None, examples=[True])
+    # What is read about each ad: its text and picture (the preview), countries and platforms.
     previews: int = Field(default=2_000, ge=0, le=20_000)
     previews_per_second: float | None = Field(default=None, gt=0, le=10_000, examples=[1])
     pictures_mb: int = Field(default=1024, ge=1)
     transcribe: bool | None = Field(default=None, examples=[True])
     countries: Annotated[str, AfterValidator(_clean_countries)] = ""
     platforms: Annotated[str, AfterValidator(_clean_platforms)] = ""
+    # When domains are checked, and each user's limits.
     stale_hours: float = Field(default=24, gt=0, le=87_600)
     schedule_hours: float | None = Field(default=None, ge=0, le=87_600, examples=[24])
     fetches_at_once: int = Field(default=20, ge=1)
     pages_per_day: int | None = Field(default=None, ge=1, examples=[5000])
+    # Workers and their jobs.
     lease_seconds: Seconds = 60
     renew_seconds: Seconds | None = Field(default=None, examples=[15])
     worker_name: Annotated[str, AfterValidator(_check_worker_name)] | None = None
@@ -294,13 +299,14 @@ class Settings(BaseSettings):
     interactive_seconds: Seconds = 20
     bulk_pages: int = Field(default=200, ge=1)
     bulk_seconds: Seconds = 60
-    window: int = Field(default=8, ge=2, le=100_000)
+    window: int = Field(default=8, ge=2, le=100_000)  # The jobs kept ready in each pool's stream.
     full_walk_days: Days = 30
     ask_above_pages: int | None = Field(default=None, ge=1, examples=[500])
     overlap_hours: float = Field(default=72, ge=0, le=8_760)
     max_starts: int = Field(default=5, ge=1)
     max_attempts: int = Field(default=8, ge=EMPTY_PAGE_TRIES)
     sweep_seconds: Seconds = 15
+    # Retention, monitoring and notifications.
     keep_fetches_days: Days = 730
     keep_jobs_days: Days = 30
     backup_days: float = Field(default=2, ge=0, le=36_500)

@@ -52,6 +52,8 @@ def find_likely_mistakes(
     `known` holds the names of all settings.
     """
     last_lines = {line.name: line for line in lines if line.is_read}
+    # First, lines that are misspelt, ignored (not `is_read`), replaced by a later line, or flagged
+    # by the parser (`doubt`). `line.place` is a location such as ".env, line 3".
     for line in lines:
         label = f"{line.place}: PPCFETCH_{line.name.upper()}"
         if line.name not in known:
@@ -70,6 +72,7 @@ def find_likely_mistakes(
             )
         elif line.doubt and line is final and environment.get(line.name, line.value) == line.value:
             yield LikelyMistake(line.name, line.unexpanded, f"{label} {line.doubt}")
+    # Then the values that actually take effect.
     values = {name: line.value for name, line in last_lines.items()} | {**environment}
     for name, value in values.items():
         if name in known and (problem := _find_value_problem(name, value)):
@@ -79,7 +82,7 @@ def find_likely_mistakes(
 
 
 def describe_harm(slip: LikelyMistake, settings: Mapping[str, Any], *, is_real: bool) -> str | None:
-    """Describe the harm of starting despite a likely mistake, or return None if it is safe.
+    """Describe the harm of starting despite the mistake `slip`, or return None if it is safe.
 
     `is_real` says whether the configured source has real ads rather than emulated ones.
     """
@@ -98,7 +101,8 @@ def describe_harm(slip: LikelyMistake, settings: Mapping[str, Any], *, is_real: 
         return "Data would be deleted too early." if wants_more else None
     if slip.name in {"data_dir", "database_url"}:
         folder = settings["data_dir"]
-        # Harmful if the mistake leaves ppcfetch with an empty default or unexpanded folder.
+        # The operator meant to name existing data, but the mistake leaves ppcfetch with an empty
+        # folder: the default `var`, or a path with an unexpanded variable.
         is_unset = str(actual) in {"None", "var"} or not _is_expanded(folder) or "${" in slip.meant
         is_empty = settings["database_url"] is None and not is_in_use(folder)
         if is_unset and is_empty and slip.meant.removeprefix("./") != "var":

@@ -35,7 +35,11 @@ _MENTION_PATTERN = re.compile(
     r"([a-z][\w-]*)(?=[\"']?(?:\s*[:=]|\s|$)[\s:=]*(.*))",
     re.IGNORECASE | re.ASCII,
 )
-"""Captures a setting's name and value even in the wrong syntax, such as `ppcfetch.port: 80`."""
+"""Captures a setting's name and value even in the wrong syntax, such as `ppcfetch.port: 80`.
+
+The first line matches the prefix in any spelling, but not inside a path or a `$VARIABLE`. Three
+critical settings need no prefix. The second line captures the name and looks ahead for the
+value."""
 _HOST_PATTERN = re.compile(r"(?:https?://)?(\[[\da-fA-F:]+\][:\d]*|[\w.:*-]+)(?:/[^\s,;]*)?")
 
 

@@ -117,10 +117,12 @@ def _parse_entries(text: str, file: Path) -> Iterator[EnvFileEntry]:
             )
         is_setting = name.upper().startswith("PPCFETCH_")
         if match["export"]:  # The line was written for a shell, where a comment may follow.
+            # A comment needs a blank before its #, so the preceding character is included briefly.
             unquoted = re.sub(r"(?<=[ \t])#.*", "", text[match.start("bare") - 1] + unquoted)[1:]
             if not is_setting and "$" in match["quoted"] + unquoted:
                 name = ""  # Taken literally, `export PATH=$PATH:/opt` would do harm.
         if name:
+            # systemd accepts only spaces and tabs around the name, so no `export`, for example.
             is_dropped = follows_backslash or match["left"].strip(" \t") != name
             value = _unescape_value(match["quoted"], unquoted)
             yield EnvFileEntry(
@@ -135,6 +137,8 @@ def _parse_entries(text: str, file: Path) -> Iterator[EnvFileEntry]:
 
 def _unescape_value(quoted: str, unquoted: str) -> str:
     """Join the quoted and unquoted parts of a value, removing quotes and escapes like systemd."""
+    # Single quotes keep everything. In double quotes, a backslash escapes only " \ ` $ and a line
+    # break. Outside quotes it escapes any character, and trailing blanks are dropped.
     parts = [
         single or re.sub(r'\\(?:(["\\`$])|\n)', r"\1", double)
         for single, double in _QUOTED_PATTERN.findall(quoted)

@@ -1,14 +1,13 @@
-"""Admission: choose fairly which queued jobs are published to the workers next.
+"""Choose fairly which queued jobs are published to the workers next.
 
-Only an *admitted* job may have a message in Redis, and each pool keeps up to `window` such jobs
-ready. The others wait in the order of their *turn*, a number assigned when a job starts to wait
-(`next_turn` in the migrations). It is one more than the turn of the last job of the same
-*requester*, such as `user:7`, but never less than the turn being served. So requesters are served
-round-robin: one user's single job does not wait behind another's thousand. Admission reads only the
-jobs that it admits, however many wait.
+One user's single job must not wait behind another's thousand. So only a few jobs per pool (the
+`window`) are *admitted* to the Redis stream, and the others wait in the order of their `turn`.
 
-This divides up worker threads. Jobs that wait for the rate limit are admitted by
-`fetching.permits`.
+A job's turn is one more than that of its requester's last job, but never less than the turn being
+served. If Ann's jobs have the turns 1 to 1,000 and turn 20 is being served, Bob's first job gets
+turn 20. Admission reads only the jobs that it admits, however many wait.
+
+Jobs that wait for the rate limit (`needs_permit`) are admitted by `fetching.permits` instead.
 """
 
 from collections.abc import Collection, Sequence
@@ -42,9 +41,11 @@ WHERE id = ANY(CAST(%(ids)s AS bigint[])) AND state = 'queued' AND admitted
 """
 
 # Fills each pool's window with the next due jobs, and returns a row for each admitted job.
-# The IDs are passed as an array, because the planner expects an unknown LIMIT to return a tenth of
-# all rows, and would scan the whole table. Jobs suspected of crashing workers do not count towards
-# the window, since they may wait for each other while threads are free.
+# - `room` counts each pool's free places. A job that lost two workers within an hour takes no
+#   place, since such jobs may wait for each other while threads are free. That takes at least three
+#   leases, so `fence < 3` spares most jobs the lookup.
+# - `next` picks that many waiting jobs. Their IDs are passed on as an array, because the planner
+#   expects an unknown LIMIT to return a tenth of all rows, and would scan the whole table.
 ADMIT = f"""
 WITH room AS MATERIALIZED (
     SELECT pools.pool, greatest(%(window)s - count(jobs.id) FILTER (
@@ -82,7 +83,7 @@ def admit(engine: Engine, window: int, again: Collection[int] = ()) -> Sequence[
             cursor = ClientCursor(raw, row_factory=namedtuple_row)
             commit = b"" if raw.autocommit else b"; COMMIT"
             cursor.execute(_LOCK_ADMISSION + ADMIT + commit, {"window": window})
-            cursor.nextset()
+            cursor.nextset()  # Skip the result of the lock statement.
             rows += cursor.fetchall()
     return sorted({(row.id, Pool(row.pool)) for row in rows})
 

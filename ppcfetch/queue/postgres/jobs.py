@@ -39,10 +39,15 @@ JOB_COLUMNS = (
 """The columns that `job_of` needs."""
 _QUALIFIED_COLUMNS = ", ".join(f"jobs.{name}" for name in JOB_COLUMNS.split(", "))
 
-# Leases the requested jobs where possible. Returns a row for each job that exists, with the result
-# in `verdict`: one of `_GRANTED_RESULTS`, or a key of `_REFUSALS`.
-# A job of an unknown kind may come from a newer release. It is postponed for a minute without a
-# message, so that it does not take the place of a job that can run.
+# Leases each requested job that is due or whose lease has expired. Returns a row for each job that
+# exists, with the result in `verdict`: one of `_GRANTED_RESULTS`, or a key of `_REFUSALS`.
+# - `found` locks the jobs and decides. 'free' grants the lease, and 'dies' means no starts are
+#   left. 'leased' and 'used up' repeat those two results if the same request is sent again.
+# - `put_aside` postpones a job of an unknown kind, perhaps from a newer release, for a minute. It
+#   is no longer `admitted` to the Redis stream, where it would displace a job that can run.
+# - `recovered` logs each takeover of an expired lease.
+# - `taken` stores the verdicts listed in `written`. `fence` counts the job's leases, and `beat_at`
+#   is its last heartbeat. The process and server columns let others detect this worker's death.
 _TAKE_LEASES = f"""
 WITH asked AS (
     SELECT id, request
@@ -279,6 +284,7 @@ class PostgresJobs:
         taker = LeaseTaker(holder, pool, self._limits, self._runnable_kinds, suspects)
         with translate_db_errors(), borrow_raw(self._engine) as raw:
             results = take_leases(raw, takings, taker).by_job
+        # Marking a job dead needs a transaction for its hook, so such jobs get a second call.
         exhausted = [request for request in takings if _is_exhausted(results[request.job_id])]
         if exhausted:
             with translate_db_errors(), self._engine.begin() as connection:

@@ -22,8 +22,8 @@ from ppcfetch.queue.job import NewJob
 from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.worker_ports import JobRun, retry_while_leased
 
-# Inserts jobs from a JSON array. Each requester's jobs get consecutive turns, which are positions
-# in the pool's round-robin order (see `admission`).
+# Inserts jobs from a JSON array. A `turn` is a position in the pool's round-robin order. `lines`
+# finds each requester's next free turn, and their new jobs are numbered on from there.
 _INSERT_JOBS = text("""
 WITH new AS MATERIALIZED (
     SELECT coalesce(id, nextval('jobs_id_seq')) AS id, kind, pool, subject, requester, task,
@@ -57,6 +57,7 @@ UPDATE jobs SET pool = 'interactive', needs_permit = false,
 WHERE id = :id AND state = 'queued' AND (pool = 'bulk' OR due_at > clock_timestamp())
 """)
 
+# `request` is the ID of the current lease. Clearing it makes a running worker's writes fail.
 _CANCEL_JOBS = text("""
 WITH active AS (
     SELECT id FROM jobs
@@ -79,10 +80,10 @@ SET checkpoint = %(checkpoint)s,
     finished_at = CASE WHEN %(ended)s THEN clock_timestamp() END
 WHERE id = %(job)s AND request = %(request)s AND pages = %(pages)s AND state = 'running'
 """
-"""Stores a checkpoint under a lease; `step_parameters` builds the parameters.
+"""Stores a checkpoint under a lease, resets the failure counts, and counts as a heartbeat.
 
-If no row changes, either an earlier try stored this step and its response was lost
-(`SELECT_SAVED_STEP` tests that), or the lease is lost."""
+`pages` is the number of saved steps. If no row changes, either an earlier try stored this step and
+its response was lost (`SELECT_SAVED_STEP` tests that), or the lease is lost."""
 
 SELECT_SAVED_STEP = b"""
 SELECT id FROM jobs WHERE id = %(job)s AND request = %(request)s AND pages = %(pages)s + 1

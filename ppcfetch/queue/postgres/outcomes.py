@@ -27,9 +27,12 @@ from ppcfetch.queue.outcome import (
     WaitForPermit,
 )
 
-# Applies one `_RowChange` per job, passed as parallel arrays. `found` locks the current rows in ID
-# order. A row that already has our lease ID and the new state was written by an earlier try whose
-# response was lost, so it is returned but not updated again.
+# Applies one `_RowChange` per job.
+# - `told` turns the parallel arrays into one row per change.
+# - `found` locks the jobs that still have our lease ID, in ID order.
+# - `written` updates them. `start_given_back` keeps a lease's start from being refunded twice.
+# A job that already has the new state was written by an earlier try whose response was lost, so it
+# is returned but not updated again.
 _WRITE_OUTCOMES = b"""
 WITH told AS (
     SELECT * FROM unnest(
@@ -81,7 +84,7 @@ class _RowChange(NamedTuple):
     """The number to add to the job's failed attempts."""
     error: str | None = None
     waits: bool = False
-    """Whether the job must wait for admission to the stream again; see `admission`."""
+    """Whether the job must wait for its turn again before it is `admitted` to the Redis stream."""
     needs_permit: bool = False
     """Whether the job waits for the rate limit, which lets it keep its queue position."""
     checkpoint: Mapping[str, object] | None = None

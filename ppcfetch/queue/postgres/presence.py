@@ -46,8 +46,9 @@ WHERE pg_try_advisory_lock_shared(%(key)s)
 # Lets a session notice a closed socket during a statement. Not every platform supports this.
 _WATCH_SOCKET = b"SET client_connection_check_interval = '500ms'"
 
-# When one session crashes, PostgreSQL ends all others but keeps its start time. Only the reset of
-# its statistics reveals the crash.
+# `pg_locks` splits a bigint key (`objsubid = 1`) into two halves, which are joined again here. When
+# one session crashes, PostgreSQL ends all others but keeps its start time. Only the reset of its
+# statistics reveals the crash.
 _SELECT_LOCK_HOLDERS = b"""
 SELECT pg_postmaster_start_time() AS started_at,
     (SELECT stats_reset FROM pg_stat_bgwriter) AS reset_at,
@@ -57,8 +58,11 @@ SELECT pg_postmaster_start_time() AS started_at,
     ) AS keys
 """
 
-# Matches the jobs whose lease may expire early. A job that loses another worker without making
-# progress must wait out its lease, or a crash loop would use up its allowed starts in seconds.
+# Matches the running jobs whose lease may expire early. All of these must hold:
+# - `process_key` was stored with the current lease (number `fence`). Older releases do not do so.
+# - The job has saved progress under this lease (`starts = 0`), or it has one start and was not
+#   taken over from another worker. Otherwise a crash loop would use up its starts in seconds.
+# - The job sends no mail or webhooks, which a wrong guess would send twice.
 _EXPIRABLE_SQL = """
 state = 'running' AND process_fence = fence AND (starts = 0 OR starts = 1 AND NOT EXISTS (
     SELECT FROM recoveries WHERE job_id = jobs.id AND recoveries.request = jobs.request
@@ -75,6 +79,7 @@ WHERE id = ANY(CAST(%(ids)s AS bigint[])) AND server_started_at IS NOT NULL AND 
 ORDER BY id
 """.encode()  # noqa: S608 -- our own text
 
+# `request` is a lease's ID, and `beat_at` its last heartbeat. Backdating that expires the lease.
 _EXPIRE_LEASES = b"""
 UPDATE jobs SET beat_at = least(beat_at, clock_timestamp() - CAST(%(lease)s AS interval))
 WHERE id = ANY(ARRAY(

@@ -17,12 +17,12 @@ from ppcfetch.queue.lease import LeaseHolder, LeaseLimits
 from ppcfetch.queue.postgres.admission import ADMISSION_WINDOW, admit
 from ppcfetch.queue.postgres.presence import SERVER_START_SQL, process_lock_key
 
-_SWEEPER_TURN = "sweeper"
+_SWEEPER_LOCK = "sweeper"
 _MAX_JOB_ID = 2**63 - 1
 
 # Returns a row if the lock was acquired or renewed. A lock that would last far longer than ours was
 # taken before the clock was set back, so it counts as expired.
-_TAKE_TURN = text("""
+_ACQUIRE_LOCK = text("""
 INSERT INTO turns (name, holder, process, expires_at)
 VALUES (:name, :holder, :process, clock_timestamp() + CAST(:length AS interval))
 ON CONFLICT (name) DO UPDATE SET holder = excluded.holder,
@@ -33,6 +33,7 @@ WHERE (turns.holder, turns.process) = (excluded.holder, excluded.process)
 RETURNING holder
 """)
 
+# Registers the worker as alive for :length. `revived` undoes a mistaken report of its death.
 _MARK_WORKER_ALIVE = text(f"""
 WITH revived AS (
     UPDATE worker_runs SET died_at = NULL WHERE process = :process AND died_at IS NOT NULL
@@ -53,8 +54,9 @@ _UPDATE_WORKER_SETTINGS = text(
 
 _DELETE_WORKER = text("DELETE FROM workers WHERE (consumer, process) = (:holder, :process)")
 
-# One row per admitted job that is due or whose lease has expired. Each pool has its own branch, so
-# that its index scan starts where the last batch ended.
+# One row per job that is `admitted` to the Redis stream, and is due or has had no heartbeat for a
+# lease period. Each pool has its own branch, so that its index scan starts where the last batch
+# ended.
 _SELECT_DUE_JOBS = text("""
 (
     SELECT 0 AS rank, id, pool FROM jobs
@@ -107,12 +109,12 @@ class PostgresSweepStore:
         Every worker calls this in each round, so it also records that the worker is alive. A worker
         whose release is too old for the schema never gets the lock.
         """
-        parameters = {"name": _SWEEPER_TURN, "length": length, **_holder_parameters(holder)}
+        parameters = {"name": _SWEEPER_LOCK, "length": length, **_holder_parameters(holder)}
         with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(_MARK_WORKER_ALIVE, parameters)
             if why_outdated(connection):
                 return False
-            return connection.scalar(_TAKE_TURN, parameters) is not None
+            return connection.scalar(_ACQUIRE_LOCK, parameters) is not None
 
     def admit(self, again: Collection[int] = ()) -> Sequence[tuple[int, Pool]]:
         """Admit the next waiting jobs to the streams; return (job ID, pool) pairs to publish."""
@@ -148,7 +150,7 @@ class PostgresSweepStore:
             connection.execute(_REPLACE_CHORE_ERRORS, parameters)
 
     def epoch(self) -> str:
-        """Return the database's epoch; see `read_epoch`."""
+        """Return the random value whose absence from Redis shows that Redis has lost its data."""
         return read_epoch(self._engine)
 
 
@@ -156,7 +158,7 @@ def acquire_named_lock(engine: Engine, name: str, holder: LeaseHolder, length: t
     """Acquire or renew the lock called `name` for `length`; return whether `holder` has it."""
     parameters = {"name": name, "length": length, **_holder_parameters(holder)}
     with translate_db_errors(), engine.begin() as connection:
-        return connection.scalar(_TAKE_TURN, parameters) is not None
+        return connection.scalar(_ACQUIRE_LOCK, parameters) is not None
 
 
 def register_worker(

@@ -14,6 +14,7 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.presence import DatabaseSessions, process_lock_key, read_sessions
 
+# A worker `is_current` if its registration is unexpired and the new worker has not taken its name.
 _SELECT_OPEN_RUNS = text("""
 SELECT process, server_started_at, seen_at,
     (expires_at > now() AND consumer <> :consumer) IS true AS is_current

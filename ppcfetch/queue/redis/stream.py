@@ -2,9 +2,11 @@
 
 Each pool of workers has one stream. A message holds only a format version and a job ID, as in
 `{"v":1,"job":42}`. It is *live* while it is unread or pending, and a job has at most one live
-message. A *delivery* is a message held by a consumer; its *token* (message ID, consumer and
-delivery count) proves that nobody has taken it over. Atomic operations are Lua scripts in
-`scripts/`.
+message. A *delivery* is a message held by a consumer. Its *token* (message ID, consumer, and the
+delivery count `token.deliveries`) proves that nobody has taken it over.
+
+Atomic operations are Lua scripts, which take a flat list with a few arguments per message. The keys
+`live_and_streams` are a hash from job IDs to live messages, followed by both pools' streams.
 """
 
 import json
@@ -23,7 +25,7 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Delivery, DeliveryToken, PendingDelivery
 from ppcfetch.queue.redis.consumers import ensure_group
 
-FIELD = b"d"
+FIELD = b"d"  # The name of a stream entry's only field, which holds the payload.
 VERSION = 1
 MAX_BYTES = 1024
 MAX_ID = 2**63 - 1
@@ -58,6 +60,7 @@ def _parse_payload(raw: bytes) -> tuple[int | None, int | None]:
 
 
 def _parse_json_payload(raw: bytes) -> tuple[int | None, int | None]:
+    """The slow path of `_parse_payload`, for a payload that the pattern does not match."""
     if len(raw) > MAX_BYTES:
         return None, None
     try:
@@ -108,8 +111,8 @@ def live_messages(client: Redis, keys: Keys, pool: Pool) -> Iterator[Delivery]:
     scripts, stream, after = Scripts(client, QUEUE_SCRIPTS), keys.stream(pool), STREAM_START_ID
     while True:
         rows, after = scripts.run("live_messages", [stream], [after, MAX_BATCH])
-        for message_id, owner, deliveries, fields in rows:
-            token = DeliveryToken(message_id.decode(), owner.decode(), deliveries)
+        for message_id, owner, delivery_count, fields in rows:
+            token = DeliveryToken(message_id.decode(), owner.decode(), delivery_count)
             yield decode(pool, token, fields)
         after = after.decode()
         if after == STREAM_START_ID:
@@ -150,6 +153,7 @@ class RedisDeliveries:
                     raise
                 ensure_group(self._reader, self._stream)
                 return []
+        # The response is [(stream, entries)]. A new message has the delivery count 1.
         entries = response[0][1] if response else []
         return [
             self._delivery(message_id, 1, [part for pair in fields.items() for part in pair])
@@ -250,6 +254,7 @@ class RedisAcknowledger:
 
 
 def _script_arguments(delivery: Delivery) -> list[Argument]:
+    """Return the five values by which the Lua scripts find a delivery and verify its token."""
     token = delivery.token
     job = "" if delivery.job_id is None else delivery.job_id
     return [delivery.pool.value, token.message_id, token.consumer, token.deliveries, job]
