@@ -77,7 +77,8 @@ ON CONFLICT (email) DO UPDATE SET id = excluded.id, is_new = account_mail.is_new
     is_invitation = account_mail.is_invitation OR excluded.is_invitation,
     return_path = excluded.return_path, created_at = now(), due_at = now(), attempts = 0
 """)
-# Returns one due e-mail and schedules its retry. A drill (a restore rehearsal) sends nothing.
+# Returns one due e-mail (a `job` below), and schedules its retry in advance: after 1, 2, 4, 8, then
+# every 15 minutes. A database restored as a rehearsal has the flag 'drill', and sends nothing.
 _LEASE_NEXT_MAIL = text("""
 UPDATE account_mail SET attempts = attempts + 1, due_at = clock_timestamp()
     + least(CAST(:first AS interval) * 2 ^ least(attempts, 10), CAST(:longest AS interval))
@@ -99,7 +100,8 @@ SELECT error FROM account_mail
 WHERE error IS NOT NULL AND created_at < now() - CAST(:age AS interval) ORDER BY created_at LIMIT 1
 """)
 
-# Deletes old accounts that never got a password and have no valid link or queued e-mail. It keeps
+# Deletes old accounts that never got a password and have no valid link or queued e-mail. Their
+# `password_hash` is a marker: UNCONFIRMED after registering, INVITED after an invitation. It keeps
 # accounts that are disabled or have API keys or lists, registrations that were given a role, and
 # invited operators if no other operator could invite them again.
 _DELETE_UNUSED_ACCOUNTS = text(f"""
@@ -163,7 +165,7 @@ class AccountMail:
             if job is None:
                 return False
             refuse_if_outdated(connection)
-        if job.change_id is not None:
+        if job.change_id is not None:  # The e-mail is about a change of address.
             self._send_address_mail(job, send, site)
             return True
         log, account = structlog.get_logger(), self._find_or_register_account(job)
@@ -181,6 +183,7 @@ class AccountMail:
             link += f"?{urlencode({'next': job.return_path})}"
         mail = _password_mail(account, link, link_ttl, is_invitation=job.is_invitation)
         error = self._try_sending(job, send, mail)
+        # Show operators why an invitation failed. Any delivered link clears that error.
         if error is None or job.is_invitation:
             set_invitation_error(self._engine, account.user.id, error)
         if error is None:
@@ -219,6 +222,7 @@ class AccountMail:
         except (MessageNotSent, MessageRefused) as failure:
             error = _TOKEN_PATTERN.sub("…", str(failure))
             with translate_db_errors(), self._engine.connect() as connection:
+                # A stored error raises an alarm, so store none for one recipient's bad mailbox.
                 server_error = (
                     None if is_recipients_fault(connection, failure, job.created_at) else error
                 )

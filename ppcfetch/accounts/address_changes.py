@@ -60,7 +60,8 @@ _SET_EMAIL = text("""
 WITH links AS (DELETE FROM password_links WHERE user_id = :user)
 UPDATE users SET email = :new WHERE id = :user
 """)
-# Redirects the invitation to the new address. Affects no row if the account has a password.
+# Redirects an open invitation: drops the e-mail queued for the old address, and queues one for the
+# new. Affects no row if the account has a password (:unused lists the markers for having none).
 _INVITE_AGAIN = text("""
 WITH invited AS (
     UPDATE users SET invitation_error = NULL
@@ -166,6 +167,7 @@ def _apply_change(
     taken_error = AddressTaken(_("{} already has an account.").format(new_email.text))
     if _is_taken(connection, user_id, new_email):
         raise taken_error
+    # Notify the old address, unless the account was only an open invitation.
     if not connection.execute(_INVITE_AGAIN, {"user": user_id, "new": new_email.text}).rowcount:
         _replace_change(connection, user_id, new_email, is_done=True)
     try:

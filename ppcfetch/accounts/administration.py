@@ -113,6 +113,7 @@ def create_account(
     """
     users = Users(engine)
     existing = None if password else users.by_email(EmailAddress.parse(email))
+    # An account that never had a password is invited again instead of being created.
     if existing and existing.is_unused and not existing.is_disabled:
         user = existing.user
     else:
@@ -147,6 +148,8 @@ def change_user(engine: Engine, email: EmailAddress, action: OperatorAction) -> 
         user_id = _lock_user_id(connection, email)
         was_member = is_member(connection, user_id)
         connection.execute(_UPDATE_BY_ACTION[action.action], {"id": user_id})
+        # Team members share their verdicts on who is behind each advertiser. A user who leaves the
+        # team passes the team's lists on, and loses access to them.
         if is_member(connection, user_id):
             share_verdicts_with_team(connection, user_id)
         elif was_member:
@@ -218,6 +221,7 @@ def audit_own_action(
 
 
 def _require_other_operator(connection: Connection, email: EmailAddress) -> None:
+    """Raise NotAllowedNow if `email` is the only operator who can sign in."""
     if [row.email for row in connection.execute(_LOCK_OPERATORS) if row.can_sign_in] == [
         email.text
     ]:

@@ -152,6 +152,7 @@ class SecondFactors:
 
 def _record_failure(connection: Connection, factor: Row[Any]) -> str:
     """Count a wrong code and return the error message. Each lockout is twice the previous one."""
+    # The fifth wrong code locks for a minute, the sixth for two. The cap of 20 avoids overflow.
     doublings = factor.failures + 1 - _LOCKOUT_THRESHOLD
     lockout = min(_MIN_LOCKOUT * 2 ** min(doublings, 20), _MAX_LOCKOUT) if doublings >= 0 else None
     connection.execute(

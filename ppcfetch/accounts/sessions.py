@@ -91,6 +91,7 @@ class Sessions:
         """Audit a failed sign-in. For an unknown user (None), take as long but store nothing."""
         parameters = {"target": user_target(user_id or 0), "exists": user_id is not None}
         with translate_db_errors(), self._writer.begin() as connection:
+            # Waiting for the disk would take measurably longer if the account exists.
             connection.execute(_SET_ASYNC_COMMIT)
             connection.execute(_AUDIT_WRONG_PASSWORD, parameters)
 

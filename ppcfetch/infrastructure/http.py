@@ -140,6 +140,8 @@ class HttpClient:
             try:
                 return await attempt.run(request, addresses[0])
             except RequestFailed as failure:
+                # After a stale keep-alive connection, retry the same address. Otherwise try the
+                # next, unless the request may already have reached the server.
                 if attempt.met_closed_connection and not failure.timed_out:
                     continue
                 del addresses[0]
@@ -174,6 +176,7 @@ class _Attempt:
         return self._connected and self._new_stream is None and not self._has_response
 
     async def run(self, request: HttpRequest, address: str | None) -> Response:
+        # At its deadline the cancel scope exits without an exception, which leaves this cause.
         cause: Exception = TimeoutError()
         try:
             with self._scope:
@@ -206,6 +209,7 @@ class _Attempt:
         """Record a new socket; once connected, replace the connect timeout by the deadline."""
         if event.endswith(".connect_tcp.complete"):
             self._new_stream = info["return_value"]
+        # We are connected once our own headers go out. CONNECT only opens a proxy's tunnel.
         if event == "http11.send_request_headers.started" and info["request"].method != b"CONNECT":
             self._connected = True
             self._scope.deadline = self._deadline
@@ -232,6 +236,7 @@ async def _allowed_addresses(request: HttpRequest) -> list[str | None]:
     records = await anyio.getaddrinfo(
         httpx.URL(request.url).raw_host, None, type=socket.SOCK_STREAM
     )
+    # Deduplicate in order, without IPv6 zones such as `%eth0`.
     addresses = dict.fromkeys(ip_address(sockaddr[0].partition("%")[0]) for *_, sockaddr in records)
     if allowed := [str(address) for address in addresses if request.allow(address)]:
         return [*allowed]

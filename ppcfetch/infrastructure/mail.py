@@ -45,6 +45,8 @@ PERMANENT = 500
 _LOCAL_PART_PATTERN = re.compile(r'[^\s@"<>(),:;\\\[\]]+')
 _DOMAIN_PATTERN = re.compile(r"[\w-]+(?:\.[\w-]+)+|\[[0-9.]+\]", re.ASCII)
 _EMAIL_OR_URL_PATTERN = re.compile(r"\S+@\S+|https?://\S+")
+# The next four patterns search a reply such as "550 5.1.1 User unknown". `\A... ` skips its basic
+# code (550) to reach the enhanced status code (5.1.1).
 _SENDER_FAULT_PATTERN = re.compile(
     # The status codes of RFC 3463 for the sender's address, a quota, and security. Servers give
     # 5.7.1 for any reason.
@@ -246,11 +248,11 @@ def send(server: MailServer, mail: Mail, *, within: timedelta = DEADLINE) -> Non
                 session.quit()
     except smtplib.SMTPRecipientsRefused as refused:
         code, reply = next(iter(refused.recipients.values()))
-        raise _refusal(server, code, reply, permanent=True) from None
+        raise _refusal(server, code, reply, may_be_final=True) from None
     except smtplib.SMTPDataError as refused:
-        raise _refusal(server, refused.smtp_code, refused.smtp_error, permanent=True) from None
+        raise _refusal(server, refused.smtp_code, refused.smtp_error, may_be_final=True) from None
     except smtplib.SMTPResponseException as refused:  # our login or sender is misconfigured
-        raise _refusal(server, refused.smtp_code, refused.smtp_error, permanent=False) from None
+        raise _refusal(server, refused.smtp_code, refused.smtp_error, may_be_final=False) from None
     except ssl.SSLCertVerificationError as cause:
         raise MessageNotSent(
             f"the certificate of the mail server {server.host} is not valid: {cause.verify_message}"
@@ -261,9 +263,9 @@ def send(server: MailServer, mail: Mail, *, within: timedelta = DEADLINE) -> Non
 
 
 def _refusal(
-    server: MailServer, code: int, reply: bytes | str, *, permanent: bool
+    server: MailServer, code: int, reply: bytes | str, *, may_be_final: bool
 ) -> MessageRefused | MessageNotSent:
-    """Return the exception for an SMTP error. Only with `permanent` may it rule out a retry."""
+    """Return the exception for an SMTP error. Unless `may_be_final`, it always allows a retry."""
     text = reply.decode("utf-8", "replace") if isinstance(reply, bytes) else reply
     response = f"{code} {' '.join(text.replace(chr(0), ' ').split())}"
     problem = f"the mail server {server.host} refused it: {response[:MAX_REPLY_LENGTH]}"
@@ -271,7 +273,7 @@ def _refusal(
         (hint for pattern, hint in _ADVICE.items() if re.search(pattern, response)), None
     ):
         return MessageNotSent(f"{problem.rstrip('.')}. {advice}")
-    return _classify_refusal(code, response)(problem) if permanent else MessageNotSent(problem)
+    return _classify_refusal(code, response)(problem) if may_be_final else MessageNotSent(problem)
 
 
 def _classify_refusal(code: int, reply: str) -> type[MessageRefused | MessageNotSent]:
@@ -380,6 +382,7 @@ class _SmtpSession(smtplib.SMTP):
         self._deadline_timer.start()
         if self._server.tls:
             return self._with_tls(sock)
+        # A server that sends no greeting may be waiting for a TLS handshake.
         if port != _RELAY_PORT and _is_silent(sock) and self._begins_with_tls():
             sock.close()
             raise smtplib.SMTPException(f"port {port} begins with TLS: use smtps://, not smtp://")

@@ -36,6 +36,7 @@ def fill_heap_gaps() -> None:
     A child that writes into a gap copies the whole page around it. Filling takes 6 MiB once, and
     saves each child about 5.
     """
+    # Allocate, and never free, 128 KiB per Python size class and 256 KiB per `malloc` size.
     for size in _OBJECT_SIZES:
         _fillers.extend(bytes(size - sys.getsizeof(b"")) for _ in range(_MIB // 8 // size))
     malloc = ctypes.CDLL(None).malloc

@@ -42,6 +42,8 @@ DAMAGED = "the backup is incomplete or damaged: use another one"
 _COLUMN_PATTERN = re.compile(r'(?:"[^"]*")+|[^, ]+')
 """Matches one name in a column list quoted by `quote_ident`, such as `id, "position"`."""
 
+# One row per ordinary or partitioned table ('r', 'p'), with its columns for COPY. Omits system,
+# dropped and generated columns, and tables that belong to an extension (`deptype` 'e').
 _SELECT_TABLES = text("""
 SELECT c.relname AS name, quote_ident(c.relname) AS quoted,
     has_table_privilege(c.oid, 'SELECT') AS readable,
@@ -53,6 +55,7 @@ WHERE c.relnamespace = current_schema()::regnamespace AND c.relkind IN ('r', 'p'
     AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = c.tableoid AND deptype = 'e')
 GROUP BY c.oid, c.relname ORDER BY c.relname
 """)
+# One row per sequence, with the table whose serial ('a') or identity ('i') column owns it, if any.
 _SELECT_SEQUENCES = text("""
 SELECT s.sequencename AS name, s.last_value AS value, owner.relname AS of_table
 FROM pg_sequences s
@@ -190,6 +193,7 @@ def _connect(url: str) -> Iterator[Connection]:
 @contextmanager
 def _compressing(file: IO[bytes]) -> Iterator[Callable[[bytes], object]]:
     """Yield a function that writes gzip. GzipFile would write again after the file has failed."""
+    # Adding 16 to `wbits` selects the gzip format.
     compressor = zlib.compressobj(BACKUP_GZIP_LEVEL, wbits=16 + zlib.MAX_WBITS)
     yield lambda data: file.write(compressor.compress(data))
     file.write(compressor.flush())
@@ -209,6 +213,7 @@ def _open_backup(file: IO[bytes]) -> Iterator[gzip.GzipFile]:
                 raise
     except gzip.BadGzipFile:
         unknown = "this is not a backup of ppcfetch, or it is damaged"
+        # `mtime` is set once a valid gzip header has been read.
         raise PpcFetchError(unknown if lines.mtime is None else DAMAGED) from None
     except (EOFError, zlib.error, exc.DataError, exc.IntegrityError):
         raise PpcFetchError(DAMAGED) from None
@@ -256,6 +261,8 @@ def _copy_all(connection: Connection, lines: gzip.GzipFile) -> tuple[int, tuple[
     stored_count = 0
 
     def load_table(section: Mapping[str, Any], blocks: Iterator[bytes]) -> int:
+        # Skip tables and columns that our schema lacks. Skipped rows count towards the file's
+        # total.
         nonlocal stored_count
         name, columns = str(section["table"]), _COLUMN_PATTERN.findall(str(section.get("columns")))
         if name not in tables:

@@ -23,7 +23,7 @@ Result = TypeVar("Result")
 SHORT_TIMEOUT_SECONDS = 5
 """The timeout for connecting and for trivial statements, such as a ping."""
 
-_TRANSACTION_TIMEOUT_SINCE = 170_000
+_TRANSACTION_TIMEOUT_SINCE = 170_000  # PostgreSQL 17 introduced `transaction_timeout`.
 _SERVER_FULL_MESSAGES = (
     "too many connections",
     "too many clients",
@@ -53,6 +53,7 @@ SELECT replace(current_setting('search_path'), '"$user"', quote_ident(session_us
 WHERE pg_has_role(to_regrole(%(role)s), 'MEMBER')
     AND has_table_privilege(to_regrole(%(role)s), to_regclass('domains'), 'SELECT') IS NOT FALSE
 """
+# The free connections under the tightest of three limits: server, login and database (-1 is none).
 _COUNT_FREE_SLOTS = b"""
 SELECT least(
     current_setting('max_connections')::int
@@ -186,8 +187,10 @@ class GuardedConnection(psycopg.Connection[Any]):
             with suppress(errors.InvalidParameterValue, errors.InsufficientPrivilege):
                 for path, _ in self.execute(_TRY_SET_ROLE, {"role": role}):
                     to_apply |= {"search_path": path, "role": role}
+        # Behind a pooler the transaction has already begun, so setting the default is too late.
         if self.is_pooled and "default_transaction_read_only" in to_apply:
             to_apply["transaction_read_only"] = to_apply["default_transaction_read_only"]
+        # If the third argument is true, the setting lasts only until the transaction ends.
         call = sql.SQL("set_config({}, {}, {})")
         calls = (call.format(name, value, self.is_pooled) for name, value in to_apply.items())
         statement = b"SELECT " + sql.SQL(", ").join(calls).as_bytes(self)

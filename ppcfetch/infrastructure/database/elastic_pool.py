@@ -95,6 +95,7 @@ class ElasticPool(Pool):
         deadline = monotonic() + self._timeout
         while True:
             with self._changed:
+                # First give other threads a moment to return a connection.
                 if monotonic() < self._crowded_until:
                     self._changed.wait_for(lambda: self._idle, self._timeout / _MAX_CONNECT_TRIES)
                 elif (
@@ -104,6 +105,7 @@ class ElasticPool(Pool):
                     self._waiters += 1
                     self._changed.wait(self._growth_delay)
                     self._waiters -= 1
+                # Then take an idle connection, or reserve a slot and connect outside the lock.
                 if not self._changed.wait_for(self._has_capacity, deadline - monotonic()):
                     raise exc.TimeoutError(self.status())
                 if self._idle:
@@ -138,6 +140,7 @@ class ElasticPool(Pool):
             if record is None:
                 self._discard(None)
         raw = record.driver_connection
+        # Behind an external pooler such as PgBouncer (`is_pooled`), we hold no server slot.
         if self._open_count > 1 and isinstance(raw, GuardedConnection) and not raw.is_pooled:
             try:
                 is_crowded = raw.free_slots() < RESERVED_SLOTS
@@ -150,6 +153,7 @@ class ElasticPool(Pool):
         return record
 
     def _discard(self, record: ConnectionPoolEntry | None) -> None:
+        """Close a connection and free its slot. None frees the slot of a failed connect."""
         if record is not None:
             record.close()
         with self._changed:

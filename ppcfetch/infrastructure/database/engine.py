@@ -71,6 +71,7 @@ _MAINTENANCE_SETTINGS = _COMMON_SETTINGS | {
     "transaction_timeout": "0",
 }
 """Server-side timeouts are off, so that a long COPY is not cancelled."""
+# Splits `postgresql://me@one:5432,two:5432/db` before and after its list of hosts.
 _MULTI_HOST_URL_PATTERN = re.compile(
     r"(?P<login>[\w+]+://(?:[^@]*@)?)(?P<hosts>[^@/?,]*,[^@/?]*)(?P<rest>[^@]*)"
 )
@@ -151,6 +152,8 @@ def make_engine(  # noqa: PLR0913 - keywords with defaults
         idle_seconds=idle_seconds,
         growth_delay=growth_delay if read_only else 0,
     )
+    # The client waits a little longer than the server's own limit, so that the server's fires
+    # first.
     timeout = timedelta(
         milliseconds=int(options["statement_timeout"]), seconds=SHORT_TIMEOUT_SECONDS
     )
@@ -212,6 +215,7 @@ def parse_database_url(url: str) -> URL:
     except psycopg.ProgrammingError as error:
         raise ConfigurationError(f"the database address has an {str(error).strip()}") from None
     hosts = ",".join(address.normalized_query.get("host", ()))
+    # Of several hosts, connect to the primary rather than a standby.
     if "," in hosts and "target_session_attrs" not in address.query:
         address = address.update_query_dict({"target_session_attrs": "read-write"})
     return address.set(drivername=DRIVER)
@@ -271,6 +275,10 @@ def _use_guarded_connections(
     is_reading: bool = False,
     is_patient: bool = False,
 ) -> None:
+    """Make the engine open connections that give up after `timeout` without a response.
+
+    With `is_patient`, they keep waiting as long as the server is seen to be working.
+    """
     kind, role = (ReadingConnection, READER_ROLE) if is_reading else (GuardedConnection, None)
 
     def connect(
@@ -330,6 +338,7 @@ def _ping_if_idle(
     A ping costs as much as leasing a job. So a recently used connection is pinged only if it has
     unread data, which the server sends before it closes a connection.
     """
+    # Without a recorded use (a new connection, or `ping=False`), it counts as recently used.
     is_fresh = monotonic() - record.info.get(_USED_AT, math.inf) < _PING_AFTER_SECONDS
     if is_fresh and not _has_unread_data(connection):
         return

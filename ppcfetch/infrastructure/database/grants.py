@@ -49,6 +49,7 @@ _READ_EXCEPT_PASSWORD = (
     "SELECT (id, email, operator, colleague, created_at, disabled_at, time_zone)"  # noqa: S105 -- columns
 )
 
+# Each entry is Rights(reader role, website, workers).
 TABLE_PRIVILEGES = {
     # Data from Google's ad archive
     "ad_content": Rights(READ, WRITE, WRITE),
@@ -180,6 +181,7 @@ END
 $$
 """
 
+# Here and below, whoever owns the table `jobs` is taken to own all our tables.
 _SELECT_ROLE = text("""
 SELECT quote_ident(rolname) AS quoted, quote_ident(current_schema()) AS schema, rolsuper,
     pg_has_role(oid, (SELECT relowner FROM pg_class WHERE oid = to_regclass('jobs')), 'USAGE')

@@ -41,6 +41,7 @@ WHERE datname = current_database() AND pid <> pg_backend_pid() AND xact_start IS
 ORDER BY xact_start LIMIT 1
 """)
 
+# `domains` stands for all our tables. Before it exists the test is NULL, which also passes.
 _HAS_READER = text(f"""
 SELECT EXISTS (
     SELECT FROM pg_roles
@@ -196,6 +197,7 @@ def head() -> str:
 
 def revisions() -> list[str]:
     """Return all revisions that this code knows, oldest first."""
+    # A file name begins with its revision, as in `0072_corrected_links.py`.
     return sorted(file.name[:4] for file in _migrations_folder().glob("versions/[0-9]*.py"))
 
 

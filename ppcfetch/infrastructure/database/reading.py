@@ -50,6 +50,7 @@ class _Cursor(psycopg.Cursor[Any]):
             if params:  # without any, the mode changes nothing
                 connection.keep_plans(use_generic_plan)
             options.setdefault("prepare", use_generic_plan)
+        # Formatting lists of strings as array literals is much faster than psycopg's adapter.
         if isinstance(params, Mapping):
             params = {
                 name: array(value) if _is_str_list(value) else value

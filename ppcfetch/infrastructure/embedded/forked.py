@@ -56,6 +56,7 @@ class Forked:
         if self.pid:
             signal.pthread_sigmask(signal.SIG_SETMASK, mask)
             return
+        # Only the child gets here. It must exit rather than return into the parent's code.
         code = 1
         try:
             _detach(parent_pid, log)

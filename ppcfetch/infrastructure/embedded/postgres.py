@@ -96,6 +96,7 @@ class EmbeddedPostgres(EmbeddedServer):
         self.folder.mkdir(mode=mode, parents=True, exist_ok=True)
         self._lock_folder(self.folder)
         data_root = system_user.find_data_root(self.folder)
+        # Existing data must be run by the system user who owns it. New data gets a suitable user.
         has_data = data_root is not None and (data_root / "data").exists()
         account = (
             account_of(data_root / "data") if data_root is not None and has_data else new_account()
@@ -200,7 +201,7 @@ class EmbeddedPostgres(EmbeddedServer):
 
     def _build_launch(self, program: Path, account: SystemUser, socket_dir: Path) -> LaunchSpec:
         settings = _SETTINGS | (_DURABLE if self._durable else _NOT_DURABLE)
-        settings["listen_addresses"] = ""
+        settings["listen_addresses"] = ""  # No TCP, only the Unix socket.
         settings["port"] = str(_SOCKET_PORT)
         settings["unix_socket_directories"] = str(socket_dir)
         command = [str(program), "-D", str(self._data)]
@@ -210,8 +211,8 @@ class EmbeddedPostgres(EmbeddedServer):
             command,
             self._data,
             account,
-            signal.SIGINT,
-            firm=signal.SIGQUIT,
+            signal.SIGINT,  # PostgreSQL's "fast" shutdown
+            firm=signal.SIGQUIT,  # its "immediate" shutdown, if the fast one times out
             process_table=self._process_table,
         )
 
@@ -230,7 +231,7 @@ class EmbeddedPostgres(EmbeddedServer):
             probe.settimeout(_PROBE_SECONDS)
             probe.connect(str((self._socket or self.folder) / _SOCKET_NAME))
             probe.sendall(_SSL_REQUEST)
-            return probe.recv(1) in {b"N", b"S"}
+            return probe.recv(1) in {b"N", b"S"}  # Its "no" or "yes" to SSL.
         return False
 
     def _address(self, socket: Path) -> str:

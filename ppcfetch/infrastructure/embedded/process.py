@@ -71,6 +71,7 @@ def start_child(
     On Linux the kernel sends the death signal when the *thread* that called this function ends, so
     call it from a thread that lives long enough, such as the main thread.
     """
+    # The launcher script switches user (-1 keeps ours), sets the death signal, and execs `command`.
     user, group = (account.uid, account.gid) if account and account.switch else (-1, -1)
     launcher_args = [os.getpid(), user, group, int(death_signal)]
     return subprocess.Popen(

@@ -195,6 +195,7 @@ def _open_log(program: Program) -> IO[bytes]:
 
 def _spawn(program: Program, log: IO[bytes]) -> subprocess.Popen[bytes] | Forked:
     if program.shares_code and sys.platform == "linux":
+        # `[2:]` skips `python -m`.
         return Forked(program.command[2:], log=log, settings=program.settings)
     environment = {**os.environ, **program.settings}
     return start_child(

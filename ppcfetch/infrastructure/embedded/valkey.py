@@ -94,7 +94,7 @@ class EmbeddedValkey(EmbeddedServer):
 
     def _config_text(self, data: Path, socket_dir: Path) -> str:
         lines = [
-            "port 0",
+            "port 0",  # No TCP, only the Unix socket.
             f"unixsocket {_quote_path(socket_dir / 'valkey.sock')}",
             "unixsocketperm 700",
             f"dir {_quote_path(data)}",

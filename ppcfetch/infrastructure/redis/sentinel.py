@@ -54,6 +54,7 @@ def _parse(url: str) -> tuple[list[tuple[str, int]], str, dict[str, Any]]:
     if not name or len(hosts) < len(parts) or {"/", "#"} & set(login):
         raise ValueError
     number = int("/".join(database) or 0)
+    # Let the driver parse the credentials and options, from a URL with a dummy host.
     url_options = parse_url(f"redis://{login}@primary/{number}?{query}")  # type: ignore[no-untyped-call]
     del url_options["host"]
     return hosts, unquote(name), url_options | {"ssl": scheme.startswith("rediss")}
@@ -65,6 +66,7 @@ class _Pool(SentinelConnectionPool):
         try:
             return super().get_connection(*args, **options)
         except MasterNotFoundError as error:
+            # The driver's text quotes one exception for each sentinel that failed.
             reason = "the name is wrong, or a failover is under way"
             if "AuthenticationError" in str(error):
                 reason = "they refuse our sentinel_password"
