@@ -21,8 +21,8 @@ from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import archive_day
 from ppcfetch.words import _, day
 
-# One row about the ads that the searches in :answering covered but did not find in :placement:
-# their number, the time of the oldest result, and whether any result is old enough to refresh.
+# Counts the ads that a search in :answering covered (`looked_up`), but did not find in :placement.
+# `at` is an ad's latest such search, which may be repeated if undated or older than :fresh.
 _COUNT_ABSENT_ADS = f"""
 SELECT count(*) AS ads, CASE WHEN count(at) = count(*) THEN min(at) END AS oldest,
     bool_or((at > now() - CAST(:fresh AS interval)) IS NOT true) AS can_ask_again

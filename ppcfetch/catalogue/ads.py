@@ -87,8 +87,10 @@ LEFT JOIN LATERAL (
 """
 """Joins the ads in `kept` to their text (alias `said`) and their picture (alias `seen`)."""
 
-# One row per ad after the page token (:shown, :after, :creative), sorted by the column {shown}.
-# {source} is `ads` or the collected ads, and {chosen} holds the other filters.
+# One row per ad after the page token, newest first by the date column {shown}. The token is a date
+# (:shown), an advertiser ID (:after) and an ad ID (:creative). The first branch reads dated ads.
+# The second reads undated ads, from their start if the token is still :dated. {source} is `ads` or
+# the collected ads (`mine`), and {chosen} holds the other filters.
 _SELECT_OLDER_ADS = """
 SELECT kept.*, advertisers.name, {content} FROM (
     SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
@@ -165,8 +167,9 @@ FROM domain_advertisers held JOIN domains USING (domain)
 WHERE domain = :domain AND advertiser_id = :advertiser
 """)
 
-# The day by which a scan has passed :most ads; a :direction of -1 goes back in time. Only whole
-# days count, so that the result is always inside the range.
+# The day by which a scan has passed :most ads, from a running total of the daily counters.
+# :is_first means sorted by first showing, and a :direction of -1 goes back in time. Only whole days
+# count, so that the result is always inside the range.
 _SELECT_HORIZON = text(f"""
 SELECT day FROM (
     SELECT day, sum(sum(CASE WHEN :is_first THEN started ELSE ended END))
@@ -266,6 +269,7 @@ def list_ads(
     )
     if since is None or page.older:
         return page
+    # The scan stopped at the horizon, so the next page continues from there.
     return replace(page, older=PageToken(query.sort, since, _LOWEST_ID, _LOWEST_ID).encoded())
 
 
@@ -315,6 +319,7 @@ def _date_range(
     if query.sort is AdSort.FIRST_SHOWN:
         since = since or bounds.first_after
         return _DateRange(since, until or period.end, with_undated=since is None)
+    # Sorted by last showing. The lower bound is exclusive, so it lies just before the period.
     since = since or bounds.last_after
     lower_bound = max(
         filter(None, [since, period.start and period.start - _MICROSECOND]), default=None
@@ -327,6 +332,7 @@ def _find_horizon(
 ) -> datetime | None:
     """Return the time at which a scan has passed `max_ads` ads, or None if no limit is needed."""
     by_first_shown = query.sort is AdSort.FIRST_SHOWN
+    # A horizon is needed only if the period limits the date that the index is not sorted by.
     if query.platform or not (query.period.first if by_first_shown else query.period.last):
         return None
     span, token_date = _date_range(query), token and token.shown

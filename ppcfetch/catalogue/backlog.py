@@ -31,8 +31,9 @@ WHERE unread NOT IN ('{UNCLEAR}', '{UNSUPPORTED}') AND picture IS NOT NULL
 GROUP BY unread ORDER BY pictures DESC, unread
 """)  # noqa: S608 -- our own names
 
-# One row: the pending downloads, the pending OCR and the heartbeat. `pictures` and `scripts` are
-# the largest numbers of such downloads for any selected domain.
+# One row about the domains that match {chosen}. `ads` wait for a download; `pictures` and `scripts`
+# are the most downloads of each kind that any one domain needs. `words` counts the ads that wait
+# for OCR, and `untranscribed` their distinct pictures.
 _BACKLOG_SQL = """
 SELECT * FROM (
     SELECT coalesce(sum(ads), 0) AS ads, coalesce(max(pictures), 0) AS pictures,
@@ -51,8 +52,9 @@ _COUNT_DOMAINS_BACKLOG = planned_once(
     _BACKLOG_SQL.format(chosen="domain = ANY(CAST(:domains AS text[]))")
 )
 
-# Counts the downloads, over all domains, that it takes to finish a domain with :pictures and
-# :scripts pending. Domains are served round-robin, so no other domain gets more meanwhile.
+# Counts the downloads, over all domains, until a domain with :pictures and :scripts is finished.
+# Domains take turns, so if ours needs 10, another that needs 500 adds only 10. `resumes_at` is set
+# if no download job is due within a minute. The redundant `kind <> 'walk'` matches a partial index.
 _COUNT_QUEUED_REQUESTS = text("""
 SELECT coalesce(sum(least(pictures, :pictures)), 0) AS pictures,
     coalesce(sum(least(scripts, :scripts)), 0) AS scripts,
@@ -124,7 +126,8 @@ def read_backlog(connection: Connection, domains: Collection[str] | None = None)
         _read_request_rate(connection, lane) for lane in (Lane.PICTURES, Lane.SCRIPTS)
     )
     resumes_at = picture_pace.continues_at or queue.resumes_at
-    # Picture downloads, script downloads and OCR run in parallel, so the slowest decides.
+    # Picture downloads, script downloads and OCR run in parallel, so the slowest decides. The
+    # `wait` until requests resume is subtracted here, because it is added once below.
     work_time = max(
         picture_pace.time_for(queue.pictures) - picture_pace.wait,
         script_pace.time_for(queue.scripts) - script_pace.wait,

@@ -29,6 +29,7 @@ WHERE domain = :domain AND advertiser_id = :advertiser AND day BETWEEN :first AN
     AND format = ANY(CAST(:formats AS smallint[]))
 """)
 
+# An ad's last day before a gap is `first_day - 1`. An empty :advertiser matches all advertisers.
 _COUNT_RESUMED = text("""
 SELECT count(DISTINCT (advertiser_id, creative_id))
 FROM ad_pauses JOIN ads USING (domain, advertiser_id, creative_id)

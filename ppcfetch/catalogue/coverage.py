@@ -39,7 +39,8 @@ FROM (SELECT * FROM ads WHERE domain = :domain AND {{chosen}} LIMIT {MAX_SCANNED
 GROUP BY format
 """  # noqa: S608 -- our own text
 
-# Ads without a first date, plus ads without a last date, minus ads that lack both.
+# Ads without a first date (`started`), plus ads without a last date (`ended`), minus ads that lack
+# both. The CASE skips that last count unless both kinds exist. An empty :advertiser means all.
 _COUNT_UNDATED = text("""
 SELECT CAST(CASE WHEN sum(started) > 0 AND sum(ended) > 0
     THEN sum(started) + sum(ended) - (
@@ -54,6 +55,7 @@ WHERE domain = :domain AND advertiser_id = :advertiser AND day = '-infinity'
     AND format = ANY(CAST(:formats AS smallint[]))
 """)
 
+# The answer for an ad is `known` if it was seen on the platform, or searched for (`looked_up`).
 _COUNT_ON_PLATFORM = f"""
 SELECT count(*) FILTER (WHERE CAST(:platform AS text) = ANY(platforms)) AS matching,
     count(*) AS known
@@ -110,6 +112,7 @@ def count_by_format(
 
     Return the counts by format, and whether counting stopped at the scan limit.
     """
+    # The time filters are a date range (`period`), a category (`shown`) and a past day (`on`).
     if not query.period:
         figures = read_figures(connection, query.domain, as_of, _counter_key(query)["advertiser"])
         return {ad_format: counts.of(query.shown) for ad_format, counts in figures.items()}, False

@@ -63,6 +63,7 @@ SELECT domain, checked_at FROM domains WHERE checked_at IS NOT NULL AND ads > 0 
 ORDER BY checked_at DESC LIMIT :count
 """)  # noqa: S608 -- our own text
 
+# The last domain of each page of :size domains, except for the final page.
 _SELECT_PAGE_BREAKS = text(f"""
 SELECT previous FROM (
     SELECT lag(domain) OVER by_name AS previous, row_number() OVER by_name - 1 AS place
@@ -72,6 +73,7 @@ SELECT previous FROM (
 WHERE place > 0 AND place % :size = 0 ORDER BY place
 """)  # noqa: S608 -- our own text
 
+# `running` is JSON with the running ads per advertiser. OFFSET 0 forces one look-up per domain.
 _SELECT_INDEX_ROWS = text("""
 SELECT domain, checked_at, running_ads, CAST(running AS text), (
     SELECT advertiser_id FROM domain_advertisers WHERE domain = domains.domain
@@ -88,6 +90,7 @@ _SELECT_UNLISTED = text(
     "SELECT domain FROM unlisted_domains WHERE domain = ANY(CAST(:domains AS text[]))"
 )
 
+# `fetches` has one row per check, and the 'activity' task counts the running ads afterwards.
 _SELECT_AWAITS_COUNT = text("""
 SELECT EXISTS (
     SELECT FROM fetches WHERE state = 'active' AND domain = ANY(CAST(:domains AS text[]))

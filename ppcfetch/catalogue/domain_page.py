@@ -48,6 +48,7 @@ MAX_NEWEST_ADS = 60
 _MAX_BUSIEST_ADVERTISERS = 10
 """This many of the advertisers with the most running ads are also always listed."""
 
+# Active advertisers (shown after :quiet) that any user marked as third parties, except :listed.
 _SELECT_MARKED_AS_OTHER = text(f"""
 SELECT advertiser_id FROM domain_advertisers
 WHERE domain = :domain AND last_shown > :quiet AND advertiser_id <> ALL(:listed)
@@ -87,6 +88,7 @@ def fill_domain_page(
         # Only the current view knows which ads are running, and which the archive has removed.
         as_of = replace(read_as_of(connection, domain), day=as_of.day, until=as_of.until)
         as_of = with_running(connection, domain, as_of)
+    # List the largest advertisers ("payers"), plus those with the newest or most running ads.
     newest_query = AdQuery(domain, sort=AdSort.FIRST_SHOWN)
     newest = newest_ads(connection, newest_query, MAX_NEWEST_ADS, before=end_of(as_of.until))
     extra_ids = {stored.ad.advertiser_id for stored in newest}
@@ -96,6 +98,8 @@ def fill_domain_page(
     advertisers = read_domain_advertisers(
         connection, domain, as_of, count=max_advertisers, also=extra_ids
     )
+    # `page.complete` is the last complete check. Until there is one, `read_back_to` and
+    # `early_count` give partial results. `held` counts all ads that had started by the page's day.
     figures = read_figures(connection, domain, as_of)
     page = replace(
         page,
@@ -120,6 +124,7 @@ def fill_domain_page(
         page = replace(page, why_no_chart=describe_cut_list(cut_list))
     if domain.advertiser_id:
         page = replace(page, named=read_named_domains(connection, domain.advertiser_id, as_of))
+    # Finally, load the ads that match the user's filters into `choice`.
     read_matching = read_matching_outlines if outlined else read_matching_ads
     matching = read_matching(connection, page, query, count)
     return replace(page, choice=replace(matching, absences=read_absences(connection, query, as_of)))

@@ -202,7 +202,9 @@ COLUMNS = (
 )
 
 # Joins each ad's content and details, and applies an `ExportSelection`. The driver inlines the
-# parameters, so a condition whose parameter is NULL costs nothing.
+# parameters, so a condition whose parameter is NULL costs nothing. `IS NOT TRUE` lets unknown dates
+# pass. The `checks` condition drops ads that have left Google's archive: `width_bucket` finds the
+# first download that missed the ad, and `reaches` says how far back it or a later one looked.
 _FILTER_SQL = f"""
 LEFT JOIN ad_content said ON said.domain = ads.domain
     AND said.advertiser_id = ads.advertiser_id AND said.creative_id = ads.creative_id

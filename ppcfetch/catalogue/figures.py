@@ -40,7 +40,9 @@ ALL_ADVERTISERS = ""
 
 TOTAL_ADS_SQL = "coalesce(sum(started) FILTER (WHERE day <= :until), 0)"
 """SQL for `Figures.held`. It needs the `ad_days` rows of all days."""
-# An ad that started after :until also ended after :quiet, so it can be subtracted from `active`.
+# The parameters are cut-off days. Counting back from the reference day, :recent is normally 7 days
+# earlier, :quiet 30 and :quieter 37. Ads that started after :until are ignored; they also ended
+# after :quiet, so they can simply be subtracted from `active`.
 RECENT_COUNTS_SQL = """
 CAST(coalesce(sum(ended) FILTER (WHERE day > :quiet), 0)
     - coalesce(sum(started) FILTER (WHERE day > :until), 0) AS bigint) AS active,
@@ -71,6 +73,7 @@ WHERE domain = :domain AND advertiser_id = '' AND day BETWEEN :first AND :until
 GROUP BY 1
 """)
 
+# Ads without a date are counted under '-infinity'.
 _SELECT_OLDEST_END = text("""
 SELECT min(day) FROM ad_days
 WHERE domain = :domain AND advertiser_id = '' AND ended > 0 AND day > '-infinity'
@@ -164,6 +167,7 @@ class AsOf:
     """Loaded by `ppcfetch.catalogue.running`; always None for a past day."""
 
     def __post_init__(self) -> None:
+        # An ongoing takedown implies `removed_on`. The class is frozen, hence `__setattr__`.
         object.__setattr__(self, "removed_on", self.removed_on or self.taken_down_on)
 
     @classmethod
@@ -185,6 +189,7 @@ class AsOf:
     def quieter(self) -> date:
         """The cut-off for ads gone quiet: last shown after this day, but not after `quiet`."""
         week_ago = self.day - RECENT_PERIOD
+        # Ads that were taken down count as gone quiet for only a week.
         if self.removed_on and self.removed_on <= week_ago:
             return max(week_ago - ACTIVE_PERIOD, self.removed_on)
         return week_ago - ACTIVE_PERIOD
@@ -211,6 +216,7 @@ class AsOf:
         running, last = self.running, ad.last_shown
         if running is None or last is None or last < running.since:
             return False
+        # The archive must also still have listed the ad when the running ads were counted.
         return running.listing.has(ad, last_fetch_id)
 
     def bounds(self, shown: Shown) -> Bounds:

@@ -18,7 +18,8 @@ from ppcfetch.domains.targets import is_domain_sql
 OVERVIEW_BATCH_SIZE = 500
 """This many domains are read per query."""
 
-# One row per requested domain, in the given order, with its totals and its largest advertiser.
+# One row per requested domain, in the given order. `range` has its dates and active advertisers.
+# The advertiser is taken from the last check's `summary`, or else is the one with the most ads.
 _SELECT_OVERVIEW_ROWS = text(f"""
 SELECT date_trunc('second', domains.checked_at) AS checked_at, domains.ads, domains.advertisers,
     {archive_day_sql("range.first_shown")} AS first_shown,

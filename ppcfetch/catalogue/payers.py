@@ -45,6 +45,7 @@ def other_domains_sql(row: str) -> str:
 
 # One row for each of the :count largest advertisers and those in :also, with its ad counts. These
 # are summed from the daily counters in `ad_days`, so the cost does not grow with the number of ads.
+# {held} computes its total number of ads. Ads without a date are counted under '-infinity'.
 _SELECT_ADVERTISERS = f"""
 WITH listed AS MATERIALIZED (
     (
@@ -107,7 +108,7 @@ class PayingAdvertiser:
     account: AdvertiserAccount = AdvertiserAccount()
     """The data from which `as_account` derived the verdict fields above."""
     twin_name: str | None = None
-    """Set if another advertiser has the same name: "Oak Ltd (ID …123456)"."""
+    """A unique name such as "Oak Ltd (ID …123456)", if another advertiser has the same name."""
 
     @property
     def label(self) -> str:
@@ -123,6 +124,7 @@ class PayingAdvertiser:
         """Return a copy whose verdict fields are filled in from `account`."""
         user_verdict = account.said
         namesake = None
+        # Without a verdict, offer a hint: "Elm Ltd" also advertises elm.example.
         if not account.evidence:
             namesake = next(
                 (domain for domain in self.elsewhere if has_name_of(self.name, domain)), None
@@ -155,8 +157,8 @@ def read_domain_advertisers(  # noqa: PLR0913 - keywords with defaults
 ) -> Sequence[PayingAdvertiser]:
     """Return the `count` largest advertisers and those with IDs in `also`, most active first.
 
-    With `ad_format`, the total number of ads (`Figures.held`) needs the counters of all days;
-    `only_recent` skips that work and leaves it at 0. Otherwise recent days are enough.
+    `ad_format` limits the counts to one format. No total is stored per format, so it has to be
+    summed over all days; `only_recent` skips that work and leaves the total (`Figures.held`) at 0.
     """
     recent_days_suffice = ad_format is None or only_recent
     formats = AdFormat if ad_format is None else (ad_format,)
@@ -165,6 +167,7 @@ def read_domain_advertisers(  # noqa: PLR0913 - keywords with defaults
         "count": count,
         "also": list(also),
         "formats": [FORMAT_CODES[kind] for kind in formats],
+        # `quieter`, at most 37 days back, is the oldest cut-off that the recent counts use.
         "since": as_of.quieter if recent_days_suffice else "-infinity",
         **as_of.values,
     }

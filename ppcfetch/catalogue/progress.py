@@ -29,7 +29,8 @@ from ppcfetch.verdicts.store import verdicts_version_sql
 MAX_LISTED_FETCHES = 10
 
 # A revision is a string that changes with a domain's data, like an ETag. Storing a page of ads
-# updates the domain's row, and so its xmin.
+# updates the domain's row, and so its `xmin` (PostgreSQL's row version). Triggers record other
+# changes in `revisions`, where the domain '' stands for all domains.
 _REVISION_SQL = f"""
 concat(domains.xmin, ' ', domains.created_at, ' ', {verdicts_version_sql("domains.domain")}, ARRAY(
     SELECT mark FROM revisions WHERE domain IN (domains.domain, '') ORDER BY domain, mark
@@ -42,6 +43,8 @@ SELECT domain, {_REVISION_SQL} FROM domains WHERE domain = ANY(CAST(:domains AS 
 
 # One row: the domain's totals, revision and pending jobs. The left join returns the time even for
 # an unknown domain. Pages link to other domains, so the revision has a checksum of unlisted ones.
+# 'previews' jobs download ad texts and pictures; 'countries' jobs look up where ads ran, and count
+# only if a user asked. The redundant `kind <> 'walk'` matches a partial index.
 _SELECT_DOMAIN = planned_once(f"""
 SELECT clock.now, domains.domain, checked_at, attempted_at, complete_fetch_id, total_lower,
     total_upper, ads, advertisers,
@@ -88,8 +91,9 @@ WHERE id = :id AND (state = 'queued' OR (
 ))
 """)
 
-# Counts the queued jobs before this one. Admitted jobs (released to the workers) come first, by due
-# time. The others follow by `turn`, their position in the round-robin among requesters.
+# Counts the queued jobs before job :id. Admitted jobs (released to the workers) come first, by due
+# time. The others follow by `turn`, their position in the round-robin among requesters. Those that
+# wait for the rate limiter (`needs_permit`) are not competing for a worker.
 _COUNT_JOBS_AHEAD = text("""
 SELECT (
     SELECT count(*) FROM (
@@ -133,6 +137,7 @@ SELECT EXISTS (
 )
 """)
 
+# The median duration of the pool's last 50 checks. Only 400 jobs are scanned, to bound the cost.
 _SELECT_MEDIAN_DURATION = text("""
 SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY took) FROM (
     SELECT ended.finished_at - fetches.started_at AS took
@@ -214,14 +219,14 @@ def _read_wait_status(
         .one_or_none()
     )
     forecast = read_forecast(connection, fetch.job_id) if fetch.job_id else None
-    if job_row is None:
+    if job_row is None:  # the job is not waiting for a worker
         return WaitStatus(pace=read_pace(connection, pool=Pool.INTERACTIVE), forecast=forecast)
     job = dict(job_row)
     pause = read_any_pause(connection, Pool(job["pool"]))
     is_automatic = fetch.reason is FetchReason.SCHEDULE and job["requester"].startswith("schedule")
     pace = read_pace(connection, pool=Pool(job["pool"]), is_automatic=is_automatic)
     is_promotable = job["pool"] == Pool.BULK and awaits_visit(connection, fetch.id)
-    if job["due_at"] > now:
+    if job["due_at"] > now:  # the job was postponed, for example for a retry
         return WaitStatus(
             resumes_at=job["due_at"],
             reason=WaitReason.of(job["wait_reason"]),
@@ -231,6 +236,7 @@ def _read_wait_status(
             pace=pace,
             awaits_visit=is_promotable,
         )
+    # The job is due, so report its queue position and how busy the workers are.
     pool_parameters = {"pool": job["pool"], "lease": lease}
     return WaitStatus(
         since=job["due_at"],

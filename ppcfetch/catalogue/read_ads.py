@@ -28,7 +28,8 @@ _MAX_FETCH_ID = 2**63 - 1
 """Makes a placeholder ad count as still in the archive; the query already excluded removed ads."""
 _NO_PREVIEW = Preview(PreviewKind.NONE)
 
-# The same join in two orders, fixed by OFFSET 0: starting from `ads`, and from `ad_content`.
+# The same join in two orders: starting from `ads`, and from `ad_content`. OFFSET 0 keeps the
+# planner from reordering it. Both end in a WHERE clause, so that callers can append `AND …`.
 _FROM_ADS_SQL = """
 (SELECT * FROM ads WHERE domain = :domain AND {chosen} OFFSET 0) ad
 CROSS JOIN LATERAL (
@@ -50,8 +51,11 @@ WHERE domain = :domain AND {chosen}
 """
 """Joins `ad_content` to `ads`. Fill in `{chosen}` with the SQL from `ad_filter_sql`."""
 
-# One row per group of duplicate ads, with the fields of `Outline` as its columns. The first of
-# `ids` represents the group: its most recently shown ad, preferably one with a picture.
+# One row per group of duplicate ads, with the fields of `Outline` as its columns. Duplicates have
+# the same text (`wording`) or, without text, the same picture hash (`look`), and agree on format,
+# advertiser, landing page, countries and platforms. The first of `ids` represents the group: its
+# most recently shown ad, preferably one with a picture. `first` is NULL if any start is unknown.
+# `named` is the domain in the ad's URL, for ads stored under an advertiser instead of a domain.
 _SELECT_OUTLINES = """
 SELECT content.advertiser_id,
     string_agg(
@@ -106,8 +110,10 @@ def read_outlines(
     then start from the recent ads and skip older ones.
     """
     conditions, parameters = ad_filter_sql(query, as_of)
-    is_recent = parameters["first_after"] or parameters["last_after"]
-    source = _FROM_ADS_SQL if is_short and query.on is None and is_recent else FROM_CONTENT_SQL
+    has_lower_bound = parameters["first_after"] or parameters["last_after"]
+    source = (
+        _FROM_ADS_SQL if is_short and query.on is None and has_lower_bound else FROM_CONTENT_SQL
+    )
     statement = text(_SELECT_OUTLINES.format(source=source.format(chosen=conditions)))
     rows = connection.execute(statement, parameters | {"most": MAX_DISTINCT_ADS}).all()
     return [Outline(advertiser, ids.split(" "), *fields) for advertiser, ids, *fields in rows]
@@ -158,6 +164,7 @@ def placeholder_ad(domain: DomainName, outline: Outline) -> StoredAd:
 
 def ad_filter_sql(query: DomainQuery, as_of: AsOf) -> tuple[str, dict[str, Any]]:
     """Return an SQL condition for the query's time, format and advertiser, and its parameters."""
+    # A category such as "new" becomes date bounds. Each parameter that is set adds its condition.
     bounds = as_of.bounds(query.shown)
     parameters = {
         "first_after": bounds.first_after,

@@ -97,7 +97,7 @@ class Catalogue:
     def read(
         self, look: Callable[Concatenate[Connection, P], R], *args: P.args, **kwargs: P.kwargs
     ) -> R:
-        """Call `look(connection, *args, **kwargs)` in one snapshot and return its result."""
+        """Run a query function in one snapshot: `read(f, x)` returns `f(connection, x)`."""
         with snapshot(self._engine) as connection:
             return look(connection, *args, **kwargs)
 
@@ -133,6 +133,7 @@ class Catalogue:
 
     def export_gaps(self, selections: Iterable[ExportSelection]) -> Sequence[str]:
         """Return warnings about ads that lack the dates or platforms that exports filter by."""
+        # Without a platform filter, all ads count as known, so that they cause no warning.
         ads = known_ads = undated = 0
         for selection in selections:
             if selection.period or selection.platform:

@@ -19,9 +19,12 @@ from ppcfetch.text.folding import wording_key
 MAX_SIMILAR_ADS = 10
 """If no older ad has exactly the same headline, up to this many similar ads are returned."""
 
-# The older ads that may have the wording of the row `asked`. An ad's stored key (`wording`) ignores
-# numbers and begins with its headline's key; without a description, the two keys are equal. The
-# expressions must match those of the index `ad_content_by_wording`.
+# Selects the older ads that may have the same wording as `asked`, which is one `WordingQuery`.
+# `wording` is an ad's normalised headline and description without numbers, and `asked.key` such a
+# headline alone. A candidate's wording must begin with the key (chr(1114111) is the highest
+# character); without a description, it must be the whole key or have the same headline. The
+# headlines' digits must match too, so that "20% off" differs from "30% off". The lengths 40 and 100
+# are those of the index `ad_content_by_wording`, whose expressions these must repeat exactly.
 _CANDIDATES_SQL = """
 SELECT old.* FROM ad_content worded
 CROSS JOIN LATERAL (
@@ -77,7 +80,7 @@ class WordingQuery:
 
 
 def read_older(connection: Connection, questions: Collection[WordingQuery]) -> Sequence[StoredAd]:
-    """Return a few older ads per query. Some only begin alike; `wordings` separates those."""
+    """Return a few older ads per query. Callers must drop those whose text only begins alike."""
     if not questions:
         return ()
     contents = [query.ad.content for query in questions]
@@ -103,6 +106,7 @@ def read_repeats(
     """Return the IDs of the ads whose wording predates `before`, and of their older matches."""
     groups = wordings(ads)
     older = read_older(connection, [WordingQuery(group.ads[0], before) for group in groups])
+    # Regroup with the older ads. A group whose first ad is old or undated is a repeat.
     return frozenset(
         creative_id
         for wording in wordings((*(stored for group in groups for stored in group.ads), *older))

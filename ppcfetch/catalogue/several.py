@@ -23,7 +23,8 @@ _TAKEN_DOWN_ON = "(SELECT max(day) FROM removals WHERE removals.domain = domains
 ACTIVE_AFTER = f"greatest({CHECKED_ON} - {ACTIVE_PERIOD.days}, {_TAKEN_DOWN_ON})"
 """`AsOf.quiet` for a row of `domains`: ads that were last shown after this day are active."""
 
-# Computes the cut-off dates of `AsOf` as columns, where a single-domain query binds parameters.
+# Computes each domain's cut-off days: `recent` is 7 days before its check, `quiet` 30 and `quieter`
+# 37, or later if its ads were taken down. `replace` turns parameters into those columns.
 JOIN_FIGURES_SQL = f"""
 CROSS JOIN LATERAL (
     SELECT CAST('infinity' AS date) AS until, greatest(week_ago, taken_down_on) AS recent,

@@ -49,24 +49,25 @@ def read_matching_ads(
     connection: Connection, page: DomainPage, query: DomainQuery, count: int
 ) -> MatchingAds:
     """Return up to `count` of the newest matching ads, with the counts for each filter value."""
-    choice = _select_ads(connection, page, query, count, is_outlined=False)
-    if choice.outlined is None:
-        return choice
-    grouped = tuple(read_full_ads(connection, page.domain, choice.outlined))
-    return replace(choice, grouped=grouped, outlined=None)
+    matches = _select_ads(connection, page, query, count, is_outlined=False)
+    if matches.outlined is None:
+        return matches
+    grouped = tuple(read_full_ads(connection, page.domain, matches.outlined))
+    return replace(matches, grouped=grouped, outlined=None)
 
 
 def read_matching_outlines(
     connection: Connection, page: DomainPage, query: DomainQuery, count: int
 ) -> MatchingAds:
     """Like `read_matching_ads`, but leave most ads of a large domain as outlines."""
-    choice = _select_ads(connection, page, query, count, is_outlined=True)
-    return replace(choice, outlined=tuple(choice.outlines))
+    matches = _select_ads(connection, page, query, count, is_outlined=True)
+    return replace(matches, outlined=tuple(matches.outlines))
 
 
 def _select_ads(
     connection: Connection, page: DomainPage, query: DomainQuery, count: int, *, is_outlined: bool
 ) -> MatchingAds:
+    """Load and filter the ads. `is_outlined` means that the caller needs few ads in full."""
     as_of = page.as_of or AsOf(archive_day(page.now))
     undated = count_undated(connection, query)
     if page.ads <= count:
@@ -80,9 +81,11 @@ def _select_ads(
             undated=undated,
         )
     if query.period:
+        # A large domain takes its totals from the database, since not all ads are loaded.
         counters, is_undercounted = _read_period_counts(connection, query, as_of)
     else:
         counters, is_undercounted = _read_facet_counts(connection, page, query, as_of), False
+    # Load a batch of ads in full. `is_complete` says whether it contains every match.
     reader = _NewestAdsReader(connection, query, as_of, count)
     is_current = query.shown in _CURRENT_KINDS and query.on is None and not query.period
     if is_outlined and is_current and counters[Facet.SHOWN][query.shown] >= count:

@@ -102,12 +102,12 @@ class DiffSegment:
 
 
 def group_into_cards(ads: Iterable[StoredAd]) -> Sequence[SameAds]:
-    """Group fully loaded ads into cards; see `by_card`."""
+    """Group fully loaded ads into cards, each with one advertiser's duplicates."""
     return list(map(_group_from_outlines, by_card(map(Outline.of, ads))))
 
 
 def wordings(ads: Iterable[StoredAd]) -> Sequence[SameAds]:
-    """Group fully loaded ads by wording; see `by_wording`."""
+    """Group fully loaded ads by their text, across advertisers. Ads without text are omitted."""
     return list(map(_group_from_outlines, by_wording(map(Outline.of, ads))))
 
 
@@ -120,13 +120,13 @@ def by_card(ads: Iterable[Outline]) -> Sequence[OutlineGroup]:
     groups: dict[Hashable, list[Outline]] = defaultdict(list)
     hashes: dict[Hashable, list[int]] = defaultdict(list)
     for ad in ads:
-        base_key = (ad.advertiser_id, ad.format, ad.named)
+        card_key = (ad.advertiser_id, ad.format, ad.named)
         if ad.wording is not None:
-            groups[base_key, ad.wording, _numbers_in(ad.headline)].append(ad)
+            groups[card_key, ad.wording, _numbers_in(ad.headline)].append(ad)
         elif ad.look is not None:
-            groups[base_key, _find_or_add_hash(hashes[base_key], ad.look)].append(ad)
+            groups[card_key, _find_or_add_hash(hashes[card_key], ad.look)].append(ad)
         else:
-            groups[base_key, ad.state].append(ad)
+            groups[card_key, ad.state].append(ad)
     return list(groups.values())
 
 
@@ -223,6 +223,7 @@ def _numbers_in(headline: str | None) -> tuple[str, ...]:
 
 def is_same_picture(look: int, other: int) -> bool:
     """Return whether two perceptual hashes are close enough to be of the same picture."""
+    # Count the differing bits. The mask is needed because hashes are stored as signed integers.
     return ((look ^ other) & _HASH_MASK).bit_count() <= ALIKE_BITS
 
 

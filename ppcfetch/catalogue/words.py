@@ -53,8 +53,8 @@ _REFUSAL_PATTERN = re.compile(
     r"\b(?:the archive|(?P<provider>\w+)) rejects the request.*", re.DOTALL
 )
 _RAW_ERROR_PATTERN = re.compile(rf"(?:^|(?<=: ))(?:(?:{UNEXPECTED} )?[\w.]+: |Expected `)")
-"""Matches where text from an exception or parser begins, such as "KeyError: ". Older errors were
-stored without the `UNEXPECTED` prefix."""
+"""Matches where an exception ("KeyError: ") or a parser's message ("Expected `int`") begins, at the
+start of the text or after ": ". Older errors were stored without the `UNEXPECTED` prefix."""
 
 
 def public_error(text: str | None) -> str:
@@ -111,6 +111,7 @@ def describe_state(fetch: Fetch, *, is_job_queued: bool = False) -> str:
 def describe_scope(fetch: Fetch) -> str:
     """Describe which ads a check reads: all, or those shown since a date."""
     if fetch.is_refresh:
+        # A check reads backwards in time, so `until` is the oldest time that it covers.
         return _("ads shown since {}").format(shown_day(fetch.until))
     if fetch.in_order:
         return _("all ads")

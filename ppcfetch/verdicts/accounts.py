@@ -31,8 +31,10 @@ from ppcfetch.verdicts.store import (
     read_user_verdicts,
 )
 
-# One row per key: the advertiser's name, ad count and dates (`held`), and the totals of its domain
-# (`whole`). An advertiser is established if its ads span at least :established.
+# One row per requested key (`asked`), with the advertiser's name, ad count and dates (`held`).
+# `whole` adds the domain's totals: its ads, the start of its first established advertiser (one
+# whose ads span :established), and whether any advertiser has no start date. `came_later` means
+# that our first download of the domain's ads missed the advertiser.
 _SELECT_RECORDS = planned_once("""
 WITH asked AS (
     SELECT * FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[])) AS one (domain, id)
@@ -86,7 +88,7 @@ def read_verdicts_and_owners(
     """Return the verdicts, and the advertisers whose ads are attributed to the domain's owner.
 
     This is faster than `read_accounts`, since it skips the records of advertisers with a user's
-    verdict. For the keys in `said_only`, only a user's verdict counts and no record is read.
+    verdict. The keys in `said_only` get no automatic verdict, so their records are skipped too.
     """
     user_verdicts = read_given_verdicts(connection, keys, viewer)
     records = read_records(connection, {*keys}.difference(user_verdicts, said_only))
@@ -127,7 +129,8 @@ def read_records(
     )
     rows = {(row.domain, row.id): row for row in as_named_tuples(result.all())}
     records = {key: _record_from_row(row) for key, row in rows.items()}
-    # A recent flood of ads must not make an advertiser the owner, so measure its earlier fraction.
+    # An advertiser with a similar name and most of the ads (`may_be_main`) can count as the owner,
+    # but not through a recent flood of ads. So also compute its fraction half a year earlier.
     if candidates := [key for key, record in records.items() if record.may_be_main]:
         cutoffs = [(rows[key].last_shown - YEAR / 2).date() for key in candidates]
         for recent in connection.execute(

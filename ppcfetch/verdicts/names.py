@@ -80,10 +80,10 @@ class Likeness(IntEnum):
 def likeness(name: str | None, domain: DomainName) -> Likeness:
     """Rate how closely an advertiser's name matches the domain's label or the full domain."""
     lowered = sanitise_text(name).lower()
-    ordinary = {word.lower() for word in _ORDINARY_WORD_PATTERN.findall(sanitise_text(name))}
+    ordinary_words = {word.lower() for word in _ORDINARY_WORD_PATTERN.findall(sanitise_text(name))}
     label, full_domain = _normalise(domain.unicode.partition(".")[0]), _normalise(domain.unicode)
     best = max(
-        _compare_words(fold_text(spelling).split(), label, full_domain, ordinary)
+        _compare_words(fold_text(spelling).split(), label, full_domain, ordinary_words)
         for spelling in (lowered, lowered.translate(_SPELLED_OUT))
     )
     return best if len(label) >= MIN_LETTERS else min(best, Likeness.SIMILAR)
@@ -99,6 +99,7 @@ def brand_name(name: str | None, domain: DomainName) -> str:
         return ""
     words = sanitise_text(name).split()
     domain_forms = _normalise(domain.unicode), _normalise(domain.unicode.partition(".")[0])
+    # Try the words as written, then with "&" as "and" and "ä" as "ae". The first match wins.
     for spell in (str.lower, lambda word: word.lower().translate(_SPELLED_OUT)):
         spelled = [_normalise(spell(word)) for word in words]
         for start, end in (span for form in domain_forms for span in _find_spans(spelled, form)):
@@ -119,6 +120,7 @@ def _compare_words(
             return Likeness.SAME
         else:
             best = Likeness.BEGINS
+    # As a last resort, accept part of the label: "Tarn Ltd" is similar to tarnshop.example.
     first_word = next((word for word in words if len(word) >= MIN_SHARED), None)
     if not best and first_word and (label.startswith(first_word) or label.endswith(first_word)):
         return Likeness.SIMILAR
@@ -140,12 +142,12 @@ def _find_spans(words: Sequence[str], text: str) -> Iterator[tuple[int, int]]:
 def _are_neutral(words: Sequence[str], ordinary: Collection[str]) -> bool:
     """Return whether words are only legal forms, articles and places, such as B.V. or New York."""
     # The lengths of the prefixes of `words` that can be split into neutral terms.
-    ends = [0]
+    neutral_lengths = [0]
     for end in range(1, len(words) + 1):
-        terms = ("".join(words[start:end]) for start in ends)
+        terms = ("".join(words[start:end]) for start in neutral_lengths)
         if any(term in _neutral_terms() and term not in ordinary for term in terms):
-            ends.append(end)
-    return ends[-1] == len(words)
+            neutral_lengths.append(end)
+    return neutral_lengths[-1] == len(words)
 
 
 @cache

@@ -71,6 +71,7 @@ class UserVerdict:
 class AccountRecord:
     """An advertiser's name match and ad history on a domain. Nothing depends on today's date."""
 
+    # For oak.example, "Oak Ltd" is `SAME` and "Oak Furniture" is `BEGINS`. `NONE` is falsy.
     likeness: Likeness = Likeness.NONE
     share: float = 0
     """The advertiser's fraction of all the domain's stored ads."""
@@ -79,9 +80,7 @@ class AccountRecord:
     established_since: datetime | None = None
     """When the domain's first established advertiser began."""
     early_share: float = 0
-    """Like `share`, but ignoring ads that began in its last half year or later.
-
-    It is loaded only if `may_be_main`."""
+    """Its fraction of the ads half a year before its last showing; loaded only if `may_be_main`."""
     tracked_since: datetime | None = None
     """When the domain's first check was requested."""
     came_later: bool = False
@@ -130,7 +129,7 @@ class AccountRecord:
 
     @property
     def may_be_main(self) -> bool:
-        """Whether it qualifies for `MAIN_PAYER`, unless its majority is a recent flood of ads."""
+        """Whether its name begins like the domain, and it has most ads and a year of history."""
         return self.likeness is Likeness.BEGINS and self.has_most_ads and self.paid_for >= YEAR
 
     @property
@@ -139,6 +138,7 @@ class AccountRecord:
         has_history = self.share and self.is_established and not self.is_newcomer
         if self.likeness is Likeness.SAME and has_history:
             return VerdictBasis.NAME
+        # A recent flood of ads proves nothing, so it must also have had the majority earlier.
         return VerdictBasis.MAIN_PAYER if self.may_be_main and self.early_share * 2 > 1 else None
 
 
@@ -191,10 +191,12 @@ def advertises_for_owner(
 ) -> bool:
     """Return whether to present an advertiser's ads and offers as those of the domain's owner.
 
-    Without a verdict, a large fraction of the ads in any of `parts` is enough, because companies
-    change agencies and nobody reviews a rival's advertisers. With no `parts` (no dated ads at the
-    time), the main advertisers count. On the domain of the user's own client (`at_client`), an
-    unfamiliar advertiser does not count, since it may be an impostor.
+    `parts` has the advertiser's ad counts in the date ranges of interest. Without a verdict, a
+    large fraction in any range (say 5 of 40 ads) is enough, because companies change agencies and
+    nobody reviews a rival's advertisers. If there are no counts, only main advertisers qualify.
+
+    `at_client` means that the user works for the domain's owner. An unfamiliar advertiser then does
+    not qualify, since it may be an impostor.
     """
     if verdict:
         return verdict is not Verdict.OTHER
@@ -209,7 +211,7 @@ def advertises_for_owner(
 
 
 def speaks_for_owner(verdict: Verdict | None, share: float) -> bool:
-    """Return whether a warning may blame the owner for an advertiser with this fraction of ads."""
+    """Return whether a warning may blame the owner for an advertiser with this `share` of ads."""
     return verdict is not Verdict.OTHER if verdict else share >= _MAIN_FRACTION
 
 

@@ -1,8 +1,11 @@
 """Store users' verdicts on whether an advertiser is a domain's owner, partner or somebody else.
 
-Each user has their own row per domain and advertiser, and never overwrites another's. An operator's
-verdict is the default for everybody. The team (operators and colleagues) shares its verdicts on the
-domains of team lists. Functions that return SQL take SQL expressions as arguments, never values.
+Users can disagree, so each has a row per domain and advertiser, and never overwrites another's. A
+user sees the latest of their *own* verdicts, or else the latest from an operator (`by_operator`).
+For members of the team (operators and colleagues), "own" includes the verdicts shared by other
+members (`by_team`), but only on domains in the team's lists.
+
+Functions that return SQL take SQL expressions such as `:user` as arguments, never values.
 """
 
 from collections.abc import Collection, Mapping
@@ -30,17 +33,19 @@ OWN_VERDICTS = """
 SELECT domain, advertiser_id, verdict, set_at FROM verdicts
 WHERE set_by = :user ORDER BY domain, advertiser_id
 """
-"""Selects all verdicts that one user has given."""
+"""Selects the verdicts that :user gave personally, without those of their team."""
 
 _SELECT_IS_OPERATOR = text("SELECT operator FROM users WHERE id = :user")
 _KEY_SQL = "domain = :domain AND advertiser_id = :advertiser"
 _SELECT_ADVERTISES = text(f"SELECT true FROM domain_advertisers WHERE {_KEY_SQL}")
+# A NULL :verdict deletes any verdict, and a NULL :user matches every author.
 _DELETE_DIFFERING_VERDICTS = text(f"""
 DELETE FROM verdicts WHERE {_KEY_SQL} AND verdict IS DISTINCT FROM :verdict
     AND set_by = coalesce(CAST(:user AS bigint), set_by)
 RETURNING set_by, verdict
 """)
-# The team's latest verdict wins, so a member who repeats a verdict renews its time.
+# Repeating a verdict normally changes nothing. But the team's latest verdict wins, so a member who
+# repeats one renews its time.
 _UPSERT_VERDICT = text(f"""
 INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at, by_operator, by_team)
 VALUES (:domain, :advertiser, :verdict, :user, clock_timestamp(), :operator, {is_in_team(":user")})
@@ -50,7 +55,9 @@ ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
 WHERE (verdicts.verdict, verdicts.by_operator) <> (excluded.verdict, excluded.by_operator)
     OR excluded.by_team
 """)
-# Before a former team member changes a verdict, the team keeps a copy under the author ID 0.
+# A user who has left the team must not change the verdicts that it relies on. So if their shared
+# verdict is about to be deleted or rewritten (it differs from :verdict, or they gave it as an
+# operator), it is first copied to the placeholder author 0. A newer copy is never replaced.
 _COPY_VERDICT_TO_TEAM = text(f"""
 INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at, by_team)
 SELECT domain, advertiser_id, verdict, 0, set_at, true FROM verdicts
@@ -76,7 +83,7 @@ def _user_or_team_sql(user: str) -> str:
     )"""
 
 
-_SELECT_USER_VERDICTS = text(f"""
+_SELECT_USER_OR_TEAM_VERDICTS = text(f"""
 SELECT DISTINCT ON (advertiser_id) * FROM verdicts
 WHERE domain = :domain AND {_user_or_team_sql(":user")} ORDER BY advertiser_id, set_at DESC
 """)
@@ -86,7 +93,7 @@ def viewer_verdicts_sql(condition: str) -> str:
     """Return SQL that selects the verdict that applies for `:viewer`, per domain and advertiser.
 
     That is the latest from the viewer or their team, else an operator's. A null viewer is an
-    anonymous visitor. The column `is_trusted` is always true.
+    anonymous visitor. The column `is_trusted` is unused, and always true.
     """
     is_theirs = _user_or_team_sql("CAST(:viewer AS bigint)")
     return f"""
@@ -112,7 +119,7 @@ WHERE domain = ANY(CAST(:domains AS text[])) AND verdict = 'other' AND set_by <>
 def read_user_verdicts(
     connection: Connection, domains: Collection[str], viewer: int | None
 ) -> Mapping[AdvertiserKey, UserVerdict]:
-    """Return the user verdicts that apply for the viewer on these domains, with author and time."""
+    """Return the verdicts that the viewer sees (own, else an operator's), with author and time."""
     rows = connection.execute(_SELECT_VERDICTS, {"domains": list(domains), "viewer": viewer}).all()
     return {
         (domain, advertiser): UserVerdict(_VERDICT_BY_VALUE[verdict], set_by, set_at, by_operator)
@@ -123,7 +130,7 @@ def read_user_verdicts(
 def read_given_verdicts(
     connection: Connection, keys: Collection[AdvertiserKey], viewer: int | None
 ) -> dict[AdvertiserKey, Verdict | None]:
-    """Return the user verdicts that apply for the viewer, omitting keys that have none."""
+    """Like `read_user_verdicts`, but only for `keys`, and without author and time."""
     requested = set(keys)
     parameters = {"domains": list({domain for domain, _advertiser in requested}), "viewer": viewer}
     rows = connection.execute(_SELECT_VERDICT_VALUES, parameters).all() if requested else ()
@@ -145,8 +152,10 @@ def read_flagged(
 def own_verdicts(
     connection: Connection, domain: DomainName, user_id: int
 ) -> Mapping[str, tuple[Verdict, datetime]]:
-    """Return the latest (verdict, time) from the user or their team, by advertiser ID."""
-    rows = connection.execute(_SELECT_USER_VERDICTS, {"domain": domain.name, "user": user_id})
+    """Map advertiser IDs to the user's own (verdict, time), with no fallback to an operator's."""
+    rows = connection.execute(
+        _SELECT_USER_OR_TEAM_VERDICTS, {"domain": domain.name, "user": user_id}
+    )
     return {row.advertiser_id: (Verdict(row.verdict), row.set_at) for row in rows}
 
 
@@ -172,9 +181,9 @@ def has_verdict_sql(domain: str, advertiser: str, person: str) -> str:
 def change_own_verdicts(
     connection: Connection, domain: DomainName, said: Mapping[str, Verdict | None], user_id: int
 ) -> None:
-    """Store a user's verdicts by advertiser ID, even for advertisers without ads on the domain.
+    """Store several of a user's verdicts, even for advertisers without ads on the domain.
 
-    A value of None in `said` deletes the verdict.
+    `said` maps advertiser IDs to their new verdicts, where None deletes the verdict.
     """
     current = {key: dated[0] for key, dated in own_verdicts(connection, domain, user_id).items()}
     for advertiser_id, verdict in sorted(said.items()):
@@ -260,6 +269,7 @@ def _write_verdict(
     verdict: Verdict | None,
     user_id: int | None,
 ) -> None:
+    """Replace a user's verdict, or delete it if `verdict` is None, and audit each change."""
     parameters = {
         "domain": domain.name,
         "advertiser": advertiser_id,

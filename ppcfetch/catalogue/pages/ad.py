@@ -30,6 +30,7 @@ _SELECT_CHECK_TIMES = planned_once(
     "SELECT id, finished_at FROM fetches WHERE id = ANY(CAST(:ids AS bigint[]))"
 )
 
+# `earlier` is a JSON list of previous texts. `to_transcribe` means that OCR is pending.
 _SELECT_CONTENT = planned_once("""
 SELECT earlier, asked_at, priority, to_transcribe AND picture IS NOT NULL AS lacks_words
 FROM ad_content
@@ -44,7 +45,8 @@ ORDER BY finished_at DESC LIMIT 1
 """
 """Selects the error of a details download that failed in the last hour, which blocks a retry."""
 
-# Always one row: the stored details, if any, and the status of their download.
+# The stored details, if any, and the status of their download. `VALUES (1)` guarantees one row.
+# Details over a day old may be requested again. `kind <> 'walk'` only matches a partial index.
 _SELECT_DETAILS = text(f"""
 SELECT stored.details, EXISTS (
     SELECT FROM jobs
@@ -116,6 +118,7 @@ def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdP
     lacks_words = bool(content and content.lacks_words and read_transcriber(connection))
     query = AdQuery(newest.domain, advertiser_id=advertiser_id)
     recent_ads = newest_ads(connection, query, MAX_RELATED_ADS)
+    # Group duplicates. This ad is passed first, so the first group is its own.
     same, *others = group_into_cards(
         [newest, *(other for other in recent_ads if other.ad.creative_id != creative_id)]
     )

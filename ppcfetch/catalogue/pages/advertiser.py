@@ -32,7 +32,8 @@ DOMAINS_WITH_NEWEST, MAX_LATEST_ADS = 4, 60
 """From how many domains the newest ads are shown, and how many are read altogether."""
 MAX_NAMESAKES = 10
 
-# One row: the advertiser's name, and its totals over all domains.
+# One row: the advertiser's name, and its totals over all domains. The `domain` column can also hold
+# an advertiser's ID, which `is_domain_sql` excludes. OFFSET 0 forces one index look-up per row.
 _SELECT_ADVERTISER = text(f"""
 SELECT of_all.advertiser_id, of_all.name, CAST(coalesce(sum(held.ads), 0) AS bigint) AS ads,
     count(held.domain) AS domains,
@@ -50,8 +51,11 @@ WHERE of_all.advertiser_id = :advertiser
 GROUP BY of_all.advertiser_id
 """)  # noqa: S608 -- our own names
 
-# One row for each of the advertiser's largest domains: its counts and dates there (`paid`), the
-# countries of the sampled ads (`places`), and one ad with their most frequent wording (`kept`).
+# One row for each of the :count domains on which the advertiser has the most ads (`paid`). From a
+# sample of :looked_at ads, `places` collects the countries, `usual` finds the most frequent
+# wording, and `kept` loads one ad with that wording. `undated` says whether any ad lacks a start
+# date; the daily counters file those under '-infinity'. `running_ads` sums the per-format counts in
+# the JSON `running`, and is NULL if that JSON is left over from an older check (`fetch_id`).
 _SELECT_PAID_DOMAINS = text(f"""
 WITH paid AS MATERIALIZED (
     SELECT domain, ads, first_shown, last_shown FROM domain_advertisers

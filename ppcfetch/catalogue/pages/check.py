@@ -33,8 +33,9 @@ SELECT id, finished_at FROM complete_checks
 WHERE domain = :domain AND id < :id ORDER BY id DESC LIMIT 1
 """)
 
-# One row per ad whose {column} is a check from :first_id to :id, sorted by the date in {shown}.
-# `counted` is the number of such ads of the row's format, before the :count limit.
+# Selects the ads that the checks :first_id to :id added or changed; {column} holds that check's ID.
+# To bound the cost, `shown_then` scans only the :looked_at newest ads per format, by the date
+# {shown}. `counted` is the number of matches in the row's format, before the :count limit.
 _CHECK_ADS_SQL = """
 SELECT kept.*, advertisers.name, {content}
 FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
@@ -75,6 +76,7 @@ CROSS JOIN LATERAL (
 GROUP BY wanted.format
 """)
 
+# Counts all ads that these checks stored for the first time, including those too old to be "new".
 _COUNT_ADDED = text("""
 SELECT sum(new) FROM fetches WHERE domain = :domain AND id BETWEEN :first_id AND :id
 """)
@@ -124,15 +126,19 @@ def read_check(connection: Connection, domain: DomainName, fetch_id: int) -> Che
     ).one_or_none()
     if previous is None:
         return CheckPage(fetch, None)
-    new = _new_ads_parameters(fetch, previous.id, previous.finished_at) | {
+    new_parameters = _new_ads_parameters(fetch, previous.id, previous.finished_at) | {
         "count": MAX_ADS_PER_FORMAT
     }
-    changed = new | {"first_id": fetch.id, "start": "-infinity", "until": "infinity"}
+    changed_parameters = new_parameters | {
+        "first_id": fetch.id,
+        "start": "-infinity",
+        "until": "infinity",
+    }
     return CheckPage(
         fetch=fetch,
         before=previous.finished_at,
-        new=_read_check_ads(connection, _SELECT_NEW, new),
-        changed=_read_check_ads(connection, _SELECT_CHANGED, changed),
+        new=_read_check_ads(connection, _SELECT_NEW, new_parameters),
+        changed=_read_check_ads(connection, _SELECT_CHANGED, changed_parameters),
     )
 
 
@@ -178,5 +184,6 @@ def _read_check_ads(
     rows = connection.execute(statement, parameters).all()
     return CheckAds(
         [stored_ad(row) for row in rows],
+        # Every row repeats its format's total, so add up one value per format.
         sum({row.format: row.counted for row in rows}.values()),
     )

@@ -27,7 +27,9 @@ MAX_MATCHES = 2_000
 MAX_CANDIDATE_ADS = 10_000
 """At most this many candidates (all words, in any order) are tested for phrases and exclusions."""
 
-# One row per candidate ad. `texts` is NULL if the index alone proves the match.
+# One row per candidate: an ad that may have all the words (`nearly`) and has no :unwanted word. If
+# it also matches the stricter query :certain, it is a definite match and `texts` is NULL. Otherwise
+# `texts` has its text for the test in Python.
 _SELECT_CANDIDATES = """
 SELECT domain, advertiser_id, creative_id,
     CASE WHEN CAST(:certain AS text) <> '' AND (search @@ CAST(:certain AS tsquery)) IS NOT TRUE
@@ -64,6 +66,8 @@ LEFT JOIN LATERAL (
 ORDER BY last_shown DESC NULLS LAST, kept.domain, kept.advertiser_id, kept.creative_id
 """)  # noqa: S608 -- our own names
 
+# Counts the candidates, those with text, and those known to have run, or not, in the :asked
+# countries. `looked_up` lists the countries in which we have searched for an ad.
 _COUNT_SEARCHABLE = f"""
 SELECT count(*) AS ads, count(*) FILTER (WHERE length(search) > 0) AS with_words,
     count(*) FILTER (
@@ -135,6 +139,7 @@ def find_ads(
         return AdHits()
     with without_table_scans(connection):
         matches = _find_matches(connection, search, most)
+    # The `in:text` filter is applied in Python, so all matches have to be loaded for it.
     only_text = IN_TEXT in search.filters
     parameters = {
         "domains": [row.domain for row in matches],
@@ -209,7 +214,7 @@ def read_gaps(
     With `is_cut`, the results already say that there are more than were counted.
     """
     parameters = _query_parameters(search, resolved)
-    # Exclusions, signs and phrases are tested on a limited number of candidates.
+    # Exclusions, signs (%, €) and phrases are tested on a limited number of candidates.
     if not is_cut and (
         search.excluded
         or signs_in(search.typed)
@@ -250,4 +255,5 @@ def _content_where(names: Collection[str]) -> str:
 
 
 def _where(names: Iterable[str]) -> str:
+    """Join the `_CONDITIONS` with these names. Others are ignored, so parameters can be passed."""
     return " AND ".join(_CONDITIONS[name] for name in names if name in _CONDITIONS) or "true"

@@ -46,8 +46,10 @@ class AdvertiserHit:
     last_shown: datetime | None
 
 
-# One row per domain whose label is :part, or whose name begins with or contains it. The last case
-# is materialised, because the planner would otherwise read all names in order to feed the UNION.
+# One row per domain whose label is :part, or whose name begins with or contains it. The first two
+# cases are index ranges: '/' is the character after '.', and :last is the highest character. The
+# third is materialised, because the planner would otherwise read all names in order to feed the
+# UNION. `title` is the Unicode form of an international name.
 _SEARCH_DOMAINS = text(f"""
 WITH containing AS MATERIALIZED (
     SELECT domain, title, ads, checked_at FROM domains
@@ -78,6 +80,7 @@ SELECT domain, ads, checked_at FROM domains
 WHERE shortened(split_part(domain, '.', 1)) && shortened(:label) AND ads > 0
 """)
 
+# One row per advertiser whose name contains all :parts. The trigrams only narrow the candidates.
 _SEARCH_ADVERTISERS = text(f"""
 SELECT named.advertiser_id, named.name, {ads_once_sql("held")} AS ads,
     count(*) FILTER (WHERE {is_domain_sql("held.domain")}) AS domains,
@@ -115,6 +118,7 @@ def find_advertisers(connection: Connection, words: str, count: int) -> Sequence
     trigrams = {trigram for part in parts for trigram in _trigrams(part)}
     parameters = {
         "parts": parts,
+        # Words under three letters are used for the index only if there is no longer word.
         "pieces": [trigram for trigram in trigrams if len(trigram) == TRIGRAM_LENGTH]
         or list(trigrams),
         "most": MAX_CANDIDATES,

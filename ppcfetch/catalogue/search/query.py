@@ -27,7 +27,8 @@ LIST_FILTER = "list"
 """The filter by a user's domain list. The caller resolves it into `SearchWords.listed`."""
 _MATCH_NOTHING_TSQUERY = "'a' & !'a'"
 
-# The groups are an optional minus, an optional filter name, and a quoted or an unquoted value.
+# The groups are an optional minus, an optional filter name, and a quoted or an unquoted value, as
+# in `-advertiser:"Oak Ltd"`. `in` is a filter name only in exactly `in:text`, without a minus.
 _TOKEN_PATTERN = re.compile(
     r'(-?)(?:(domain|advertiser|country|list|(?<!-)in(?=:text(?!\S))):)?(?:"([^"]*)"?|([^\s"]+))',
     re.IGNORECASE,
@@ -69,7 +70,7 @@ class SearchWords:
     typed: str = ""
     """The words as they were typed, without filters."""
     phrases: Sequence[Phrase] = ()
-    """An ad must contain every phrase, which is a single word or several adjacent words."""
+    """An ad must contain every phrase, such as `("tent",)` and `("free", "delivery")`."""
     excluded: Sequence[Phrase] = ()
     is_open: bool = False
     """Whether the last word also matches as a prefix."""
@@ -117,6 +118,7 @@ class SearchWords:
                     IN_TEXT if name == IN_TEXT.name else Filter(name, value, bool(minus))
                 )
                 continue
+            # Any other token is search text. Without letters or digits, it has no `spellings`.
             words.append(token[0])
             phrase = (
                 tuple(words_of_term(quoted or unquoted))
@@ -176,6 +178,7 @@ class SearchWords:
         unchanged = [item for item in self.filters if item.excludes or item.name not in filters]
         changed = [Filter(name, value) for name, value in filters.items() if value]
         filter_texts = map(str, self.filtered([*unchanged, *changed]).filters)
+        # Close an open quote, which would otherwise swallow the filters.
         typed = self.typed + '"' * (self.typed.count('"') % 2)
         return " ".join(filter(None, [typed, *filter_texts]))
 
@@ -202,6 +205,7 @@ class SearchWords:
     def expression(self) -> str:
         """A `tsquery` for definite matches, whose text needs no further test."""
         if self.signs or any(signs_in(term.typed) for term in self.terms):
+            # The index omits signs such as %, so it cannot prove any match.
             return _MATCH_NOTHING_TSQUERY
         unwanted = (f"!({candidate_tsquery(term)})" for term in self.excluded_terms)
         return " & ".join([*map(exact_tsquery, self.terms), *unwanted])

@@ -82,27 +82,28 @@ def look_up_words(connection: Connection, search: SearchWords, count: int) -> Re
     name = search.name
     domains, advertisers = _search_names(connection, name, MAX_NAME_HITS, MAX_NAME_HITS)
     ads = find_ads(connection, search, count)
+    # "Did you mean": try a similar domain, and correct the words only if nothing was found.
     similar = () if domains or " " in name else similar_domains(connection, name, 1)
     rephrased = None
     if not (domains or advertisers or ads.count or similar or signs_in(search.typed)):
         rephrased = _correct_search(connection, search)
-    resolved = resolve_filters(connection, search)
-    notes = [*search.notes, *resolved.notes]
+    filters = resolve_filters(connection, search)
+    notes = [*search.notes, *filters.notes]
     if search.is_specific:
-        notes += read_gaps(connection, search, resolved, is_cut=ads.is_cut)
+        notes += read_gaps(connection, search, filters, is_cut=ads.is_cut)
     elif search.filters or search.excluded or search.signs:
         notes.append(
             _("Nothing was searched: add a word, a number, a domain:, an advertiser: or a list:.")
         )
     return Results(
         search,
-        [hit for hit in domains if resolved.allows("domain", hit.domain.name)],
-        [hit for hit in advertisers if resolved.allows("advertiser", hit.advertiser_id)],
+        [hit for hit in domains if filters.allows("domain", hit.domain.name)],
+        [hit for hit in advertisers if filters.allows("advertiser", hit.advertiser_id)],
         ads,
         similar,
         rephrased,
         notes,
-        read_coverage(connection, resolved) if search.is_specific else None,
+        read_coverage(connection, filters) if search.is_specific else None,
     )
 
 
@@ -113,6 +114,7 @@ def _correct_search(connection: Connection, search: SearchWords) -> str | None:
     )
     if correction is None:
         return None
+    # The correction has one word per original word, so deal them back into their phrases.
     words = iter(correction.split())
     parts = [_format_phrase([next(words) for _word in phrase]) for phrase in search.phrases]
     parts += [f"-{_format_phrase(phrase)}" for phrase in search.excluded]
@@ -129,6 +131,7 @@ def suggest(connection: Connection, typed: str) -> Completions:
     name = "" if search.filters else typed  # no name contains a filter
     name_hits = _search_names(connection, name, SUGGESTED_DOMAINS, SUGGESTED_ADVERTISERS)
     ad_hits = find_ads(connection, search, MAX_COMPLETION_MATCHES, most=MAX_COMPLETION_MATCHES)
+    # `wordings` groups ads with the same text, and a group's `face` is its representative ad.
     return Completions(*name_hits, [group.face for group in wordings(ad_hits.ads)[:SUGGESTED_ADS]])
 
 
