@@ -50,35 +50,41 @@ def active_bar(
 def _waiting_bar(page: DomainPage, fetch: Fetch, user: User | None) -> FreshnessBar | None:
     """Return the bar of a paused, postponed or queued check; None to show its progress."""
     waiting = page.waiting
-    so_far = _describe_ads_so_far(page, fetch) if fetch.found else ""
+    ads_so_far = _describe_ads_so_far(page, fetch) if fetch.found else ""
     if waiting.pause is not None:
         why = _describe_pause(waiting.pause, is_operator=user is not None and user.operator)
         return FreshnessBar(
-            BarState.PAUSED, _("Checks are paused."), join_details(why, so_far), needs_care=True
+            BarState.PAUSED, _("Checks are paused."), join_details(why, ads_so_far), needs_care=True
         )
+    # `pace` is the rate limiter's state: all requests may be suspended, or failing (`outage`). An
+    # outage is not blamed if the check would have to wait anyway.
     has_other_cause = waiting.workers == 0 or waiting.reason in _LOCAL_WAIT_REASONS
     if waiting.pace.continues_at or (waiting.pace.outage and not has_other_cause):
-        detail = join_details(waiting.pace.sentence, _("You may close this page."), so_far)
+        detail = join_details(waiting.pace.sentence, _("You may close this page."), ads_so_far)
         return FreshnessBar(
             BarState.RESTING, _("Waiting for the archive."), detail, needs_care=True
         )
     if waiting.resumes_at is not None and waiting.resumes_at > page.now:
-        return _postponed_bar(waiting, waiting.resumes_at - page.now, so_far)
+        return _postponed_bar(waiting, waiting.resumes_at - page.now, ads_so_far)
     # If only the rate limit delays the check, its forecast is more useful than a queue position.
     awaits_rate_limit = waiting.forecast and waiting.workers and not waiting.is_blocked
     if waiting.ahead is not None and not awaits_rate_limit:
         position = _("Number {} in the queue.").format(number(waiting.ahead + 1))
         headline = position if waiting.ahead else _("Next in the queue.")
         return FreshnessBar(
-            BarState.QUEUED, headline, join_details(describe_queue_wait(waiting, page.now), so_far)
+            BarState.QUEUED,
+            headline,
+            join_details(describe_queue_wait(waiting, page.now), ads_so_far),
         )
     return None
 
 
-def _postponed_bar(waiting: WaitStatus, delay: timedelta, so_far: str) -> FreshnessBar:
+def _postponed_bar(waiting: WaitStatus, delay: timedelta, ads_so_far: str) -> FreshnessBar:
     """Return the bar of a check that will be retried after `delay`."""
     retry = _("Trying again in {}.").format(duration(delay))
     match waiting.reason:
+        # Spending limits: a user's share of the searches for automatic checks, or their allowance.
+        # `PAYER_LIMITS` has a sentence for each.
         case WaitReason.SHARE:
             headline, why = _("Waiting for its share of the plan."), [PAYER_LIMITS[waiting.reason]]
         case WaitReason.DAILY_ALLOWANCE | WaitReason.MONTHLY_ALLOWANCE:
@@ -86,13 +92,13 @@ def _postponed_bar(waiting: WaitStatus, delay: timedelta, so_far: str) -> Freshn
         case WaitReason.DISK_FULL:
             headline, why = _("Our disk is full."), [retry]
         case WaitReason.RATE_LIMIT:
-            detail = join_details(retry, waiting.pace.sentence, so_far)
+            detail = join_details(retry, waiting.pace.sentence, ads_so_far)
             return FreshnessBar(BarState.RESTING, _("Waiting for its turn at the archive."), detail)
         case _:
             error = sanitise_text(public_error(waiting.error)).rstrip(".")
             headline = _("Waiting for the archive.")
             why = [retry, error and _("Reason: {}.").format(error)]
-    return FreshnessBar(BarState.RESTING, headline, join_details(*why, so_far), needs_care=True)
+    return FreshnessBar(BarState.RESTING, headline, join_details(*why, ads_so_far), needs_care=True)
 
 
 def _describe_pause(pause: Pause, *, is_operator: bool) -> str:
@@ -118,12 +124,14 @@ def _running_bar(page: DomainPage, fetch: Fetch, cost: RemainingCost | None) -> 
         _describe_forecast(forecast) if forecast else describe_time_left(fetch, page.now, pace)
     )
     if cost:
+        # A limit that will interrupt the check replaces the time estimate: the check's own cap
+        # (`searches_left`) or, more important, the provider's quota running out.
         searches = min(cost.price.estimate, cost.searches_left)
         if searches < cost.price.estimate:
             template = _("It may use another {}, and then stops and offers the rest.")
             outlook = template.format(count_searches(searches))
-        needed = forecast.requests if forecast and forecast.knows_size else searches
-        outlook = describe_shortfall(pace.quota, needed) or outlook
+        needed_searches = forecast.requests if forecast and forecast.knows_size else searches
+        outlook = describe_shortfall(pace.quota, needed_searches) or outlook
         outlook = f"{describe_hourly_limit(pace.quota)} {outlook}".strip() if forecast else outlook
     return FreshnessBar(
         state=BarState.RUNNING,
@@ -161,6 +169,7 @@ def _describe_forecast(forecast: Forecast) -> str:
 
 
 def _describe_ads_so_far(page: DomainPage, fetch: Fetch) -> str:
+    """Count only new ads if an earlier check was complete, and otherwise all ads found."""
     if page.complete:
         return plural(fetch.new, "{} new ad so far.", "{} new ads so far.")
     return _("{} so far, the most recently shown first.").format(count_ads(fetch.found))

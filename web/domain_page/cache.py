@@ -26,7 +26,7 @@ MAX_CACHED_ADS = 15_000
 MAX_CACHED_BYTES = 8 * 2**20
 """The capacity of the HTML cache."""
 _MAX_CHECKS = 2_000
-"""The capacity of the cache of check results, counted in the checks that form their versions."""
+"""The capacity of the `outcomes` cache. An entry weighs one unit per recent check of its domain."""
 _IDS_PER_AD = 25
 """This many ad IDs take as much memory as one fully loaded ad."""
 _IDS_PER_OUTLINE = 12
@@ -73,6 +73,8 @@ class PageCache:
     def __init__(self, catalogue: Catalogue) -> None:
         self._catalogue = catalogue
         self._pages = VersionedCache[DomainPage](MAX_CACHED_ADS)
+        # Callers fill these themselves: grouped ads, whole pages, charts, the numbers of new ads
+        # found by the latest check (download), and rows of the inbox.
         self.tables = VersionedCache[tuple[Wordings, Cards]](MAX_CACHED_ADS // 2)
         self.html = VersionedCache[bytes](MAX_CACHED_BYTES)
         self.charts = VersionedCache[str](MAX_CACHED_BYTES // 4)

@@ -46,6 +46,7 @@ def consent_bar(
     `rest` is that cost in billed requests ("searches"). If requests are free, `rest` is None and
     the bar estimates pages and time instead.
     """
+    # A short check (`is_refresh`) of a partly downloaded domain adds to the ads already stored.
     ad_count = fetch.found if page.complete or not fetch.is_refresh else page.ads
     headline = _("The newest {} have been found.").format(count_ads(ad_count))
     when = ""
@@ -63,6 +64,7 @@ def consent_bar(
         )
     pages_left = max(1, expected_page_range(fetch)[0] - fetch.pages)
     detail = _("The rest takes about {}.").format(count_pages(pages_left))
+    # Extrapolate from the time per page so far, but never faster than the rate limit allows.
     if fetch.pages and fetch.started_at and page.waiting.stored_at:
         seconds = (
             (page.waiting.stored_at - fetch.started_at).total_seconds() / fetch.pages * pages_left
@@ -95,20 +97,23 @@ def ended_bar(
         return _incomplete_bar(page, latest)
     if latest.state is FetchState.DONE:
         return _checked_bar(page, page.complete, window, outcome)
+    # The latest check was stopped or failed. Show the older, complete check, and add what happened.
     bar = _checked_bar(page, page.complete, window)
-    result = outcome and escape(_("It had found {}.")).format(outcome)
-    failed_at = time_tag(latest.asked_at, format_moment(latest.asked_at))
+    partial_result = outcome and escape(_("It had found {}.")).format(outcome)
+    requested_at = time_tag(latest.asked_at, format_moment(latest.asked_at))
     if latest.state is FetchState.CANCELLED:
-        ending = Markup(_("The check of {} was stopped.")).format(failed_at)  # noqa: S704 - our catalogue
-        return replace(bar, state=BarState.STOPPED, detail=join_details(bar.detail, ending, result))
+        ending = Markup(_("The check of {} was stopped.")).format(requested_at)  # noqa: S704 - our catalogue
+        return replace(
+            bar, state=BarState.STOPPED, detail=join_details(bar.detail, ending, partial_result)
+        )
     reference = _("Reference {}.").format(latest.id)
-    ending = Markup(_("The check of {} ended early.")).format(failed_at)  # noqa: S704 - our catalogue
+    ending = Markup(_("The check of {} ended early.")).format(requested_at)  # noqa: S704 - our catalogue
     if not latest.found:
-        ending = Markup(_("The check of {} failed.")).format(failed_at)  # noqa: S704 - our catalogue
-    detail = join_details(ending, result, reference, bar.detail)
+        ending = Markup(_("The check of {} failed.")).format(requested_at)  # noqa: S704 - our catalogue
+    detail = join_details(ending, partial_result, reference, bar.detail)
     if latest.broke_off:
         caveat = _("Running ads are counted as of the last complete check.")
-        detail = join_details(ending, result, _describe_break(latest), caveat)
+        detail = join_details(ending, partial_result, _describe_break(latest), caveat)
     return replace(bar, state=BarState.FAILED, detail=detail, needs_care=True)
 
 
@@ -179,6 +184,7 @@ def _checked_bar(
             needs_care=True,
         )
     caveat = ""
+    # A listing that ends far below its announced total is accepted as complete after 14 days.
     if complete.broke_off:
         consequence = _("It has stayed that short, so only those ads are counted.")
         caveat = f"{_describe_break(complete)} {consequence}"

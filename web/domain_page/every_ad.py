@@ -39,6 +39,7 @@ def render(domain: DomainName) -> str:
     """Render one page of the list. Raises: InvalidFilter; other invalid arguments are ignored."""
     url_query = selection_from(domain, request.args, archive_today()).query
     shown = parse_enum(Shown, request.args.get("shown")) or Shown.ALL
+    # This list cannot filter by country, landing page (`place`) or a past day (`on`).
     domain_query = replace(url_query, shown=shown, country=None, place=None, on=None)
     after = _page_token("after")
     query = replace(
@@ -51,7 +52,7 @@ def render(domain: DomainName) -> str:
     ad_list = services().catalogue.ads(cohort.narrow(query) if cohort else query, ADS_ON_PAGE)
     coverage = services().catalogue.coverage(domain_query)
     read = services().catalogue.read
-    count = count_ads(read(count_cohort, cohort, query) if cohort else coverage.matching)
+    count_text = count_ads(read(count_cohort, cohort, query) if cohort else coverage.matching)
     url_args = {
         "domain": domain.name,
         "shown": None if shown is Shown.ALL else shown,
@@ -60,22 +61,28 @@ def render(domain: DomainName) -> str:
         **period_and_platform(domain_query),
         **(cohort.arguments if cohort else {"sort": sort}),
     }
-    form = reading_form(state, ad_list.ads)
-    is_live = form or state.backlog or state.previews.pool
+    # A self-submitting form requests missing ad texts and pictures. While any are pending, the page
+    # polls the URL `update` at the interval `every`.
+    preview_form = reading_form(state, ad_list.ads)
+    is_live = preview_form or state.backlog or state.previews.pool
     return render_template(
         "domain_page/every_ad.html",
-        reading_form=form,
+        reading_form=preview_form,
         backlog=describe_ad_backlog(state.backlog) if state.backlog else None,
         update=_list_url(url_args, after=query.after, before=query.before) if is_live else None,
-        every=page_poll_interval(state, has_asked=form is not None),
+        every=page_poll_interval(state, has_asked=preview_form is not None),
         is_update="HX-Request" in request.headers,
         domain=domain.name,
         is_advertiser=bool(domain.advertiser_id),
+        # Unique names for advertisers that share theirs.
         twins=read(read_disambiguated_names, {stored.ad.advertiser_id for stored in ad_list.ads}),
         title=state.title,
         searched=domain.unicode,
-        count=_("At least {}").format(count) if coverage.is_cut and not query.platform else count,
+        count=_("At least {}").format(count_text)
+        if coverage.is_cut and not query.platform
+        else count_text,
         gaps=coverage.gaps,
+        # Ads that have left a cohort of ended ads because they were shown again.
         resumed=read(count_resumed, cohort, query) if cohort else 0,
         ads=[SameAds((stored,)) for stored in ad_list.ads],
         filters=[

@@ -46,7 +46,7 @@ class Option:
     """The number of matching ads; None if they were not counted."""
     is_on: bool = False
     value: str = ""
-    """The value that a form submits for this option."""
+    """The value that a form submits for this option. `address` is the link's URL."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,6 +68,7 @@ def facets_of(
 
     Unless the visitor `can_look_up` platforms, only platforms with known ads are offered.
     """
+    # If advertisers share a name (`twin_name`), the label begins with the ID.
     advertiser_names = {
         advertiser.advertiser_id: id_first(advertiser.name, advertiser.advertiser_id)
         if advertiser.twin_name
@@ -143,11 +144,12 @@ def needs_look_up(page: DomainPage, selection: PageSelection, facet: str) -> boo
 
 def heading_of(page: DomainPage, selection: PageSelection) -> str:
     """Return the heading, such as "12 running ads" or "Germany, at some time: 5 of 12 ads"."""
+    # With a country or platform selected, say how much is known: `looked_up` of `total` ads.
     heading, placements = _format_count(page, selection), _placement_names(selection)
-    for facet, name in placements.items():
+    for facet, placement_name in placements.items():
         looked_up, total = page.choice.known.get(facet, (0, 0))
         if total and not looked_up:
-            return _("{}: not looked up yet").format(name)
+            return _("{}: not looked up yet").format(placement_name)
         if total and len(placements) == 1 and not selection.query.place:
             count, total_text = (
                 count_matching_ads(page, selection),
@@ -157,10 +159,14 @@ def heading_of(page: DomainPage, selection: PageSelection) -> str:
                 count_text = (
                     number(count) if looked_up == total else _("at least {}").format(number(count))
                 )
-                return _("{}, at some time: {} of {}").format(name, count_text, total_text)
+                return _("{}, at some time: {} of {}").format(
+                    placement_name, count_text, total_text
+                )
             if looked_up == total:
-                return _("{}, {}: none of {}").format(name, _describe_as_of(page), total_text)
-            return _("{}: none found so far").format(name)
+                return _("{}, {}: none of {}").format(
+                    placement_name, _describe_as_of(page), total_text
+                )
+            return _("{}: none found so far").format(placement_name)
     if placements:
         heading = _("{}, at some time: {}").format(", ".join(placements.values()), heading)
     if page.choice.is_undercounted and not selection.query.needs_content:
@@ -217,6 +223,8 @@ def _is_complete(page: DomainPage, shown: Shown) -> bool:
     as_of = page.as_of
     if as_of is None or page.complete is not None:
         return True
+    # The most recently shown ads are downloaded first, so a category is complete once the download
+    # has gone back past its cut-off day.
     cut_offs = {Shown.NEW: as_of.recent, Shown.ACTIVE: as_of.quiet, Shown.QUIET: as_of.quieter}
     cut_offs[Shown.RUNNING] = as_of.day - ARCHIVE_LAG - timedelta(days=1)
     return shown in cut_offs and is_complete_since(page, cut_offs[shown])
@@ -228,10 +236,12 @@ def _options(
     """Return a facet's options: periods and platforms in fixed order, others by ad count."""
     selected = getattr(selection.query, facet.value)
     counts = page.choice.counts.get(facet)
+    # Periods that are still being downloaded get no count, since it would be too low.
     incomplete = [
         shown for shown in Shown if facet is Facet.SHOWN and not _is_complete(page, shown)
     ]
     if facet is Facet.SHOWN:
+        # Running ads cannot be listed when the user looks back at a past day (`on`).
         values: Sequence[str] = [
             shown for shown in Shown if shown is not Shown.RUNNING or selection.query.on is None
         ]

@@ -33,9 +33,11 @@ def figures_of(page: DomainPage, selection: PageSelection) -> tuple[Figure, ...]
     if as_of is None:
         return ()
     total = sum(page.figures.values(), Figures())
-    month, week = _period_label(as_of, 30, page), _period_label(as_of, 7, page)
+    # Active ads count from the day `as_of.quiet`, new ads from `recent` and ads gone quiet from
+    # `quieter`: 30, 7 and 37 days back, unless a takedown (`removed_on`) moved the cut-off.
+    month_label, week_label = _period_label(as_of, 30, page), _period_label(as_of, 7, page)
     if as_of.quiet == as_of.removed_on:
-        month = _("since the takedown")
+        month_label = _("since the takedown")
     of_total = _("of {} in all") if page.complete else _("of {} so far")
     notes = {
         Shown.ACTIVE: of_total.format(number(total.held)) if page.complete else _("complete"),
@@ -49,6 +51,7 @@ def figures_of(page: DomainPage, selection: PageSelection) -> tuple[Figure, ...]
     def figure(name: str, shown: Shown, since: date) -> Figure:
         count = total.of(shown)
         url = selection.link(shown=shown, period=Period()) if count else None
+        # During the first download, a count is final only once it has gone back to `since`.
         if is_complete_since(page, since):
             return Figure(name, number(count), notes[shown], url)
         if shown is Shown.QUIET:
@@ -62,10 +65,10 @@ def figures_of(page: DomainPage, selection: PageSelection) -> tuple[Figure, ...]
         "#payers" if page.payers else None,
     )
     return (
-        figure(_("Shown {}").format(month), Shown.ACTIVE, as_of.quiet),
+        figure(_("Shown {}").format(month_label), Shown.ACTIVE, as_of.quiet),
         _domains_figure(page) if page.domain.advertiser_id else advertisers,
-        figure(_("New {}").format(week), Shown.NEW, as_of.recent),
-        figure(_("Gone quiet {}").format(week), Shown.QUIET, as_of.quieter),
+        figure(_("New {}").format(week_label), Shown.NEW, as_of.recent),
+        figure(_("Gone quiet {}").format(week_label), Shown.QUIET, as_of.quieter),
     )
 
 

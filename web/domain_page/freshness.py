@@ -49,12 +49,14 @@ def bar_for(
     is what the latest check found, such as "6 new ads since 27 December".
     """
     latest = page.latest
+    # The check has stopped at its spending limit, or is active, or else there is none in progress.
     if latest and page.waiting.needs_consent(page.now):
         bar = _with_read_all(
             _with_previews(consent_bar(page, latest, user, rest), page), user, rest
         )
     elif latest and latest.state is FetchState.ACTIVE:
         bar = replace(active_bar(page, latest, user, rest), is_live=True)
+        # `awaits_visit` means that the check waits in the bulk pool and can be promoted.
         if page.waiting.awaits_visit and page.freshness.is_stale(page.now, window):
             bar = _with_promotion(bar, page, window, user)
         elif requested and user:
@@ -65,8 +67,8 @@ def bar_for(
     else:
         bar = _with_previews(ended_bar(page, latest, window, outcome), page)
         bar = _with_check_button(bar, page, window, user)
-    if user and (disorder := describe_disorder(page)):
-        bar = replace(bar, detail=join_details(bar.detail, disorder))
+    if user and (unsorted_listing_note := describe_disorder(page)):
+        bar = replace(bar, detail=join_details(bar.detail, unsorted_listing_note))
     if user and user.operator and (advice := advise_on_check(page)):
         bar = replace(bar, detail=join_details(bar.detail, advice))
     return replace(bar, fetch_id=latest.id if latest else None)
@@ -109,8 +111,8 @@ def _with_promotion(
     if user is None:
         return replace(bar, action=BarAction.SIGN_IN, label=_("Sign in to check"))
     bar = replace(bar, also_ends=user.operator)
-    submits = page.freshness.auto_refreshes(page.now, max_age)
-    return replace(bar, action=BarAction.CHECK, label=_("Check now"), submits=submits)
+    auto_submit = page.freshness.auto_refreshes(page.now, max_age)
+    return replace(bar, action=BarAction.CHECK, label=_("Check now"), submits=auto_submit)
 
 
 def with_refusal(bar: FreshnessBar, refusal: str) -> FreshnessBar:
@@ -126,11 +128,12 @@ def _with_join_button(
     bar: FreshnessBar, page: DomainPage, fetch: Fetch, *, user: User, rest: RemainingCost | None
 ) -> FreshnessBar:
     """Add the button to join, or as an operator to end, a check that others requested."""
+    # If the check waits at its requester's spending limit, operators are offered to join as well.
     if user.operator and page.waiting.reason not in PAYER_LIMITS:
         return replace(bar, action=BarAction.END, label=_("Stop for everyone"))
     label = _("Check now") if is_unbegun_background_work(fetch) else _("Keep it running")
     bar = replace(bar, action=BarAction.CHECK, label=label)
-    # Joining takes over the cost only if the check is automatic or its payer has hit a limit.
+    # Joining costs the user (`is_on_offer`) only if the check is automatic or waits at a limit.
     if not (rest and rest.is_on_offer):
         return bar
     if rest.allowance is not None and rest.allowance < rest.price.estimate:
@@ -167,8 +170,8 @@ def _with_check_button(
         return replace(bar, action=BarAction.SIGN_IN, label=_("Sign in to check"))
     if page.advertiser and not page.known:  # no auto-submit: browsing must not spend the budget
         return replace(bar, action=BarAction.CHECK, label=_("Check all its ads"))
-    submits = page.freshness.auto_refreshes(page.now, max_age)
+    auto_submit = page.freshness.auto_refreshes(page.now, max_age)
     latest = page.latest
     ended_midway = latest is not None and latest.state is not FetchState.DONE and latest.pages > 0
     label = _("Check again from the top") if ended_midway else _("Check now")
-    return replace(bar, action=BarAction.CHECK, label=label, submits=submits)
+    return replace(bar, action=BarAction.CHECK, label=label, submits=auto_submit)

@@ -91,6 +91,8 @@ def _removal_card(page: DomainPage, on: date | None, marks: Sequence[Event]) -> 
 
 def _event_card(page: DomainPage, event: Event) -> _NewsCard:
     line = describe(event)
+    # An event's text has three parts: `event` ("Oak launched"), `subject` ("25 ads") and `rest` ("
+    # on 15 May"). If they form no sentence, the first part serves as the card's label.
     label = line.label if line.is_sentence else line.event.removesuffix(":") or line.label
     url = site().prefix + line.path
     # The text of a move (a changed phrase or offer) says how long it lasted. Its last event may
@@ -108,6 +110,7 @@ def _event_card(page: DomainPage, event: Event) -> _NewsCard:
         if event.ads > 1:
             suffix += _(", counting any that have ended since")
         line = replace(line, subject=count_ads(event.ads), rest=suffix)
+    # Minor changes, routine new ads and events that may not be a top story get a minor card.
     is_major = is_update(event) and not event.is_only_listed
     return _NewsCard(line, label, *days, url, _example_ad(page, event), is_major)
 
@@ -115,6 +118,7 @@ def _event_card(page: DomainPage, event: Event) -> _NewsCard:
 def _example_ad(page: DomainPage, event: Event) -> StoredAd | None:
     """Pick an ad of the event, or of its newly active advertiser, preferring pictures."""
     latest = event.latest
+    # `shown` has the event's example ads. Skip those that no longer show what the event reports.
     ads = [ad for ad in latest.shown if event.has_current_ad and still_shows(latest, ad)]
     if event.kind is Kind.ADVERTISER_ACTIVE:
         ads += [stored for stored in page.newest if stored.ad.advertiser_id == event.advertiser_id]

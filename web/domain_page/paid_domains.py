@@ -26,6 +26,7 @@ from web.rendering.formatting import ad_text
 
 CARDS = 8
 ANY_NUMBER = "…\N{WORD JOINER}"
+"""Stands for a number that differs between headlines. The joiner prevents a line break after it."""
 _NUMBER_PATTERN = re.compile(r"\d+(?:[.,]\d+)*")
 NGRAM_LENGTHS = range(2, 9)
 """The lengths, in words, of the phrases that are compared between headlines."""
@@ -79,7 +80,7 @@ class PaidDomains:
 
     @property
     def markable(self) -> Sequence[DomainName]:
-        """The domains for which the viewer can set a verdict, the likeliest first."""
+        """The domains to offer for a verdict: those with a brand alert case, then the others."""
         flagged = [brand.domain for brand in self.brands if brand.has_case]
         advertised = [row.domain for row in self.rows]
         return list(
@@ -92,9 +93,9 @@ def paid_domains(advertiser_id: str, named: Sequence[NamedDomain] = ()) -> PaidD
     page = services().catalogue.advertiser(advertiser_id)
     dated = [paid for paid in page.domains if paid.first_shown]
     user, read = current_user(), services().catalogue.read
-    confirmed = {paid.domain: paid for paid in page.domains}
-    named_in_ads = {entry.domain: entry for entry in named}
-    keys = {domain: (domain.name, advertiser_id) for domain in (*confirmed, *named_in_ads)}
+    from_checks = {paid.domain: paid for paid in page.domains}
+    from_ads = {entry.domain: entry for entry in named}
+    keys = {domain: (domain.name, advertiser_id) for domain in (*from_checks, *from_ads)}
     accounts = read(read_accounts, list(keys.values()), user.id if user else None)
     return PaidDomains(
         page=page,
@@ -104,7 +105,7 @@ def paid_domains(advertiser_id: str, named: Sequence[NamedDomain] = ()) -> PaidD
         cards=group_into_cards(page.newest)[:CARDS],
         accounts=accounts,
         rows=[
-            _build_row(confirmed.get(domain), named_in_ads.get(domain), accounts[key].verdict)
+            _build_row(from_checks.get(domain), from_ads.get(domain), accounts[key].verdict)
             for domain, key in keys.items()
         ],
         brands=read(read_advertiser_statuses, user.id, advertiser_id) if user else (),
@@ -185,9 +186,11 @@ def shared_words(domains: Sequence[PaidDomain]) -> tuple[str, int]:
     }
     if not shared:
         return "", 0
-    best = shared[max(shared, key=lambda key: (len(shared[key]), len(key), key))]
-    result = best[0] if len(set(best)) == 1 else _NUMBER_PATTERN.sub(ANY_NUMBER, best[0])
-    return result, len(best)
+    spellings = shared[max(shared, key=lambda key: (len(shared[key]), len(key), key))]
+    result = (
+        spellings[0] if len(set(spellings)) == 1 else _NUMBER_PATTERN.sub(ANY_NUMBER, spellings[0])
+    )
+    return result, len(spellings)
 
 
 def _ngrams(text: str) -> Iterator[tuple[tuple[str, ...], str]]:
@@ -197,4 +200,5 @@ def _ngrams(text: str) -> Iterator[tuple[tuple[str, ...], str]]:
         for first in range(len(words) - length + 1):
             ngram = words[first : first + length]
             normalised = tuple(_NUMBER_PATTERN.sub("0", word) for word, _begin, _end in ngram)
+            # Slice the original text from the first word's start to the last word's end.
             yield normalised, text[ngram[0][1] : ngram[-1][2]]

@@ -71,6 +71,7 @@ def page_of_payers(page: DomainPage, wanted: int, viewer: int | None) -> PayerPa
     read, recent_ids = services().catalogue.read, list[str]()
     if page.as_of and page.as_of.running and page.advertiser_count > len(by_id):
         recent_ids += read(read_recent_payer_ids, page.domain, page.as_of)
+    # The table's order: warnings, advertisers with running ads, then the rest, each only once.
     all_ids = list(dict.fromkeys([*warning_ids, *running, *by_id, *recent_ids]))
     last_page = max(-(-len(all_ids) // _PAGE_SIZE), 1)  # division that rounds up
     current = min(max(wanted, 1), last_page)
@@ -90,6 +91,7 @@ def payer_rows(
     page: DomainPage, selection: PageSelection, user_id: int | None
 ) -> Sequence[PayerRow]:
     """Return the first few rows, or all of them if the table is expanded."""
+    # Collect each advertiser's countries from the loaded ads, in and outside the selected period.
     countries: dict[str, set[str]] = {advertiser.advertiser_id: set() for advertiser in page.payers}
     for stored in page.choice.at_other_times:
         countries.setdefault(stored.ad.advertiser_id, set()).update(stored.content.countries or ())
@@ -133,11 +135,12 @@ def _verdict_reasons(advertiser: PayingAdvertiser, user_id: int | None) -> Itera
     if advertiser.evidence is VerdictBasis.PERSON:
         by_you = advertiser.set_by == user_id
         sentence = _("Set by you on {}") if by_you else _("Set by an operator on {}")
+        # `account.said` is the stored verdict, with its author's role.
         if not by_you and advertiser.account.said and not advertiser.account.said.by_operator:
             sentence = _("Set by a colleague on {}")
         yield sentence.format(day(advertiser.set_at))
         return
-    if advertiser.named:
+    if advertiser.named:  # another domain that it advertises and is named after
         yield _("name matches {}").format(advertiser.named.unicode)
     yield from verdict_reasons(advertiser.account.record)
 

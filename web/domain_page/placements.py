@@ -82,21 +82,23 @@ def request_placements(domain: DomainName) -> str:
     Raises: InvalidFilter, NotAllowedNow, NotFound.
     """
     user, form = require_user(), request.form
+    # `view` is the query string of the page with the form. An error page links to `g.back`.
     url_args = dict(parse_qsl(form.get("view", "")))
     selection = selection_from(domain, url_args, archive_today())
     g.back = selection.link()
-    stored_ads = services().catalogue.state(domain).ads
-    if not stored_ads:
+    stored_count = services().catalogue.state(domain).ads
+    if not stored_count:
         raise NotFound(f"there are no ads of {domain} here")
+    # A form without a countries field asks for all platforms.
     placements = (
         _parse_searchable_countries(form["countries"])
         if "countries" in form
         else list(PLATFORM_NAMES)
     )
     # `count` is the number of ads for which the user was shown the cost.
-    ads = min(max(form.get("count", 1, type=int), 1), stored_ads, MAX_PLACEMENT_ADS)
+    ad_count = min(max(form.get("count", 1, type=int), 1), stored_count, MAX_PLACEMENT_ADS)
     content, budget = services().content, site().pages_per_day
-    if not content.request_placements(domain, placements, ads, user.id, pages_per_day=budget):
+    if not content.request_placements(domain, placements, ad_count, user.id, pages_per_day=budget):
         raise NotAllowedNow(_("That was looked up already. Nothing was requested."))
     return selection.link(country=placements[0]) if "countries" in form else selection.link()
 
@@ -111,6 +113,8 @@ def _parse_searchable_countries(text: str) -> list[str]:
         if reason := placement_restriction(site().only_country, code):
             raise InvalidFilter(reason)
     source = site().source
-    if unlisted := [COUNTRY_NAMES[code] for code in codes if not source.can_search(code)]:
-        raise InvalidFilter(_("{} cannot search in {}.").format(source.title, ", ".join(unlisted)))
+    if unsupported := [COUNTRY_NAMES[code] for code in codes if not source.can_search(code)]:
+        raise InvalidFilter(
+            _("{} cannot search in {}.").format(source.title, ", ".join(unsupported))
+        )
     return list(codes)

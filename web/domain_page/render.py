@@ -148,6 +148,7 @@ def _build_bar(page: DomainPage, *, are_cards_filled: bool = True) -> FreshnessB
         user.id if user else None,
         site().pages_per_day,
     )
+    # For an unfinished check, find its remaining cost and whether the user may speed it up.
     quota = read(read_quota) if site().source.is_billed else None
     is_unfinished = latest and (latest.state is FetchState.ACTIVE or latest.needs_consent)
     unfinished = latest if is_unfinished else None
@@ -176,6 +177,8 @@ def _build_bar(page: DomainPage, *, are_cards_filled: bool = True) -> FreshnessB
     bar = within_limits(bar, page)
     if unfinished or bar.action is not BarAction.CHECK or not site().source.is_billed:
         return bar
+    # The button starts a billed check, so add its cost. `reach` is how far back checks read, and
+    # `ordinary` the number of requests that needs no consent.
     price = read(read_price, page.domain.name, site().reach)
     return with_price(bar, price, allowance_left(price.ordinary))
 
@@ -215,6 +218,12 @@ def _polling_context(
 
 
 def _render(page: DomainPage, selection: PageSelection, *, is_update: bool = False) -> str:
+    """Build every section and render the page.
+
+    For an update, the browser sends the IDs of its visible rows in `keep_…` arguments. Those rows
+    keep their positions, so that nothing jumps while the user reads.
+    """
+
     def ids_on_screen(name: str) -> Sequence[str]:
         return request.args.get(f"keep_{name}", "").split(" ")[:MAX_TAB_ITEMS] if is_update else ()
 
@@ -225,6 +234,7 @@ def _render(page: DomainPage, selection: PageSelection, *, is_update: bool = Fal
         page = read_domain(selection.query, page)
     user = current_user()
     user_id = user.id if user else None
+    # The advertisers ("payers"). Their table is built only if it is the expanded section (`whole`).
     page = with_every_warning(page, user_id)
     has_table = selection.whole is PageSection.PAYERS
     table_page = page_of_payers(page, selection.payer_page, user_id) if has_table else PayerPage()
@@ -245,10 +255,11 @@ def _render(page: DomainPage, selection: PageSelection, *, is_update: bool = Fal
         )
     else:
         wordings, cards = _cached_tabs(page, selection)
-    marks = _chart_events(page, user_id)
-    latest, more_news = latest_news_cards(page, selection.query.on, user_id, marks)
+    # News, the form that requests missing ad texts and pictures, the status bar and the filters.
+    chart_events = _chart_events(page, user_id)
+    news_cards, more_news = latest_news_cards(page, selection.query.on, user_id, chart_events)
     card_ads = [group.face for group in cards.cards]
-    form = reading_form(page, card_ads, page.choice.ads)
+    preview_form = reading_form(page, card_ads, page.choice.ads)
     bar = _build_bar(
         page, are_cards_filled=bool(card_ads) and not any(map(lacks_preview, card_ads))
     )
@@ -280,7 +291,7 @@ def _render(page: DomainPage, selection: PageSelection, *, is_update: bool = Fal
         is_sorted=wordings.is_sorted
         and cards.is_sorted
         and (payers, domains) == (table_page.payers, by_size),
-        reading_form=form,
+        reading_form=preview_form,
         heading=heading_of(page, selection),
         chosen=count_matching_ads(page, selection),
         facets=facets,
@@ -290,13 +301,13 @@ def _render(page: DomainPage, selection: PageSelection, *, is_update: bool = Fal
         offer=estimate_look_up(page, selection),
         is_unknown=partial(needs_look_up, page, selection),
         country_options=country_options() if user else "",
-        warnings=[card for card in latest if card.line.is_warning],
-        latest=[card for card in latest if not card.line.is_warning],
+        warnings=[card for card in news_cards if card.line.is_warning],
+        latest=[card for card in news_cards if not card.line.is_warning],
         more_news=more_news,
         wording_limit=describe_wording_limit(site().previews, active_ads),
         is_quiet=partial(_is_quiet, page),
-        year=page.ads and _render_chart(page, selection.query.on, marks),
-        **_polling_context(page, bar, selection, has_asked=form is not None),
+        year=page.ads and _render_chart(page, selection.query.on, chart_events),
+        **_polling_context(page, bar, selection, has_asked=preview_form is not None),
         is_update=is_update,
         is_unknown_to_demo=_is_unknown_to_demo(page),
         examples=[DomainName(example) for example in site().examples[:_MAX_EXAMPLES]],

@@ -64,7 +64,7 @@ class PageSelection:
     query: DomainQuery
     order: Order = Order.LONGEST
     whole: PageSection | None = None
-    """The expanded section, if any."""
+    """The section that is expanded to its full length, if any. The URL calls it `all`."""
     problem: str = ""
     """The error message if the URL's date range, platform or country was invalid and ignored."""
     is_bare: bool = False
@@ -204,6 +204,7 @@ def selection_or_problem(
         return selection_of_page(domain, arguments, today)
     except InvalidFilter:
         accepted, problems = dict(arguments.items()), []
+    # Try each filter on its own, to keep the valid ones and report every invalid one.
     for names in _STRICT_FILTERS:
         filter_args = {name: accepted.pop(name) for name in names if name in accepted}
         try:

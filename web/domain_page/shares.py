@@ -43,22 +43,31 @@ def shares_of(page: DomainPage, *, is_signed_in: bool) -> _Shares:
     """Count running ads by advertiser; for a past day, count the ads that were active then."""
     running = page.as_of and page.as_of.running
     if running:
-        ads, total, count = running.by_advertiser, running.total, len(running.by_advertiser)
+        ad_counts, total, payer_count = (
+            running.by_advertiser,
+            running.total,
+            len(running.by_advertiser),
+        )
     else:
-        ads = {payer.advertiser_id: payer.figures.active for payer in page.payers}
-        total, count = sum(figures.active for figures in page.figures.values()), page.active_payers
+        ad_counts = {payer.advertiser_id: payer.figures.active for payer in page.payers}
+        total, payer_count = (
+            sum(figures.active for figures in page.figures.values()),
+            page.active_payers,
+        )
     paying = sorted(
-        (payer for payer in page.payers if ads.get(payer.advertiser_id)),
-        key=lambda payer: (-ads[payer.advertiser_id], payer.advertiser_id),
+        (payer for payer in page.payers if ad_counts.get(payer.advertiser_id)),
+        key=lambda payer: (-ad_counts[payer.advertiser_id], payer.advertiser_id),
     )
     warnings = [payer for payer in paying if payer.verdict is WARNING_VERDICT]
     reserved = warnings[:_MAX_WARNING_ROWS]
     selected = [*reserved, *(payer for payer in paying if payer not in reserved)][:_MAX_ROWS]
-    rows = [(payer, ads[payer.advertiser_id]) for payer in paying if payer in selected]
+    rows = [(payer, ad_counts[payer.advertiser_id]) for payer in paying if payer in selected]
     stopped = [
-        payer for payer in page.payers if payer.figures.active and not ads.get(payer.advertiser_id)
+        payer
+        for payer in page.payers
+        if payer.figures.active and not ad_counts.get(payer.advertiser_id)
     ]
-    unlisted = max(page.active_payers - count - len(stopped), 0)
+    unloaded_count = max(page.active_payers - payer_count - len(stopped), 0)
     idle = [
         payer
         for payer in stopped
@@ -72,10 +81,10 @@ def shares_of(page: DomainPage, *, is_signed_in: bool) -> _Shares:
     return _Shares(
         total=total,
         rows=rows,
-        other_payers=count - len(rows),
+        other_payers=payer_count - len(rows),
         other_ads=total - sum(ad_count for _payer, ad_count in rows),
         other_warnings=sum(payer not in selected for payer in warnings),
         idle=idle[:_MAX_IDLE],
-        more_idle=len(idle[_MAX_IDLE:]) + unlisted,
+        more_idle=len(idle[_MAX_IDLE:]) + unloaded_count,
         warnings=sum(payer.verdict is WARNING_VERDICT for payer in (*paying, *stopped)),
     )

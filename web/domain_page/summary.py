@@ -68,6 +68,7 @@ def _describe_running(page: DomainPage, past_day: date | None, *, is_stale: bool
 
 def _latest_count(page: DomainPage) -> _RunningCount | None:
     """Return the number of running ads that the page shows above its chart, if there is one."""
+    # Prefer the count after a complete download, then that of a partial one, then the stored ads.
     if activity := page.activity:
         period = ReportPeriod.until(archive_day(page.now))
         is_lower_bound = compare(activity, period.first, period.last).is_lower_bound

@@ -61,6 +61,7 @@ def reading_form(
             stored for stored in text_ads if stored.content.picture and not stored.content.source
         ]
     wanted += [stored for stored in others if stored.content.state is ContentState.WAITING]
+    # Even a form without ads is useful: it speeds up the domain's pending background downloads.
     if not (wanted or page.backlog.previews or page.previews.pool is Pool.BULK):
         return None
     keys = dict.fromkeys(f"{stored.ad.advertiser_id} {stored.ad.creative_id}" for stored in wanted)

@@ -69,10 +69,10 @@ def show(domain: str) -> Response:
             redirect(canonical, HTTPStatus.MOVED_PERMANENTLY), domain, target
         )
     selection = selection_or_problem(target, request.args, archive_today())
-    page = services().catalogue.state(target)
-    status = HTTPStatus.OK if page.known else HTTPStatus.NOT_FOUND
+    state = services().catalogue.state(target)
+    status = HTTPStatus.OK if state.known else HTTPStatus.NOT_FOUND
     status = HTTPStatus.BAD_REQUEST if selection.problem else status
-    return make_response(render.render_page(page, selection), status)
+    return make_response(render.render_page(state, selection), status)
 
 
 @blueprint.get("/domains/<domain>/progress")
@@ -80,7 +80,8 @@ def show(domain: str) -> Response:
 def progress(domain: str) -> Response:
     """Respond to a poll with whatever has changed: the whole page, the status bar, or nothing.
 
-    The arguments `content` and `version` are hashes of what the browser currently shows.
+    The browser sends hashes of its page (`content`) and status bar (`version`), the page's query
+    string (`view`), its poll interval (`every`), and `asked` if it awaits ad texts or pictures.
     """
     target, args = target_of(domain), request.args
     read_progress: SharedProgress = current_app.extensions["ppcfetch.progress"]
@@ -96,11 +97,11 @@ def progress(domain: str) -> Response:
         is_outdated = args.get("shown", 0, type=int) == 0 < page.ads
     if is_outdated:
         return make_response(render.render_update(selection), HTTPStatus.OK, FULL_UPDATE_HEADERS)
-    has_asked = "asked" in args
-    interval = page_poll_interval(page, has_asked=has_asked)
+    awaits_previews = "asked" in args
+    interval = page_poll_interval(page, has_asked=awaits_previews)
     if args.get("version") == progress_hash(page) and args.get("every") == str(interval):
         return make_response("", HTTPStatus.NO_CONTENT)
-    return make_response(render.render_bar(page, selection, has_asked=has_asked))
+    return make_response(render.render_bar(page, selection, has_asked=awaits_previews))
 
 
 @blueprint.get("/domains/<domain>/history")
@@ -128,13 +129,16 @@ def download(domain: str, file_format: str) -> Response:
 @blueprint.post("/advertisers/<advertiser:domain>/refresh")
 def refresh(domain: str) -> Response:
     """Start a check, or add the user to the requesters of the active check."""
-    name = target_of(domain)
-    g.back = url_for("domains.show", domain=name.name)
+    target = target_of(domain)
+    g.back = url_for("domains.show", domain=target.name)
     with suppress(AlreadyFresh):  # it was checked while the page was open: show the result
         # Only "Read all" consents to a cost; another button on an outdated page must not.
         consent = {"yes": True, "no": False}.get(request.form.get("read_all", ""))
-        request_check(name, require_user(), gives_consent=consent, is_visit="visit" in request.form)
+        request_check(
+            target, require_user(), gives_consent=consent, is_visit="visit" in request.form
+        )
     response = redirect(g.back, HTTPStatus.SEE_OTHER)
+    # "visit" marks a form that submitted itself on page load, before a flash message could be read.
     if "visit" in request.form:
         repeat_flash(response)
     return response
@@ -182,6 +186,7 @@ def ask_verdict(domain: str, advertiser_id: str) -> Response:
     target, today = target_of(domain), AsOf(archive_today())
     ids = [advertiser_id[:MAX_ID_LENGTH].replace("\0", "")]
     user, read = require_user(), services().catalogue.read
+    # Load only this advertiser, and none of the domain's largest.
     advertisers = read(read_domain_advertisers, target, today, count=0, also=ids, viewer=user.id)
     if not advertisers:
         raise NotFound(f"{advertiser_id} does not advertise {target}")
@@ -219,10 +224,10 @@ def judge(domain: str) -> Response:
 @blueprint.post("/advertisers/<advertiser:domain>/watch")
 def watch(domain: str) -> Response:
     """Start watching the domain, as the user's client unless the form says that it is a rival."""
-    name = target_of(domain)
-    g.back = url_for("domains.show", domain=name.name)
+    target = target_of(domain)
+    g.back = url_for("domains.show", domain=target.name)
     services().watches.add(
-        require_user().id, name, submitted_role() if "role" in request.form else None
+        require_user().id, target, submitted_role() if "role" in request.form else None
     )
     record_form_consent()
     return redirect(g.back, HTTPStatus.SEE_OTHER)

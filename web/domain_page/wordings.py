@@ -59,6 +59,7 @@ class WordingRow:
     place: str | None = None
     """The landing page."""
     key: str = ""
+    """The ad ID that keeps the row in position during updates."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,7 +91,7 @@ class Cards:
     @property
     def are_read(self) -> bool:
         """Whether the text of any card was read from a picture by OCR."""
-        return any(same.content.source is WordsOrigin.PICTURE for same in self.cards)
+        return any(card.content.source is WordsOrigin.PICTURE for card in self.cards)
 
 
 def wordings_of(page: DomainPage, selection: PageSelection, kept: Sequence[str] = ()) -> Wordings:
@@ -98,16 +99,16 @@ def wordings_of(page: DomainPage, selection: PageSelection, kept: Sequence[str] 
     groups = by_wording(page.choice.outlines)
     limit = MAX_TAB_ITEMS if selection.whole is PageSection.WORDINGS else COLLAPSED_WORDINGS
     visible, is_sorted = _top_groups(groups, _page_ranking(page, selection), limit, kept)
-    loaded, day = load_ad_groups(page, visible), selection.query.on or date.max
+    full_groups, day = load_ad_groups(page, visible), selection.query.on or date.max
     earlier_headlines: Mapping[int, str] = {}
     # Only changed amounts are shown as a diff, so skip the query if no headline has a digit.
-    if any(char.isdigit() for group in loaded for char in _headline(group)):
+    if any(char.isdigit() for group in full_groups for char in _headline(group)):
         earlier_headlines = services().catalogue.read(
-            read_earlier_headlines, page.domain, loaded, day
+            read_earlier_headlines, page.domain, full_groups, day
         )
     rows = [
         replace(_build_row(group, earlier_headlines.get(index)), key=_stable_id(group, kept))
-        for index, group in enumerate(loaded)
+        for index, group in enumerate(full_groups)
     ]
     return Wordings(rows, len(groups), _coverage_note(page, selection), is_sorted)
 
@@ -136,6 +137,7 @@ def _later_start(ads: OutlineGroup) -> datetime | None:
 
 
 def _by_newest_copy(ads: OutlineGroup) -> tuple[bool, bool, datetime]:
+    """Like `_ranking`'s key, but by the start of the group's newest ad, ended or not."""
     return _has_content(ads), True, _newest_start(ads) or LONG_AGO
 
 
@@ -164,18 +166,21 @@ def _stable_id(group: SameAds, kept: Sequence[str]) -> str:
 
 def _coverage_note(page: DomainPage, selection: PageSelection) -> str:
     """Say for how many of the matching ads the text is known."""
-    matches, ads = page.choice, count_matching_ads(page, selection)
+    matches, ad_count = page.choice, count_matching_ads(page, selection)
     if matches.is_cut:
         template = _("Counted over the {} most recently shown with known words, of {}.")
-        return template.format(number(matches.with_words), count_ads(ads))
-    note = _("Words known for {} of {}.").format(number(matches.with_words), count_ads(ads))
+        return template.format(number(matches.with_words), count_ads(ad_count))
+    note = _("Words known for {} of {}.").format(number(matches.with_words), count_ads(ad_count))
     waiting = ContentState.WAITING
-    unread = ads - sum(len(outline.ids) for outline in matches.outlines if outline.state != waiting)
+    unread_count = ad_count - sum(
+        len(outline.ids) for outline in matches.outlines if outline.state != waiting
+    )
+    # Pictures await OCR (`words`), yet the backlog is falsy, which means that no OCR process runs.
     if page.backlog.words and not page.backlog:
         note += " " + _("Nothing is reading the words in pictures at the moment.")
-    if unread <= 0 or page.backlog:  # The status bar already counts pending downloads.
+    if unread_count <= 0 or page.backlog:  # The status bar already counts pending downloads.
         return note
-    return f"{note} " + plural(unread, "{} has no preview yet.", "{} have no preview yet.")
+    return f"{note} " + plural(unread_count, "{} has no preview yet.", "{} have no preview yet.")
 
 
 def _page_ranking(page: DomainPage, selection: PageSelection) -> _SortKey:

@@ -81,8 +81,8 @@ def ad(advertiser_id: str, creative_id: str) -> str:
     stored = page.newest
     read, domain = services().catalogue.read, stored.domain.name
     backlog = read(read_backlog, [domain]) if page.awaits_content else Backlog()
-    # `stage` names what the page is polling for: OCR ("words"), the preview, or the end of an
-    # archive outage or cooldown ("resting").
+    # An open page polls until the ad's content arrives. `stage` is what it waits for: OCR
+    # ("words"), the download ("preview"), or the end of an "outage" or of a cooldown ("resting").
     download_stage = "outage" if backlog.outage else "resting" if backlog.resumes_at else "preview"
     stage = "words" if page.lacks_words else download_stage
     if (
@@ -92,6 +92,7 @@ def ad(advertiser_id: str, creative_id: str) -> str:
     ):
         abort(make_response("", HTTPStatus.NO_CONTENT))  # nothing has changed since the last poll
     is_unlisted = read(is_any_unlisted, [sighting.domain.name for sighting in page.sightings])
+    # Some visitors may not see which other domains are stored here.
     if not may_browse():
         page = replace(page, sightings=[] if stored.domain.advertiser_id else [stored])
     return render_template(
@@ -104,7 +105,7 @@ def ad(advertiser_id: str, creative_id: str) -> str:
         resumes_at=backlog.resumes_at if stage == "resting" else None,
         is_unread=page.lacks_words or read(unread_among, domain, [(advertiser_id, creative_id)]),
         was_asked="HX-Request" in request.headers,
-        unfolded=MAX_EARLIER,
+        unfolded=MAX_EARLIER,  # how many of the text's versions show without expanding
         title=title_of(stored),
         offer_steps=_price_histories(stored),
         kind=AD_KIND_LABELS[stored.ad.format],
@@ -207,6 +208,7 @@ def _price_histories(stored: StoredAd) -> Sequence[tuple[OfferSteps, ReportPerio
     period = ReportPeriod(last_day - ARCHIVE_RETENTION, last_day + ARCHIVE_RETENTION)
     histories = services().catalogue.read(read_steps_of_ad, stored, period)
     return [
+        # Start 30 days before the first change, which is where the second amount begins.
         (steps, ReportPeriod(steps.shown[1].first_day - ACTIVE_PERIOD, steps.shown[-1].last_day))
         for steps in histories
     ]

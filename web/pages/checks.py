@@ -96,9 +96,9 @@ def _describe_outcome(fetch: Fetch, outcome: CheckOutcome) -> str:
         return OUTCOMES[fetch.state]
     if fetch.shrunk:  # almost all known ads were missing
         return MISSING_ADS_NOTE
-    if fetch.lost:
+    if fetch.lost:  # the number of ads whose removal this check confirmed
         return describe_loss(fetch.lost)
-    if outcome.before is None:
+    if outcome.before is None:  # there is no earlier complete check
         ads = count_ads(fetch.found)
         return _("This was the first complete check. It found {}.").format(ads)
     since = _("the previous check, on {} (Pacific time)").format(shown_day(outcome.before))

@@ -28,9 +28,9 @@ from web.pages import blueprint
 
 MAX_COMPARED_DOMAINS = 4
 """The maximum number of domains that fit side by side."""
-MAX_TYPED = 1_000
-RELATED = 8
-CARDS = 2
+MAX_TYPED = 1_000  # characters of input
+RELATED = 8  # suggested domains
+CARDS = 2  # example ads per domain
 ROWS = (_("Shown in the last 30 days"), _("Their advertisers"), _("New"), _("Gone quiet"))
 """The row labels, in the order of the figures that `figures_of` returns."""
 _SEPARATOR_PATTERN = re.compile(r"[\s,;]+")
@@ -141,6 +141,7 @@ def _shared_advertisers(pages: Sequence[DomainPage]) -> Sequence[SharedPayer]:
             payers=[by_domain.get(page.domain) for page in pages],
         )
         for by_domain in shared
+        # The ID and name are the same in every domain's record, so take the first.
         for first in [next(iter(by_domain.values()))]
     ]
 

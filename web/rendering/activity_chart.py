@@ -20,7 +20,7 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.words import LOCALE, number
 
 _DAY = timedelta(days=1)
-_NEAR = timedelta(weeks=4)
+_FOUR_WEEKS = timedelta(weeks=4)
 _MAX_WEEKLY_SPAN = timedelta(weeks=8)
 _STACK_ORDER = (AdFormat.TEXT, AdFormat.IMAGE, AdFormat.VIDEO, AdFormat.UNKNOWN)
 _YEAR_CHART_DAYS = 300
@@ -92,6 +92,7 @@ class TimeAxis:
             )
             for x, name in ticks[year_indexes[0] % step if year_indexes else 0 :: step]:
                 left = x * width / _WIDTH
+                # Skip a label that would overlap the previous one or pass the right edge.
                 if free_from <= left <= width + _MARGIN_PX - _CHAR_PX * len(name):
                     min_widths.setdefault((x, name), width)
                     free_from = left + _CHAR_PX * len(name)
@@ -177,9 +178,13 @@ class ActivityChart:
 
     @property
     def lacks_ads(self) -> bool:
-        """Whether most ads of a marked event have since left the archive, and so the chart."""
+        """Whether most ads of a marked event have since left the archive, and so the chart.
+
+        For example, a launch reached 100 ads, but the chart stays below 50 in the weeks around it.
+        """
         return any(
-            2 * max(self._totals_in(mark.day - _NEAR, mark.day + _NEAR), default=0) < mark.level
+            2 * max(self._totals_in(mark.day - _FOUR_WEEKS, mark.day + _FOUR_WEEKS), default=0)
+            < mark.level
             for mark in self.marks
         )
 
@@ -204,6 +209,7 @@ class ActivityChart:
     def top(self) -> int:
         """The upper end of the scale: a round number whose half is round too."""
         peak = max((self.running_ads, *self.totals, *(line.ads for line in self.averages)))
+        # For example, a peak of 53 gives 60, and a peak of 100 gives 120.
         candidates = (step * 10**power for power in count() for step in (2, 3, 4, 6, 8, 10, 12, 16))
         return int(next(top for top in candidates if top > peak and top % 2 == 0))
 
@@ -225,6 +231,7 @@ class ActivityChart:
         start, stacked, areas = (self.first - self.axis.first).days, [0] * len(self.totals), []
         for ad_format in self.formats:
             stacked = list(map(add, stacked, self.levels[ad_format]))
+            # Three days with 5 ads give "V-5h3". SVG's y axis points down, hence the minus.
             steps = "".join(f"V{-level}h{len(list(days))}" for level, days in groupby(stacked))
             areas.append((ad_format, f"M{start} 0{steps}V0Z"))
         return areas[::-1]
@@ -248,7 +255,7 @@ class ActivityChart:
         drawn = [mark for mark in self.events if self.first <= mark.day <= self.after]
         marks = [replace(mark, x=self.axis.x(mark.day), lane=1) for mark in drawn]
         labelled = _place_labels(
-            [mark for mark in marks if first <= mark.day <= last], self.after - _NEAR
+            [mark for mark in marks if first <= mark.day <= last], self.after - _FOUR_WEEKS
         )
         others = [mark for mark in marks if not first <= mark.day <= last]
         return sorted([*others, *labelled], key=lambda mark: mark.day)
@@ -280,6 +287,7 @@ def _place_labels(marks: Iterable[ChartMark], recent: date) -> Sequence[ChartMar
     for width in _BREAKPOINTS:
         for index, mark in enumerate(placed):
             occupied = [_extent(other, other.side, width) for other in placed if other.side]
+            # A marker that got its side at a narrower width keeps it.
             for side in () if mark.side else _preferred_sides(mark, placed):
                 start, end = _extent(mark, side, width)
                 is_inside = start >= -_DOT_PX and end <= width + _DOT_PX

@@ -28,6 +28,7 @@ from ppcfetch.tracking.shares.watch_cost import describe_share
 from ppcfetch.words import _, number
 from web.http.visitor import current_user, require_user, services, site
 
+# Matches one entry of the form field, such as "a.example:100/140". The maximum is optional.
 _ENTRY_PATTERN = re.compile(r"(?P<name>[^:]*):(?P<searches>\d{1,9})(/(?P<maximum>\d{1,9}))?")
 
 
@@ -37,7 +38,7 @@ class FirstChecks:
 
     checks: Sequence[FirstCheck]
     limit: str = ""
-    """A description of the user's share of the searches for automatic checks."""
+    """A sentence on how many of the site's searches this user's automatic checks may use."""
     more: int = 0
     """The number of checks that do not fit into the form, and are offered afterwards."""
     outlook: Outlook | None = None
@@ -71,6 +72,7 @@ def first_checks_of(
     if not (site().source.is_billed and current_user() and site().schedule_every):
         return None
     read = services().catalogue.read
+    # A list's domains are the user's clients or their rivals. Single domains count as rivals.
     roles = read(read_roles, list_id) if list_id else None
     rivals, clients = (roles.rivals, roles.clients) if roles else (domains, ())
     return _build_form(read(read_first_checks, [*rivals, *clients]), rivals, clients)

@@ -84,6 +84,7 @@ def step_labels(steps: OfferSteps, period: ReportPeriod) -> Sequence[_Label]:
         start, end = _x(step.first_day, period), _x(step.last_day + DAY, period)
         width, height = _CHAR_WIDTH * len(step.amount.written), float(step.amount.value) / peak
         x = round(min(_WIDTH - width / 2, max(width / 2, (start + end) / 2)), 1)
+        # A step narrower than its label is labelled below, unless it is the peak or too near zero.
         is_below = end - start < width and 1 / 3 < height < 1
         if all(other.is_below != is_below or other.x - x >= width for other in labels):
             labels.append(_Label(step.amount.written, x, round(100 * (1 - height), 1), is_below))

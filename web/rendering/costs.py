@@ -1,8 +1,11 @@
 """Sentences that tell a user what an action will cost, for templates and the domain page.
 
-A check downloads a domain's ads, and watching a domain has it checked regularly. A provider such as
-SerpApi bills each request as a "search". The plan (`Quota`) is the searches that the site has
-bought, and an allowance is what one user may spend. An empty string means there is nothing to say.
+A check downloads a domain's ads, and a provider such as SerpApi bills each request as a "search":
+250 ads take three. Watching a domain has it checked regularly. Searches are limited by the plan
+(`Quota`) that the site has bought, and by each user's allowance. A check also stops at a consent
+threshold (the "default ceiling"), unless the user has agreed to a higher cost.
+
+`read(f, x)` runs the database query `f(connection, x)`. An empty result means nothing to say.
 """
 
 from collections.abc import Collection
@@ -31,6 +34,7 @@ def count_searches(count: int) -> str:
 
 def describe_plan_balance(quota: Quota | None, needed: int = 0) -> str:
     """Say how many searches the plan has left, with a warning if more are `needed`."""
+    # `ends_at` is None until the provider has reported the plan's balance.
     if quota is None or quota.ends_at is None:
         return ""
     balance = _("The plan has {} left.").format(count_searches(quota.searches_left))
@@ -53,6 +57,7 @@ def describe_shortfall(quota: Quota | None, needed: int) -> str:
 
 def describe_hourly_limit(quota: Quota | None) -> str:
     """Explain that queued checks are slow because of the provider's hourly limit."""
+    # `hold()` returns a reason if searches are stopped altogether, rather than merely slow.
     if quota is None or not quota.per_hour or quota.hold():
         return ""
     return _("The provider’s hourly limit of {} sets the pace.").format(
@@ -63,7 +68,7 @@ def describe_hourly_limit(quota: Quota | None) -> str:
 def allowance_left(ordinary: int) -> int | None:
     """Return how many searches the current user may still spend; None if no limit applies.
 
-    `ordinary` is the number of searches that a check may use without the user's agreement.
+    `ordinary` is the number of searches that stay within the consent threshold.
     """
     read, user = services().catalogue.read, current_user()
     if user is None or (quota := read(read_quota)) is None:
@@ -106,7 +111,7 @@ class CostEstimate:
 
     sentence: str
     ceiling: int
-    """The maximum number of searches that the checks may use."""
+    """The most searches that the checks may use once the user has agreed."""
     needs_agreement: bool
 
 
@@ -119,16 +124,18 @@ def estimate_check_cost(
     """
     if not site().source.is_billed:
         return None
-    read, names = (
+    read, targets = (
         services().catalogue.read,
         [DomainName(domain) if isinstance(domain, str) else domain for domain in domains],
     )
-    cost = read(read_cost, names, site().stale_window if window is None else window, site().reach)
+    # `reach` is the setting for how far back in time a check reads.
+    cost = read(read_cost, targets, site().stale_window if window is None else window, site().reach)
     if not cost.searches:
         return None
     consent_threshold = read(read_default_ceiling)
     parts = [_("This costs {}.").format(cost.describe())]
     if cost.unknown:
+        # A domain of unknown size is estimated at one search, but may use up to the threshold.
         caveat = _(
             "A new domain counts as one. It takes one for every 100 ads, and stops at {} to ask."
         )
@@ -145,6 +152,7 @@ def estimate_list_cost(list_id: int, *, failed: bool = False) -> CostEstimate | 
     if not site().source.is_billed:
         return None
     rows = services().catalogue.read(read_list_rows, list_id).rows
+    # Take either only the failed domains or only the others. A retry ignores how fresh they are.
     domains = [row.domain for row in rows if (row.standing is Standing.FAILED) is failed]
     return estimate_check_cost(domains, timedelta(0) if failed else None)
 
@@ -174,6 +182,7 @@ def cost_of_alert(domain: DomainName) -> str:
     daily_cost = _(
         "Each day this costs {} for your domain, and at least one for each of up to {} suspects."
     )
+    # Estimate a routine day, on which the check reads only the recently shown ads.
     cost = read(read_cost, [domain], None, site().reach.without_full_checks)
     searches = count_searches(cost.searches)
     if cost.unknown:

@@ -38,6 +38,7 @@ from web.rendering.activity_chart import ActivityChart, AverageLine, ChartMark, 
 
 _DAY = timedelta(days=1)
 _REPORT_LEAD_IN = timedelta(days=59)
+"""A report's chart begins with the month that contains the day this long before its period."""
 _TOLERANCE = 0.2
 """Two counts are about the same if they differ by at most this fraction."""
 _MARKER_LABELS = {
@@ -117,6 +118,7 @@ def show_facts(
         _build_chart(facts, axis or _year_axis(facts.day), today),
         _count_suffix(facts, today),
     )
+    # There is nothing to compare if the day is too far back, or its count unknown or outdated.
     if facts.day < activity.first_day:
         return ShownFacts(facts, _("No figures"), "", _("The archive keeps only a year."), chart)
     if comparison.ads is None:
@@ -125,14 +127,15 @@ def show_facts(
     figure, count = format_ad_count(comparison.ads), describe_count(comparison)
     if comparison.is_outdated:
         return ShownFacts(facts, count, qualifier, "", chart, dated=qualifier, figure=figure)
-    baseline, remark = describe_before(comparison), remark_on(activity, comparison, today)
+    baseline, caveat = describe_before(comparison), remark_on(activity, comparison, today)
+    # Either "53 running ads, up from about 28" or "22 … on average (June: 20)".
     baseline_template = ", {}" if comparison.direction and not comparison.is_average else " ({})"
-    sentences = [_describe_started(facts, remark.began), _explain_mismatch(facts)] if axis else []
+    sentences = [_describe_started(facts, caveat.began), _explain_mismatch(facts)] if axis else []
     if facts.is_taken_down:
         sentences.append(_("Its ads were removed from the archive."))
-    elif remark.words and not (facts.running_ads or is_stop_told):
+    elif caveat.words and not (facts.running_ads or is_stop_told):
         sentences.append(_("Google’s public archive may not show every ad."))
-    endings = baseline and baseline_template.format(baseline), str(remark) and f"; {remark}"
+    endings = baseline and baseline_template.format(baseline), str(caveat) and f"; {caveat}"
     formats = describe_formats(activity, comparison)
     basis = _("Each count is compared with the daily average from {} to {}.")
     return ShownFacts(
@@ -141,16 +144,16 @@ def show_facts(
         qualifier + "".join(endings),
         " ".join(filter(None, sentences)),
         chart,
-        comparison.is_level and not (remark.is_news or formats),
+        comparison.is_level and not (caveat.is_news or formats),
         dated=qualifier,
         remark=baseline,
-        caveat=str(remark),
+        caveat=str(caveat),
         direction=comparison.direction,
         past_day=facts.day if facts.day < activity.checked_on else None,
         figure=figure,
         formats=formats and _("Its {}.").format(formats),
         endings=endings,
-        none_since=remark.none_since,
+        none_since=caveat.none_since,
         basis=""
         if comparison.is_average or not baseline
         else basis.format(*map(format_day, comparison.earlier)),
@@ -230,18 +233,26 @@ def _describe_started(facts: Facts, mentioned: int) -> str:
 
 def _explain_mismatch(facts: Facts) -> str:
     """Explain an apparent mismatch: more new ads than the average, or too few for its rise."""
-    numbers, activity, period = facts.numbers, facts.activity, facts.period
-    if not (numbers.is_average and numbers.ads):
+    comparison, activity, period = facts.numbers, facts.activity, facts.period
+    if not (comparison.is_average and comparison.ads):
         return ""
-    average, began = rounded(numbers.ads), sum(activity.started(period.first, period.last).values())
+    average, began = (
+        rounded(comparison.ads),
+        sum(activity.started(period.first, period.last).values()),
+    )
+    # Say 50 ads began but the average is 20: others ended, or they ran one after another.
     if began > average:
         ended = sum(activity.ended_between(period.first, period.last).values())
-        if abs(began - ended) <= _TOLERANCE * began and not numbers.difference:
+        if abs(began - ended) <= _TOLERANCE * began and not comparison.difference:
             return _("About as many ended.")
         peak = max(activity.counts_between(period.first, facts.day), default=began)
         return _("They did not all run at once.") if began > peak else ""
+    # Say the average rose from 10 to 40 with only 5 new ads: the rise came before the period.
     opening = activity.running_on(period.first - _DAY) or 0
-    if numbers.direction > 0 and rounded(numbers.before or 0) + began < average <= opening + began:
+    if (
+        comparison.direction > 0
+        and rounded(comparison.before or 0) + began < average <= opening + began
+    ):
         return _("The period opened with {}.").format(count_ads(opening))
     return ""
 
@@ -284,6 +295,7 @@ def _provisional_from(activity: Activity) -> date | None:
 
     The archive reports some ads late, so a drop in the last few days may still be undone.
     """
+    # `regular` omits ads that often skip days. Removed ads are added back, as they are not late.
     recent_counts = activity.regular[-CONFIRM_DAYS:]
     before = max(recent_counts[0], median_low(recent_counts))
     removed = activity.removals(activity.checked_on - CONFIRM_DAYS * _DAY, activity.checked_on)

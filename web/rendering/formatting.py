@@ -34,6 +34,7 @@ def gettext(sentence: str, /, **values: object) -> Markup:
 
 @lru_cache(maxsize=4_000)
 def _cached_gettext(sentence: str) -> Markup:
+    # Formatting without values still turns "%%" into "%".
     return Markup(_(sentence)) % {}  # noqa: S704 - our own sentences
 
 

@@ -161,11 +161,11 @@ def _request_context() -> dict[str, object]:
         "theme": theme if theme in THEMES else None,
         "here": return_url(),
         "contact": site().contact,
-        "invented": site().invented,
+        "invented": site().invented,  # a demo with emulated ads
         "provider": site().source if site().source.is_billed else None,
         "source_problem": site().source_problem,
         "only_country": site().only_country,
-        "is_drill": site().is_drill,
+        "is_drill": site().is_drill,  # a rehearsal of restoring a backup
         "source_advice": site().source_advice,
         "may_browse": may_browse(),
         "registration": site().registration,
