@@ -78,7 +78,7 @@ def domain_feed(domain: str, kind: str) -> Response:
     """Serve the feed of a domain or advertiser."""
     name = target_of(domain)
     progress = services().catalogue.progress(name)  # raises if nobody has looked it up
-    read = services().catalogue.read
+    read = services().catalogue.read  # `read(f, ...)` calls `f(connection, ...)`.
     events = read(read_events, [name], EventFilter(known_after=read(read_now) - DOMAIN_FEED_AGE))
     page = url_for("domains.show", domain=name.name, _external=True)
     heading = _("New ads by {}") if name.advertiser_id else _("New ads for {}")
@@ -114,7 +114,7 @@ def _build_feed(title: str, page_url: str, events: Sequence[Event], *, with_doma
         else _check_item(entry, with_domain=with_domain)
         for entry in feed_page.entries
     ]
-    if not feed_page.rest:
+    if not feed_page.rest:  # No events are left for later pages.
         return Feed(title, page_url, items)
     next_url = f"{request.base_url}?page={page_number + 1}"
     return Feed(
@@ -123,6 +123,7 @@ def _build_feed(title: str, page_url: str, events: Sequence[Event], *, with_doma
 
 
 def _check_item(entry: FeedEntry, *, with_domain: bool) -> FeedItem:
+    """Return the entry for one check, titled after its first event and showing example ads."""
     first = entry.events[0]
     lines = [describe(event, first.known_at) for event in entry.events]
     ads = {ad.ids: (ad, event) for event in entry.events for ad in event.shown}.values()

@@ -62,26 +62,29 @@ _MAX_NEWLY_TRACKED = 5
 def show() -> str:
     """Render the inbox. Viewing it does not mark anything as read."""
     expanded = request.args.get("all")
-    waiting = count_waiting(
+    reviews = count_waiting(
         decisions.REVIEW_PAGE_SIZE if expanded == "decisions" else INBOX_REVIEW_ROWS
     )
     # The page's script is reloading only the review rows.
     if rows.is_htmx_request():
-        return render_template("inbox/update.html", waiting=waiting, whole=expanded, is_update=True)
+        return render_template("inbox/update.html", waiting=reviews, whole=expanded, is_update=True)
+    # Load the news. `read(f, ...)` calls `f(connection, ...)` in a database snapshot.
     user, read = require_user().id, services().catalogue.read
     visit = _record_visit(user)
     selection, since, now = selection_of(visit), news_start_time(visit), read(read_now)
     chosen_list = services().lists.get(selection.list_id, user) if selection.list_id else None
     followed = read(read_followed_domains, user, since, now - site().stale_window)
     if _selects_unread(selection) and "count" not in request.args:
+        # After a long absence, skip counting old ads unless `?count=all` asks for them.
         selection = read(bound_unread, user, followed.domains, selection, since=since)
     news = read(read_inbox_news, user, followed.domains, selection)
     table_domains = read(read_domains, user, chosen_list.id) if chosen_list else followed.domains
     shows_table = selection.page == 1 and expanded != "decisions"
     watch_limit = EXPANDED_WATCH_ROWS if expanded == "watched" else WATCH_ROWS
+    # Load the watched domains and lists. One extra row reveals whether there are more.
     watched = services().watches.of(user, watch_limit + 1)
     watched_lists = read(read_checked_lists, user, watch_limit + 1)
-    look_ups = read(read_look_ups, user)
+    look_ups = read(read_look_ups, user)  # Domains that the user has checked by hand.
     interval = site().schedule_every
     # Skip the query for late checks if every domain was checked recently.
     may_be_late = followed.longest_unchecked > 2 * min(interval or DAY, DAY)
@@ -93,9 +96,10 @@ def show() -> str:
         for item in items
     ]
     # Large domains whose first check waits for the user to agree to its cost.
-    questions = checks_awaiting_consent()
-    need_consent = [check.domain for check in questions.checks] if questions else []
+    consent_form = checks_awaiting_consent()
+    need_consent = [check.domain for check in consent_form.checks] if consent_form else []
     explanations = read(explain_late, user, late_watches) if late_watches else ()
+    # A note with an `interval` is about checks that are merely less frequent, not overdue.
     late_notes = [note for note in explanations if not note.interval]
     explained = {*need_consent, *(domain for note in late_notes for domain in note.titles)}
     busiest = None
@@ -109,8 +113,8 @@ def show() -> str:
         )
     return render_template(
         "inbox/page.html",
-        questions=questions,
-        waiting=waiting,
+        questions=consent_form,
+        waiting=reviews,
         whole=expanded,
         found=followed,
         stoppages=read(read_stoppages, user, follows=bool(followed.count)),

@@ -33,6 +33,7 @@ def start_day_choices(
     `before` is when the user last read the news. That option has the value None.
     """
     today = archive_day(now)
+    # On a Monday or the 1st, offer the previous Monday or month instead of today.
     monday = today - (today.weekday() or 7) * DAY
     month = today.replace(day=1) if today.day > 1 else (today - DAY).replace(day=1)
     days = sorted({monday, month, today - 30 * DAY} - {since.date()}, reverse=True)

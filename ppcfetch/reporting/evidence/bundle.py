@@ -36,6 +36,7 @@ from ppcfetch.reporting.evidence.zip_stream import Member, ZipStream, scratch_fi
 from ppcfetch.words import country, day, format_moment, number, sanitise_text, shown_day
 
 ADS_A_PAGE = 100
+# An export may be large: allow slow statements, and plan cursors for reading every row.
 _CONFIGURE_TRANSACTION = b"""
 SET LOCAL statement_timeout = '30min'; SET LOCAL plan_cache_mode = force_custom_plan;
 SET LOCAL cursor_tuple_fraction = 1
@@ -63,18 +64,20 @@ def write_evidence(
         raw.execute(_CONFIGURE_TRANSACTION, prepare=False)
         subject = read_subject(connection, advertiser_id, creative_id, choice)
         try:
-            with closing(ZipStream(subject.read_at)) as out:
-                yield from _write_ads(out, connection, subject, archive=archive, invented=invented)
+            with closing(ZipStream(subject.read_at)) as zip_stream:
+                yield from _write_ads(
+                    zip_stream, connection, subject, archive=archive, invented=invented
+                )
                 with closing(read_pictures(connection, subject)) as pictures:
                     for digest, body in pictures:
-                        yield from out.add_file(picture_file(digest), body)
-                yield from out.finish()
+                        yield from zip_stream.add_file(picture_file(digest), body)
+                yield from zip_stream.finish()
         except OSError as error:
             raise Unavailable(f"{gettempdir()} cannot be written: {error.strerror}") from error
 
 
 def _write_ads(
-    out: ZipStream,
+    zip_stream: ZipStream,
     connection: Connection,
     subject: EvidenceSubject,
     *,
@@ -101,31 +104,31 @@ def _write_ads(
     first_page: list[AdRecord] = []
     with (
         scratch_file() as ads_file,
-        scratch_file() as earlier_file,
+        scratch_file() as versions_file,
         closing(read_records(connection, subject, ADS_A_PAGE)) as batches,
     ):
-        ads, earlier = (
+        ads_csv, versions_csv = (
             CsvTable(Member("ads.csv", ads_file)),
-            CsvTable(Member("earlier.csv", earlier_file)),
+            CsvTable(Member("earlier.csv", versions_file)),
         )
         for page, records in enumerate(batches, 1):
             for record in records:
                 totals.update(_categories(record))
-                ads.add(csv_row(record, page=_page_path(page)))
-                for old in record.earlier:
-                    earlier.add(earlier_row(record, old))
+                ads_csv.add(csv_row(record, page=_page_path(page)))
+                for past_version in record.earlier:
+                    versions_csv.add(earlier_row(record, past_version))
             if page == 1:
                 first_page = records
             else:
-                yield from out.add_file(
+                yield from zip_stream.add_file(
                     _page_path(page), render(page=page, records=records, root="../")
                 )
-        yield from out.add_file(
+        yield from zip_stream.add_file(
             _page_path(1), render(page=1, records=first_page, root="", totals=totals)
         )
-        yield from out.add(ads.member)
-        if earlier.member.size:
-            yield from out.add(earlier.member)
+        yield from zip_stream.add(ads_csv.member)
+        if versions_csv.member.size:
+            yield from zip_stream.add(versions_csv.member)
 
 
 def _categories(record: AdRecord) -> list[str]:
@@ -139,7 +142,7 @@ def _categories(record: AdRecord) -> list[str]:
         "unread": is_unread,
         "empty": not (is_unread or content.has_words or content.picture or content.is_pruned),
         "countries": record.countries,
-        "named": record.origin is DomainAttribution.AD,
+        "named": record.origin is DomainAttribution.AD,  # Only the ad itself names its domain.
         "earlier": record.earlier,
     }
     return [name for name, applies in conditions.items() if applies]

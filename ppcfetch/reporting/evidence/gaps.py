@@ -24,7 +24,10 @@ _SELECT_MAX_AD_COUNT = text(
     "SELECT max(ads) FROM domain_advertisers WHERE advertiser_id = :advertiser"
 )
 
-# One row, with the fields of `EvidenceGaps` that follow `advertiser_id`, in the same order.
+# One row, with the fields of `EvidenceGaps` that follow `advertiser_id`, in the same order. `each`
+# has one row per ad, merged over the domains that it is stored under. A `look` (perceptual hash)
+# without a picture means that the picture was pruned. `is_asked` means that the content is
+# requested already, and `has_job` that the countries are. OFFSET 0 forces one lookup per ad.
 _SELECT_GAPS = text(f"""
 WITH each AS MATERIALIZED (
     SELECT creative_id, min(domain) AS domain, max(last_shown) AS last_shown,

@@ -40,6 +40,10 @@ def _pins_sql(user_filter: str) -> str:
 
     `user_filter` is a SQL condition on `set_by`, the ID of the user who pinned the picture.
     """
+    # `marks` has each user's marked advertisers, and `shown` their current and replaced pictures.
+    # `claimed` lists the three kinds of pin, which `saved_id` distinguishes: NULL for a mark, the
+    # ad's ID for a saved ad, and '' for a report link, whose time 'infinity' sorts it last. OFFSET
+    # 0 forces one lookup per advertiser and domain.
     return f"""
     WITH marks AS (
         SELECT set_by, advertiser_id, min(set_at) AS set_at, bool_or(by_operator) AS by_operator
@@ -100,6 +104,7 @@ SELECT bool_or(NOT is_kept) FROM ({_pins_sql("set_by = :user")}) pinned
 WHERE advertiser_id = :advertiser AND saved_id = :creative
 """)
 
+# One row: the total size of all kept pictures, and the advertiser with the largest part of it.
 _SELECT_KEPT_SPACE = text(f"""
 SELECT CAST(sum(sum(bytes)) OVER () AS bigint) AS bytes, advertiser_id FROM (
     SELECT min(advertiser_id) AS advertiser_id, min(octet_length(body)) AS bytes

@@ -1,7 +1,7 @@
-"""Merge the database rows of one ad into a single record for the evidence export.
+"""Merge the database rows of one ad into a single record for the evidence export (a ZIP file).
 
-An ad is stored once per *target* (a checked domain or advertiser) under which Google's ad archive
-listed it. `stored` reads those rows and calls `merge_ad_rows`.
+An ad is stored once per *target*, the domain or advertiser under which Google's ad archive listed
+it. An ad found under both `oak.example` and its advertiser has two rows, but is exported once.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -149,6 +149,7 @@ def _current_version(row: Row[Any]) -> AdSnapshot:
         else None,
         picture_text=row.picture_text or None,
         picture=row.picture,
+        # `look` is the picture's perceptual hash, which stays when the picture is deleted.
         is_pruned=row.picture is None and row.look is not None,
         captured_at=row.captured_at,
     )
@@ -180,10 +181,10 @@ def _distinct_versions(versions: Sequence[AdSnapshot]) -> Iterator[AdSnapshot]:
     # A missing picture and an empty text never count as new.
     seen: set[object] = {None, (Words(), None)}
     for index, version in enumerate(versions):
-        parts = {version.picture, (version.words, version.picture_text)}
-        if index == 0 or parts - seen:
+        picture_and_text = {version.picture, (version.words, version.picture_text)}
+        if index == 0 or picture_and_text - seen:
             yield version
-        seen |= parts
+        seen |= picture_and_text
 
 
 def _landing_domains(

@@ -34,13 +34,14 @@ SELECT creative_id FROM ads WHERE {_AD_FILTER_SQL}
 GROUP BY creative_id ORDER BY max(last_shown) DESC NULLS LAST, creative_id
 """)
 
+# When the fetch (download of ads) with the ID {0} ran. `fetch_times` covers deleted fetches.
 _FETCH_TIME_SQL = """coalesce(
     (SELECT coalesce(finished_at, started_at) FROM fetches WHERE id = {0}),
     (SELECT finished_at FROM fetch_times WHERE fetch_id = {0})
 )"""
 
-# One row per ad and domain that it is stored under, with the ad's content and details. OFFSET 0
-# forces a lookup per ad, even if the planner has no statistics for this advertiser yet.
+# One row per ad and domain, with the ad's content (`said`) and details (`page`). OFFSET 0 forces a
+# lookup per ad, even if the planner has no statistics for this advertiser yet.
 _SELECT_AD_ROWS = text(f"""
 SELECT ad.*, said.*, page.*, {_FETCH_TIME_SQL.format("first_fetch_id")} AS first_found_at,
     {_FETCH_TIME_SQL.format("last_fetch_id")} AS last_found_at
@@ -117,6 +118,7 @@ def read_subject(
 ) -> EvidenceSubject:
     """Return the advertiser's profile and ad count. Raises: NotFound if no stored ad matches."""
     parameters = _parameters(advertiser_id, creative_id, choice)
+    # The IDs are user input, and PostgreSQL rejects characters such as NUL.
     is_storable = f"{advertiser_id}{creative_id}".isprintable()
     row = connection.execute(_SELECT_SUBJECT, parameters).one_or_none() if is_storable else None
     if row is None or not row.ads:

@@ -20,7 +20,7 @@ CHECKSUMS = "SHA256SUMS"
 BLOCK_BYTES = 1 << 16
 
 _MAX_16, _MAX_32 = 0xFFFF, 0xFFFF_FFFF
-_VERSION, _VERSION_64 = 20, 45
+_VERSION, _VERSION_64 = 20, 45  # ZIP format 2.0, and 4.5 for ZIP64.
 _MADE_ON_UNIX = 3 << 8 | _VERSION_64
 _FILE_MODE = (S_IFREG | 0o644) << 16
 
@@ -85,6 +85,7 @@ class ZipStream:
             yield pack("<4Q", count, count, size, start)
             yield pack("<4sLQL", b"PK\6\7", 0, start + size, 1)
         count, size, start = min(count, _MAX_16), min(size, _MAX_32), min(start, _MAX_32)
+        # The classic end record. A field at its maximum tells readers to use the ZIP64 value.
         yield pack("<4s4H2LH", b"PK\5\6", 0, 0, count, count, size, start, 0)
 
     def close(self) -> None:
@@ -102,6 +103,7 @@ class ZipStream:
         # These fields are the same in the local header and the directory entry.
         fields = pack("<5H", _VERSION_64 if zip64 else _VERSION, 0, method, self._time, self._date)
         fields += pack("<3LH", member.crc, stored_size, member.size, len(name))
+        # Extra field length, comment length, disk, internal attributes, file mode, header offset.
         tail = pack("<4H2L", len(zip64), 0, 0, 0, _FILE_MODE, min(self._offset, _MAX_32))
         self._directory.write(b"PK\1\2" + pack("<H", _MADE_ON_UNIX) + fields + tail + name + zip64)
         header = b"PK\3\4" + fields + pack("<H", 0) + name

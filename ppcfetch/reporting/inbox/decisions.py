@@ -32,8 +32,9 @@ SELECT advertiser_id, {other_domains_sql("asked")} AS domains
 FROM (SELECT unnest(CAST(:ids AS text[])) AS advertiser_id, '' AS domain) asked
 """)
 
-# One ad per (domain, advertiser, creative ID); `place` is the input's index, from 1. Prefers the
-# given creative, then the advertiser's ads for the domain: with text, with a picture, or any.
+# One example ad per requested (domain, advertiser, creative ID); `place` is the request's index,
+# from 1. The lowest `choice` wins: 0 is the requested creative, 1 an ad for the domain with text, 2
+# one with a picture, and 3 any other. OFFSET 0 forces one lookup per candidate.
 _SELECT_EXAMPLE_ADS = planned_once(f"""
 SELECT asked.place, {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS}
 FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[]), CAST(:creatives AS text[]))
@@ -86,6 +87,7 @@ class ReviewQuestion:
         first = self.findings[0]
         if first.review is not Review.UNKNOWN:
             return None
+        # `record.share` is the company's fraction of the domain's ads, so it has a history there.
         if first.account.verdict or first.account.record.share:
             return Review(first.account.verdict or suggest_verdict(first.account.record, 0))
         if self.is_namesake:
@@ -177,18 +179,18 @@ def with_example_ads(connection: Connection, rows: Sequence[Decision]) -> Sequen
     """Return the rows with an example ad and the company's other domains filled in."""
     if not rows:
         return rows
-    domains, ids, creatives = map(list, zip(*map(_example_ad_key, rows), strict=True))
+    domains, advertiser_ids, creatives = map(list, zip(*map(_example_ad_key, rows), strict=True))
     ad_rows = connection.execute(
-        _SELECT_EXAMPLE_ADS, {"domains": domains, "ids": ids, "creatives": creatives}
+        _SELECT_EXAMPLE_ADS, {"domains": domains, "ids": advertiser_ids, "creatives": creatives}
     )
     ads = {row.place: stored_ad(row) for row in ad_rows}
     advertised = {
         row.advertiser_id: row.domains
-        for row in connection.execute(_SELECT_ADVERTISED_DOMAINS, {"ids": ids})
+        for row in connection.execute(_SELECT_ADVERTISED_DOMAINS, {"ids": advertiser_ids})
     }
     return [
         replace(row, ad=ads.get(index), elsewhere=_other_domains(row, advertised[advertiser]))
-        for index, (row, advertiser) in enumerate(zip(rows, ids, strict=True), 1)
+        for index, (row, advertiser) in enumerate(zip(rows, advertiser_ids, strict=True), 1)
     ]
 
 
@@ -203,6 +205,7 @@ def _suspect_row(
     company: Sequence[Suspect], findings: Mapping[tuple[int, str], Finding]
 ) -> Decision:
     by_brand = defaultdict(list)
+    # The company's own finding sorts before those about its look-alike domains.
     for suspect in sorted(company, key=lambda suspect: suspect.target != suspect.company):
         by_brand[suspect.brand].append(suspect)
     questions = [
@@ -220,7 +223,7 @@ def _example_ad_key(row: Decision) -> tuple[str, str, str | None]:
     """Return (domain, advertiser ID, creative ID or None), preferring an ad that uses the brand."""
     first, company = row.questions[0], row.company
     quoted = next((quote.creative_id for finding in row.findings for quote in finding.quotes), None)
-    if not company.advertiser_id:
+    if not company.advertiser_id:  # A look-alike domain: use its first advertiser.
         return company.name, next(iter(first.findings[0].payers), ""), None
     if first.payer:
         return first.domain.name, company.name, quoted

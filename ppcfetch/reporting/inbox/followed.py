@@ -21,8 +21,10 @@ MAX_UNCHECKED_NAMES = 20
 """The maximum number of outdated domains that the inbox lists by name."""
 _MAX_STALEST = 100
 
-# One row with the fields of `FollowedDomains`. A domain counts as failed if it has an incomplete
-# check that is newer than its last complete check.
+# One row with the fields of `FollowedDomains`.
+# - `followed` has a row per domain, with the time of its last complete or else partial check.
+# - `whole` aggregates those rows. Its `doubted` array is a cheap preselection for `failed`.
+# - `failed` has each domain's latest incomplete check, if no complete check came after it.
 _SELECT_CHECK_STATUS = planned_once(f"""
 WITH followed AS MATERIALIZED (
     SELECT domain, coalesce(checked_at, partly_read_at) AS checked_at, partly_read_at, early_count,

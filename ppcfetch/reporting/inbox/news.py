@@ -39,7 +39,7 @@ _EVENTS_PER_PAGE = 50
 _LISTS_PER_PAGE = 10
 _ROWS_PER_LIST, _MAX_ROWS_WITH_WARNINGS, _MAX_ROUTINE = 6, 20, 8
 """Limits per list on a page with several: rows, rows if warnings need more, and routine rows."""
-_LONG_ABSENCE, _MAX_OLD_EVENTS = timedelta(days=30), 5_000
+_LONG_ABSENCE, _MAX_OLD_EVENTS = timedelta(days=30), 5_000  # Thresholds of `bound_unread`.
 
 
 @dataclass(frozen=True, slots=True)
@@ -132,6 +132,7 @@ def read_inbox_news(
             events = [event for event in events if list_of(event)[0] == list_id]
         return with_roles(connection, user_id, events)
 
+    # `summed` only counts new ads. `beside` ranks the brand alerts' findings with the other events.
     query = AllEvents(domains, span, summed=True)
     findings = read_brand_events(connection, user_id, span)
     news = read_ranked_news(connection, query, user_id, beside=findings, adapt=filter_and_add_roles)
@@ -166,9 +167,13 @@ def _build_list_news(id_and_name: tuple[int, str], ranked: Sequence[Event]) -> L
 
 
 def _paginate(lists: Sequence[ListNews], page: int) -> tuple[list[ListNews], Sequence[Event], int]:
-    """Return (the lists on this page, the events on later pages, the number of pages)."""
+    """Return (the lists on this page, the events on later pages, the number of pages).
+
+    A single list is paginated by event. Several lists are paginated by list, and each is truncated.
+    """
     if len(lists) == 1:
         events, end = lists[0].events, page * _EVENTS_PER_PAGE
+        # Subtract the biggest events that earlier pages have shown.
         biggest = max(0, lists[0].biggest - end + _EVENTS_PER_PAGE)
         shown = [replace(lists[0], events=events[end - _EVENTS_PER_PAGE : end], biggest=biggest)]
         return shown, events[end:], -(-len(events) // _EVENTS_PER_PAGE)

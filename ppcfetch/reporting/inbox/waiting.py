@@ -31,11 +31,15 @@ from ppcfetch.tracking.lists.summary import (
 from ppcfetch.tracking.scope import clients_of
 from ppcfetch.verdicts.store import has_verdict_sql
 
-# One row: the domains whose summary is `missing`, the number of unreviewed advertisers that are not
-# suspects (`others`), and the first `companies` as (advertiser ID, domains). After suspects come
-# advertisers with at most half of a domain's ads, newest first.
-# Duplicates are removed last, because after grouping the planner always expects 200 domains.
-# Partly checked domains never get a stored summary, so the limit on `missing` exempts them.
+# Finds the third-party advertisers of the user's client domains that the user has not classified.
+# - `summed` has each domain with the `strangers` from its stored summary. Duplicates are removed
+#   last, because after grouping the planner always expects 200 domains.
+# - `unreviewed` has a row per domain and advertiser. Where a summary is missing, the caller
+#   computes those pairs and passes them as `:domains` and `:ids` in a second run.
+# - `companies` groups them by advertiser. `is_minor` means at most half of a domain's ads.
+# The one result row has the domains whose summary is `missing`, the number of advertisers that are
+# not suspects (`others`), and the most urgent `companies` as (advertiser ID, domains). Partly
+# checked domains never get a stored summary, so the limit on `missing` exempts them.
 _SELECT_UNREVIEWED = planned_once(f"""
 WITH summed AS MATERIALIZED (
     SELECT DISTINCT domains.domain, domains.ads, strangers, partly_read_at,
@@ -85,14 +89,14 @@ def read_pending_decisions(connection: Connection, user_id: int, rows: int = 0) 
     """Count the companies that await the user's review, and load up to `rows` of them."""
     companies = without_listed_rivals(connection, user_id, read_companies(connection, user_id))
     unreviewed = _read_unreviewed(connection, user_id, companies, rows)
-    domains = dict(unreviewed.companies)
+    domains_by_advertiser = dict(unreviewed.companies)
     keys = [
         (domain, advertiser_id)
-        for advertiser_id, names in domains.items()
+        for advertiser_id, names in domains_by_advertiser.items()
         for domain in sorted(names)[:MAX_QUESTIONS]
     ]
     advertiser_rows = [
-        replace(row, more=len(domains[row.company.name][MAX_QUESTIONS:]))
+        replace(row, more=len(domains_by_advertiser[row.company.name][MAX_QUESTIONS:]))
         for row in group_by_advertiser(read_advertisers_by_key(connection, keys, user_id))
     ]
     shown = merge_decisions(read_suspects(connection, companies[:rows]), advertiser_rows)[:rows]

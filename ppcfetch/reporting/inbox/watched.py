@@ -83,18 +83,18 @@ def read_news_page(
     `since` is the baseline for changes in ad counts. `also_since` adds the backfilled events from
     that day on, unless the selection starts at a position.
     """
-    span, list_id, end = selection.span, selection.list_id, selection.page * _PAGE_SIZE
+    span, list_id, page_end = selection.span, selection.list_id, selection.page * _PAGE_SIZE
     domains = read_domains(connection, user_id, list_id)
     events = read_events(connection, domains, span, user_id)
     if also_since and span.after is None:
-        past = read_events(connection, domains, EventFilter(first_day=also_since), user_id)
-        events += [event for event in past if event.position is None]
+        dated_events = read_events(connection, domains, EventFilter(first_day=also_since), user_id)
+        events += [event for event in dated_events if event.position is None]
     listed = frozenset(domains)
     findings = read_brand_events(connection, user_id, span)
     events += [event for event in findings if not list_id or event.domain.name in listed]
     events = rank(with_roles(connection, user_id, events))
     if span.after is not None and span.known_after is None:
-        # A position has no time, so put the baseline just before the earliest event.
+        # The selection starts at a position, not a time, so start just before its earliest event.
         since = min(
             (event.known_at - _MICROSECOND for event in events), default=read_now(connection)
         )
@@ -104,9 +104,9 @@ def read_news_page(
         since=since,
         position=last_position if span.until is None else min(last_position, span.until),
         domains=_read_by_domain(connection, domains, events, since),
-        events=with_details(connection, events[end - _PAGE_SIZE : end]),
+        events=with_details(connection, events[page_end - _PAGE_SIZE : page_end]),
         count=len(events),
-        has_more=len(events) > end,
+        has_more=len(events) > page_end,
     )
 
 
@@ -137,6 +137,7 @@ def _read_by_domain(
     """Group events by domain, most important first; then failing domains, then quiet ones."""
     statuses = read_domain_statuses(connection, list(map(DomainName, domains)), since)
     began = read_tracking_began(connection, domains)
+    # `folds_moves=False` keeps changed offers as separate rows, not grouped under a launch.
     merged = group_events(merge(events, folds_moves=False), lambda event: event.domain)
     detailed = with_details(
         connection, [event for rows in merged.values() for event in rows[:_MAX_DOMAIN_EVENTS]]

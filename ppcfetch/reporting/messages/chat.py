@@ -30,7 +30,7 @@ SAFE_BRACKETS = str.maketrans("<>", "\u2039\u203a")
 """Replaces angle brackets, so that an untrusted name such as <!channel> cannot ping everybody."""
 
 MAX_LEAD_LENGTH, MAX_LINE_LENGTH = 450, 1400
-"""Even if every character counts twice, the lead fits Discord and a line fits a Slack block."""
+"""Even at twice these lengths, the opening sentence fits Discord and a line a Slack block."""
 DISCORD_CHARACTERS = 2000
 MATTERMOST_CHARACTERS = 16_383
 GOOGLE_CHAT_CHARACTERS = 4000
@@ -38,7 +38,7 @@ GOOGLE_CHAT_CHARACTERS = 4000
 SLACK_BLOCKS, SLACK_BYTES = 50, 12_000
 TEAMS_BYTES, TEAMS_CARD_BYTES = 28_000, 20_000
 """The card's limit is lower because the 28 KB include what Teams adds to a card."""
-SUPPRESS_EMBEDS = 1 << 2
+SUPPRESS_EMBEDS = 1 << 2  # Discord's flag that turns off link previews.
 
 _CACHE_SIZE = 512
 """Escaped lines are cached, because a message is rendered again after each dropped line."""
@@ -48,6 +48,7 @@ _MENTION_OR_LINK_PATTERN = re.compile(
 )
 """Matches where a zero-width space breaks a mention or link, such as after the @ of `@here`."""
 _SYMBOL_PATTERN = re.compile(r"[^\w \u2068\u2069]")
+# Matches Markdown's special characters, and list markers such as a leading "-" or the dot of "1. ".
 _MARKDOWN_PATTERN = re.compile(r"[\\*_~`|\[\]#&$]|\A[-+]|(?<=\d)[.)](?= )")
 _LOOKALIKES = str.maketrans("*_~`", "\u2217\uff3f\u223c\u02cb")
 """Google Chat cannot escape its markup characters, so similar characters replace them."""

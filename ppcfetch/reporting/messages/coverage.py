@@ -1,7 +1,7 @@
 """Describe in a notification which of the subscriber's domains were checked, and which were not.
 
 A *check* is one update of a domain's ads. Without these sentences, a reader could mistake a missed
-or failed check for "nothing happened". `finding` collects the numbers.
+or failed check for "nothing happened". An example is "Not checked since 3 May: Oak; Elm."
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -28,7 +28,7 @@ class SubscriptionCoverage:
     """The time of the previous notification."""
     now: datetime
     zone: tzinfo = UTC
-    followed: int = 0
+    followed: int = 0  # The number of domains that the subscription covers.
     quiet_domains: int = 0
     """The number of domains that were checked and have no news."""
     quiet_advertisers: int = 0
@@ -103,7 +103,7 @@ class SubscriptionCoverage:
             yield _("Could not be checked completely: {}. We keep trying.").format(names)
 
     def _describe_unchecked(self) -> str:
-        """List the unchecked domains, giving the day of their last check once if it is the same."""
+        """List the unchecked domains. If all were last checked on one day, name it only once."""
         times = {name: self.last_checks.get(name, self.since) for name in self.unchecked}
         days = {isolate_bidi(name): at and self._format_day(at) for name, at in times.items()}
         if len(set(days.values())) > 1:

@@ -38,11 +38,14 @@ FIRST_DELAY = timedelta(minutes=1)
 MAX_DELAY = timedelta(hours=1)
 """The cap on the exponential backoff. `ATTEMPTS_IN_OUTAGE` attempts then span two days."""
 
+# Records that news is reported up to a time (`told_until`) and an event (`told_position`).
+# `skipped_domains`, whose old news an upgrade has muted, is cleared once that period has passed.
 _ADVANCE_POSITION = text("""
 UPDATE subscriptions SET told_until = :until, told_position = greatest(told_position, :position),
     skipped_domains = CASE WHEN :until < skipped_until THEN skipped_domains ELSE '{}' END
 WHERE id = :id
 """)
+# `told_notice` is the same kind of cursor for status reports, such as "checks have stopped".
 _ADVANCE_WATCH_POSITION = text("""
 UPDATE subscriptions SET told_notice = greatest(told_notice, :position) WHERE id = :id
 """)
@@ -137,7 +140,7 @@ def send_message(
     if subscription is None or (subscription.next_at is None and not task["test"]):
         steps.save(run, {}, ended=True)
         return
-    if "notice" not in run.lease.job.checkpoint:
+    if "notice" not in run.lease.job.checkpoint:  # A retry reuses the saved content.
         prepared, deferred = finding.prepare_and_hold(database, subscription, is_test=task["test"])
         notice, until, position = prepared
         if notice is None:
@@ -173,6 +176,7 @@ def _send_saved_notice(
     try:
         outlet.deliver(subscription, notice, checkpoint["id"])
     except (MessageNotSent, MessageRefused) as error:
+        # If the site's mail server is to blame, keep retrying instead of pausing the subscription.
         is_our_fault = False
         if subscription.channel is Channel.MAIL and not is_test:
             with translate_db_errors(), database.begin() as connection:

@@ -1,8 +1,11 @@
 """Queue a job for each subscription whose notification is due. Workers call this periodically.
 
-`due_facts` reads the subscriptions' state, and `due_rule` decides. The job is inserted in the same
-transaction that advances `next_at`. While a job is being retried, its subscription gets no second
-job; news that arrives meanwhile goes into the following notification.
+A subscription sends a user news daily, weekly or "at once" (its `rhythm`). Its row stores when it
+is next due (`next_at`), and how far news has been reported: up to the time `told_until`, and up to
+the event with the serial number `told_position`.
+
+The job is inserted in the same transaction that advances `next_at`. While a job is being retried,
+its subscription gets no second job; news that arrives meanwhile goes into the next notification.
 """
 
 from collections.abc import Sequence
@@ -26,8 +29,8 @@ MESSAGE = "message"
 """The kind of job that sends a notification."""
 MAX_PER_ROUND = 200
 
-# Subscriptions with times too far in the future, which means that the clock was set back. The
-# limits allow for the extra hour when daylight saving ends.
+# Subscriptions with times too far in the future, which means that the clock was set back. 169 and
+# 25 hours are a week and a day, plus the extra hour when daylight saving ends.
 _LOCK_AHEAD_OF_CLOCK = text("""
 SELECT subscriptions.id, rhythm, weekday, hour, time_zone, now, is_planned_too_late
 FROM subscriptions JOIN users ON users.id = user_id, clock_timestamp() AS now, LATERAL (
@@ -39,6 +42,9 @@ FROM subscriptions JOIN users ON users.id = user_id, clock_timestamp() AS now, L
 WHERE is_planned_too_late OR told_until > now
 FOR UPDATE OF subscriptions SKIP LOCKED
 """)
+# Moves a future `told_until` back to now. `chosen_at` is when the user chose which domains to
+# cover; they count as new while `chosen_at >= told_until`. The CASE keeps that true or false for a
+# future `chosen_at`, which becomes just after now if the domains were new, and NULL otherwise.
 _CORRECT_TIMES = text("""
 UPDATE subscriptions SET told_until = least(told_until, clock_timestamp()),
     chosen_at = CASE WHEN chosen_at <= clock_timestamp() THEN chosen_at
@@ -91,15 +97,17 @@ def queue_due(engine: Engine, every: timedelta | None = None) -> int:
     with translate_db_errors(), engine.begin() as connection:
         record_late_reasons(connection)
         _correct_times(connection)
+        # Decide without locks whether each subscription is sent, starts to wait or is left alone.
         candidates = read_candidates(connection)
         facts = read_due_facts(connection, [sub.id for sub in candidates])
         # Skip subscriptions deleted since the previous query.
         candidates = [sub for sub in candidates if sub.id in facts]
         is_any_at_once = any(sub.rhythm == Rhythm.AT_ONCE for sub in candidates)
-        has_stopped = is_any_at_once and bool(why_checks_stopped(connection))
+        checks_stopped = is_any_at_once and bool(why_checks_stopped(connection))
         actions = {
-            sub.id: decide(sub, facts[sub.id], has_stopped=has_stopped) for sub in candidates
+            sub.id: decide(sub, facts[sub.id], has_stopped=checks_stopped) for sub in candidates
         }
+        # Apply the decisions, but only to subscriptions that nobody has changed meanwhile.
         locked = _lock_unchanged(
             connection, [sub for sub in candidates if actions[sub.id] is not DueAction.NOTHING]
         )
@@ -131,9 +139,13 @@ def _lock_unchanged(connection: Connection, candidates: Sequence[Candidate]) -> 
 
 
 def _skip_quiet_days(connection: Connection, quiet: Sequence[Candidate]) -> None:
-    """Mark subscriptions without news as reported up to now; `is_quiet` explains why."""
+    """Mark subscriptions without news as reported up to now.
+
+    Otherwise, a domain added after months without news would bring the news of all those months.
+    """
     if quiet:
         parameters = {"versions": [sub.version for sub in quiet], "count": MAX_PER_ROUND}
+        # `last_position` numbers the site's newest event, so it is the same for all candidates.
         connection.execute(_SKIP_QUIET_DAYS, {**parameters, "position": quiet[0].last_position})
 
 

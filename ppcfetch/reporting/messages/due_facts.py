@@ -1,8 +1,8 @@
-"""Read the facts from which `due_rule` decides whether a subscription's notification is due.
+"""Read the facts that determine whether a subscription's notification is due.
 
-Result columns match the fields of `Candidate` and `SubscriptionFacts`, in order, and are documented
-there. In the SQL, "told" means already reported to the subscriber, and a `position` is an event's
-serial number. The `rhythm` is 'daily', 'weekly' or 'at once' (after each update of a domain's ads).
+A subscription's `rhythm` is 'daily', 'weekly' or 'at once': soon after a *check* (an update of a
+domain's ads, stored in `fetches`). Events have a serial number, `position`. A subscription has
+reported them up to `told_position` and the time `told_until`; "untold" means unreported.
 """
 
 from collections.abc import Mapping, Sequence
@@ -18,9 +18,10 @@ from ppcfetch.tracking.scope import (
 )
 
 # One row per subscription that has reached `next_at` and has no notification job in progress.
-# Disabled users are sent nothing; they are included only so that days without news are skipped.
-# The result is empty while ad texts queued before an upgrade are still being stored, because their
-# events get earlier positions.
+# `has_notices` means that a status report, such as "checks have stopped", waits to be sent.
+# Disabled users are sent nothing; they are included only so that days without news are skipped. The
+# result is empty while ad texts queued before an upgrade (`is_inherited`) are still being stored,
+# because their events get earlier positions.
 _SELECT_CANDIDATES = text(f"""
 SELECT sub.id, sub.id || '/' || sub.xmin AS version, now, (SELECT last_position()), rhythm, next_at,
     told_until, sent_at, waiting_since, disabled_at IS NOT NULL AS is_disabled,
@@ -44,13 +45,19 @@ WHERE next_at <= now
     AND NOT EXISTS (SELECT FROM wording_queue WHERE retry_at IS NULL AND is_inherited)
 """)  # noqa: S608 -- our own text
 
-# One row per subscription, aggregated over these flags of its domains:
-# - `is_untold`: something has happened that an 'at once' subscription has not yet reported.
-# - `is_being_read`: the domain's ads are still being downloaded or analysed.
-# - `is_busy`: an update is in progress, for which a daily or weekly notification may wait.
-# A brand alert that is new to a subscription is reported from position 0. A failing upgrade of the
-# phrase rules delays notifications by at most a day. OFFSET 0 stops the planner from scanning all
-# domains for each subscription.
+# One row per subscription. The lateral joins compute three flags for each of its domains:
+# 1. `is_untold`: an 'at once' subscription has something to report, because
+# - the domain has a new event, or a rival's ad mentions it;
+# - the domain joined the subscription (`since`, `chosen_at`) after the last notification;
+# - a new check was incomplete or lost most ads (`shrunk`), or the user wants every check reported;
+# - or a new check may have confirmed an event that was deferred (`held_events`).
+# 2. `is_being_read`: the domain's ads are still being downloaded or analysed.
+# 3. `is_busy`: a check is in progress, for which a daily or weekly notification may wait.
+#
+# `has_findings` means that a brand alert has unreported results; an alert that is new to the
+# subscription is reported from position 0. `awaits_new_rules` means that an upgrade is
+# re-evaluating an unreported change of ad text (`move`); if that fails, the wait ends after a day.
+# OFFSET 0 stops the planner from scanning all domains for each subscription.
 _SELECT_FACTS = text(f"""
 SELECT sub.id, count(domain) > 0 AS has_domains,
     count(*) FILTER (WHERE is_untold) > 0 AS has_untold,
@@ -128,4 +135,5 @@ def read_candidates(connection: Connection) -> Sequence[Candidate]:
 def read_due_facts(connection: Connection, ids: Sequence[int]) -> Mapping[int, SubscriptionFacts]:
     """Return the facts by subscription ID. Facts irrelevant to its rhythm stay false or None."""
     rows = connection.execute(_SELECT_FACTS, {"ids": ids}).all() if ids else ()
+    # As for `Candidate`, the columns must be in the order of the fields.
     return {row.id: SubscriptionFacts(*row[1:]) for row in rows}

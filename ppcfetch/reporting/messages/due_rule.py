@@ -15,7 +15,7 @@ MAX_WAIT = timedelta(hours=1)
 """How long a daily or weekly notification waits for checks in progress."""
 REMIND_EVERY = timedelta(days=1)
 """How often "at once" subscribers are reminded that checks have stopped."""
-QUIET_AFTER = timedelta(days=1)
+QUIET_AFTER = timedelta(days=1)  # An "at once" subscription is idle after this long without news.
 
 
 class Candidate(NamedTuple):
@@ -32,7 +32,7 @@ class Candidate(NamedTuple):
     told_until: datetime
     """The time up to which news has been reported."""
     sent_at: datetime | None = None
-    waiting_since: datetime | None = None
+    waiting_since: datetime | None = None  # When it began to wait for running checks.
     is_disabled: bool = False
     has_notices: bool = False
     """Whether a watch has an unreported change of status, such as that its checks have stopped."""
@@ -49,7 +49,7 @@ class SubscriptionFacts(NamedTuple):
     first_check_at: datetime | None = None
     """The earliest of the changed domains' latest check times."""
     last_check_at: datetime | None = None
-    has_findings: bool = False
+    has_findings: bool = False  # Whether a brand alert has unreported results.
     has_checks: bool = False
     """Whether a domain is being checked, or is being read after a check later than `next_at`."""
     has_missed_checks: bool = False
@@ -102,15 +102,15 @@ def _decide_digest(candidate: Candidate, facts: SubscriptionFacts) -> DueAction:
     With many domains, some check is always running. So wait only if a domain would be reported as
     unchecked, or if the notification is late, which means that workers are catching up.
     """
-    since = candidate.waiting_since
-    if since and not candidate.next_at <= since <= candidate.now:
-        since = None  # Left over from another notification.
-    is_late = (since or candidate.now) > candidate.next_at + BATCHING_DELAY
+    wait_start = candidate.waiting_since
+    if wait_start and not candidate.next_at <= wait_start <= candidate.now:
+        wait_start = None  # Left over from another notification.
+    is_late = (wait_start or candidate.now) > candidate.next_at + BATCHING_DELAY
     if not (facts.has_checks if is_late else facts.has_missed_checks):
         return DueAction.SEND
-    if since is None:
+    if wait_start is None:
         return DueAction.BEGIN_WAITING
-    return DueAction.SEND if candidate.now - since >= MAX_WAIT else DueAction.NOTHING
+    return DueAction.SEND if candidate.now - wait_start >= MAX_WAIT else DueAction.NOTHING
 
 
 def is_quiet(one: Candidate, news: SubscriptionFacts) -> bool:

@@ -97,10 +97,11 @@ WHERE is_partly_read OR EXISTS (
 )
 """
 
-# One row: counts of the subscription's domains, and arrays of those that are newly added, possibly
-# failing (`doubtful`), unchecked, unread or have events. Others are only counted, which is cheap.
-# A first check whose cost the user agreed to is not retried, so it is not `doubtful`: its failure
-# is reported with the new request for agreement.
+# One row: counts of the subscription's domains, and arrays of those that are newly `added`,
+# possibly failing (`doubtful`), `unchecked` since the last notification, `unread` or have new
+# events (`eventful`). Others are only counted, which is cheap. `IS NOT true` includes domains that
+# were never checked. A first check whose cost the user agreed to is not retried, so it is not
+# `doubtful`: its failure is reported with the new request for agreement.
 _SELECT_DOMAIN_SUMMARY = text(f"""
 WITH followed AS MATERIALIZED (
     SELECT wanted.domain, coalesce(checked_at, partly_read_at) AS checked_at,
@@ -181,6 +182,7 @@ class _Draft:
         self._connection, self._subscription, self._is_test = connection, subscription, is_test
         self._viewer = subscription.user_id
         self.now, self.position = read_now(connection), read_last_position(connection)
+        # A test covers the last week; a real notification continues where the previous one ended.
         self._since = self.now - TEST_PERIOD if is_test else subscription.told_until
         after = 0 if is_test else subscription.told_position
         self._span = EventFilter(known_after=self._since) if is_test else EventFilter(after=after)
@@ -249,6 +251,7 @@ class _Draft:
 
     @cached_property
     def _reported_ids(self) -> Collection[int]:
+        """The IDs of all events in the items' rows, except ad text seen on only one day."""
         rows = (row for item in self._items for row in (item.event, *item.event.under))
         return {event.id for row in rows for event in row.members if not event.is_single_day}
 
@@ -263,6 +266,7 @@ class _Draft:
         if not (is_due or coverage.newly_failing or problems):
             return None
         is_quiet = not (self._has_news or coverage.newly_failing or problems)
+        # Choose what to open with: the news, else a problem, else a statement of what was checked.
         if items and (self._has_news or is_quiet):
             notice = self._lay_out_news(coverage)
         elif problems:
@@ -275,6 +279,7 @@ class _Draft:
             notice = Notice(nothing, f"{nothing}.")
         else:
             notice = coverage.notice()
+        # Add the closing notes, the footer and, for a weekly e-mail, the table of running ads.
         today = archive_day(self.now)
         alert_full = _("The alert for {} is full. Choose less common words.")
         notes = (alert_full.format(alert.domain) for alert in self._alerts if alert.is_full)
@@ -307,9 +312,11 @@ class _Draft:
     def _items(self) -> Sequence[NotificationItem]:
         """Everything to report: ranked news, then introductions. Items that share a row go last."""
         news = [
+            # Marking a deferred advertiser as already known keeps it out of the updates.
             replace(row, is_known=True, parts=()) if row.id in self._deferred_arrivals else row
             for row in self._news.rows
         ]
+        # An advertiser that the news already reports needs no introduction.
         in_news = {
             (event.domain, event.advertiser_id)
             for event in news
@@ -378,6 +385,7 @@ class _Draft:
     @property
     def _query_string(self) -> str:
         """The URL query that selects the same events in the inbox and the API."""
+        # If deferred events are reported now, the range starts just before the earliest of them.
         deferred_starts = (
             event.position - 1
             for event in self._deferred
@@ -425,12 +433,15 @@ class _Draft:
     def _coverage(self) -> SubscriptionCoverage:
         """Summarise which domains were checked since the previous notification."""
         domains, zone = self._domains, self._subscription.time_zone
+        # Each domain is described once. Those left over are "quiet": checked, but without news.
         mentioned = {*self._reported_domains, *self._failing, *self._watches.late}
         unchecked = set(map(DomainName, domains.unchecked)) - mentioned
         unread = set(map(DomainName, domains.unread)) - mentioned
         titles = read_titles(self._connection, unchecked.union(unread, self._failing))
         not_quiet = mentioned | unchecked | unread
-        advertisers = domains.advertisers - sum(1 for target in not_quiet if target.advertiser_id)
+        quiet_advertisers = domains.advertisers - sum(
+            1 for target in not_quiet if target.advertiser_id
+        )
         coverage = SubscriptionCoverage(
             self._since,
             self.now,
@@ -448,8 +459,8 @@ class _Draft:
         return replace(
             coverage,
             last_checks={titles[domain]: last_checks[domain.name] for domain in unchecked},
-            quiet_domains=domains.total - len(not_quiet) - advertisers,
-            quiet_advertisers=advertisers,
+            quiet_domains=domains.total - len(not_quiet) - quiet_advertisers,
+            quiet_advertisers=quiet_advertisers,
             unchecked=sorted(titles[domain] for domain in unchecked),
             unread=sorted(titles[domain] for domain in unread),
             checked_with_news=sum(domain.name not in last_checks for domain in with_news),

@@ -1,14 +1,15 @@
-"""Defer events that a later notification can probably report better.
+"""Defer ("hold") events that a later notification can probably report better.
 
-A *move* is a change to a phrase or offer in a domain's ads. An *act* is a change in the number of
-ads, such as a launch or stop, and takes days to confirm. These events are deferred ("held"):
+Suppose that Oak starts 25 ads with a new slogan. The slogan is a *move* (a changed phrase or offer)
+and is detected quickly. The launch is an *act* (a change in the number of ads) and takes days to
+confirm. Waiting gives the user one e-mail instead of two. These events are deferred:
 
 - A move that an act will probably cover. A new phrase is sent after all if its ads prove not to be
   a launch, and an offer's end if other ads begin.
 - Text that one ad showed on a single day. It is sent if it is shown again.
-- A rival's new advertiser whose ads look like a launch, so that one launch heads only one e-mail.
+- A rival's new advertiser whose ads look like a launch.
 
-The subscription stores the events' IDs, and `finding` re-evaluates them for each notification.
+The subscription stores the events' IDs, and they are re-evaluated for each notification.
 """
 
 from collections.abc import Sequence
@@ -25,8 +26,9 @@ from ppcfetch.tracking.news.reading.selection import EventFilter, read_events, r
 from ppcfetch.tracking.news.rows.act_rows import act_window
 from ppcfetch.tracking.news.rows.ranking import is_update, is_warning
 
-# One row per deferred event that still applies. An ended offer that is shown again had only paused,
-# and is dropped. `is_unread` means that this is unknown until the newer ads are read.
+# One row per deferred event that still applies. For an ended offer, `away_since` is its last day.
+# If `offer_runs` shows the offer after that day, it had only paused, and the event is dropped.
+# `is_unread` means that this is still unknown, because the newest ads have not all been analysed.
 _SELECT_DEFERRED = text(f"""
 SELECT events.id, away_since IS NOT NULL AND (
     EXISTS (SELECT FROM offer_queue WHERE domain = events.domain) OR NOT EXISTS (
@@ -72,6 +74,7 @@ def select_held_events(connection: Connection, events: Sequence[Event], viewer: 
         return []
     domains, kinds = {event.domain for event in moves}, {*ACT_KINDS, Kind.TAKEN_DOWN}
     acts = read_events(connection, domains, EventFilter(), viewer, kinds=kinds)
+    # A move within the dates of a confirmed act is covered by that act, and waits no longer.
     windows = [(event.domain, window) for event in acts if (window := act_window(event))]
     return [
         move.id
@@ -98,6 +101,7 @@ def select_held_arrivals(connection: Connection, rows: Sequence[Event]) -> list[
 
 
 def _may_be_reported_later(event: Event) -> bool:
+    """Return whether the event is new text seen on one day, or a change that an act implies."""
     return not event.away_since if event.is_single_day else event.is_explained
 
 

@@ -115,7 +115,7 @@ def select_items(ranked: Iterable[NotificationItem]) -> list[NotificationItem]:
 
     Minor changes get no row, and ordinary new ads get one only if there is no update.
     """
-    used, chosen, items = Counter[tuple[str, ...]](), [], list(ranked)
+    counts, chosen, items = Counter[tuple[str, ...]](), [], list(ranked)
     top_events, _further = split_biggest(item.event for item in items if not item.is_standing)
     top_ids = set(map(id, _without_lesser_offers(top_events)))
     updates = [item for item in items if item.is_standing or id(item.event) in top_ids]
@@ -124,8 +124,8 @@ def select_items(ranked: Iterable[NotificationItem]) -> list[NotificationItem]:
         limits: dict[tuple[str, ...], int] = {(item.shared_label,): MAX_DOMAINS}
         if item.shared_label:
             limits["shared", item.shared_label, item.list_name] = MAX_NAMES
-        if all(used[key] < limit for key, limit in limits.items()):
-            used.update(limits.keys())
+        if all(counts[key] < limit for key, limit in limits.items()):
+            counts.update(limits.keys())
             chosen.append(item)
     return chosen
 
@@ -223,6 +223,7 @@ def _base_notice(
         sections=_sections(items, leads),
         notes=(DOUBT_NOTE,) if any(item.line.is_doubted for item in items) else (),
         more=plural(left_out, "See {} more update", "See {} more updates") if left_out else "",
+        # Advertiser IDs begin with "AR". A followed advertiser has its ID in place of a domain.
         advertisers=tuple(sorted({name for name in names if name and name.startswith("AR")})),
     )
 
@@ -256,6 +257,7 @@ def _subject_line(item: NotificationItem) -> str:
 
 def _cut(text: str, length: int) -> str:
     """Truncate text without splitting an amount, and close any open quotation or bidi isolate."""
+    # Drop the last word, which may be incomplete, or else trailing digits: "$80" must not be "$8".
     prefix = re.sub(r"\s\S{0,20}$|[\d.,]+$", "", text[:length])
     prefix = shorten(f"{text} ", len(prefix) + 1).removesuffix("…").rstrip(" -|,")
     pairs = (("\N{FIRST STRONG ISOLATE}", "\N{POP DIRECTIONAL ISOLATE}"), ("“", "”"))
@@ -275,6 +277,7 @@ def _subject_suffix(item: NotificationItem) -> str:
         is_third_party_act(event) and event.kind not in FALL_KINDS
     ):  # The advertiser is named already.
         return _(" for {}").format(isolate_bidi(event.title))
+    # If the row merges changes of one kind (`row`) in several ads, give the number of ads.
     is_one_kind = event.parts and all(part.row is event.row for part in event.parts)
     if event.old_phrase and is_one_kind and event.ads > 1 and not event.steps:
         return _(" ({})").format(count_ads(event.ads))
@@ -309,6 +312,7 @@ def _supporting_text(item: NotificationItem) -> str:
 def _lead_links(
     lead: NotificationItem, items: Sequence[NotificationItem]
 ) -> tuple[NoticeLink, ...]:
+    """Return the links below the opening sentence: to its ads, and to any review that it needs."""
     event = lead.event
     if isinstance(event.finding, BrandNews):
         if event.finding.rival:
@@ -372,6 +376,11 @@ def _shared_link(item: NotificationItem) -> NoticeLink:
 
 
 def _entry(item: NotificationItem) -> NoticeEntry:
+    """Convert an item to its stored entry, with a review link if its advertiser is unclassified.
+
+    The text has three parts: `line.event` ("Oak launched"), `line.subject` ("25 ads") and
+    `line.rest` (" on 15 May"). If the subject replaced older text (`line.was`), it becomes a diff.
+    """
     event, line = item.event, item.line
     subject, suffix, path, action = line.subject, line.rest, line.path or path_of(event), None
     if isinstance(finding := event.finding, BrandNews):

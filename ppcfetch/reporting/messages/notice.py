@@ -45,7 +45,7 @@ class AdText:
 
 @dataclass(frozen=True, slots=True)
 class NoticeEntry:
-    """One news entry about a domain. Its text is `event`, then `pieces`, then the suffix `rest`."""
+    """One line of news: `event` ("Oak launched"), `pieces` ("25 ads"), `rest` (" on 15 May")."""
 
     event: str
     pieces: tuple[DiffSegment, ...] = ()
@@ -130,8 +130,8 @@ class Notice:
     ad: AdText | None = None
     links: tuple[NoticeLink, ...] = ()
     heading: str = ""
-    rows: tuple[NoticeRow, ...] = ()
-    notes: tuple[str, ...] = ()
+    rows: tuple[NoticeRow, ...] = ()  # Shown under `heading`. New notices use `sections` instead.
+    notes: tuple[str, ...] = ()  # Closing sentences, such as which domains were not checked.
     reason: str = ""
     """The footer that explains why the user receives this notification."""
     data: tuple[Mapping[str, Any], ...] = field(default=(), hash=False)

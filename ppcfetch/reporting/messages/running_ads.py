@@ -56,18 +56,19 @@ def with_running_ads(
     domains = [*busiest, *(DomainName(name) for _size, name in changed[:_TOP_COUNT])]
     activities, titles = read_activity(connection, domains), read_titles(connection, domains)
     lists = _read_headings(connection, subscription_id, domains, names_list=bool(notice.list_name))
+    # Repeat a domain's row under each list that contains it. Keys are (list ID, heading).
     by_list: dict[tuple[int, str], list[RunningAdsRow]] = {}
     for domain in domains:
         link = NoticeLink(isolate_bidi(titles[domain]), f"/domains/{domain.name}")
         activity, headings = activities[domain.name], lists[domain][:_MAX_LISTS_PER_DOMAIN]
         comparison = _compare_last_30_days(activity, today)
-        change = _describe_change(activity, comparison, today)
+        caption = _describe_change(activity, comparison, today)
         if omitted_lists := len(lists[domain]) - len(headings):
-            also = plural(omitted_lists, "also in {} more list", "also in {} more lists")
-            change = "; ".join(filter(None, (change, also)))
+            lists_note = plural(omitted_lists, "also in {} more list", "also in {} more lists")
+            caption = "; ".join(filter(None, (caption, lists_note)))
         for list_id, heading in headings:
             row = RunningAdsRow(
-                link, activity.running_ads, change, heading, comparison.is_lower_bound
+                link, activity.running_ads, caption, heading, comparison.is_lower_bound
             )
             by_list.setdefault((list_id, heading), []).append(row)
     table = tuple(row for rows in by_list.values() for row in rows)

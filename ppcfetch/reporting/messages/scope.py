@@ -1,6 +1,8 @@
 """SQL fragments for the domains and brand alerts that a subscription covers.
 
-The enclosing statement must have a row of `subscriptions` in scope.
+The enclosing statement must have a row of `subscriptions` in scope. Its news is reported up to the
+time `told_until` and the event number `told_position`. A domain joins the subscription when the
+user chooses its list (`chosen_at`) or adds the domain (`since`), whichever is later.
 """
 
 from ppcfetch.tracking.scope import followed_domains_sql, user_alerts_sql

@@ -93,7 +93,8 @@ class Subscription:
     """When the site's mail server first failed to accept the pending notification."""
 
 
-# One row per subscription that matches the condition `chosen`. `trying` is its current job, if any.
+# One row per subscription that matches the WHERE placeholder. `trying` is its current job, if any.
+# A disabled user's subscriptions appear paused. `kind <> 'walk'` only matches a partial index.
 _SUBSCRIPTIONS_SQL = f"""
 SELECT subscriptions.id, subscriptions.user_id, subscriptions.list_id, channel, secret, rhythm,
     weekday, hour, even_if_nothing, stop_token, told_until, told_position, sent_at, time_zone,
@@ -124,6 +125,7 @@ ORDER BY user_id = :user DESC, lower(name), id LIMIT 500
 _SELECT_IS_VISIBLE = text(f"SELECT true FROM ({visible_lists_sql(':user')}) seen WHERE id = :list")  # noqa: S608 -- our own text
 _SELECT_ZONE = text("SELECT time_zone, clock_timestamp() AS now FROM users WHERE id = :user")
 
+# A domain is scheduled if it has its own interval (`every`), or is watched while `:watched` holds.
 _SELECT_UNSCHEDULED = text(f"""
 SELECT id FROM subscriptions WHERE user_id = :user AND EXISTS (
     SELECT FROM ({COVERED_DOMAINS}) AS wanted
@@ -148,6 +150,7 @@ WHERE (SELECT count(*) FROM subscriptions WHERE user_id = :user) < :most
 RETURNING id
 """)
 
+# A paused subscription (`next_at` is NULL) stays paused. `chosen_at` records a change of list.
 _UPDATE_OPTIONS = text("""
 UPDATE subscriptions SET list_id = :list_id, rhythm = :rhythm, weekday = :weekday, hour = :hour,
     even_if_nothing = :even_if_nothing, next_at = CASE WHEN next_at IS NOT NULL THEN :next END,

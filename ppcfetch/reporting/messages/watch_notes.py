@@ -21,7 +21,8 @@ from ppcfetch.tracking.shares.consent import FirstCheck, describe_searches, read
 from ppcfetch.tracking.shares.watch_cost import describe_growth
 from ppcfetch.words import _, number, plural
 
-# Skips cost increases and resolved problems that predate the subscription.
+# The notices after `told_notice`, the serial number of the last one reported. Cost increases and
+# resolved problems that predate the subscription are skipped.
 _SELECT_UNREPORTED = text(f"""
 SELECT domain, kind, payer, since, position, coalesce(reason, '') AS reason, chosen_interval
 FROM subscriptions JOIN watch_notices USING (user_id)
@@ -67,14 +68,15 @@ def read_watch_notes(connection: Connection, subscription_id: int, user_id: int)
         )
         for row in rows
     ]
+    # Describe late watches, one sentence per cause. "Stopped" overrides "slowed" for a domain.
     late = {notice.domain: notice for notice in notices if notice.kind is WatchConcern.SLOWED}
     late |= {notice.domain: notice for notice in notices if notice.kind is WatchConcern.STOPPED}
     resumed = [notice for notice in notices if notice.kind is WatchConcern.RESUMED]
     is_covered = partial(_is_covered, connection, subscription_id)
-    lags = explain_late(connection, user_id, [*late.values(), *resumed], is_covered)
+    delays = explain_late(connection, user_id, [*late.values(), *resumed], is_covered)
     sentences = [
         f"{lag.opening} {', '.join(map(isolate_bidi, lag.titles.values()))}{lag.more}. {lag.reason}"
-        for lag in lags
+        for lag in delays
     ]
     cost_note = describe_growth(
         connection, [notice.domain for notice in notices if notice.kind is WatchConcern.COST]
@@ -89,13 +91,14 @@ def read_watch_notes(connection: Connection, subscription_id: int, user_id: int)
     )
     subject = _("Checks have resumed") if resumed else subject
     subject = _("A large domain needs your agreement") if need_consent else subject
-    slowed = sum(lag.count for lag in lags if lag.interval)
+    slowed = sum(lag.count for lag in delays if lag.interval)
     if overdue := len(late) - slowed:
         subject = plural(
             overdue, "{} watch is not checked on time", "{} watches are not checked on time"
         )
     elif slowed:
         subject = plural(slowed, "{} watch has a new interval", "{} watches have a new interval")
+    # ASKING requests the user's consent. It has a `reason` if a check that was agreed has failed.
     failed = [notice for notice in notices if notice.kind is WatchConcern.ASKING and notice.reason]
     sentences += [
         f"{_join_titles(connection, [notice.domain])}: {notice.reason}"

@@ -31,7 +31,7 @@ MAX_ANSWER_BYTES = 64 * 1024
 MAX_URL_LENGTH = 2_000
 MAX_REASON_LENGTH = 200
 MAX_RETRY_AFTER = timedelta(days=1)
-MIN_SECRET_LENGTH = 6
+MIN_SECRET_LENGTH = 6  # URL parts of at least this length are removed from error messages.
 SECRET_BYTES = 24
 SECRET_PREFIX = "whsec_"  # noqa: S105 -- the beginning of every secret
 
@@ -52,6 +52,7 @@ _NAT64_NETWORK = IPv6Network("64:ff9b::/96")
 _LOOPBACK = (IPv4Address("127.0.0.1"), IPv6Address("::1"))
 _GLOBAL_UNICAST = IPv6Network("2000::/3")
 _PATH_KEY_PATTERN = re.compile(r"[^/]{16,}")
+# Matches a query's values and bare parameters: "abc" and "xyz" in "key=abc&xyz".
 _QUERY_VALUE_PATTERN = re.compile(r"(?<==)[^&]+|(?<![^&])[^&=]+(?![^&])")
 
 Network = IPv4Network | IPv6Network
@@ -176,7 +177,7 @@ def send_json(
         {"content-type": "application/json", **(headers or {})},
         body,
         MAX_ANSWER_BYTES,
-        read=range(HTTPStatus.BAD_REQUEST, 600),
+        read=range(HTTPStatus.BAD_REQUEST, 600),  # Only error responses have their body read.
         allow=allow,
     )
     try:

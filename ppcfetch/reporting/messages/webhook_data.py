@@ -1,9 +1,8 @@
 """Build the structured JSON that webhooks receive alongside a notification's text.
 
-The module `finding` requests one object per domain with news, and one per result of a brand alert.
-Most arrays are cut to `MAX_NAMES` entries, with a `more_*` field that counts the remainder. A
-*wording* is a text that ads share, and a *move* is a change to a phrase or offer, such as a price
-cut.
+There is one object per domain with news, and one per result of a brand alert. Most arrays are cut
+to `MAX_NAMES` entries: 13 new *wordings* (distinct ad texts) give ten `new_wordings` and
+`"more_wordings": 3`. A *move* is a change to a phrase or offer, such as a price cut.
 """
 
 from collections import defaultdict
@@ -93,6 +92,8 @@ def _domain_data(
     *,
     standing: Sequence[PayingAdvertiser],
 ) -> Mapping[str, Any]:
+    """Return a domain's counts, advertisers and wordings. `accounts` is keyed by (domain, ID)."""
+
     def of_kind(kind: Kind) -> Sequence[Event]:
         return [event for event in events if event.kind is kind]
 
@@ -131,6 +132,7 @@ def _read_event_fields(
     connection: Connection, events: Sequence[Event], domains: Iterable[DomainName]
 ) -> Mapping[DomainName, Mapping[str, Any]]:
     """Return each domain's generic event arrays, with their `more_*` counts."""
+    # `NEWS` assigns each kind of event to a JSON field; `event.row` is the event's entry there.
     fields = sorted({row.webhook_field for row in NEWS.values()} - _CUSTOM_FIELDS - {""})
     grouped = group_events(events, lambda event: (event.domain, event.row.webhook_field))
     by_field = {
@@ -173,6 +175,7 @@ def _read_wordings(
     return {
         name: [
             {
+                # `shown` has the event's example ads, and `face` is the one that represents them.
                 "text": event.phrase or quote(SameAds(tuple(event.shown)).face),
                 "replaces": _replaced_text(event),
                 "ads": len(event.shown),
