@@ -104,8 +104,10 @@ UNION ALL
 SELECT user_id, user_id, domain, created_at, interval '1 day' FROM brand_alerts
 """
 """One row per reason that a user has to expect regular checks of a domain; `payer` is charged.
-Unlike `WANTED_DOMAINS_SQL`, it includes a list's team and subscribers, even if the list's owner is
-disabled."""
+
+The three branches are watches (except of the user's own lists), lists that their owner schedules or
+watches, and brand alerts. Unlike in `WANTED_DOMAINS_SQL`, a list also counts for its team and
+subscribers, even if its owner is disabled."""
 
 
 def _follows_sql(person: str) -> str:
@@ -113,7 +115,7 @@ def _follows_sql(person: str) -> str:
 
     The four ways are a watch, a brand alert, a subscription to a list, and being an editor of a
     list that is checked automatically at its owner's cost. The domains of the user's other editable
-    lists are included with `is_followed` false.
+    lists are included with `is_followed` false. `OFFSET 0` stops PostgreSQL inlining a subquery.
     """
     return f"""
     SELECT domain, since, is_rival, true AS is_followed

@@ -353,6 +353,7 @@ def ad_of(stored: StoredAd, details: AdDetails | None = None, profile: Profile |
     """Return an ad as the API shows it."""
     ad, content, summary = stored.ad, stored.content, (details or AdDetails()).summary
     words, countries = content.words, content.countries
+    # The domain that the archive lists the ad under, or else the domain that the ad itself names.
     domain = stored.leads_to
     return Ad(
         domain=domain.name if domain else "",

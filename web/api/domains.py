@@ -61,6 +61,7 @@ def get_domain(domain: str) -> Domain:
         raise NotFound(f"nobody has looked up {page.domain} yet; request a check of it")
     latest = page.latest
     is_active = latest is not None and latest.state is FetchState.ACTIVE
+    # Group the ads by their text, the most frequent first. An outline may cover several ads.
     groups = sorted(
         by_wording(page.choice.outlines), key=lambda ads: -sum(len(ad.ids) for ad in ads)
     )
@@ -103,6 +104,7 @@ def read_target_ads(target: DomainName, question: AdFilter) -> Ads:
         period=period,
         platform=question.platform,
     )
+    # Some filters fix the order. Only a sort that the caller gave explicitly can conflict with it.
     sort = question.sort if "sort" in question.model_fields_set else None
     query = replace(list_query(filters, sort), after=question.after)
     if sort not in {None, query.sort}:
@@ -238,6 +240,7 @@ def latest_checks(domain: DomainName) -> list[Check]:
 
 def _check_with_status(fetch: Fetch) -> Check:
     """Serialise a check, with the fields that depend on its domain's or advertiser's status."""
+    # Only a stopped check can be `asking`, and only an advertiser can be unknown or political.
     may_differ = fetch.needs_consent or fetch.domain.advertiser_id
     latest = latest_checks(fetch.domain) if may_differ else ()
     return next((check for check in latest if check.id == fetch.id), serialise_check(fetch))

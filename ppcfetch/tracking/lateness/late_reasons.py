@@ -38,6 +38,8 @@ _MAX_NAMES = 10
 _LATE_AFTER_INTERVALS = 2
 """A watch is late after this many intervals, so such a stretch factor alone explains lateness."""
 
+# The scheduler stores two JSON values. `held` has the users whose checks it has deferred (`people`)
+# and the daily allowance (`per_day`); `stretch` has the factors, by user or by single watch.
 _SELECT_SITE_STATUS = text("""
 SELECT (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'held back') AS held,
     (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch') AS stretch,
@@ -156,17 +158,22 @@ def explain_late(
     if not late:
         return ()
     contact, reasons = who_can_fix(connection, user_id), _read_reasons(connection, late)
-    limited = {
+    limited_domains = {
         watch.domain
         for watch, reason in zip(late, reasons, strict=True)
         if reason.is_limit and watch.payer == user_id
     }
-    cause = _describe_costliest_domain(connection, user_id, limited, may_name)
+    costliest_note = _describe_costliest_domain(connection, user_id, limited_domains, may_name)
+    # Watches with the same explanation and kind form one `Stoppage`.
     groups = defaultdict[tuple[str, WatchConcern], list[WatchNotice]](list)
     intervals = defaultdict[tuple[str, WatchConcern], list[float]](list)
     for watch, reason in zip(late, reasons, strict=True):
         is_user_limit = reason.is_limit and watch.payer == user_id
-        parts = (reason.words, cause if is_user_limit else "", contact if reason.needs_fix else "")
+        parts = (
+            reason.words,
+            costliest_note if is_user_limit else "",
+            contact if reason.needs_fix else "",
+        )
         key = " ".join(filter(None, parts)), watch.kind
         groups[key].append(watch)
         intervals[key] += [reason.interval_days] if reason.interval_days else []
@@ -230,22 +237,22 @@ def _read_reasons(connection: Connection, late: Sequence[WatchNotice]) -> list[_
             return _Reason(words, needs_fix=False)
         if watch.payer in site.disabled:
             return _Reason(_("The account that its list is checked for is disabled."))
-        stretch, slowed = _read_stretch(site, watch)
-        limit = payer_reasons[watch.payer] or slowed
+        stretch, share_reason = _read_stretch(site, watch)
+        limit_reason = payer_reasons[watch.payer] or share_reason
         # A slowed watch is blamed on the payer's limit, unless an outage explains it better.
         past_outage = next((outage for outage in standstills if outage.explains(watch.since)), None)
         if (
             watch.kind is WatchConcern.SLOWED
-            and limit
+            and limit_reason
             and (stretch >= _LATE_AFTER_INTERVALS or not past_outage)
         ):
             days = watch.chosen_interval / DAY * stretch if watch.chosen_interval else None
-            return limit._replace(interval_days=days)
+            return limit_reason._replace(interval_days=days)
         if ongoing := site_reason or _why_check_is_stuck(check):
             return ongoing
         if past_outage:
             return _Reason(past_outage.reason, needs_fix=False)
-        return _fallback_reason(check, limit or _backlog_reason(site, watch.payer))
+        return _fallback_reason(check, limit_reason or _backlog_reason(site, watch.payer))
 
     return list(map(explain, late))
 
@@ -290,6 +297,7 @@ def _backlog_reason(site: Row[Any], payer: int) -> _Reason | None:
 
 
 def _why_check_is_stuck(check: Row[Any]) -> _Reason | None:
+    # The check has reached its ceiling, the most paid requests that it may send.
     if check.needs_consent:
         words = _(
             "Its check has stopped at a ceiling. The newest ads are still read, and the rest when"
@@ -302,6 +310,7 @@ def _why_check_is_stuck(check: Row[Any]) -> _Reason | None:
     if check.state not in {FetchState.DONE, FetchState.CANCELLED} and check.error:
         error = sanitise_text(public_error(check.error), 200).rstrip(".")
         words = _("The last attempt failed: {}.").format(error)
+        # `broke_off` means that the archive's listing ended early, which no operator can fix.
         return _Reason(words, needs_fix=not check.broke_off)
     return None
 

@@ -1,14 +1,9 @@
 """Detect watched domains that were not checked on time, so that their watchers can be notified.
 
-A watch is *late* two intervals after its last complete check, or after the watch began if that is
-later. The rule ignores causes, so it also catches unforeseen ones. Until a domain has a complete
-check, a check of its newest ads counts. If the first attempt since then is still running, as after
-a restart, the watch has an hour's grace.
-
-If a user's share of requests is too small, their intervals are *stretched* (lengthened). A late
-watch is then only *slowed*, and is *stopped* once two stretched intervals have passed or an attempt
-ends early. Intervals shrink when a provider's plan renews, so a slowed watch then has one interval
-to catch up.
+A watch is *late* after two intervals without a check: a daily watch that was last checked on Monday
+is late on Wednesday. The rule ignores causes, so it also catches unforeseen ones. A late watch is
+*stopped*, or only *slowed* if the scheduler has stretched (lengthened) its interval on purpose,
+because the user's share of requests is too small.
 
 Pages and alarms compute this on demand, so they need no worker; `watch_notices` only stores what
 notifications must report once. `every` is the site's check interval for watches.
@@ -27,8 +22,15 @@ from ppcfetch.tracking.scope import EXPECTED_CHECKS_SQL
 from ppcfetch.tracking.shares.share import stretch_factor_sql
 
 # One row per user and watched domain, with its worst status. `chosen` is the unstretched interval.
-# A late watch is stopped if it `is_overdue`. `is_behind` means half an interval behind schedule,
-# which a punctual watch never is; `is_behind_share` is the same for the stretched interval.
+# - `read_at` is the last complete check or, until there is one, the last check of the newest ads.
+#   If `attempted_at` differs from it, the latest attempt ended early.
+# - `last_at`, from which intervals count, is that check or the watch's start, whichever is later.
+# - `is_late` allows an hour's grace while the first attempt is running, as after a restart.
+# - `is_overdue` makes a late watch stopped: two stretched intervals have passed, or an attempt has
+#   ended early and none is running. Intervals shrink when a provider's plan (`quota`) renews, so a
+#   slowed watch then has one interval to catch up.
+# - `is_behind` means half an interval behind schedule, which a punctual watch never is.
+#   `is_behind_share` is the same for the stretched interval.
 _WATCH_STATUS_SQL = f"""
 SELECT DISTINCT ON (user_id, domain) user_id, domain, payer, last_at, stretch > 1 AS is_stretched,
     is_late, is_overdue, partly_read_at, read_at, chosen, stretch,
@@ -87,11 +89,15 @@ WHERE is_late AND is_overdue AND NOT (
 )
 """)
 
-# Adds a notice when its cause begins, and deletes it when the cause ends. Watches that stop
-# together become late one by one, so the first is reported with all that are behind (`goes_along`).
-# A stopped notice becomes 'resumed' and keeps its position in the news for 8 days, for weekly
-# notifications. A slowed notice survives the days before a renewal, when leftover searches speed
-# watches up.
+# Adds a notice when its cause begins, and deletes it when the cause ends. A notice's `position` is
+# its serial number in the news.
+# - `causes` has a row for each watch and kind of notice whose condition (`lasts`) applies.
+# - `ended` deletes the other notices. A slowed notice survives the 10 days before a renewal, when
+#   leftover searches speed watches up, and the hour after it.
+# - `resumed` turns a stopped notice into a 'resumed' one once the domain has been checked again.
+#   That keeps its position for 8 days, for weekly notifications.
+# - `untold` has the causes not yet reported. Watches that stop together become late one by one, so
+#   the first (`begins`) is reported with all of the user's that are behind (`goes_along`).
 _SYNC_NOTICES = text(f"""
 WITH standing AS MATERIALIZED ({_WATCH_STATUS_SQL}), causes AS MATERIALIZED (
     SELECT user_id, domain, kind, payer, last_at, chosen, begins, goes_along

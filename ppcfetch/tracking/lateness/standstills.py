@@ -31,13 +31,15 @@ SELECT now() AS now, max(ended_at) AS noted_at,
 FROM standstills
 """)
 
+# Each cause has one row. Its period is extended if it reaches `:since`, and otherwise starts anew.
 _RECORD_STANDSTILL = text("""
 INSERT INTO standstills AS noted (cause, began_at, ended_at) VALUES (:cause, :since, now())
 ON CONFLICT (cause) DO UPDATE SET ended_at = now(),
     began_at = CASE WHEN noted.ended_at >= :since THEN noted.began_at ELSE :since END
 """)
 
-# A standstill explains a late watch until three times its length has passed.
+# Finds an earlier, longer downtime that the current one must not overwrite. A downtime explains
+# late watches until three times its length has passed.
 _SELECT_LONGER_DOWNTIME = text("""
 SELECT true FROM standstills
 WHERE cause = 'off' AND ended_at < :since AND ended_at - began_at > now() - :since

@@ -35,6 +35,7 @@ ORDER BY id = :user DESC, id LIMIT 3
 def why_checks_stopped(connection: Connection, *, is_automatic: bool = True) -> str:
     """Return a sentence about a refused key, a used-up plan or a block, or an empty string."""
     pace = read_pace(connection, is_automatic=is_automatic)
+    # `pace.block` is a refusal by the archive; `pace.hold` is why a paid plan allows no search.
     is_near_renewal = pace.quota is not None and pace.quota.days_left <= _NEAR_RENEWAL_DAYS
     is_planned = pace.hold is QuotaHold.SHARE_USED and is_near_renewal
     return pace.sentence if pace.block or (pace.hold in _LASTING_HOLDS and not is_planned) else ""

@@ -20,8 +20,12 @@ from ppcfetch.tracking.shares.consent import FirstCheck, read_first_checks
 from ppcfetch.tracking.shares.share import DueDomain
 from ppcfetch.words import _, sanitise_text
 
-# One row per agreement whose domain is still only partly checked, with the fields of
-# `AgreedAttempt`.
+# One row per agreement whose domain is still only partly checked, for `AgreedAttempt`. `goes_first`
+# excludes agreements from before 0.12.0. `counted_searches` is how many of the job's searches have
+# already been deducted. `needs_consent` marks a check that has stopped at its spending limit.
+#
+# `is_read_all_stopped` is true if, since agreeing, the user has withdrawn consent from a check, or
+# has paid for a "Read all" that was cancelled or stopped with nobody's consent (`confirmed_by`).
 _SELECT_ATTEMPTS = text("""
 SELECT user_id, agreed.domain,
     searches_left - greatest(jobs.searches - counted_searches, 0) AS searches_left,
@@ -64,6 +68,7 @@ WHERE fetches.id = agreed.fetch_id AND asked_by = agreed.user_id
     AND jobs.searches <> counted_searches
 """)
 
+# The 'asking' notice prompts the user again. Its new `position` makes notifications report it.
 _END_AGREEMENT_AND_ASK = text("""
 WITH ended AS (
     DELETE FROM watch_agreements WHERE user_id = :user AND domain = :domain

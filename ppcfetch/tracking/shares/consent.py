@@ -59,20 +59,22 @@ _SELECT_UNAGREED = text(f"""
 SELECT user_id, domain FROM ({_UNAGREED}) unagreed WHERE domain = ANY(CAST(:domains AS text[]))
 """)
 
-_QUESTIONS_SQL = f"""
+# A user is prompted to agree only for a partly read domain that has a check interval.
+_PROMPTS_SQL = f"""
 SELECT DISTINCT user_id, domain FROM ({_UNAGREED}) unagreed
 WHERE partly_read_at IS NOT NULL AND coalesce(every, CAST(:every AS interval)) IS NOT NULL
 """
 
-_SELECT_USER_QUESTIONS = planned_once(f"""
-SELECT asked.domain, coalesce(reason, '') AS failure FROM ({_QUESTIONS_SQL}) asked
+_SELECT_USER_PROMPTS = planned_once(f"""
+SELECT asked.domain, coalesce(reason, '') AS failure FROM ({_PROMPTS_SQL}) asked
 LEFT JOIN watch_notices noted
     ON (noted.user_id, noted.domain, kind) = (asked.user_id, asked.domain, 'asking')
 WHERE asked.user_id = :user
 """)
 
-_SYNC_QUESTION_NOTICES = text(f"""
-WITH asked AS MATERIALIZED ({_QUESTIONS_SQL}), answered AS (
+# Keeps exactly one 'asking' notice per open prompt, so that notifications report each prompt once.
+_SYNC_PROMPT_NOTICES = text(f"""
+WITH asked AS MATERIALIZED ({_PROMPTS_SQL}), answered AS (
     DELETE FROM watch_notices WHERE kind = 'asking' AND (user_id, domain) NOT IN (TABLE asked)
 )
 INSERT INTO watch_notices (user_id, domain, kind, payer, since, position)
@@ -82,6 +84,8 @@ SELECT user_id, domain, 'asking', user_id, now(), next_position() FROM (
 ON CONFLICT DO NOTHING
 """)
 
+# Deletes an enabled user's agreement once the domain is completely checked or no longer watched,
+# and any agreement from before 0.12.0 that no longer counts.
 _END_AGREEMENTS = text(f"""
 DELETE FROM watch_agreements WHERE (user_id, domain) IN (
     SELECT user_id, domain FROM watch_agreements JOIN users ON id = user_id AND disabled_at IS NULL
@@ -102,6 +106,8 @@ ON CONFLICT (user_id, domain) DO UPDATE
 SET goes_first = true, searches_left = least(agreed.searches_left, excluded.searches_left)
 """)
 
+# One check per partly read domain: the latest that has stopped at its limit (`needs_consent`) or is
+# in the middle of reading all ads (`until IS NULL`), or else simply the latest.
 _SELECT_LAST_CHECKS = text(f"""
 SELECT last.* FROM domains, LATERAL (
     SELECT {FETCH_COLUMNS} FROM fetches WHERE domain = domains.domain
@@ -145,22 +151,26 @@ def read_first_checks(
     return [_estimate_completion(sizes[row.domain], fetch_of(row)) for row in rows]
 
 
-def _estimate_completion(size: DomainSize, last: Fetch) -> FirstCheck:
-    is_active = last.state is FetchState.ACTIVE
-    if not (is_active or last.needs_consent):  # A failed check leaves no cursor.
-        last = replace(last, pages=0, needs_consent=True)
-    price, remaining = price_check(size, WalkScope(), last), estimate_first_check(size, last)
+def _estimate_completion(size: DomainSize, last_check: Fetch) -> FirstCheck:
+    is_active = last_check.state is FetchState.ACTIVE
+    if not (is_active or last_check.needs_consent):  # A failed check leaves no cursor.
+        last_check = replace(last_check, pages=0, needs_consent=True)
+    price, remaining = (
+        price_check(size, WalkScope(), last_check),
+        estimate_first_check(size, last_check),
+    )
     stored_ads = size.partly_read_ads
+    # The archive gives its total as a range. Without one, allow for twice the ads stored so far.
     min_ads, max_ads = stored_ads, max(size.ads, 2 * stored_ads)
-    if price.is_known and last.total:
-        min_ads = max(last.total.lower, min(stored_ads, last.total.upper))
-        max_ads = max(last.total.upper, size.ads)
+    if price.is_known and last_check.total:
+        min_ads = max(last_check.total.lower, min(stored_ads, last_check.total.upper))
+        max_ads = max(last_check.total.upper, size.ads)
     return FirstCheck(
-        last.domain,
+        last_check.domain,
         price.estimate if price.is_known else stored_ads // PAGE_SIZE,
         price.is_known,
         replace(remaining, now=price.estimate) if is_active else remaining,
-        minimum=max(min_ads // PAGE_SIZE - last.pages, 1),
+        minimum=max(min_ads // PAGE_SIZE - last_check.pages, 1),
         maximum=maximum_searches(max_ads, size.early_count),
     )
 
@@ -169,7 +179,7 @@ def read_awaiting_consent(
     connection: Connection, user_id: int, every: timedelta | None
 ) -> Sequence[FirstCheck]:
     """Return the first checks that await a user's agreement. `every` is the watch interval."""
-    rows = connection.execute(_SELECT_USER_QUESTIONS, {"user": user_id, "every": every})
+    rows = connection.execute(_SELECT_USER_PROMPTS, {"user": user_id, "every": every})
     failures = {row.domain: row.failure for row in rows}
     checks = read_first_checks(connection, failures) if failures else ()
     return [replace(check, last_failure=failures[check.domain.name]) for check in checks]
@@ -217,4 +227,4 @@ def agree_to_first_checks(
 def record_consent_prompts(connection: Connection, every: timedelta | None) -> None:
     """Delete ended agreements, and store which agreements notifications must ask for."""
     connection.execute(_END_AGREEMENTS)
-    connection.execute(_SYNC_QUESTION_NOTICES, {"every": every})
+    connection.execute(_SYNC_PROMPT_NOTICES, {"every": every})

@@ -46,8 +46,9 @@ SELECT user_id, CAST(sum(cost) AS float8) AS requests FROM (
 GROUP BY user_id
 """)
 
-# A running check counts with its full expected cost, as of now. A check that is backing off or
-# waiting for a provider's plan counts only what it has used, so that it delays no others.
+# `is_paced` marks the checks that use the share. A running check (`is_going`) counts with its full
+# expected cost, as of now. A check that is backing off or waiting for a provider's plan counts only
+# what it has used, so that it delays no others.
 SELECT_RECENT_REQUESTS = text(f"""
 WITH spent AS (
     SELECT asked_by, finished_at AS at, {_REQUEST_COUNT_SQL} AS requests FROM fetches
@@ -82,10 +83,12 @@ class Debts:
     ) -> None:
         """Replay the last day's requests. A burst may use `ahead`'s worth of the share."""
         self._burst_limit = share * (ahead / DAY)
+        # A debt is large if it exceeds the burst limit by another `BURST_PERIOD` of the share.
         self._large_debt = self._burst_limit + max(share * (BURST_PERIOD / DAY), 1)
         self._used = Counter[int]()
         self._debts: dict[int, float] = {}
         rows = connection.execute(SELECT_RECENT_REQUESTS).all()
+        # Charge each row, then pay off debts for the minutes until the next row, or until now.
         for row, next_row in zip_longest(rows, rows[1:]):
             self._charge(row.asked_by, row.requests)
             if minutes := row.minutes_ago - (next_row.minutes_ago if next_row else 0):
@@ -106,6 +109,7 @@ class Debts:
     def choose(self, due: Iterable[DueDomain]) -> list[DueDomain]:
         """Select and charge the checks that may start now, the last day's lightest user first."""
         waiting = list(due)
+        # A check with no `requests` is already queued for another user, so it is free.
         selected = [check for check in waiting if not check.requests]
         waiting = [check for check in waiting if check.requests]
         while self._has_capacity():

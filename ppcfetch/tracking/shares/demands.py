@@ -21,10 +21,15 @@ from ppcfetch.tracking.shares.share import MEAN_JITTER_FACTOR
 NAME_SEARCHES = ""
 """The pseudo-domain for the searches by name that a user's brand alerts send."""
 
-# One row per user and domain: the daily checks that the user pays for, and the searches per check.
-# A domain is checked at the shortest interval that any user wants. Users split that cost by their
-# frequencies, so each has searches for it. While a domain's checks cannot finish, each costs one
-# page. After the archive has listed ads out of order, the next check must read all pages again.
+# One row per user and domain: the daily `checks` that the user pays for, and their `cost` each.
+#
+# `wishes` has the checks a day that each user wants. The domain is checked at the highest of these
+# rates, and users split that cost in proportion, so each has searches for it. With 1 and 3 checks a
+# day, each pays for 3/4 of their own rate (`paid_part`, before allowing for jitter).
+#
+# `cost` is normally that of a short check, which reads only recent ads. After the archive has
+# listed ads out of order, all pages must be read again. While checks stop at their spending limit
+# (`needs_consent`) and cannot finish, each costs one page.
 _DEMANDS_SQL = f"""
 WITH wishes AS (
     SELECT user_id, domain,
@@ -55,7 +60,9 @@ _SUM_BY_USER = text(f"""
 SELECT user_id, CAST(sum(checks * cost) AS float8) FROM ({_DEMANDS_SQL}) demands GROUP BY user_id
 """)
 
-# One row per user and domain, followed by the fields of `Demand` in order.
+# The columns after user and domain are the fields of `Demand`: checks_a_day, cost, interval_days,
+# days_since_check, used, used_today, is_own, is_partly_read, had_first_check and is_out_of_order.
+# `:began` is the start of the billing period. Without a `mark`, no short check is possible.
 _SELECT_BY_DOMAIN = text(f"""
 SELECT user_id, domain, CAST(checks AS float8), cost, CAST(interval_days AS float8),
     CAST(coalesce(extract(epoch FROM now() - coalesce(checked_at, partly_read_at)) / 86400, 0)

@@ -130,6 +130,7 @@ class DomainShares:
             parts = replace(renewed, demands={**demands, name: Demand(inf, cost)}).parts()
             return parts[name] + _EPSILON >= cost
 
+        # Binary search for the first domain that fits (True == 1); all before it are too large.
         return set(large[: bisect_left(range(len(large)), 1, key=fits)])
 
     def room_by_domain(self) -> dict[str, float]:
@@ -144,6 +145,7 @@ class DomainShares:
         remaining, for_rivals = self.searches, self.searches - sum(weekly.values())
         limits_by_cost, limits = dict[int, float](), {}
         for name, demand in sorted(self.demands.items(), key=lambda entry: entry[1].cost):
+            # Domains of equal cost get the same limit, whichever of them is sorted first.
             limit = limits_by_cost.setdefault(demand.cost, remaining)
             limits[name] = (self.searches if name in weekly else min(limit, for_rivals)) + _EPSILON
             remaining -= parts[name] / 2 if demand.cost <= self.ordinary else 0
@@ -160,11 +162,11 @@ class DomainShares:
 
         An ordinary check that would not fit after the renewal either runs now, as far as it can.
         """
-        limits, renewed = self.room_by_domain(), self.renewed.room_by_domain()
+        limits, fresh_limits = self.room_by_domain(), self.renewed.room_by_domain()
         return {
             name
             for name, demand in self.demands.items()
-            if demand.cost > limits[name] and not renewed[name] < demand.cost <= self.ordinary
+            if demand.cost > limits[name] and not fresh_limits[name] < demand.cost <= self.ordinary
         }
 
     def stretch_by_domain(self) -> dict[str, float]:
@@ -174,12 +176,15 @@ class DomainShares:
         domain is due within one period, before other domains have spent its searches.
         """
         waiting, factors = self.waiting(), {}
-        parts, usual_parts = self.parts(without=waiting), self.renewed.parts()
+        parts, fresh_parts = self.parts(without=waiting), self.renewed.parts()
         for name, demand in self.demands.items():
+            # Needing 60 searches with an allocation of 20 gives 3. `_EPSILON` avoids dividing by 0.
             factor = demand.need(self.days) / (parts.get(name, 0) + _EPSILON)
-            usual = demand.need(PERIOD_DAYS) / (usual_parts[name] + _EPSILON)
+            fresh_factor = demand.need(PERIOD_DAYS) / (fresh_parts[name] + _EPSILON)
             max_days = demand.days_since_check + self.days
             if demand.cost > self.ordinary and name not in waiting:
                 max_days = min(max_days, PERIOD_DAYS / MEAN_JITTER_FACTOR)
-            factors[name] = round_stretch(min(factor, max(max_days / demand.interval_days, usual)))
+            factors[name] = round_stretch(
+                min(factor, max(max_days / demand.interval_days, fresh_factor))
+            )
         return factors

@@ -40,7 +40,7 @@ class RemainingSearches:
 
 
 class Start(Enum):
-    """When a first check can start, or which limit prevents it."""
+    """When a first check can start, or which limit (monthly share, daily allowance) prevents it."""
 
     NOW = auto()
     AFTER_RENEWAL = auto()
@@ -63,7 +63,9 @@ def estimate_first_check(size: DomainSize, stopped: Fetch) -> RemainingSearches:
     has_paused = (
         stopped.finished_at is not None and size.now - stopped.finished_at > REREAD_TOP_AFTER
     )
+    # After a pause, catching up with the top of the listing costs one regular check.
     cost_now = min(upper_bound, unread + regular * has_paused)
+    # `size.ordinary` is the most searches that a check may use without an agreement.
     has_begun = stopped.reason is FetchReason.SCHEDULE and stopped.pages > size.ordinary
     return RemainingSearches(cost_now, unread + stopped.pages, regular, has_begun)
 
@@ -88,7 +90,10 @@ def maximum_searches(most_ads: int, running_ads: int | None) -> int:
 
 
 def first_check_limits(shares: DomainShares, domains: Iterable[str]) -> dict[str, float]:
-    """Return the searches that the agreed first check of each domain may use, if it goes next."""
+    """Return the searches that the agreed first check of each domain may use, if it goes next.
+
+    That is the remaining share, less the reserves for other domains' weekly checks (`weekly`).
+    """
     weekly = shares.weekly
     reserved = sum(weekly.values())
     return {name: shares.searches - ceil(reserved - weekly.get(name, 0)) for name in domains}

@@ -63,7 +63,10 @@ class CheckBudget:
 def fit_check(
     due: DueDomain, size: DomainSize, reach: WalkScope, room: CheckBudget
 ) -> DueDomain | None:
-    """Return the check to start or to continue; None if the domain has to wait for its turn."""
+    """Return the check to start or to continue; None if the domain has to wait for its turn.
+
+    `reach` has the settings that decide when a full check is due. `room` is the watcher's budget.
+    """
     stopped = due.stopped
     if stopped is None:
         return _fit_new_check(due, size, reach, room)
@@ -89,13 +92,16 @@ def _fit_new_check(
 ) -> DueDomain:
     """Plan a new check: full, short, or of the newest page only."""
     price, short = price_check(size, reach), price_short_check(size, reach)
+    # The kinds differ if a full check is due, but a short check could replace it.
     may_postpone = price.kind is not short.kind
     limit = short.estimate + budget.part(_FULL_CHECK_FRACTION)
     may_be_full = may_be_full and price.estimate <= _or_unlimited(budget.per_day)
     postpones = may_postpone and not (may_be_full and price.estimate <= limit)
     if postpones:
         price = short
+    # `unattended` is a ceiling that covers the largest check that the domain has completed so far.
     ceiling = max(price.ceiling, int(min(price.unattended, limit)))
+    # Until a domain has had a complete check, it gets only the default ceiling.
     if size.checked_at is None:
         ceiling = price.ordinary
     needed = _estimate_needed(size, short, due.replaces)
@@ -117,6 +123,7 @@ def _fit_new_check(
 
 def _estimate_needed(size: DomainSize, short: CheckCost, replaced: Fetch | None) -> int:
     """Return the searches of the shortest complete check, given what stopped checks have shown."""
+    # `tried_pages` is how far a recent check got before it stopped. Only short checks have `until`.
     needed = max(short.estimate, with_margin(size.tried_pages) if size.tried_pages else 0)
     if replaced and (replaced.until or short.kind is FetchKind.FULL):
         return max(needed, estimate_remaining(size, replaced))
@@ -135,8 +142,10 @@ def _fit_continuation(
 ) -> DueDomain | None:
     """Plan the continuation of a stopped check; None if its remainder exceeds the budget."""
     remaining = estimate_remaining(size, stopped)
-    has_short = price_check(size, reach.without_full_checks).kind is FetchKind.REFRESH
-    if budget.available is None or (has_short and not stopped.until and stopped.needs_consent):
+    allows_short = price_check(size, reach.without_full_checks).kind is FetchKind.REFRESH
+    # Without a provider, or for a full check that a short one could replace, the limit is the spare
+    # searches or a tenth of the share.
+    if budget.available is None or (allows_short and not stopped.until and stopped.needs_consent):
         limit = budget.part(_FULL_CHECK_FRACTION)
     else:
         limit = budget.available(remaining + stopped.pages) - budget.promised

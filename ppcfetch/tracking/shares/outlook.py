@@ -105,16 +105,18 @@ class Outlook:
         return _DELAY_TEMPLATES[start].format(names=names, renewal=self._renewal_text)
 
     def _describe_intervals(self, shares: DomainShares) -> list[str]:
+        """Describe how often the watches can be checked with what remains of the share."""
         too_large = sorted(shares.too_large() - {NAME_SEARCHES})
+        # A domain that is too large for the share gets only its newest page, at one search.
         shares = shares.with_costs(dict.fromkeys(too_large, 1))
         intervals, factors = _interval_days(shares), shares.stretch_by_domain()
-        checked = [
+        served_intervals = [
             days for name, days in intervals.items() if days < shares.days or factors[name] == 1
         ]
-        frequency = describe_intervals(checked) if checked else ""
-        if not checked:
+        frequency = describe_intervals(served_intervals) if served_intervals else ""
+        if not served_intervals:
             template = _("Your watches must then wait until {renewal}.")
-        elif len(checked) < len(intervals):
+        elif len(served_intervals) < len(intervals):
             template = _(
                 "Some of your watches are then checked {now}, and the others must wait until"
                 " {renewal}."
@@ -148,6 +150,7 @@ def read_outlook(
     demands = read_domain_demands(connection, every, quota)
     user_demands = demands.setdefault(user_id, {})
     partly_read = [name for name, demand in user_demands.items() if demand.is_partly_read]
+    # Add the expected demand of each given domain that the user does not watch yet.
     client_names, days = set(map(str, clients)), (every or DAY) / DAY
     for name, size in read_sizes(
         connection, {*map(str, rivals), *client_names} - user_demands.keys()
@@ -185,6 +188,7 @@ def read_waiting_reasons(
 
 
 def _interval_days(shares: DomainShares) -> dict[str, float]:
+    """Return each domain's days between checks, once intervals are lengthened to fit the share."""
     factors = shares.stretch_by_domain()
     return {
         name: demand.interval_days

@@ -1,10 +1,11 @@
 """Divide a provider's plan of paid searches among users' watches, lists and brand alerts.
 
-The scheduler calls this in every round. Each user is guaranteed what their checks need, up to an
-equal part of the billing period's automatic searches; the remainder is *spare*. A domain's first
-check reads all its ads. If the user has agreed to it and it can start, its cost is reserved, oldest
-agreement first. `fetching.permits.meter` enforces each user's share, `domain_shares` divides it
-among the user's domains, and `turns` decides which checks start.
+Each user is guaranteed what their checks need, up to an equal part of the billing period's
+automatic searches. Of 800 searches, users who need 100 and 900 get 100 and 700. Searches that
+nobody needs are *spare*. A domain's first check reads all its ads; if the user has agreed to it and
+it can start, its cost is reserved, oldest agreement first.
+
+The scheduler calls this in every round, and `fetching.permits.meter` enforces the shares.
 """
 
 import json
@@ -57,6 +58,8 @@ WHERE purpose = 'automatic' AND user_id IS NOT NULL AND sent_at BETWEEN :began A
 GROUP BY user_id
 """)
 
+# The pages, of 100 ads each, that running scheduled checks of whole domains have yet to read. A job
+# with a `payer` is charged to that payer instead of a share.
 _SUM_FULL_CHECK_PAGES_LEFT = text("""
 SELECT CAST(coalesce(sum(greatest(sizes.ads / 100 - jobs.pages, 0)), 0) AS bigint)
 FROM fetches JOIN jobs ON jobs.id = job_id
@@ -65,8 +68,8 @@ WHERE fetches.state = 'active' AND reason = 'schedule' AND fetches.kind = 'full'
     AND payer IS NULL
 """)
 
-# One row per user with large scheduled checks in progress: the ID, then the fields of
-# `ChecksInProgress`.
+# One row per user with large scheduled checks in progress: the ID, the searches that they may still
+# use, and whether one is a first check that has had no error and waits at no spending limit.
 _SELECT_LARGE_CHECKS = text("""
 SELECT asked_by, CAST(sum(max_searches - searches) AS bigint), bool_or(
     checked_at IS NULL AND attempts = 0 AND (wait_reason = ANY(CAST(:limits AS text[]))) IS NOT true
@@ -153,36 +156,47 @@ class Shares:
         is each user's daily allowance.
         """
         budgets = self._read_budgets(connection, days_left)
+        # Read the due domains, except those that their user's budget defers in this round.
         deferred = {user: budget.held_back for user, budget in budgets.items()}
         record_deferred_users(connection, [*self.used_up, *filter(deferred.get, deferred)], per_day)
-        waiting = [watch_key(user, name) for user, names in deferred.items() for name in names]
-        read = partial(read_due, waiting=waiting) if waiting else read_due
+        deferred_keys = [
+            watch_key(user, name) for user, names in deferred.items() for name in names
+        ]
+        read = partial(read_due, waiting=deferred_keys) if deferred_keys else read_due
         due = [*stopped, *read(without=self.used_up)]
         if not due:
             return due
         sizes = read_sizes(connection, {check.domain.name for check in due})
         spare = self.spare - connection.execute(_SUM_FULL_CHECK_PAGES_LEFT).scalar_one()
+        # A check with no `requests` is already queued for another user, so it is free.
         queued = {check.domain: check for check in due if not check.requests}
         selected: dict[DomainName, DueDomain] = {}
+        # Start at most one agreed first check per user.
         agreed = defaultdict[int, list[DueDomain]](list)
         for check in stopped:
             if check.may_continue and sizes[check.domain.name].checked_at is None:
                 agreed[check.user_id].append(check)
         for user in filter(budgets.get, agreed):
-            room = CheckBudget(
+            check_budget = CheckBudget(
                 spare, allowance=checks_left(connection, user, per_day), per_day=per_day
             )
             candidates = [check for check in agreed[user] if check.domain not in selected]
             shares = self.for_first_check(user, days_left)
-            if first := budgets[user].start_first_check(candidates, sizes, shares, room):
+            if first := budgets[user].start_first_check(candidates, sizes, shares, check_budget):
                 selected[first.domain], spare = first, spare - first.requests
+        # Fit the repeated checks. Any cost above a domain's usual check uses up spare searches.
         for check in due:
             user, name = check.user_id, check.domain.name
             if not check.requests or check.domain in selected or user not in budgets:
                 continue
             allowance = checks_left(connection, user, per_day) if check.stopped else None
-            room, fit = CheckBudget(spare, self.left[user], allowance, per_day), budgets[user].fit
-            if fitted := fit(check, sizes[name], reach, room, is_too_large=name in self.too_large):
+            check_budget, fit = (
+                CheckBudget(spare, self.left[user], allowance, per_day),
+                budgets[user].fit,
+            )
+            if fitted := fit(
+                check, sizes[name], reach, check_budget, is_too_large=name in self.too_large
+            ):
                 spare -= max(fitted.requests - sizes[name].short_requests, 0)
                 selected[check.domain] = fitted
         return list((queued | selected).values())
@@ -243,6 +257,7 @@ def read_shares(connection: Connection, demands: _Demands, pace: Pace, quota: Qu
         divided = Shares.divide(remaining, _needs(demands, days), used)
         return replace(divided, demands=demands, ordinary=ordinary, renewed=renewed)
 
+    # Find the domains that no watcher can afford, then divide again with those at one page each.
     too_large = _too_large_for_all(divide_for(demands), days)
     shares = divide_for(_with_newest_page(demands, too_large))
     attempts = read_attempts(connection)
@@ -253,6 +268,7 @@ def read_shares(connection: Connection, demands: _Demands, pace: Pace, quota: Qu
         later = _with_costs(demands, regular_costs)
         later = _with_newest_page(later, _too_large_for_all(divide_for(later), days))
         shares = replace(shares, renewed=replace(shares.renewed, needs=_needs(later, PERIOD_DAYS)))
+    # Divide a last time, now with the searches for first checks.
     needs = dict(shares.needs)
     for user in under_way.keys() & needs.keys():
         if under_way[user].has_first_check:  # It may need more than its price.
@@ -283,6 +299,7 @@ def _reserve_first_checks(
         if attempt.check.domain.name in shares.demands.get(attempt.user_id, ())
         and not attempt.failure
     ]
+    # Running first checks come first. `rest.now` is the estimated cost of finishing a check.
     reserved, payers = defaultdict[int, float](float), dict[str, int]()
     for attempt in attempts:
         running = shares.under_way.get(attempt.user_id, ChecksInProgress())
@@ -290,6 +307,7 @@ def _reserve_first_checks(
             free = sum(shares.left.values()) - sum(reserved.values())
             reserved[attempt.user_id] += min(attempt.check.rest.now, running.searches, free)
             payers[attempt.check.domain.name] = attempt.user_id
+    # Then go through the agreements, oldest first, skipping domains that another user pays for.
     costs = defaultdict[int, dict[str, RemainingSearches]](dict)
     for user, group in groupby(attempts, lambda attempt: attempt.user_id):
         agreed = costs[user] | {attempt.check.domain.name: attempt.check.rest for attempt in group}

@@ -28,6 +28,7 @@ _MAX_STRETCH = 365.0
 
 _Key = TypeVar("_Key")
 
+# `facts` is a key-value table. The factors are JSON such as {"7": 2, "7 oak.example": 4}.
 _FACTORS_SQL = "(SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch')"
 
 _STORE_DEFERRED_USERS = text("""
@@ -122,6 +123,7 @@ def divide_remaining(
     No user gets more than they need. A user who has already exceeded the even total gets nothing.
     """
     spent = {user: used.get(user, 0) for user in needs}
+    # Drop the users who have spent more than their part, and divide again until none has.
     while True:
         totals = {user: needs[user] + spent[user] for user in spent}
         parts = divide_fairly(totals, left + sum(spent.values()))

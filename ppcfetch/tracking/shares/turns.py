@@ -43,10 +43,12 @@ class SweepBudget:
         self, shares: DomainShares, under_way: ChecksInProgress, *, per_day: float, spent_today: int
     ) -> None:
         self._shares, self._running, self._per_day = shares, under_way, per_day
+        # The most searches per check by domain, and the domains that must skip this sweep.
         self._limits, self._waiting = shares.room_by_domain(), shares.waiting()
         self._reserved = under_way.searches if under_way.has_first_check else 0
         self._spent_by_cost = Counter[int]()
-        # Each expensive domain counts with at most one check. Other domains count under cost 1.
+        # Group the last day's spending by check cost. A domain with expensive checks, or with a
+        # recent first check, counts with at most one check. All other spending goes under cost 1.
         for demand in shares.demands.values():
             if demand.cost > 1 or demand.had_first_check:
                 domain_spent = min(demand.used_today, spent_today)
@@ -78,6 +80,9 @@ class SweepBudget:
         renewed_limits = first_check_limits(shares.renewed, costs)
         for name in sorted(costs, key=lambda name: (costs[name], name)):
             if costs[name].now > min(limits[name], room.per_day or inf):
+                # Too expensive for now. If it fits after the plan renews, it may be worth skipping
+                # the domain until then, because any new check would discard the stopped check's
+                # cursor.
                 fits_later = costs[name].now <= min(renewed_limits[name], room.per_day or inf)
                 if fits_later and keeps_cursor(name, costs[name], shares):
                     self._waiting.add(name)
@@ -105,6 +110,7 @@ class SweepBudget:
         if name not in self._shares.demands or not self._may_check_now(name):
             return None
 
+        # Returns the search limit, which is recomputed for a stopped or unusually costly check.
         def available(cost: int) -> float:
             if due.stopped or cost > self._shares.demands[name].cost:
                 return 0 if is_too_large else self._shares.available_for(name, cost)
@@ -112,6 +118,7 @@ class SweepBudget:
 
         promised = max(self._reserved, self._running.searches)
         room = replace(room, available=available, promised=promised)
+        # Without `checked_at` this is a first check, which only `start_first_check` may continue.
         if size.checked_at is None:
             due = replace(due, may_continue=False)
         if fitted := fit_check(due, size, reach, room):

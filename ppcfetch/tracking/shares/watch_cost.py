@@ -50,8 +50,9 @@ FROM wanted JOIN domains USING (domain) WHERE checked_at IS NOT NULL AND NOT EXI
 ON CONFLICT DO NOTHING
 """)
 
-# Setting `position` makes a notice reportable. Running ads are compared rather than searches, which
-# also rise after an outage or a retry.
+# Flags a watch whose running ads exceed both its baseline by a third and `:ordinary_ads`, the most
+# that a check reads without consent. The latest check must be complete. Setting `position` makes
+# the notice reportable. Ads are compared, because searches also rise after an outage or a retry.
 _FLAG_GROWN_WATCHES = text("""
 UPDATE watch_notices noted SET since = now(), position = next_position()
 FROM domains
@@ -85,13 +86,14 @@ def describe_watch_cost(
         return ""
     cost = sum(_searches_a_month(size, every, reach) for size in sizes)
     share = _read_share(connection, user_id, every, quota)
-    words = _("Watching costs about {} searches a month today, unless checks are slowed.")
+    template = _("Watching costs about {} searches a month today, unless checks are slowed.")
+    # If a first check has not yet counted the running ads, the estimate assumes that all run.
     if any(size.ads and size.checked_at is None and size.early_count is None for size in sizes):
-        words = _("Watching costs up to {} searches a month today, unless checks are slowed.")
+        template = _("Watching costs up to {} searches a month today, unless checks are slowed.")
     elif any(size.is_unknown for size in sizes):
-        words = _("Watching costs at least {} searches a month today, unless checks are slowed.")
+        template = _("Watching costs at least {} searches a month today, unless checks are slowed.")
     limit = _LIMIT_TEMPLATE.format(number(int(share)))
-    price = f"{words.format(number(round(cost)))} {limit}"
+    price = f"{template.format(number(round(cost)))} {limit}"
     if any(size.partly_read_ads for size in sizes):  # Their consent form describes the effect.
         return price
     watched = read_domain_demands(connection, every, quota, user_id).get(user_id, {})
@@ -147,11 +149,12 @@ def _describe_effect(
     if (too_large := with_new.too_large()) & new.keys():
         return _("A domain whose check does not fit into that gets only its newest 100 ads read.")
     without_new = DomainShares(others, share, days, ordinary)
+    # Compare the factors that lengthen each interval. A domain that is too large costs one page.
     before = without_new.with_costs(dict.fromkeys(without_new.too_large(), 1)).stretch_by_domain()
     after, sentences = with_new.with_costs(dict.fromkeys(too_large, 1)).stretch_by_domain(), []
     if (stretch := max(after[name] for name in new)) > 1:
-        words = _("So checks would come only about every {}.")
-        sentences.append(words.format(duration(every * stretch)))
+        template = _("So checks would come only about every {}.")
+        sentences.append(template.format(duration(every * stretch)))
     if too_large - without_new.too_large():
         sentences.append(_("Your largest watch would get only its newest 100 ads read."))
     elif any(after[name] > before[name] for name in others):
@@ -186,8 +189,8 @@ def describe_growth(connection: Connection, domains: Sequence[DomainName]) -> st
     ]
     if more := len(domains[_MAX_NAMES:]):
         parts.append(_("and {} more").format(number(more)))
-    words = _(
+    template = _(
         "Watching has become dearer: {}. A watch keeps up with its domain, within your share of"
         " the plan. If the share runs short, checks come less often, above all the dear ones."
     )
-    return words.format("; ".join(parts))
+    return template.format("; ".join(parts))

@@ -143,6 +143,7 @@ def read_search(connection: Connection, typed: str, user_id: int) -> NameSearch:
     searches = [exact, *others]
     waiting = [search for search in searches if search.state is SearchState.WAITING]
     failed = [search for search in searches if search.state is SearchState.FAILED]
+    # The merged search is waiting if any spelling is, and otherwise has failed if any has.
     decisive = [*waiting, *failed, exact][0]
     answers = [search.answer for search in searches if search.answer]
     is_fresh = all(search.is_fresh for search in searches)
@@ -191,6 +192,7 @@ def _why_waiting(connection: Connection, job: Row[Any]) -> str:
     if read_any_pause(connection, pool):
         return _("An operator has paused this work. The search continues afterwards.")
     pace = read_pace(connection, Lane.SEARCHES, pool, is_automatic=pool is Pool.BULK)
+    # A job that `needs_permit` queues for the rate limit. `continues_at` is set if all must wait.
     forecast = read_forecast(connection, job.id) if job.needs_permit else None
     if forecast and forecast.ahead and not pace.continues_at:
         return _("The archive is asked in about {}.").format(rough_duration(forecast.next))

@@ -36,7 +36,8 @@ ON CONFLICT (text) DO UPDATE SET wanted_at = clock_timestamp()
 RETURNING id
 """)
 
-# A failed search is retried immediately in the interactive pool, but in bulk only after `:max_age`.
+# A text needs a job unless one is active or its result is younger than `:max_age`. A failed search
+# is retried immediately in the interactive pool, but in bulk only after `:max_age`.
 _SELECT_NEEDS_JOB = sql("""
 SELECT NOT coalesce(
     jobs.state IN ('queued', 'running')
@@ -49,6 +50,7 @@ FROM suggestions LEFT JOIN jobs ON jobs.id = job_id WHERE text = :text
 
 _SET_JOB = sql("UPDATE suggestions SET job_id = :job WHERE id = :id")
 
+# A request that caused a job is always recorded; a free one at most once a day.
 _RECORD_REQUEST = sql("""
 INSERT INTO suggestion_requests (user_id, text, charged)
 SELECT :user, CAST(:text AS text), :charged
@@ -125,6 +127,7 @@ class SuggestionRequests:
             promoted = connection.scalars(_SELECT_BULK_JOBS, {"texts": texts}).all()
             for job_id in promoted:
                 promote(connection, job_id, requester)
+            # Only the first new job tests the allowance, so that all spellings run or none does.
             has_new_job = False
             for text in texts:
                 has_new_job |= request_suggestions(
@@ -144,6 +147,7 @@ class SuggestionRequests:
         for job_id in late_jobs:
             with translate_db_errors(), self._engine.begin() as connection:
                 promote(connection, job_id, requester)
+        # Let the next queued jobs start, and publish them to the workers.
         admitted = admit_committed(self._engine, self._admission_window, [*promoted, *late_jobs])
         publish_committed(self._publisher, admitted)
 

@@ -35,8 +35,14 @@ FIRST_RETRY = timedelta(hours=1)
 DUE_SOON_MARGIN = timedelta(minutes=5)
 
 
-# `:every` is the interval of watches, null for never. The jitter is a hash of the domain and its
-# last complete check, so every scheduler round computes the same time.
+# `:every` is the interval of watches, null for never. The due time is the later of two times.
+#
+# `regular.at` is one interval after the last complete check, plus jitter. `% 1000 / 4e3` turns a
+# hash of the domain and that check into 0 to 0.25, so every round computes the same time.
+#
+# `tried.again_at` delays a retry after incomplete checks. Its three terms are the exponential
+# backoff, a whole interval if the listing broke off and a retry has failed, and up to a day after a
+# cancellation. Stopped checks (`needs_consent`) cause no delay here.
 DUE_TIMES = f"""
 SELECT wish.user_id, wish.domain, wish.every IS NULL AS is_watch, rhythm.every, rhythm.stretch,
     greatest(regular.at, tried.again_at) AS due_at
@@ -86,7 +92,8 @@ SELECT domain, true, NULL, id FROM stopped_checks
 """
 """One row per active or stopped check. `limited_by` is the spending limit it waits for, if any."""
 
-# One row that summarises a user's domains for `NextCheck`, taking each at its shortest interval.
+# One row that summarises a user's domains, each at its shortest interval; `NextCheck` explains the
+# columns. `needs_consent` is true for a stopped check, false for an active one, and otherwise null.
 # `:domains` holds the names as keys of a JSON object, which is faster to search than an array.
 _SELECT_NEXT_CHECK = planned_once(f"""
 SELECT greatest(

@@ -25,11 +25,13 @@ MAY_BE_FAILING = """(
     domains.attempted_at IS DISTINCT FROM domains.checked_at
     OR domains.complete_fetch_id IN (SELECT id FROM fetches WHERE shrunk)
 )"""
-"""A cheap SQL pre-filter on `domains`: the latest check may be in the view `incomplete_checks`."""
+"""A cheap SQL pre-filter for the view `incomplete_checks`: the domain's last attempt did not
+complete, or found that almost all running ads had vanished (`shrunk`)."""
 
-# One row per domain: its latest complete check, its baseline, and since when checks have failed.
-# Without a check before `:since`, the baseline is the first check (`choice` 2). With `:with_first`,
-# `base` is then 0, which means that no ad was known before.
+# One row per domain: its latest complete check, its baseline (ID `base`, time `compared`), and
+# since when checks have failed. The baseline is the last check before `:since` (`choice` 1), or
+# else the first check (`choice` 2). In that case `:with_first` makes `base` 0, which means that no
+# ad was known before, and `is_only` is true if the first check is also the latest.
 SELECT_COMPARED_CHECKS = text("""
 SELECT asked.domain, latest.id AS latest, latest.finished_at AS checked_at, base.known AS base,
     base.finished_at AS compared, base.id = latest.id AND base.choice = 2 AS is_only,
@@ -58,8 +60,12 @@ CROSS JOIN LATERAL (
 """)
 
 # One row per domain: the ads that are active, have gone quiet since the baseline, or have started.
-# A first check also counts ads that went quiet in the week before it, as the check's page does. As
-# in `AsOf`, ads that a takedown has removed from the archive are not active.
+# `then` and `now` are the days of the baseline and the latest check. `ad_days` counts the ads first
+# shown (`started`) and last shown (`ended`) on each day; advertiser '' holds the domain's totals.
+#
+# An ad is active if last shown after `quiet_until`: 30 days before `now`, or the day of a later
+# takedown (`removals`). `counted_after` omits ads that were taken down before the baseline. A first
+# check (`base` 0) also counts ads that went quiet in the week before it, as its page does.
 COUNT_ADS_SINCE = text(f"""
 SELECT asked.domain, counted.*
 FROM unnest(CAST(:domains AS text[]), CAST(:then AS date[]), CAST(:now AS date[]),

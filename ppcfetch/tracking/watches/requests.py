@@ -38,6 +38,7 @@ class CheckRequests:
     """
 
     catalogue: Catalogue
+    """Database access: `catalogue.read(f, *args)` returns `f(connection, *args)`."""
     lists: PostgresLists
     watches: PostgresWatches
     fetches: Fetches
@@ -88,6 +89,7 @@ class CheckRequests:
     def check_outdated(self, domains: Iterable[DomainName], user_id: int) -> None:
         """Start an interactive check of each outdated domain. Raises: TooManyActive, BudgetUsed."""
         targets = list(domains)
+        # If the user has accepted the total, each check gets its own ceiling, not the default.
         is_accepted = self._is_cost_accepted(targets, self.window)
         for domain in targets:
             cost = (
@@ -131,6 +133,7 @@ class CheckRequests:
         """Check a list's outdated domains, or instead retry the `failed`. Raises: BudgetUsed."""
         self.lists.require_editor(list_id, user_id)
         rows = self.catalogue.read(read_list_rows, list_id).rows
+        # Select either the failed domains or all others. A max age of 0 forces the retry.
         selected = (row.domain for row in rows if (row.standing is Standing.FAILED) is failed)
         self._request_for_list(list_id, user_id, selected, timedelta(0) if failed else None)
 

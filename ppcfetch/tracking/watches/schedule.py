@@ -52,6 +52,7 @@ def schedule(  # noqa: PLR0913 - all but one are named
         return 0
     page_limit = pages_per_day and ceil(pages_per_day * SCHEDULED_FRACTION)
     unpaced, paced = watched.plan(every, MAX_PER_ROUND, page_limit, is_paced=is_paced, reach=reach)
+    # Only `paced` checks use their user's share. Batch the checks by user and request options.
     batches = defaultdict[tuple[int, bool, bool], list[DueDomain]](list)
     for due in (*unpaced, *paced):
         batches[due.user_id, due in paced, due.postpones_full].append(due)
@@ -73,6 +74,7 @@ def schedule(  # noqa: PLR0913 - all but one are named
             ceilings={due.domain: due.ceiling for due in batch if due.ceiling},
             newest_page_only=frozenset(due.domain for due in batch if due.is_newest_page),
         )
+        # Continue stopped checks, end those that are being replaced, then request the new checks.
         results = [imports.resume(due.stopped, user_id, request) for due in batch if due.stopped]
         for replaced in filter(None, (due.replaces for due in batch)):
             imports.give_up(replaced)
@@ -81,6 +83,7 @@ def schedule(  # noqa: PLR0913 - all but one are named
             results += [imports.ask(new_domains, request)] if new_domains else []
         except BudgetUsed:
             requested -= len(new_domains)
+        # Do not count domains that turned out to be up to date, or to have a check already.
         requested += len(batch) - sum(result.fresh + result.active for result in results)
         jobs += [job for result in results for job in result.jobs]
     log = structlog.get_logger().bind(due=len(unpaced) + len(paced), asked=requested)

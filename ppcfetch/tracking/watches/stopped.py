@@ -21,6 +21,7 @@ from ppcfetch.tracking.shares.consent import read_unagreed
 from ppcfetch.tracking.shares.share import DueDomain
 from ppcfetch.tracking.watches.due import DUE_TIMES, UNFINISHED_CHECKS_SQL
 
+# `limited_by` names the limit that a check waits at. `is_read_all` marks a click on "Read all".
 _SELECT_STOPPED_CHECKS = text(f"""
 SELECT {FETCH_COLUMNS}, coalesce(
     (SELECT payer FROM jobs WHERE id = job_id), CAST(asked_by AS text)
@@ -30,6 +31,9 @@ JOIN fetches ON id = fetch_id
 WHERE is_at_ceiling OR limited_by IS NOT NULL
 """)
 
+# One row per watcher of a due or partly read domain. Jitter makes an interval up to 1.25 times as
+# long. `may_continue` is true unless a check was continued within the interval. `has_short_checks`
+# is true if earlier checks have left a time from which a check can read just the recent ads.
 _SELECT_DUE_WATCHES = text(f"""
 SELECT user_id, domain, clock_timestamp() - min(every) AS interval_ago,
     clock_timestamp() - min(every) * 1.25 AS longest_interval_ago,
@@ -86,6 +90,7 @@ def _may_replace(check: Row[Any], watch: Row[Any]) -> bool:
         return False  # The check resumes by itself within a day.
     if check.limited_by and not (is_scheduled or check.is_read_all):
         return True  # The check has not even had the searches of an ordinary look-up.
+    # `until` is how far back a short check reads, and None for a check of all ads.
     if not watch.has_short_checks and check.until is None and check.pages > 1:
         # Keep a first check's cursor longer: the watcher may agree to its cost the next morning.
         return bool(check.asked_at <= watch.longest_interval_ago)

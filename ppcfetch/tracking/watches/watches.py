@@ -102,8 +102,11 @@ GROUP BY user_id, domain
 """
 
 # One row per domain to check, with the user to charge and the expected requests. Users are served
-# round-robin, longest overdue domain first, so that nobody can fill the schedule. A check's cost is
-# known only at its end, so a user with an allowance has at most `:count` active checks.
+# round-robin, so that nobody can fill the schedule.
+#
+# `due` numbers each user's domains (`turn`), the longest overdue first. `room` is how many checks
+# each user may start: a check's cost is known only at its end, so a user with an allowance has at
+# most `:count` active checks. `charged` gives a shared domain to the user with the earliest turn.
 _SELECT_DUE = text(f"""
 WITH due AS (
     SELECT *, row_number() OVER (PARTITION BY user_id ORDER BY is_queued, due_at, domain) AS turn
@@ -232,6 +235,7 @@ class PostgresWatches:
         with translate_db_errors(), self._writing.begin() as connection:
             read_due = partial(_read_due, connection, every, count, pages)
             pace, reach = read_pace(connection, is_automatic=True), reach or WalkScope()
+            # Only a paid provider has a quota.
             if pace.quota:
                 return (), _plan_billed(
                     connection, pace, read_due, every=every, reach=reach, pages=pages
@@ -239,13 +243,15 @@ class PostgresWatches:
             stopped = _fit_stopped(
                 connection, every, reach, share=total_daily_share(pace), pages=pages
             )
+            # An empty `Pace` has no limit, which makes the share infinite.
             pace = pace if is_paced else Pace()
             update_stretches(connection, every, total_daily_share(pace))
             if total_daily_share(pace) == inf:
                 record_deferred_users(connection, (), pages)
                 return [*stopped, *read_due()], ()
+            # Without a watch interval, only lists and alerts are due.
             unpaced = _read_due(connection, None, count, pages)
-            if pace.continues_at:
+            if pace.continues_at:  # All requests are suspended until that time.
                 return unpaced, ()
             unpaced_domains = {check.domain for check in unpaced}
 
