@@ -88,5 +88,6 @@ def _read_validity(address: str) -> list[datetime]:
         match = _VALIDITY_PATTERN.search(connection.getpeercert(binary_form=True) or b"")
     if match is None:
         raise ValueError("it has no dates")
+    # A time is YYMMDDhhmmss or YYYYMMDDhhmmss. The slice keeps the added "20" only for the first.
     with_century = (f"20{time.decode()}"[-14:] for time in match.groups())
     return [datetime.strptime(f"{time}Z", "%Y%m%d%H%M%S%z") for time in with_century]

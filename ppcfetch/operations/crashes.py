@@ -23,7 +23,10 @@ _MIN_CRASH_FREE_LEASES = 20
 starts, which Kubernetes may delay by five minutes."""
 _MIN_LISTED_JOBS = 10
 
-# One row per pool in a crash loop. `:calm` is the shortest crash-free period.
+# One row per pool in a crash loop. `runs` has a row per dead worker, and `earlier_death` is the
+# pool's first death in the hour up to that worker's. HAVING looks for a worker that started after
+# that death, and whose crash-free period (at least `:calm`) has not passed. For example, a worker
+# that died after running for 10 minutes keeps the alarm on for 30 minutes.
 _SELECT_CRASHING_POOLS = text("""
 SELECT pool, count(*) AS deaths, min(died_at) AS first_at, max(died_at) AS last_at,
     (array_agg(process ORDER BY died_at DESC))[1] AS last_process
@@ -77,7 +80,7 @@ def _describe_deaths(pool: Any) -> str:
     return (
         f"workers of the pool {pool.pool} keep dying: {pool.deaths:,} since"
         f" {pool.first_at:%H:%M} UTC, the last at {pool.last_at:%H:%M}"
-        f" ({pool.last_process.rpartition(' ')[0]})"
+        f" ({pool.last_process.rpartition(' ')[0]})"  # Drops the trailing UUID.
     )
 
 

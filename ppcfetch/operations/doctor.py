@@ -1,11 +1,10 @@
 """Turn facts about the installation into the diagnoses that `ppcfetch doctor` prints.
 
-A diagnosis has a topic, a severity, a summary and advice. `cli.status` gathers the facts, and
-`operations.servers` diagnoses PostgreSQL and Redis.
+A diagnosis is `good(topic, summary)` or `warn(topic, summary, advice)`, such as "pool bulk", "no
+worker is alive", "start one". The caller gathers the facts, so nothing here contacts a server.
 
-A pool is a job queue with its workers. The sweep is a periodic maintenance round, run by one worker
-at a time, whose tasks are called chores. The archive is Google's ad archive, and an egress is a
-route to it, such as a proxy.
+A pool is a job queue with its workers. One worker at a time has the *turn* to run the *sweep*, a
+periodic round of maintenance tasks (*chores*). The archive is Google's ad archive.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -154,6 +153,7 @@ def diagnose_recovery(
     running = [worker for worker in workers if worker.state != "gone"]
     max_lease = max((worker.lease for worker in running if worker.lease), default=lease)
     wait = f"the lease of {duration(max_lease)}"
+    # Keyed by `Worker.evidence`, which says how a crash can be detected, or what prevents that.
     outcomes = {
         "sessions": f"within seconds if killed, after {wait} if frozen or without power",
         "pooler": f"after {wait}, since a pooler or missing rights hide database sessions",
@@ -239,7 +239,7 @@ def diagnose_proxies(
 
 
 def diagnose_egresses(egresses: Sequence[EgressFacts]) -> Diagnosis:
-    """Report throttled egresses, only as a warning because their cooldowns end automatically."""
+    """Report throttled routes to the archive. Cooldowns end by themselves, so this only warns."""
     throttled = [
         f"{egress.name} is {egress.state}: {egress.why}"
         for egress in egresses
@@ -266,7 +266,7 @@ def diagnose_failed_checks(dead: Sequence[DeadGroup]) -> Iterator[Diagnosis]:
     """Warn about failed checks of domains, showing the commonest error for each known remedy."""
     errors: dict[Advice, str] = {}
     for group in dead:
-        if group.kind == WALK and (advice := advice_for(group.error)):
+        if group.kind == WALK and (advice := advice_for(group.error)):  # WALK jobs run checks.
             errors.setdefault(advice, f"{group.examples[0]}: {group.error}")
     for advice, error in errors.items():
         yield warn("failed checks", error, advice)

@@ -47,8 +47,15 @@ PUBLISHING_CHORES = frozenset({"rebuilt", "admitted", "published"})
 _MAX_JOBS_AHEAD = 1000
 """The maximum number of jobs that are counted to find a job's queue position."""
 
-# One row per job: its `JobView` columns, plus `is_suspect` and `ahead` (see `Situation`). An
-# admitted job is ranked among the admitted jobs by due time, any other by its round-robin turn.
+# One row per job, with its `JobView` columns and two computed ones.
+#
+# `is_suspect` means that the job may crash workers: a run reported no outcome (`starts`), or the
+# job was taken over in the last hour, at least once if it is running and otherwise twice.
+#
+# `ahead` counts the jobs before it in the queue. The CASE distinguishes a job that
+# - waits for the rate limit (`needs_permit`): 0, because `_with_forecast` describes that wait;
+# - waits for admission: the waiting jobs with an earlier round-robin `turn`;
+# - is admitted: the admitted, queued jobs that became due earlier.
 _JOB_FACTS_SQL = f"""
 SELECT {VIEW_COLUMNS}, jobs.admitted, jobs.needs_permit, statement_timestamp() AS now,
     jobs.starts > 0 OR CASE jobs.state WHEN 'running' THEN 0 ELSE 1 END < (
@@ -225,6 +232,7 @@ def _explain_rows(
         for row in rows
     ]
     with suppress(StreamUnavailable):
+        # Add what Redis knows. `owners` maps each worker's name, such as `bulk.1`, to its process.
         owners, cooldown = inspector.owners(), inspector.resting(settings.egresses)
         liveness = read_liveness(engine, inspector) if owners else Liveness()
         dead = dict(owners.items() & liveness.dead)
@@ -385,7 +393,7 @@ def _obstacles(facts: Situation) -> Iterator[Reason]:
 
 
 def _describe_pause_end(pause: Pause) -> str:
-    if pause.by == HELD_BY:
+    if pause.by == HELD_BY:  # ppcfetch itself has suspended the work, not an operator.
         return "nothing until that is corrected: ppcfetch doctor says how"
     if pause.ends_at:
         return f"nothing until {format_utc_time(pause.ends_at)}, or: ppcfetch resume {pause.pool}"
@@ -452,7 +460,7 @@ def _live_lease_reasons(facts: Situation) -> Iterator[Reason]:
         yield why, f"unless the worker reconnects, {expiry}"
     elif facts.workers is not None and facts.owner is None:
         yield f"no process uses the consumer name {facts.job.holder}", expiry
-    elif silence > 2 * limits.renew:
+    elif silence > 2 * limits.renew:  # `renew` is the interval between heartbeats.
         yield f"no heartbeat for {duration(silence)}", f"without one, {expiry}"
     if facts.pause is not None:
         yield _describe_pause(facts.pause), "it saves its current page and is requeued"
@@ -501,6 +509,7 @@ def _suspect_job_reason(message: MessageLocation) -> Reason:
 
 
 def _takeover_delay(facts: Situation, message: MessageLocation) -> str:
+    """Format the longest wait for a takeover: the remaining lease plus one heartbeat interval."""
     return duration(max(facts.limits.lease - message.idle, NOTHING) + facts.limits.renew)
 
 

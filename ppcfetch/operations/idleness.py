@@ -18,7 +18,11 @@ from ppcfetch.tracking.scope import IS_ANY_FOLLOWED
 from ppcfetch.verdicts.store import MARKED_OTHER
 
 # One row with a flag per chore; no row while any chore is failing, so that all chores run.
-# "scheduled" is true at least once a minute, so that its `correct_future_times` records the time.
+# - `admitted` and `published` pass queued jobs on to the workers.
+# - `alerts` updates brand alerts, and `messages` queues notifications.
+# - `wordings` analyses new ad texts, and recounts domains that were counted under older rules.
+# - `scheduled` starts work that has become due. It also runs at least once a minute to record the
+#   time in the key-value table `facts`, which is how a clock that was set back is noticed.
 _SELECT_NEEDED_CHORES = text(f"""
 SELECT has_jobs AS admitted, has_jobs AS published,
     has_alerts OR EXISTS (SELECT FROM brand_queue) OR EXISTS (SELECT FROM mention_queue) AS alerts,
@@ -39,7 +43,10 @@ FROM (
 WHERE NOT EXISTS (SELECT FROM failed_chores)
 """)  # noqa: S608 -- interpolates only constants
 
-# One row with a flag per alarm; no row while any problem is stored, so that all are evaluated.
+# One row with a flag per alarm; no row while any problem is stored, so that all are evaluated. Most
+# flags only test whether the alarm's subject exists: without jobs, no pool can be stuck.
+# `wrong_source` compares the workers' kind of ads (such as emulated) and their country restriction
+# with those of the stored ads.
 _SELECT_POSSIBLE_ALARMS = text(f"""
 SELECT has_jobs AS stuck_interactive, has_jobs AS stuck_bulk, has_jobs AS ledger_differs,
     has_jobs OR EXISTS (SELECT FROM worker_runs WHERE died_at > now() - interval '1 hour')

@@ -18,8 +18,8 @@ from ppcfetch.queue.postgres.kinds import cancel
 from ppcfetch.tracking.lists.cancelling import BATCH
 from ppcfetch.tracking.scope import is_in_a_list, is_wanted
 
-# Checks that an import has queued or joined. Checks for users' lists also have the reason 'import',
-# but have `asked_by` set.
+# `fetches` has one row per check. Selects those that an import has queued or joined (`wanted_by`).
+# Checks for users' lists also have the reason 'import', but have a user in `asked_by`.
 _SELECT_IMPORTED_CHECKS = text("""
 SELECT id FROM fetches
 WHERE state = 'active' AND (
@@ -86,6 +86,7 @@ def cancel_imported_checks(engine: Engine, fetch_ids: Sequence[int]) -> Iterator
 
 def _cancel_batch(connection: Connection, fetch_ids: Sequence[int]) -> int:
     lock_requests(connection, fetch_ids)
+    # Withdraw the import's request. Checks that no other requester takes over are `abandoned`.
     abandoned = leave_checks(connection, lock_parties(connection, fetch_ids), [IMPORT])
     ids = [check.fetch_id for check in abandoned]
     unwanted = connection.execute(_SELECT_UNWANTED_CHECKS, {"ids": ids}).all()
@@ -96,6 +97,8 @@ def _cancel_batch(connection: Connection, fetch_ids: Sequence[int]) -> int:
     connection.execute(_DETACH_ADMITTED_JOBS, {"jobs": jobs})
     deleted = connection.execute(_DELETE_EMPTY_CHECKS, {"jobs": jobs}).rowcount
     connection.execute(_DELETE_UNCHECKED_DOMAINS, {"domains": domains})
+    # End the checks that found ads. That sets `attempted_at`, which would delay the domain's next
+    # check, so put the earlier value back.
     if ended := close_fetches(connection, jobs):
         parameters = {"domains": list(attempts), "attempts": list(attempts.values())}
         connection.execute(_RESTORE_LAST_ATTEMPTS, parameters)

@@ -17,6 +17,7 @@ def diagnose_plan(quota: Quota) -> Diagnosis:
     renewal = f"; it renews on {quota.renews_on}" if quota.renews_on else ""
     remaining = f"searches left at {provider}: {quota.searches_left:,}"
     advice: str
+    # `hold` is the reason why automatic checks of domains must wait, if there is one.
     match hold := quota.hold(is_automatic=True):
         case QuotaHold.KEY:
             summary = f"{provider} does not accept the key, so checks wait"

@@ -91,10 +91,13 @@ DELETE FROM jobs WHERE state = 'dead' AND id IN (
 )
 """)
 
-# One row per check older than `:age`, after the cursor; `ripe` means that it may be deleted. A
-# followed domain keeps one old complete check, as the baseline for what was new in the next. Checks
-# that ended far short of the expected ads (`broke_off`) since the last complete check are kept too,
-# because they show how long the archive's listing has been short.
+# One row per check older than `:age`, after the cursor (`:at`, `:id`). `ripe` means that the check
+# may be deleted, which is so if the domain has a later check, with these exceptions:
+# - The domain's last complete check (`complete_fetch_id`) stays.
+# - Checks since then that ended far short of the expected ads (`broke_off`) stay, because they show
+#   how long the archive's listing has been short.
+# - A followed domain keeps one old complete check, as the baseline for what was new in the next.
+# All checks are `ripe` if the domain has no ads, no followers and no check within `:age`.
 _SELECT_OLD_FETCHES = text(f"""
 SELECT fetches.id, fetches.domain, fetches.finished_at,
     NOT (fetches.broke_off AND fetches.id > coalesce(domains.complete_fetch_id, 0))
@@ -168,6 +171,8 @@ DELETE FROM audit WHERE id IN (
 #   pictures could fill the space and evict all those of watched domains.
 # - An extra 1% is freed, so that not every call has to sort all pictures.
 # - Evidence is exempt and not counted, since it could leave no space for other pictures.
+# `excess` is the number of bytes over the limit, and `freed` the running total in deletion order.
+# `is_wanted` is true for watched domains, false for merely listed ones, and NULL for all others.
 _EVICT_PICTURES = text(f"""
 WITH evidence AS MATERIALIZED ({KEPT_PICTURES}), ordinary AS NOT MATERIALIZED (
     SELECT * FROM pictures WHERE NOT EXISTS (SELECT FROM evidence WHERE picture = hash)
@@ -216,6 +221,7 @@ DELETE FROM ad_days WHERE (domain, advertiser_id, day, format) IN (
 )
 """)
 
+# An advertiser is `unused` if no domain or check refers to it. Hidden ones stay, to remain hidden.
 _SELECT_NEXT_ADVERTISERS = text("""
 SELECT advertiser_id, NOT hidden AND NOT EXISTS (
     SELECT FROM domain_advertisers AS d WHERE d.advertiser_id = advertisers.advertiser_id
@@ -291,6 +297,7 @@ class Pruner:
             return connection.execute(statement, parameters).rowcount
 
     def _prune_fetches(self) -> int:
+        """Delete the next batch of expired checks, their jobs, and the domains left empty."""
         after_time, after_id = self._fetch_cursor
         age, count = self._policy.fetches, self._policy.batch
         with translate_db_errors(), self._engine.begin() as connection:

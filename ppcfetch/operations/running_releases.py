@@ -144,6 +144,7 @@ def read_running_releases(connection: Connection) -> RunningReleases:
 def advice_after_upgrade(running: RunningReleases, before: str | None) -> Iterator[str]:
     """Yield advice on the older processes after a migration from schema revision `before`."""
     had_older_schema = before is not None and before < _LAST_UNGUARDED.revision
+    # A process that is too old suspends itself, unless it reports no revision (0.9.0 or older).
     unsafe, suspended, working = [], [], []
     for process in running.processes:
         if process.revision is None and (had_older_schema or process in running.outdated):

@@ -36,9 +36,14 @@ _MAX_ADMITTED = 100_000
 _MAX_SCANNED = 1000
 """How many recent pages and finished jobs are searched for a pool's last progress."""
 
-# One row per pool, in the order of `:pools`. The columns are `PoolState`'s fields from `due` to
-# `longest_lease`, in order, and then `recovered`. The subquery `ready` summarises the admitted
-# jobs, and `line` the jobs that await admission.
+# One row per pool (`one`), in the order of `:pools`. The columns fill `PoolState`'s fields from
+# `due` to `longest_lease` by position, followed by `recovered`.
+# - `ready` summarises the admitted jobs. `beat_at` is a job's last heartbeat, and `taken_at` the
+#   start of its lease.
+# - `line` summarises the jobs that await admission. Those that wait for the rate limit
+#   (`needs_permit`) are read separately, because they are queued in a different order.
+# - `dead` counts the permanently failed jobs that an operator has yet to retry or discard.
+# - `progressed` uses the latest page found in active jobs, finished jobs or the page log.
 _SELECT_POOL_STATES = text(f"""
 SELECT ready.due, line.due AS waiting, ready.postponed + line.postponed AS not_yet_due,
     ready.running, (
@@ -118,7 +123,7 @@ class PoolState:
     due: int = 0
     """Admitted jobs that are due and wait for a worker."""
     waiting: int = 0
-    """Jobs that are due but not yet admitted, up to MAX_COUNTED."""
+    """Jobs that are due but not yet admitted, up to `MAX_COUNTED_JOBS`."""
     not_yet_due: int = 0
     running: int = 0
     dead: int = 0
@@ -175,6 +180,7 @@ def pool_states(
         for pool, row in zip(Pool, rows, strict=True)
     ]
     with suppress(StreamUnavailable):
+        # Add what Redis knows. Workers are pairs of a name, such as `bulk.1`, and a process.
         registered = inspector.owners().items()
         dead = dict(registered & read_liveness(engine, inspector).dead) if registered else {}
         alive = {name: process for name, process in registered if name not in dead}

@@ -146,6 +146,8 @@ class RedisInspector:
 
     def egresses(self, names: Sequence[str]) -> list[EgressFacts]:
         """Return the state of each egress, in the order of the names."""
+        # For each egress, the Lua script returns the remaining cooldown, whether it is being
+        # retried after a failure, its rate in millionths of the full rate, and the last error.
         reply = self._rate_limit_scripts.run("look", [self._keys.pace(name) for name in names])
         return [
             EgressFacts(
@@ -169,6 +171,7 @@ class RedisInspector:
             for keys in (self._keys, PICTURE_LANE_KEYS, SCRIPT_LANE_KEYS):
                 for egress in egresses:
                     pipeline.hget(keys.pace(egress), f"waited_{pool}")
+            # Redis's time in seconds, then when each limit last delayed the pool, in milliseconds.
             (now, _), *waits = pipeline.execute()
         return any(
             abs(now - float(at_ms) / 1000) < within.total_seconds() for at_ms in waits if at_ms
@@ -179,6 +182,7 @@ class RedisInspector:
         reply = self._stream_scripts.run("where", self._keys.live_and_streams, [job_id])
         if reply is None:
             return None
+        # The Lua script returns "pool|message ID", the consumer or "", idle ms and delivery count.
         message, owner, idle, deliveries = reply
         pool, message_id = message.decode().split("|")
         consumer = owner.decode() or None

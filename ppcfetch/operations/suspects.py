@@ -13,7 +13,7 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.pool import Pool
 
-_MAX_TURN_LEASES = 1.5
+_MAX_TURN_LEASES = 1.5  # The time allowed for one suspect job's turn, in lease durations.
 
 # One row per job that was taken over in the last hour, or whose lease has expired. Finished jobs
 # count too, since each may have had a turn before the jobs that still wait.

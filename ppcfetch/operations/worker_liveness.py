@@ -24,8 +24,10 @@ SILENT_AFTER_LEASES = 0.4
 """A heartbeat counts as missed after this fraction of a lease. Heartbeats, and an idle worker's
 polls, are at most a third of a lease apart."""
 
-# One row per worker whose sessions can be tracked by an advisory lock. `was_busy` means that it has
-# a running job, or lost one to another worker since it was last seen.
+# One row per worker whose database sessions can be tracked by an advisory lock (`process_key`).
+# - `is_overdue`: the worker has not renewed its registration in time.
+# - `missing_for`: how long ago both its registration and its job leases would have run out.
+# - `was_busy`: it has a running job, or lost one to another worker since it was last seen.
 _SELECT_TRACKED_WORKERS = text("""
 SELECT consumer, process, lease, process_key, server_started_at, seen_at,
     expires_at <= clock_timestamp() AS is_overdue,
@@ -61,11 +63,12 @@ def read_liveness(engine: Engine, inspector: RedisInspector) -> Liveness:
     for row in sessionless:
         is_silent, is_sign_expected = row.is_overdue, row.was_busy
         if row.lease and row.consumer in name_ttls:
+            # Each heartbeat resets the TTL of the worker's name in Redis to a full lease.
             heartbeat_age = max(row.lease - name_ttls[row.consumer], timedelta(0))
             is_silent = heartbeat_age > row.lease * SILENT_AFTER_LEASES
             # A worker that reached Redis after its leases expired has given up its jobs.
             is_sign_expected = row.was_busy and heartbeat_age >= row.missing_for
-        worker = row.consumer, row.process.rpartition(" ")[0]
+        worker = row.consumer, row.process.rpartition(" ")[0]  # Drops the trailing UUID.
         if row.process_key in without_sign and (is_sign_expected or is_silent):
             dead.add(worker)
         elif (row.was_busy or row.is_overdue) and not is_silent:

@@ -48,7 +48,7 @@ def confirm_dead(action: str) -> Response:
         groups = [
             group
             for group in ops_services().catalogue.read(read_dead_groups)
-            if key in {"", group.key}
+            if key in {"", group.key}  # An empty key selects all groups.
         ]
         jobs, errors = (
             sorted(job for group in groups for job in group.jobs),

@@ -103,6 +103,7 @@ def _collect_concerns(overview: ConsoleOverview) -> Iterator[OperatorConcern]:
             alarms.pop(f"stuck_{pool.state.pool}", None)
             yield concern
     yield from map(_alarm_concern, alarms.values())
+    # A pool's `pace` says whether its requests are delayed. Skip that if an alarm says so already.
     paces = (pool.pace for pool in overview.pools if not alarms.keys() & _DELAY_ALARMS)
     # Both pools may report the same delay, so drop duplicates.
     yield from dict.fromkeys(
@@ -164,6 +165,7 @@ def _alarm_concern(alarm: Alarm) -> OperatorConcern:
     advice = "".join(last_clause)
     return OperatorConcern(
         sentence(cause),
+        # `sentence` capitalises the first letter, which would spoil a command.
         f"{advice}." if advice.startswith("ppcfetch ") else sentence(advice),
         since=alarm.since,
         link=_alarm_link(alarm.name),

@@ -1,8 +1,11 @@
 """Console pages on which operators invite users, change their roles and disable their accounts.
 
-An operator may use this console; a colleague edits the team's domain lists. An account is "unused"
-until its invitation is accepted. A view's `problem` is the error from a rejected form, and `person`
-is a user ID from the URL.
+An operator may use this console; a colleague edits the team's domain lists. Routes call users
+"people", so `person` is a user ID. An account is "unused" until its invitation is accepted. A
+view's `problem` is the error from a rejected form.
+
+`services()` has the site's services, and `ops_services()` those shared with the CLI, including
+`writing`, the database engine that may write.
 """
 
 from contextlib import suppress
@@ -70,6 +73,7 @@ def list_accounts(problem: str | None = None) -> Response:
         email=field("email"),
         site_address=site().address,
         is_required=second_factors().is_required(),
+        # The checkbox is ticked by default, but a rejected invitation keeps the submitted choice.
         as_colleague=request.endpoint != "ops.invite" or "colleague" in request.form,
         sends_mail=services().send_mail is not None,
     )
@@ -88,7 +92,7 @@ def invite() -> Response:
         user = create_account(
             ops_services().writing,
             field("email"),
-            None,
+            None,  # No password yet.
             action,
             passwords=services().passwords,
             colleague=colleague,
@@ -119,20 +123,20 @@ def show_account(person: str, problem: str | None = None) -> Response:
 def change_account(person: str) -> Response:
     """Change the role or state of an account, or let its owner set a new password."""
     user = ops_services().catalogue.read(read_person, parse_id(person))
-    action = by_this_operator(AuditAction(field("change")))
-    if action.action in NEED_PASSWORD and not knows_password(require_user()):
+    audit_entry = by_this_operator(AuditAction(field("change")))
+    if audit_entry.action in NEED_PASSWORD and not knows_password(require_user()):
         return show_account(person, INCORRECT_PASSWORD)
-    if action.action is AuditAction.SET_PASSWORD:
-        ops_services().audit.note(action, user_target(user.id))
+    if audit_entry.action is AuditAction.SET_PASSWORD:
+        ops_services().audit.note(audit_entry, user_target(user.id))
         return _send_or_show_link(user.email)
-    if action.action is AuditAction.RESET_SECOND_FACTOR:
-        reset_second_factor(ops_services().writing, EmailAddress(user.email), action)
+    if audit_entry.action is AuditAction.RESET_SECOND_FACTOR:
+        reset_second_factor(ops_services().writing, EmailAddress(user.email), audit_entry)
         message = _("{} has no second factor now, and was signed out.")
         return redirect_with_flash("ops.list_accounts", message.format(user.email))
-    if action.action not in CHANGES:
+    if audit_entry.action not in CHANGES:
         raise BadRequest
-    change_user(ops_services().writing, EmailAddress(user.email), action)
-    return redirect_with_flash("ops.list_accounts", CHANGES[action.action].format(user.email))
+    change_user(ops_services().writing, EmailAddress(user.email), audit_entry)
+    return redirect_with_flash("ops.list_accounts", CHANGES[audit_entry.action].format(user.email))
 
 
 @blueprint.post("/second-factor")
@@ -176,6 +180,7 @@ def _send_or_show_link(email: str) -> Response:
     account = _require_account(email)
     if account.is_unused:
         services().users.set_inviter(account.user.id, require_user().id)
+    # Try e-mail first. Every path that does not queue a mail continues below and shows the link.
     with suppress(NotAllowedNow):
         if _has_failed_invitation(account.user.id):
             # Mail has already failed: clear the stored error, and show the link below.

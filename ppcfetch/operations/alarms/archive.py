@@ -37,6 +37,7 @@ def unreachable_archive(
                     f" and the next try is at {pace.continues_at:%Y-%m-%d %H:%M} UTC; {advice}"
                 )
     statuses = inspector.egresses(egresses)
+    # After failures, an egress is "resting" (in a cooldown) and then "on trial" (being retried).
     if any(egress.state not in {"resting", "on trial"} for egress in statuses):
         return None
     with translate_db_errors(), engine.connect() as connection:
@@ -52,7 +53,8 @@ def unreachable_archive(
 def wrong_source(engine: Engine, patience: timedelta) -> AlarmProblem | None:
     """Report workers whose source of ads conflicts with the database, say emulated versus real.
 
-    Waiting does not help, so the problem is backdated by `patience`, the alarms' grace period.
+    Waiting does not help, so the alarm is immediate: the problem claims to have already `lasted`
+    for the grace period, `patience`. Nothing is reported during a restore rehearsal (`drill`).
     """
     with translate_db_errors(), engine.begin() as connection:
         origin = read_origin(connection)
@@ -75,6 +77,7 @@ def provider_problem(
     if quota is None or not applies(quota):
         return None
     diagnosis = diagnose_plan(replace(quota, refused_until=None))
+    # `hold()` returns the reason why the quota currently blocks searches, if any.
     lasted = patience if quota.hold() is QuotaHold.KEY else timedelta(0)
     return AlarmProblem(f"{diagnosis.found}; {diagnosis.advice}", lasted)
 

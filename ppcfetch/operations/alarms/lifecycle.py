@@ -122,7 +122,7 @@ class Alarms:
         *,
         patience: timedelta,
         post: AlarmSender | None = None,
-        quiet: Callable[[], Collection[str]] = tuple,
+        quiet: Callable[[], Collection[str]] = tuple,  # By default, nothing is skipped.
     ) -> None:
         """Monitor `causes`, which maps each alarm's name to the function that detects its problem.
 
@@ -141,9 +141,10 @@ class Alarms:
 
         If no worker sweeps, the stored alarms may be stale, so detect the problems now instead.
         """
-        turn = read_sweeper_lock(self._engine)
-        if turn is None or not turn.is_current:
+        sweep_lock = read_sweeper_lock(self._engine)
+        if sweep_lock is None or not sweep_lock.is_current:
             problems, _ = self._detect_problems()
+            # A deploy mixes releases briefly, so report that only once it is a stored alarm.
             if MIXED_RELEASES not in {alarm.name for alarm in self.noted()}:
                 problems.pop(MIXED_RELEASES, None)
             return [Alarm(name, problem.message) for name, problem in problems.items()]

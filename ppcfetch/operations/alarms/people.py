@@ -17,6 +17,7 @@ from ppcfetch.tracking.lateness.lateness import count_stopped
 _CATCH_UP_TIME = timedelta(hours=3)
 """How long scheduled checks may take to catch up after a pause, before the alarm is raised."""
 
+# The error of an e-mail that has been failing for `:age`. `kind <> 'walk'` matches a partial index.
 _SELECT_NOTIFICATION_ERROR = text("""
 SELECT left(jobs.error, 300) FROM subscriptions
 JOIN jobs ON kind = 'message' AND subject = 'message ' || subscriptions.id AND kind <> 'walk'

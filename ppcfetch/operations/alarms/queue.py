@@ -1,9 +1,10 @@
-"""Detect problems in the job queue. Each detector returns the current problem, or None.
+"""Detect problems in the job queue, such as a pool that has work but no worker.
 
-`alarms.build_alarm_causes` registers the detectors. A job is a PostgreSQL row; once admitted, it
-also gets a message in its pool's Redis stream. A delivery is a message that a worker holds. The
-worker renews it with heartbeats, or loses the job after `lease`. The sweep is the workers' periodic
-maintenance round, which republishes lost messages. See `ppcfetch.queue`.
+Each detector returns the current problem, or None, and a lasting problem becomes an alarm.
+
+A job is a PostgreSQL row. When its turn comes it is *admitted*, and gets a message in its pool's
+Redis stream. A worker that holds the message (a *delivery*) renews it with heartbeats, or loses the
+job after `lease`. A periodic maintenance round, the *sweep*, republishes lost messages.
 """
 
 from collections.abc import Collection
@@ -34,10 +35,12 @@ per lease, or taken over by another worker after one lease."""
 MAX_DELIVERIES = 5
 MAX_DEAD_PER_HOUR = 5
 
-# One row about a pool's due and running jobs: their count, the age of the last heartbeat, the
-# longest `wait`, the time since any activity (`silence`), and whether any job has saved a step or
-# finished within `:limit` (`has_moved`). Admitted jobs are few, however long the queue. Up to 100
-# jobs that wait for the rate limit count too, since only a worker admits them.
+# One row about a pool's due and running jobs:
+# - `wait` is the longest time that a due job has been queued.
+# - `silence` is the time since a job last had a heartbeat, became due or finished.
+# - `has_moved` says whether any job has saved a step or finished within `:limit`.
+# `active` reads the admitted jobs, which are few however long the queue. It adds up to 100 jobs
+# that wait for the rate limit (`needs_permit`), since only a worker admits them.
 _SELECT_POOL_PROGRESS = text("""
 SELECT count(*) AS jobs, clock_timestamp() - max(beat_at) AS last_beat,
     clock_timestamp() - min(due_at) FILTER (WHERE state = 'queued') AS wait,
@@ -69,6 +72,7 @@ WHERE id = ANY(CAST(:ids AS bigint[])) AND state = 'running'
     AND beat_at > clock_timestamp() - CAST(:lease AS interval)
 """)
 
+# `undecided_jobs` has the permanently failed jobs that an operator has yet to retry or discard.
 _COUNT_RECENT_DEAD_JOBS = text("""
 SELECT count(*) AS jobs, left(mode() WITHIN GROUP (ORDER BY error), 200) AS error
 FROM undecided_jobs WHERE finished_at > statement_timestamp() - interval '1 hour'
@@ -80,6 +84,7 @@ def pending_deliveries(
 ) -> AlarmProblem | None:
     """Report deliveries that are repeated too often, or that no worker renews."""
     problem = _find_delivery_problem(engine, redis, pool, lease)
+    # Workers stop on purpose during a pause, or if they are set to the wrong source of ads.
     if problem and (PostgresPauses(engine).was_paused(pool, lease) or wrong_source(engine, lease)):
         return None
     return problem
@@ -138,6 +143,7 @@ def stuck_pool(
         )
         return None if pause.ends_at else AlarmProblem(message)
     has_heartbeat = progress.last_beat is not None and progress.last_beat <= lease
+    # `owners()` has the workers registered in Redis, by names such as `bulk.1`.
     if not has_heartbeat and pool not in map(Keys.pool_of, inspector.owners()):
         return AlarmProblem(
             f"the pool {pool} has work but no worker; start one: ppcfetch worker --pool {pool}",
@@ -157,9 +163,10 @@ def stuck_pool(
 
 def differing_ledger(engine: Engine, ledger: Ledger, lease: timedelta) -> AlarmProblem | None:
     """Report a lasting mismatch between the jobs in PostgreSQL and their messages in Redis."""
-    turn = read_sweeper_lock(engine)
-    # Without sweeps, or while they fail, messages are missing for a reason that has its own alarm.
-    sweeps_work = turn is not None and turn.is_current and not failed_chores(engine)
+    sweep_lock = read_sweeper_lock(engine)
+    # A message without a runnable job (STRAY) never raises the alarm. A job without a message
+    # (MISSING) does so only while sweeps work, because broken sweeps have their own alarm.
+    sweeps_work = sweep_lock is not None and sweep_lock.is_current and not failed_chores(engine)
     ignored_kinds = (
         {DifferenceKind.STRAY} if sweeps_work else {DifferenceKind.STRAY, DifferenceKind.MISSING}
     )

@@ -41,6 +41,7 @@ class ThroughputReader:
         """Return the throughput of each pool. Safe to call from several threads."""
         current = now.replace(second=0, microsecond=0)
         minutes = [current - MINUTE * age for age in reversed(range(MINUTES))]
+        # Reuse the cached minutes that are still within the hour, and query only from `since` on.
         cached_until, cached = self._cache or (minutes[0], {})
         since = max(min(cached_until, current), minutes[0])
         counts = {key: number for key, number in cached.items() if minutes[0] <= key[2] < since}

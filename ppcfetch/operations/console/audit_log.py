@@ -22,6 +22,8 @@ _VERDICT_REASON_PATTERN = re.compile(
 """Matches the reason logged when a verdict (whose account an advertiser is) changes, such as
 `AR123: partner, set by user 7`."""
 
+# One page of entries; an empty `:action` matches all. The log stores references as text ("user 7",
+# "AR123: ..."), so the joins extract those IDs to look up e-mail addresses and advertiser names.
 _SELECT_ENTRIES = text("""
 SELECT entry.id, at, coalesce(actor.email, who) AS who, action,
     coalesce(person.email, target) AS target, reason, advertisers.name, author.email AS author

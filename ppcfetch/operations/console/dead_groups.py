@@ -43,5 +43,5 @@ class DeadGroup:
 
 
 def read_dead_groups(connection: Connection) -> list[DeadGroup]:
-    """Return the groups of the newest MAX_COUNTED dead jobs, largest first."""
+    """Return the groups of the newest `MAX_COUNTED_JOBS` dead jobs, largest first."""
     return [DeadGroup(*row) for row in connection.execute(_SELECT_DEAD_GROUPS)]

@@ -32,6 +32,7 @@ def read_egresses(
     backoffs: Mapping[Lane, Sequence[EgressFacts]],
 ) -> Iterator[EgressPace]:
     """Yield the status of each lane of each egress in `plan`. `backoffs` comes from Redis."""
+    # Searches and ad previews are blocked separately. A "rest" is the cooldown after a block.
     blocks = {
         previews: read_block_statuses(connection, now, of_previews=previews)
         if plan.first_rest

@@ -50,7 +50,7 @@ class PoolOverview:
     pace: Pace
     activity: PoolThroughput
     waiting: int
-    """Queued jobs, up to MAX_COUNTED."""
+    """The number of all queued jobs, whether due or not, capped at `MAX_COUNTED_JOBS`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,30 +85,35 @@ def read_overview(
 ) -> ConsoleOverview:
     """Return the overview. If Redis is down, wait for its timeout only once.
 
-    `inspectors` has a Redis reader for each lane (kind of request with its own rate limit).
+    Args:
+        inspectors: a Redis reader for each lane (kind of request with its own rate limit).
+        hour: reads the last hour's throughput.
+        lease: how long a job may wait, or lack a heartbeat, before its pool counts as unhealthy.
+
     Raises: DatabaseUnavailable.
     """
     states = pool_states(engine, inspectors[Lane.SEARCHES], most=MAX_JOB_ROWS)
     has_redis = all(state.workers is not None for state in states)
-    # Stored alarms are up to date even without workers, because the site then detects them.
+    # `noted` reads the stored alarms. If no worker runs, the site keeps them up to date.
     active_alarms = alarms.noted()
     with translate_db_errors(), engine.connect() as connection:
         database_now, notice = connection.execute(_SELECT_TIME_AND_RESTORE_NOTICE).one()
-        now, plan = database_now.astimezone(UTC), read_pace_limits(connection)
+        now, limits = database_now.astimezone(UTC), read_pace_limits(connection)
         backoffs = {}
-        if plan and has_redis:
+        if limits and has_redis:
             with suppress(StreamUnavailable):
                 backoffs = {
-                    lane: inspector.egresses(plan.egresses)
+                    lane: inspector.egresses(limits.egresses)
                     for lane, inspector in inspectors.items()
                 }
-        activity = hour.read(connection, now)
+        throughput = hour.read(connection, now)
         pools = [
             PoolOverview(
                 state,
+                # Without Redis the workers cannot be seen, so only a pause is certain.
                 condition_of(state, lease) if has_redis or state.pause else PoolCondition.UNKNOWN,
                 read_pace(connection, Lane.SEARCHES, state.pool),
-                activity[state.pool],
+                throughput[state.pool],
                 _count_queued_jobs(connection, state),
             )
             for state in states
@@ -119,8 +124,8 @@ def read_overview(
             alarms=active_alarms,
             pools=pools,
             backlog=read_backlog(connection),
-            plan=plan,
-            egresses=list(read_egresses(connection, now, plan, backoffs)) if plan else [],
+            plan=limits,
+            egresses=list(read_egresses(connection, now, limits, backoffs)) if limits else [],
             requests_today=requests_today(connection, now),
             verification=last_verification(connection),
             upcoming=read_upcoming(connection),
@@ -129,7 +134,10 @@ def read_overview(
 
 
 def _count_queued_jobs(connection: Connection, state: PoolState) -> int:
-    """Return the number of queued jobs, recounting if `state` may be capped at `MAX_JOB_ROWS`."""
+    """Return the number of queued jobs, up to `MAX_COUNTED_JOBS`.
+
+    The counts in `state` stop at the lower `MAX_JOB_ROWS`, so a longer queue is counted again.
+    """
     queued = state.due + state.waiting + state.not_yet_due
     if queued < MAX_JOB_ROWS:
         return queued

@@ -115,6 +115,7 @@ def read_workers(engine: Engine, inspector: RedisInspector) -> WorkersSnapshot:
             age = max(lease - name_ttls[name], timedelta(0))
         worker = Worker(name, process, message_counts.get(name, 0), jobs[name], threads, age, lease)
         return (
+            # The row may be left over from an earlier process that used the same name.
             _with_liveness(worker, row, liveness)
             if row and _process_label(row) == process
             else worker
@@ -131,6 +132,8 @@ def _process_label(row: Any) -> str:
 
 def _with_liveness(worker: Worker, row: Any, liveness: Liveness) -> Worker:
     """Fill in whether a crash is detectable and, if so, whether the worker is dead or cut off."""
+    # A crash shows as the release of the worker's advisory lock, `process_key`. Old releases take
+    # no such lock, and behind a connection pooler the worker leaves `server_started_at` empty.
     if row.process_key != process_lock_key(row.process):
         return replace(worker, evidence="release")
     if row.server_started_at is None:

@@ -99,6 +99,8 @@ down."""
 
 FINAL_OUTCOME_LABELS = {"done": "done", "died": "dead", "stopped": "stopped"}
 """Maps the final job outcomes that workers count to their exported label values."""
+# Why a job was queued again, in this order: a shutdown or pause, a cooldown or similar delay, an
+# error, a move to the bulk pool after running too long, or the rate limit.
 REQUEUED = ("handed_back", "rested", "retried", "spilled", "waited")
 ARCHIVE_OUTCOMES = (
     "answered", "blocked", "proxy_failed", "rejected", "throttled", "unanswered", "unreadable",
@@ -149,6 +151,7 @@ class Metrics(Collector):
         read_redis = partial(self._read_redis, has_database=database_ok is not None)
         readers += [] if redis_ok is None else [read_redis, self._read_counts]
         for read in readers:
+            # Exhaust each generator inside `_try_read`, so that a failure omits only its metrics.
             yield from _try_read(partial(list, read())) or ()
 
     def _read_pools(self) -> Iterator[Metric]:
@@ -175,6 +178,7 @@ class Metrics(Collector):
     def _read_redis(self, *, has_database: bool) -> Iterator[Metric]:
         inspector = RedisInspector(self.redis, self.keys)
         stranded = partial(count_stranded, self.engine, inspector, lease=self.lease)
+        # Redis alone also counts messages that wait on purpose; the database can exclude those.
         count = stranded if has_database else inspector.overdue
         overdue = {str(pool): count(pool, idle=self.lease) for pool in Pool}
         help_text = "Messages that no worker has renewed or recovered for a lease, up to 1,000"
@@ -184,6 +188,7 @@ class Metrics(Collector):
         yield _gauge("egresses", "Ways to the archive, by how they are doing", "state", values)
 
     def _read_counts(self) -> Iterator[Metric]:
+        """Yield the counters that all processes add up in Redis, such as `jobs:done:bulk`."""
         counts = read_counts(self.redis, self.keys)
 
         def job_counts(outcome: str) -> Labelled:

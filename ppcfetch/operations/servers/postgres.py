@@ -22,7 +22,9 @@ from ppcfetch.operations.servers.finding import Diagnosis, bad, diagnose_clock, 
 
 _ENGLISH_LOCALE_PATTERN = re.compile(r"(C|POSIX|en|English)([-_.].*)?", re.IGNORECASE)
 
-# One row of settings and privileges. `DatabaseFacts` explains the columns.
+# One row of settings and privileges. `hidden` lists the essential tables that we may not read.
+# `strangers` lists the roles with rights on tables that hold secrets, including PUBLIC (grantee 0),
+# but not the tables' owner, superusers or ppcfetch's own roles.
 _SELECT_SERVER_FACTS = text("""
 SELECT current_setting('server_version') AS version, clock_timestamp() AS now,
     current_setting('fsync') = 'on' AND current_setting('synchronous_commit') <> 'off' AS durable,
@@ -67,7 +69,7 @@ class DatabaseFacts:
     """Whether a newer release has migrated the schema. This release works unless `outdated`."""
     reader_role: bool
     """Whether the read-only role `ppcfetch_reader` is usable."""
-    durable: bool
+    durable: bool  # Whether a commit is flushed to disk before it is confirmed.
     standby: bool = False
     read_only: bool = False
     forgotten: tuple[str, ...] = ()

@@ -35,7 +35,7 @@ from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
 
 OLDEST_REDIS = (6, 2)
 MAX_MEMORY_USED = 0.9
-PROBE_MS = 1000
+PROBE_MS = 1000  # The lifetime of the key that tests whether Redis accepts writes.
 
 REPLICA = "is a replica: what we write is refused or lost"
 MEMORY_FULL = "refuses writes: its memory is full"
@@ -173,6 +173,7 @@ def redis_facts(client: Redis, keys: Keys) -> RedisFacts:
         refusal = REPLICA  # A writable replica accepts writes, but loses them.
     version = str(info.get("valkey_version") or info.get("redis_version") or "")
     save_config = _run_if_allowed(client, "CONFIG", "GET", "save")
+    # The reply is ["save", schedule]. Either snapshots or the append-only file keep the data.
     persistent = (
         None if save_config is None else any(save_config[1:]) or bool(info.get("aof_enabled"))
     )
@@ -243,7 +244,7 @@ def _denied_commands(client: Redis, keys: Keys) -> Iterator[str]:
     for template in PERMISSION_PROBES:
         name, *arguments = template.replace("KEY", keys.absent).split()
         if name == "EVAL":
-            arguments = ["return 0", "0"]
+            arguments = ["return 0", "0"]  # The script, which `split` cut apart, and no keys.
         with translate_redis_errors():
             try:
                 command(client, name, *arguments)
