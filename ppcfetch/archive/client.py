@@ -123,6 +123,7 @@ class ArchiveClient:
         try:
             return self._verified_page(egress, query, cursor, deadline)
         except ArchiveChanged:
+            # The page is unparsable. If the control query is too, that raises ArchiveUnavailable.
             if self._format_change_delay:
                 self._rule_out_block(egress, deadline, afresh=True)
             raise
@@ -130,6 +131,7 @@ class ArchiveClient:
     def _verified_page(
         self, egress: Route, query: Query, cursor: str | None, deadline: float
     ) -> ArchivePage:
+        """Request a page, retry once after an empty body, and verify an empty result."""
         try:
             page = self._page(egress, query, cursor, deadline)
         except EmptyBody:
@@ -142,6 +144,7 @@ class ArchiveClient:
         if not is_empty_response(page):
             return page
         self._confirm_no_ads(egress, deadline, afresh=query.expects_ads)
+        # Only an empty first page means that the total is zero.
         return page if cursor is not None else replace(page, total=TotalRange(0, 0))
 
     def details(self, advertiser_id: str, creative_id: str, *, via: str | None = None) -> AdDetails:
@@ -259,6 +262,7 @@ class ArchiveClient:
         *,
         any_domain: bool = False,
     ) -> ArchivePage:
+        """Request a page without verifying it. `any_domain` keeps ads of other domains too."""
         filter_query = None if any_domain else query
 
         def parse(body: bytes) -> ArchivePage:

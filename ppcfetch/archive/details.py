@@ -27,7 +27,8 @@ class Platform(StrEnum):
 class Criterion(StrEnum):
     """An audience targeting criterion, as parsed from the archive's numbered fields.
 
-    The archive may number the last two the other way round, so display `AdDetails.audience_by`.
+    We are not sure which field means customer lists and which means interests. For display, use
+    `AdDetails.audience_by`, which allows for that doubt.
     """
 
     DEMOGRAPHY = "demography"

@@ -97,6 +97,7 @@ def _parse_entries(entries: list[str]) -> Iterator[Proxy]:
         with suppress(ValueError):  # the error message may contain the password
             parts = urlsplit(entry)
             invalid_part = _find_invalid_part(parts)
+        # `number` counts from 1, so the slice holds the entries after this one.
         if invalid_part and "@" not in entry and _continues_credentials(entries[number:]):
             message = (
                 f"number {number}: a comma or a space cuts its user name or password in two;"

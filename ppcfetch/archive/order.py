@@ -46,6 +46,8 @@ def listed_back_to(ads: Iterable[Ad]) -> datetime | None:
 
 def _longest_descent(times: Sequence[datetime]) -> list[datetime]:
     """Return the longest non-increasing subsequence, by patience sorting from the end."""
+    # `piles[n]` is the index of the earliest time that starts a descent of n + 1 times.
+    # `successors` links each index to the next index of its descent.
     piles: list[int] = []
     successors: dict[int, int] = {}
     for index in reversed(range(len(times))):

@@ -89,12 +89,14 @@ class PaceLimits:
     burst: float | None = None
     """The capacity of each token bucket, in searches, when a provider is used."""
     ordinary_searches: int = DEFAULT_SEARCH_CEILING
+    """The number of paid searches that a job may use without a user's consent."""
 
     def within(self, quota: Quota) -> "PaceLimits":
         """Return these limits adjusted to a provider's hourly limit, which all egresses share.
 
         A full burst plus an hour at the steady rate fits the limit, whenever the hour begins.
         """
+        # For example, 1,000 an hour on one egress gives a burst of 100, and 900 spread evenly.
         per_hour = (quota.per_hour or _DEFAULT_SEARCHES_PER_HOUR) / len(self.egresses)
         burst = min(per_hour / 2, _MAX_BURST)
         rate = min((per_hour - burst) / 3600, self.rates.get(Lane.SEARCHES) or inf)
@@ -129,7 +131,9 @@ class Pace:
     block: str = ""
     """The error message of the block, if a block causes the wait."""
     is_slowed: bool = False
+    """Whether blocks keep the combined rate below its maximum."""
     per_day: int | None = None
+    """The daily request budget for this work, of which `left_today` remain; None if unlimited."""
     left_today: int = 0
     until_midnight: timedelta = timedelta(0)
     quota: Quota | None = None
@@ -231,12 +235,14 @@ def read_pace(
         else {}
     )
     statuses = [blocks.get(egress, BlockStatus()) for egress in limits.egresses]
-    # Only the egresses that are available soonest contribute to the rate.
+    # Only the egresses that are available soonest contribute to the rate. `rest` is an egress's
+    # remaining cooldown, and `factor` the fraction of its full rate that it may use.
     soonest = min(statuses, key=lambda status: status.rest)
     total_factor = sum(status.factor for status in statuses if status.rest == soonest.rest)
     rate, daily_limit = limits.rates.get(lane), limits.allowance(lane, pool)
     left_today = max(daily_limit - requests_today(connection, now), 0) if daily_limit else 0
     until_midnight = next_midnight(now) - now
+    # Requests wait for whichever ends last: the cooldown, a used-up budget or the quota's hold.
     wait = max(soonest.rest, until_midnight) if daily_limit and not left_today else soonest.rest
     hold = quota.hold(is_automatic=is_automatic) if quota else None
     if quota and hold:

@@ -30,6 +30,7 @@ ALL_COUNTRIES = "*"
 COUNTRY_NAMES: Mapping[str, str] = {code: country(code) for code in sorted(REGIONS, key=country)}
 """The names of the searchable countries by ISO code, sorted by name."""
 _SPACED_CODES_PATTERN = re.compile(r"\s*(?:[A-Za-z]{2}\b\s*)*")
+"""Matches codes such as "de at ch", which are split at spaces, unlike "New Zealand"."""
 _MAX_QUOTED_LENGTH = 40
 
 

@@ -51,6 +51,7 @@ _MAX_QUOTED_LENGTH = 40
 
 
 def _build_region_numbers() -> dict[str, int]:
+    # Babel's aliases include the ISO numbers, such as "040": ["AT"].
     aliases = get_global("territory_aliases")
     numbers = {
         codes[0]: int(alias)
@@ -97,5 +98,6 @@ def _codes_by_name() -> dict[str, str]:
 
 
 def _name_key(name: str) -> str:
+    """Normalise a name for look-up: "St. Kitts & Nevis" equals "Saint Kitts and Nevis"."""
     normalised = fold_text(name.replace("&", " and ")).removeprefix("the ")
     return normalised.replace("saint ", "st ").replace(" ", "")

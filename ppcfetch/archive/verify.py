@@ -40,6 +40,7 @@ MIN_PRESENT_FRACTION = 0.75
 """The fraction of ads that must have a field for a probe to pass. Some ads always lack it."""
 
 _TYPE_WARNINGS = ("expected", "byte order mark", "row that is not an object", "well-formed id")
+# A decoded cursor begins with a 10-byte protobuf field, a number that encodes a time.
 _CURSOR_PATTERN = re.compile(rb"\x0a\x0a(.{10})\x12", re.DOTALL)
 _CURSOR_AT_EPOCH = 0x3FBCFFFFFFFFFFFFFF
 _CURSOR_TOLERANCE = timedelta(days=1)
@@ -230,10 +231,12 @@ def _probe_total(session: ProbeContext) -> ProbeOutcome:
     if total is None:
         return False, "no total"
     observed = f"{total.lower:,} to {total.upper:,}"
+    # A cursor implies at least one more ad.
     return total.upper >= len(session.ads) + bool(session.first.next_cursor), observed
 
 
 def _probe_cursor(session: ProbeContext) -> ProbeOutcome:
+    """Test that the cursor to the next page encodes the time of this page's last ad."""
     cursor, times = session.first.next_cursor, last_shown_times(session.ads)
     oldest = sorted(without_strays(times) or times)[:2]
     if cursor is None or not oldest:
@@ -400,6 +403,7 @@ _REQUIRED_FEATURES: Mapping[Callable[[ProbeContext], ProbeOutcome], Feature] = {
     _probe_domain_search: Feature.NAME_SEARCH,
 }
 _PAGE_1 = "first page"
+# Each entry has a name, the request, the expected result, the test, and what breaks if it fails.
 ARCHIVE_PROBES = (
     _Probe("answer", _PAGE_1, "ads", _probe_first_page, "everything: no domain can be checked"),
     _Probe("types", _PAGE_1, "known types of values", _probe_types, "values may be misread"),

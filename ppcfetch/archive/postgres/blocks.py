@@ -26,8 +26,9 @@ EXTRA_PREVIEW_DELAY = timedelta(minutes=5)
 
 _SELECT_BLOCKS = text("SELECT * FROM blocks")
 
-# Adds a strike and starts a cooldown. Does nothing during a cooldown, because requests that were
-# already in flight belong to the same block.
+# Adds a strike and starts a cooldown, which ends at `rest_until`. `before` is the number of earlier
+# strikes, or 0 if the probation has passed; capping it at 20 avoids an overflow. Does nothing
+# during a cooldown, because requests that were already in flight belong to the same block.
 _RECORD_BLOCK = text("""
 INSERT INTO blocks (egress, of_previews, strikes, rest_until, reason)
 VALUES (:egress, :of_previews, 1, now() + greatest(:first, :asked), :reason)
@@ -43,6 +44,7 @@ ON CONFLICT (egress, of_previews) DO UPDATE SET
 WHERE blocks.rest_until <= now()
 """)
 
+# Succeeds after the cooldown, if there has been no trial (`tried_at` is null) or it has timed out.
 _START_TRIAL = text("""
 UPDATE blocks SET tried_at = now()
 WHERE egress = :egress AND of_previews = :of_previews AND rest_until <= now()
@@ -81,6 +83,7 @@ def read_block_statuses(
     statuses = {}
     for row in rows:
         if row.of_previews == of_previews:
+            # Two strikes give a quarter of the rate. It doubles daily once the block is lifted.
             days_since_lifted = max((now - (row.lifted_at or now)) // PROBATION, 0)
             halvings = max(min(row.strikes, MAX_HALVINGS) - days_since_lifted, 0)
             wait = max(row.rest_until - now, timedelta(0))

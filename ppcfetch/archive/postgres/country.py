@@ -9,7 +9,8 @@ from sqlalchemy import Connection, text
 
 _SELECT_COUNTRY = text("SELECT value FROM facts WHERE name = 'only country'")
 
-# A queued check has read nothing yet, and the demo emulator's "no ads" means nothing.
+# True if ads are stored, a job is running, or a check of the real archive has completed. A queued
+# check has read nothing yet, and the demo emulator's "no ads" means nothing.
 _HAS_HAD_CHECK = text("""
 SELECT EXISTS (SELECT FROM domains WHERE ads > 0)
     OR EXISTS (SELECT FROM jobs WHERE state = 'running')
@@ -19,7 +20,8 @@ SELECT EXISTS (SELECT FROM domains WHERE ads > 0)
 
 _STOP_LEASING = text("LOCK TABLE jobs IN EXCLUSIVE MODE")
 
-# Also raises the oldest release allowed to use the database: older ones would search worldwide.
+# Also raises the oldest release allowed to use the database: older ones would search worldwide. The
+# CASE keeps PostgreSQL from parsing the other rows of the key-value table `facts` as JSON.
 _SET_COUNTRY = text("""
 WITH raised AS (
     UPDATE facts SET value = '{"version": "0.11.0", "revision": "0073"}'

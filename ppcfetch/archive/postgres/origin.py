@@ -47,7 +47,9 @@ INSERT INTO facts (name, value) VALUES ('kind of ads', :kind)
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
 """)
 
-# A worker registers before it records its source, so this includes all that use the emulator.
+# Stores which workers might write invented ads, so that the database is not relabelled as real
+# while they run. All registered workers are listed. That misses no worker with the emulator,
+# because each registers before it runs this statement.
 _RECORD_DEMO_WORKERS = text("""
 INSERT INTO facts (name, value)
 SELECT 'demo workers', CAST(coalesce(array_agg(process), '{}') AS text) FROM workers
@@ -126,6 +128,8 @@ class DataOrigin:
         if self.kind is None or self.source is None:
             return ""
         if self.source.kind is self.kind:
+            # The kinds agree, so only the countries can conflict. A worker without one uses the
+            # database's.
             worker_country = self.source.only_country or self.only_country
             return _describe_country_mismatch(self.only_country, worker_country)
         if self.kind is AdKind.REAL:
@@ -141,7 +145,7 @@ class DataOrigin:
         if self.drill:
             return _("To make it the real site, stop the original and run: ppcfetch db go-live")
         if self.source and self.source.kind is self.kind:
-            return _COUNTRY_ADVICE
+            return _COUNTRY_ADVICE  # The kinds agree, so the problem is the country.
         if self.kind is AdKind.REAL:
             return _(
                 "Start it again with PPCFETCH_SOURCE set to google, serpapi or searchapi. For the"
@@ -200,7 +204,9 @@ def is_demo_in_use(connection: Connection) -> bool:
 def record_source(connection: Connection, source: Source) -> DataOrigin:
     """Record the source that a process starts with, and return the updated origin.
 
-    The database adopts the source's kind if its own kind is unknown, or if it is an unused demo.
+    A database of unknown kind adopts the source's kind. A real source also turns a demo database
+    into a real one, if it has no ads and no demo worker is running. Any other conflict remains, and
+    is reported by `DataOrigin.problem`.
     """
     kind = AdKind.of(source)
     connection.execute(_SET_KIND_IF_MISSING, {"kind": str(read_kind(connection) or kind)})

@@ -32,6 +32,7 @@ _HOURLY_LIMIT_DELAY = timedelta(minutes=10)
 _COUNT_TOLERANCE = 10
 """Providers count approximately, so only a larger rise in searches left starts a new period."""
 
+# The table `quota` has one row while a provider is in use, and otherwise none.
 _SELECT_QUOTA = text("SELECT *, clock_timestamp() AS now FROM quota")
 
 _DELETE_OTHER_ACCOUNT = text("""
@@ -40,7 +41,9 @@ DELETE FROM quota WHERE source IS DISTINCT FROM CAST(:source AS text) OR key_has
 _INSERT_QUOTA = text("INSERT INTO quota (source) VALUES (:source) ON CONFLICT DO NOTHING")
 _SET_KEY_HASH = text("UPDATE quota SET key_hash = :key WHERE key_hash IS NULL")
 
-# Poll more often while searching is impossible, so that work resumes soon after a payment.
+# Lets one worker poll every 5 minutes, or every minute while searching is impossible, so that work
+# resumes soon after a payment. A last poll (`asked_at`) that is null or in the future allows one
+# too.
 _RESERVE_POLL = text("""
 UPDATE quota SET asked_at = clock_timestamp()
 WHERE :force OR (
@@ -59,7 +62,8 @@ UPDATE quota SET
     renews_early = :renews_early, read_at = clock_timestamp(), refusal = nullif(refusal, 'key')
 """)
 
-# Failed searches are free, although they were counted when they were sent.
+# Failed searches are free, although they were counted when they were sent. So cap the automatic
+# searches at what the whole plan has really used in this period.
 _REFUND_FAILED_SEARCHES = text("""
 UPDATE quota SET automatic = least(automatic, greatest(left_at_start - searches_left, 0))
 """)
@@ -69,9 +73,8 @@ UPDATE quota SET began_at = clock_timestamp(), ends_at = :ends_at, left_at_start
     automatic = 0
 """)
 
-# Makes the next maintenance sweep divide the new period's searches among users. Check intervals
-# that were lengthened to fit the old shares stay until then, or a rarely checked domain would count
-# as stopped.
+# Deleting the users' shares makes the scheduler divide the new period's searches afresh. Until it
+# has, the old, lengthened check intervals stay, or a rarely checked domain would count as stopped.
 _DELETE_USER_SHARES = text("DELETE FROM facts WHERE name = 'shares'")
 
 _SUBTRACT_SEARCHES = text("""
@@ -115,6 +118,7 @@ class Quota:
     ends_at: datetime | None
     """The end of the period; None until the account has been read."""
     left_at_start: int
+    """The value of `searches_left` when the period began."""
     automatic: int
     """The number of searches that automatic checks have used in this period."""
     refusal: str | None
@@ -132,6 +136,7 @@ class Quota:
     @property
     def automatic_left(self) -> int:
         """How many searches automatic checks may still use in this period."""
+        # Of 1,000 searches they may use 800, but none of the last 50 that are left in the plan.
         unspent = int(self.left_at_start * _AUTOMATIC_FRACTION) - self.automatic
         return max(
             min(unspent, self.searches_left - int(self.left_at_start * _RESERVE_FRACTION)), 0

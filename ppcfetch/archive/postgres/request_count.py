@@ -6,6 +6,8 @@ from sqlalchemy import Connection, text
 
 _SELECT_COUNT = text("SELECT requests FROM request_count WHERE day = :day")
 
+# The table has a single row, which restarts at 1 on a new day. A null `:limit` never stops the
+# count.
 _INCREMENT_COUNT = text("""
 INSERT INTO request_count AS spent (day, requests) VALUES (:day, 1)
 ON CONFLICT (only_row) DO UPDATE

@@ -148,6 +148,7 @@ class PreviewClient:
             raise PreviewUnreadable(_("Its picture is not on a known host of the archive."))
 
         def fetch() -> Picture:
+            # A picture that a script or page links to is the call's second request.
             if not has_text:
                 self._on_extra(via)
             body = self._download(ArchiveRequest(url, max_bytes=MAX_PICTURE_BYTES), via, deadline)

@@ -10,6 +10,7 @@ from ppcfetch.archive.preview.javascript import JS_STRING_PATTERN, unescape
 from ppcfetch.archive.preview.strangers import clean_ad_text, web_link
 
 MAX_PARTS = 1_000
+"""At most this many fields of an ad are read."""
 MAX_PART_LENGTH = 4_000
 """Fields are truncated to this length, which also bounds the number in an entity ``&#999…``."""
 
@@ -49,6 +50,7 @@ def read_display_ad(html: str) -> tuple[Words, str | None] | None:
         business=first_text(_BUSINESS_KEYS),
         call_to_action=first_text(_ACTION_KEYS),
         landing_url=_landing_url(fields),
+        # Take the video's ID from a field, or else from the URL of its thumbnail.
         video_id=next(
             (
                 fields[key]

@@ -23,6 +23,7 @@ _BREAK_PATTERN = re.compile(r"<(?:br|/div|/p)\b[^<>]*+>")
 _TAG_PATTERN = re.compile(r"<[^<>]*+>")
 _VIDEO_ID_PATTERN = re.compile(r"\.ytimg\.com/vi/([A-Za-z0-9_-]{11})/")
 _AD_URL_PATTERN = re.compile(r"""adurl(?:=|\\u003d)([^&"'\\\s<>]++)""")
+"""Captures the landing page in a click-tracking link: ``…&adurl=https%3A//oak.example``."""
 _PICTURE_PATTERN = re.compile(
     r"(?:https:)?//tpc\.googlesyndication\.com/[^\s\"'()<>]{0,100}?simgad/[^\s\"'()<>]++"
 )
@@ -39,6 +40,7 @@ def read_html_ad(html: str) -> tuple[Words, str | None] | None:
         return next(filter(None, map(texts.get, roles)), None)
 
     button = first_text("btnClk", "ochButton")
+    # A video ad has a <meta name="video_config"> tag, whose thumbnail URL contains the video's ID.
     config = next((tag for tag in _META_PATTERN.findall(html) if 'name="video_config"' in tag), "")
     video_id = poster[1] if (poster := _VIDEO_ID_PATTERN.search(config)) else None
     links = (unquote(link[1]) for link in islice(_AD_URL_PATTERN.finditer(html), MAX_ELEMENTS))
@@ -76,6 +78,7 @@ def _texts_by_role(html: str) -> dict[str, str]:
     for tag, roles in islice(elements, MAX_ELEMENTS):
         end = html.find(f"</{tag[1]}>", tag.end(), tag.end() + MAX_ELEMENT_LENGTH)
         inner_html = html[tag.end() : end] if end > 0 else ""
+        # Turn line breaks into spaces, and strip all other tags.
         if text := clean_ad_text(
             unescape(_TAG_PATTERN.sub("", _BREAK_PATTERN.sub(" ", inner_html)))
         ):

@@ -33,15 +33,16 @@ def read_overlay(url: str) -> ScriptedAd | None:
     def first_text(name: str, *path: int) -> str | None:
         return next(iter(all_texts(name, *path)), None)
 
+    # The numbers are paths of protobuf fields within a value: 4, 3, 1 is field 1 in 3 in 4.
     video_id = first_text("externalVideoId", 1)
     poster = poster_url(video_id)
-    links = all_texts(_EXTENSIONS, 4, 4, 1) + all_texts(_EXTENSIONS, 4, 3, 1)
+    sitelinks = all_texts(_EXTENSIONS, 4, 4, 1) + all_texts(_EXTENSIONS, 4, 3, 1)
     ad_text = Words(
         headline=first_text("headline", 1),
         description=first_text("description", 1),
         display_url=first_text("visurl", 1),
         business=first_text(_EXTENSIONS, 4, 131, 2, 1),
-        sitelinks=tuple(links[:MAX_SITELINKS]),
+        sitelinks=tuple(sitelinks[:MAX_SITELINKS]),
         video_id=video_id if poster else None,
     )
     return ScriptedAd(ad_text, poster) if ad_text.headline or poster else None

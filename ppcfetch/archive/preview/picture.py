@@ -27,6 +27,7 @@ MAX_SHARP_BYTES = 100_000
 _FORMATS = ("PNG", "JPEG", "GIF", "WEBP")
 _JPEG_MAGIC = b"\xff\xd8"
 _JPEG_MARKERS = (b"\xff\xda", b"\xff\xe1")
+"""The bytes that begin a scan and a metadata segment."""
 _HASH_GRID = (9, 8)
 _SIGN_BIT = 63
 
@@ -99,4 +100,5 @@ def _difference_hash(image: Image.Image) -> int:
     rows = [small.crop((0, row, 9, row + 1)).tobytes() for row in range(8)]
     bits = (left < right for row in rows for left, right in pairwise(row))
     unsigned = sum(bit << index for index, bit in enumerate(bits))
+    # Reinterpret the bits as two's complement, so that they fit PostgreSQL's bigint.
     return unsigned - (unsigned >> _SIGN_BIT << (_SIGN_BIT + 1))

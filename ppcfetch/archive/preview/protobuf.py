@@ -36,6 +36,7 @@ def _iter_fields(message: bytes) -> Iterator[tuple[int, bytes]]:
         if offset >= len(message):
             return
         key, offset = _read_varint(message, offset)
+        # The lowest three bits are the wire type (0 for a varint), the others the field number.
         wire_type = key & 7
         if wire_type == 0:
             _, offset = _read_varint(message, offset)

@@ -92,6 +92,7 @@ def _string_argument(text: str, offset: int, index: int) -> str | None:
 
 def _parse_html(html: str) -> ScriptedAd:
     """Try the parser for each kind of ad in turn. Raises: PreviewUnreadable if none matches."""
+    # An empty `Words()` stands for "no text found". The general HTML parser is the last resort.
     with_picture = read_display_ad(html) or read_shopping_ad(html)
     words, picture = with_picture or (read_text_ad(html) or Words(), None)
     if words == Words() and not picture:

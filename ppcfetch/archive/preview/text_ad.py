@@ -25,6 +25,7 @@ def read_text_ad(html: str) -> Words | None:
     encoded = encoded[:-1] if len(encoded) % 4 == 1 else encoded
     message = urlsafe_b64decode(encoded + "=" * (-len(encoded) % 4))
 
+    # Takes a path of field numbers: (15, 8) is field 8 inside field 15.
     def text_at(*path: int) -> str | None:
         return next(filter(None, map(clean_ad_text, texts(message, *path))), None)
 

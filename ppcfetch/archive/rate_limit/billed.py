@@ -43,6 +43,7 @@ class BilledRateLimiter(PoliteRateLimiter):
                 quota = read_quota(connection)
         except DatabaseUnavailable:
             return DATABASE_DOWN_DELAY
+        # `hold()` gives the reason, if any, why no search may be sent, such as a used-up plan.
         return _RETRY_DELAY if quota is None or quota.hold() else super().acquire(pool)
 
     def failed(self, permit: Permit, error: Retryable) -> timedelta | None:
@@ -51,7 +52,7 @@ class BilledRateLimiter(PoliteRateLimiter):
             return None  # our own spending limits say nothing about the connection
         if not isinstance(error, ProviderRefused):
             return super().failed(permit, error)
-        self.succeeded(permit)
+        self.succeeded(permit)  # The provider has responded, so the connection works.
         with suppress(DatabaseUnavailable):
             _record_refusal(self._database, error)
         return ZERO_DELAY

@@ -68,8 +68,10 @@ class PoliteRateLimiter:
 
     def acquire(self, pool: Pool) -> Permit | timedelta:
         """Count a call and return its permit, or return how long to wait."""
+        # `first_rest` is the first cooldown after a block; None turns long cooldowns off.
         if not (self._limits.first_rest or self._limits.per_day or self._limits.is_billed):
             return self._redis_limiter.acquire(pool)
+        # While the budget is known to be used up, return the time to its reset without a query.
         if exhausted := self._exhausted_budgets.get(pool):
             age = self._clock.monotonic() - exhausted[0]
             if age < min(exhausted[1], RECHECK_SECONDS):
@@ -186,6 +188,7 @@ class PoliteRateLimiter:
             status = statuses.get(egress, BlockStatus())
             if status.rest:
                 return status, ZERO_DELAY
+            # If another call is already testing the egress, wait as if it were cooling down.
             if status.needs_trial and not claim_trial(
                 connection, egress, of_previews=of_previews, trial=trial_timeout
             ):
@@ -194,6 +197,7 @@ class PoliteRateLimiter:
                 connection, now, limits.allowance(self._lane, pool)
             ):
                 return status, next_midnight(now) - now
+            # Each early return above rolls back, which also releases a claimed trial.
             connection.commit()
         if status.needs_trial:
             self._egresses_on_trial.add(egress)

@@ -38,9 +38,11 @@ from ppcfetch.pool import Pool
 CACHED_SECONDS = 0.1
 """Without a rate limit, Redis is skipped for this long after it reports all egresses healthy."""
 RETRY_SECONDS = 5.0
+"""How long Redis is skipped after it fails, and how long the rate and rules are cached."""
 MIN_RATE_FRACTION = 1 / 64
 """Throttling never slows an egress below this fraction of the full rate."""
 HEADROOM = 0.25
+"""The margin, in tokens, that lets a bulk job make its call before the bucket is entirely full."""
 MAX_REASON_LENGTH = 200
 ZERO_DELAY = timedelta(0)
 _RETRY_DELAY = timedelta(seconds=RETRY_SECONDS)
@@ -134,6 +136,7 @@ class RedisRateLimiter:
         self._process_name = asker
         self._local = LocalRateLimiter(egresses, rate_per_second, clock)
         self._lock = Lock()
+        # The times are on the monotonic clock, and -1 means that they have already passed.
         self._healthy_until = -1.0
         self._retry_redis_at = -1.0
         self._is_healthy = False
@@ -155,14 +158,19 @@ class RedisRateLimiter:
             return _RETRY_DELAY
         if self._rate is None and self._clock.monotonic() < self._healthy_until:
             return Permit(self._egresses[self._random_index(len(self._egresses))])
+        # Offer Redis only the egresses that this process does not know to be cooling down.
         available = self._local.awake()
         cooldown = self._local.rest()
         if not available:
             return cooldown or ZERO_DELAY
+        # In Redis, `paces` counts consecutive failures across egresses, `askers` lists the recently
+        # active processes, and `pace(egress)` holds one egress's bucket and circuit breaker.
         keys = [self._keys.paces, self._keys.askers, *map(self._keys.pace, available)]
-        start = self._random_index(len(available))
+        first_index = self._random_index(len(available))
         reply = self._run_script(
-            "acquire", keys, [*self._bucket_arguments(pool), str(pool), self._process_name, start]
+            "acquire",
+            keys,
+            [*self._bucket_arguments(pool), str(pool), self._process_name, first_index],
         )
         if reply is None:
             # A single process cannot enforce a provider's hourly limit, so it waits for Redis.
@@ -260,6 +268,7 @@ class RedisRateLimiter:
         return self._knows_limits
 
     def _bucket_arguments(self, pool: Pool) -> list[Argument]:
+        """Return the scripts' common arguments. The first two are the rate and the bucket size."""
         rate, rules = self._rate or 0.0, self._rules
         reserve = rules.reserve_at(rate) if pool is Pool.BULK else 0.0
         burst = rules.burst or burst_of(rate)

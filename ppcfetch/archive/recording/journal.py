@@ -145,6 +145,7 @@ class _RecordingTransport(Transport):
     ) -> http.Response:
         """Send and capture a request. Error bodies are read too: they reveal who blocks us."""
         try:
+            # `read` lists the HTTP statuses whose body is downloaded: here, all of them.
             response = super()._send(client, request, replace(sent, read=range(1000)), within)
         except PpcFetchError as error:
             self._on_exchange(_RawExchange(request, sent, error))

@@ -110,6 +110,7 @@ class Redactor:
                 b"?" + _MASK, _ATTRIBUTES_PATTERN.sub(rb"\1", _HIDDEN_HTML_PATTERN.sub(b"", body))
             )
         body = _ACCOUNT_PATTERN.sub(rb'\1"%s"' % _MASK, pseudonymise(self._mask_secrets(body)))
+        # Where names appear depends on the endpoint. Only a provider's requests have a `secret`.
         if request.url.endswith((ADVERTISER_PATH, SUGGESTIONS_PATH)):
             return _ANY_NAME_PATTERN.sub(_pseudonymise_field, body)
         return _PROVIDER_NAME_PATTERN.sub(_pseudonymise_field, body) if request.secret else body
@@ -139,6 +140,7 @@ class Redactor:
             if len(secret) >= _MIN_DISTINCT_LENGTH:
                 text = text.replace(secret, _MASK)
             else:
+                # Mask a short secret only as a whole word, and not where it ends a JSON key.
                 text = re.sub(_WORD_START + re.escape(secret) + rb'(?!\w|":)', _MASK, text)
         return _ADDRESS_PATTERN.sub(lambda match: match["kept"] or _MASK, text)
 
@@ -148,6 +150,7 @@ def pseudonymise(answer: bytes) -> bytes:
 
     A value always gets the same pseudonym, even across responses. All other bytes are unchanged.
     """
+    # An ID keeps its prefix and gets 20 new digits from its hash, so that it still parses.
     answer = _ID_PATTERN.sub(
         lambda match: b"%s%020d" % (match[1], _hash32(match[0]) << 32 | 1), answer
     )

@@ -173,6 +173,7 @@ class ProviderClient(ArchiveClient, ABC):
         if any_domain:  # the control query, for which a cached response proves nothing
             query = replace(query, bypasses_cache=True)
         page = self._search(self._getter(egress, deadline), query, cursor, any_domain=any_domain)
+        # Finding ads proves that the provider works, so it counts as a successful control query.
         if page.ads and self.only_country in {None, query.region}:
             egress.control.remember()
             self._next_cooldown, self._wasted_searches = _FIRST_COOLDOWN, 0
@@ -183,15 +184,18 @@ class ProviderClient(ArchiveClient, ABC):
         try:
             super()._confirm_no_ads(egress, deadline, afresh=afresh)
         except ArchiveBlocked as error:
+            # An empty control query raises exactly this class. Subclasses are other failures.
             if type(error) is not ArchiveBlocked:
                 raise
             self._raise_with_cooldown(f"{self.source.title} finds no ads for any domain", error)
         except ArchiveUnavailable as failure:
+            # The base class reports an unparsable control query with this cause.
             if not isinstance(failure.__cause__, ArchiveChanged):
                 raise
             self._raise_with_cooldown(str(failure), failure.__cause__)
 
     def _raise_with_cooldown(self, reason: str, cause: Exception) -> NoReturn:
+        """Raise ArchiveUnavailable with a retry delay, and double the delay for the next time."""
         cooldown, self._next_cooldown = (
             self._next_cooldown,
             min(self._next_cooldown * 2, _MAX_COOLDOWN),
@@ -206,6 +210,7 @@ class ProviderClient(ArchiveClient, ABC):
             if timeout <= timedelta(0):
                 raise ArchiveUnavailable(f"no time was left to ask {self.source.title}")
             searches = self._cost_in_searches(parameters)
+            # Pay first. Refund if the provider returns an HTTP error, or is never reached.
             refund = self._pay(searches) if self._pay and searches else lambda: None
             try:
                 with egress.transport.exchange(
@@ -227,6 +232,7 @@ class ProviderClient(ArchiveClient, ABC):
 
     def _cost_in_searches(self, parameters: Parameters) -> int:
         """Return how many searches a request is billed as. Reading the account is free."""
+        # Both providers take an `engine` parameter in every search, and in no other request.
         if "engine" not in parameters:
             return 0
         return self.source.profile_cost if "get_advertiser" in parameters else 1

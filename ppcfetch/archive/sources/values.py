@@ -75,6 +75,7 @@ def _lower_bound(total: int) -> int:
 
     For example, 300 gives 200 and 1,000 gives 900. A count such as 80 or 250 is taken as exact.
     """
+    # A rounded count is one digit followed by zeros.
     if total <= _MAX_EXACT_TOTAL or len(str(total).rstrip("0")) > 1:
         return total
     step: int = 10 ** (len(str(total - 1)) - 1)

@@ -139,6 +139,7 @@ def _decode_tolerantly(
         _raise_too_deep(exc)
     except ValueError:
         _raise_archive_error(strict_error)
+    # Key "1" holds the rows of a listing.
     if isinstance(data, dict) and isinstance(rows := data.get("1"), list):
         data["1"] = [row if isinstance(row, dict) else None for row in rows]
     try:
@@ -158,6 +159,7 @@ def _reject_constant(constant: str) -> NoReturn:
 def _raise_archive_error(error: msgspec.DecodeError) -> NoReturn:
     if not isinstance(error, msgspec.ValidationError):
         raise ArchiveUnavailable("the archive's answer is cut or damaged JSON") from error
+    # msgspec's messages read "Expected `str`, got `int` - at `$.1[0].2`".
     problem, _, path = str(error).partition(" - at ")
     name = re.sub(r"^\$\.?", "", path.strip("`")) or "body"
     message = f"the archive's field {name} is not as expected: {problem}"
@@ -171,6 +173,7 @@ def _repair(value: Any, expected: Any, anomalies: Anomalies, droppable: str = ""
     value that cannot be converted is dropped, or becomes ``{}`` in a list. Elsewhere it is
     unchanged.
     """
+    # Split a union such as `Moment | None` into its members.
     types = get_args(expected) or (expected,)
     if isinstance(value, dict):
         value = dict(value)

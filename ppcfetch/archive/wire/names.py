@@ -27,6 +27,7 @@ ADVERTISER_PATH = "/anji/_/rpc/LookupService/GetAdvertiserById?authuser=0"
 SUGGESTIONS_PATH = "/anji/_/rpc/SearchService/SearchSuggestions?authuser=0"
 
 _COMMERCIAL_FILTER = {"1": 1}
+"""Selects commercial ads (topic 1) rather than political ads."""
 _POLITICAL_TOPIC = 2
 _VERIFIED_STATUS = 1
 _COUNTRY_CODE_PATTERN = re.compile(r"[A-Z]{2}")

@@ -118,6 +118,7 @@ def raise_for_error_body(answer: WirePage) -> None:
         return
     if answer.cursor is not None and "Exception" in answer.cursor:
         raise ArchiveRejected(f"the archive rejects the request: {one_line(answer.cursor)}")
+    # A total has both bounds. A numeric `upper` together with a `status` is an error code instead.
     looks_like_total = answer.status is None or isinstance(answer.upper, str)
     if answer.upper is None or (answer.lower is not None and looks_like_total):
         return  # not an error: a total without rows, or `{}`

@@ -20,7 +20,9 @@ MAX_MARKUP_LENGTH = 65_536
 _USUAL_IMG_PATTERN = re.compile(
     r'<img src="(?P<src>[!#-%\'-;=?-~]+)" height="(?P<height>[0-9]+)" width="(?P<width>[0-9]+)">'
 )
-"""Matches the exact ``<img>`` form that the archive uses, if the URL needs no HTML unescaping."""
+"""Matches the archive's exact ``<img>`` form, if the URL needs no HTML unescaping.
+
+The character class is printable ASCII without space, double quote, &, < and >."""
 
 _URL_START_PATTERN = re.compile(
     r"https?://[a-z0-9][a-z0-9.-]*(?::[0-9]{1,5})?(?=[/?#]|\Z)", re.IGNORECASE
@@ -74,6 +76,7 @@ def read_usual_img(markup: str) -> ImgAttributes | None:
 
 
 def _parse_markup(markup: str, anomalies: Anomalies) -> Preview:
+    """Return the preview in HTML: an ``<img>`` is a picture, and an ``<iframe>`` a web page."""
     kind, attributes = PreviewKind.IMAGE, read_usual_img(markup)
     if attributes is None:
         markup = anomalies.text(markup, longest=MAX_MARKUP_LENGTH, name="inline content")

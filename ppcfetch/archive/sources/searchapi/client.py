@@ -33,6 +33,7 @@ class SearchApiClient(ProviderClient):
         }
         get: Get[Suggestions | None] = self._getter(egress, deadline)
         suggestions = get(_SEARCH_PATH, parameters, responses.read_suggestions)
+        # Before trusting "no matches", make sure that SearchApi finds ads for a well-known domain.
         if suggestions is None:
             self._rule_out_block(egress, deadline, afresh=expects_some)
         return suggestions or Suggestions()

@@ -138,6 +138,7 @@ def read_page(body: bytes, *, now: datetime, query: Query | None = None) -> Arch
     response.require_success(_PROVIDER)
     total = (response.search_information or _SearchInfo()).total_results
     cursor = response.pagination and response.pagination.next_page_token
+    # An empty list with a cursor is a valid page. Otherwise, no ads must be confirmed explicitly.
     if response.ad_creatives is None or not (response.ad_creatives or cursor):
         has_zero_count = total == 0 or (total is None and response.ad_creatives == [])
         if response.says_no_results or (has_zero_count and response.status and not response.error):

@@ -53,8 +53,10 @@ class SerpApiClient(ProviderClient):
             parameters,
             partial(responses.read_advertiser, advertiser_id=advertiser_id),
         )
+        # The rate limiter has counted one search for this call, so report the others.
         for _extra in range(self.source.profile_cost - 1):
             self._on_extra(egress.name)
+        # Before trusting "unknown", make sure that SerpApi finds ads for a well-known domain.
         if profile is None:
             self._rule_out_block(egress, deadline)
         return profile

@@ -125,6 +125,7 @@ def read_page(body: bytes, *, now: datetime, query: Query | None = None) -> Arch
     anomalies = Anomalies()
     response = _decode_search(body, anomalies)
     cursor = response.serpapi_pagination and response.serpapi_pagination.next_page_token
+    # An empty list with a cursor is a valid page. Otherwise, no ads must be confirmed explicitly.
     if response.ad_creatives is None or not (response.ad_creatives or cursor):
         if response.found_nothing:
             return NO_ADS_PAGE
