@@ -51,6 +51,7 @@ def index() -> Response:
     """List the user's alerts, or redirect to the alert for the submitted `domain`."""
     if typed := request.args.get("domain", "").strip():
         return redirect(url_for("brands.show", domain=DomainName.parse(typed).name))
+    # `read(function, *args)` calls the function with a database connection and those arguments.
     user_id, read = require_user().id, services().catalogue.read
     # The number of companies that await review, by alert ID.
     counts = Counter(
@@ -186,6 +187,7 @@ def _submitted_verdicts(accounts: Sequence[BrandAccount]) -> Mapping[str, Verdic
             changes[account.advertiser_id] = (
                 account.verdict if account.is_allowed else account.if_allowed
             )
+        # Remove a verdict only if this form showed it, not one that was given elsewhere meanwhile.
         elif account.is_allowed and account.advertiser_id in request.form.getlist("was_allowed"):
             changes[account.advertiser_id] = None
     for advertiser in map(parse_advertiser, typed_ids):

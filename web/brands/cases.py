@@ -50,6 +50,7 @@ def show(domain: str, suspect: str) -> Response:
         return redirect(
             url_for("cases.show", domain=case.brand.name, suspect=next(iter(advertisers)))
         )
+    # The double negation rounds the division up.
     page_count = max(1, -(-len(case.ads) // CASE_PAGE_SIZE))
     page = min(max(1, request.args.get("page", 1, type=int)), page_count)
 

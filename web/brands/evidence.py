@@ -78,6 +78,8 @@ def gaps_context(advertiser_id: str, ads: Sequence[str] | None = None) -> Mappin
     """Return the template context of `brands/gaps.html` for the given ad IDs, by default all."""
     read = services().catalogue.read
     gaps = _read_capped_gaps(advertiser_id, ads)
+    # `next_countries` has the IDs of the next ads whose countries would be requested. The price
+    # names the expected number of paid searches, and the most that the job may spend.
     ad_count = len(gaps.next_countries)
     return {
         "gaps": gaps,
@@ -123,6 +125,7 @@ def _read_capped_gaps(advertiser_id: str, ads: Sequence[str] | None) -> Evidence
 def _require_downloadable(advertiser_id: str) -> EvidenceSubject:
     """Return the advertiser, if it has at most `MAX_ADS` ads. Raises: NotFound, NotAllowedNow."""
     read = services().catalogue.read
+    # Test a cheap lower bound first, to avoid counting the ads of a huge advertiser.
     if read(min_ad_count, advertiser_id) <= MAX_ADS:
         subject = read(read_subject, advertiser_id, None)
         if subject.ads <= MAX_ADS:
@@ -152,6 +155,7 @@ def download(
         chunks = stack.enter_context(closing(spooled(zip_stream)))
         # Take the first chunk now, so that an early error is raised before the response starts.
         response = Response(chain([next(chunks)], chunks), mimetype="application/zip")
+        # From here on the response frees the slot and the stream, once it has been sent.
         response.call_on_close(stack.pop_all().close)
     kind = "case" if choice else "evidence"
     name = secure_filename(f"{kind}-{creative_id or advertiser_id}-{datetime.now(UTC):%F}.zip")

@@ -77,6 +77,7 @@ def build_list_bar(
     """
     totals = totals_of(found, window) if isinstance(found, ListRows) else found
     total, running, unchecked = totals.tabs[Tab.ALL], totals.running, totals.unread
+    # First the headline. `plural` fills in `{}`, and leaves `{{}}` for the later `format`.
     headline, details = "", []
     if running and unchecked:
         headline = plural(total, "{{}} of {} domain checked.", "{{}} of {} domains checked.")
@@ -90,14 +91,18 @@ def build_list_bar(
         if unchecked:  # The size of an unchecked domain is unknown.
             template = _("Done in about {}, or later if the remaining domains are large.")
         eta = template.format(rough_duration(forecast)) if forecast else describe_list_eta(totals)
-        # Drop or replace the estimate if checks wait, the quota is short, or requests halt.
+        # The recent rate predicts nothing while checks wait for consent or budget.
         eta = eta if forecast or not waiting else ""
+        # If the provider's quota will not cover the checks, say that instead.
         eta = describe_shortfall(pace.quota if pace else None, max(requests, running)) or eta
+        # Give no estimate while requests are suspended or failing.
         eta = "" if pace and (pace.continues_at or pace.outage) else eta
         hourly = describe_hourly_limit(pace.quota) if pace and forecast else ""
         details = [pace.sentence if pace else "", hourly, eta, _("You may close this page.")]
     elif totals.oldest and totals.now and not unchecked:
         details = [_("The oldest check ended {}.").format(ago(totals.oldest, totals.now))]
+    # `backlog.words` counts ads that await OCR, which a falsy backlog can have if OCR is not
+    # running.
     if not running and (backlog or backlog.words):  # Show only one estimate at a time.
         details.append(describe_ad_backlog(backlog))
     return ListBar(

@@ -65,13 +65,14 @@ def read_draft(content: bytes, columns: Sequence[str] = ()) -> ListDraft:
     # Each domain's `is_rival` values: True for a rival, False for a client, None for no label.
     roles: dict[DomainName, set[bool | None]] = {}
     refused: list[ListEntry] = []
-    entries, count = (
+    # `most` limits the cells examined. `stored` lets known domains pass despite an unknown ending.
+    entries, entry_count = (
         DomainList(BytesIO(content), columns, most=MAX_CELLS, stored=_stored_domains),
         0,
     )
     try:
         for entry in islice(entries, MAX_ENTRIES + 1):
-            count += 1
+            entry_count += 1
             if entry.domain is None:
                 refused.append(entry)
             else:
@@ -79,12 +80,12 @@ def read_draft(content: bytes, columns: Sequence[str] = ()) -> ListDraft:
     except (NotText, UnknownColumn) as error:
         return ListDraft((), problem=str(error))
     problem = _size_problem(len(roles))
-    if not problem and count > MAX_ENTRIES:
+    if not problem and entry_count > MAX_ENTRIES:
         message = _("At most {} entries are read, with repeated ones. Please split the list.")
         return ListDraft((), problem=message.format(number(MAX_ENTRIES)))
     return ListDraft(
         tuple(roles),
-        repeated=count - len(refused) - len(roles),
+        repeated=entry_count - len(refused) - len(roles),
         refused=refused,
         description=entries.description,
         beginning=entries.beginning,

@@ -141,6 +141,8 @@ def _render_preview(
     rivals = set(draft.rivals)
     parts = parts or {"domains": draft}
     offers_columns = bool(contents) and any(len(part.columns) > 1 for part in parts.values())
+    # Count, without requesting anything, the domains that were checked recently (`fresh`) or have
+    # an unfinished check (`active`). The latter include the stopped checks in `asking`.
     check_counts = services().imports.look(draft.domains, list_check_options(require_user().id))
     page = render_template(
         "lists/preview.html",

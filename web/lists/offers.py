@@ -74,6 +74,7 @@ def offer_export_rows(listed: ListOffers) -> Sequence[Mapping[str, _Cell]]:
         (shop.domain, entry.offer.topic): entry for shop in listed.shops for entry in shop.offers
     }
     for offer in listed.offers:
+        # The amounts before and after a change, such as $80 and $60. `offer.was` is the old text.
         old, new = offer.values
         cells = (
             *(offer.domain.name, Role.RIVAL if offer.domain in rivals else Role.CLIENT),

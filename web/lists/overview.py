@@ -64,6 +64,7 @@ def overview_context(kept: UserDomainList) -> Mapping[str, object]:
         read_overview, kept.id, period, user.id, page=page, offers=limit, is_over=is_over(period)
     )
     secret = offer_links().secret_of(kept.id, user.id) if kept.can_edit else None
+    # The largest domain decides whether to warn that only some ads have had their text read.
     max_active_ads = max((trend.active for trend in overview.trends.values() if trend), default=0)
     return {
         "overview": overview,
@@ -103,16 +104,17 @@ def _facts_context(overview: ListOverview) -> Mapping[str, object]:
         overview.period,
         request.args.get("facts", 1, type=int),
     )
-    paged = services().catalogue.read(
+    facts_page = services().catalogue.read(
         read_facts_page, roles, period, require_user().id, page=page, is_over=is_over(period)
     )
+    # The page already reports these stops as events, so the domains' panels need not repeat them.
     stopped = {
         event.domain
         for event in overview.events
         if event.kind is Kind.ADS_STOPPED and not event.resumed_on
     }
-    panels = show_side_by_side(paged.facts, period.last, archive_today(), told_stops=stopped)
-    names = services().catalogue.read(read_brand_names, paged.domains)
+    panels = show_side_by_side(facts_page.facts, period.last, archive_today(), told_stops=stopped)
+    names = services().catalogue.read(read_brand_names, facts_page.domains)
     rivals = {domain: facts for domain, facts in panels.items() if domain in roles.rivals}
     changed = {domain: facts for domain, facts in panels.items() if facts.difference}
     # Without an opening event, describe the domain whose figures stand out. Prefer rivals that have
@@ -120,15 +122,17 @@ def _facts_context(overview: ListOverview) -> Mapping[str, object]:
     candidates = (
         {domain: rivals[domain] for domain in changed if domain in rivals} or changed or rivals
     )
-    needs_standout = not overview.opening and (paged.page == 1 or changed)
+    needs_standout = not overview.opening and (facts_page.page == 1 or changed)
     standout = describe_top_rival(candidates, names) if needs_standout else None
     return {
         "opening": _opening_sentence(overview),
         "in_figures": standout[1] if standout else "",
-        "facts_of": paged,
-        "idle": {domain for domain, facts in paged.facts.items() if facts.running_ads == 0},
-        "facts": {domain: panels.get(domain) for domain in paged.domains},
-        "uncharted": read_uncharted([domain for domain in paged.domains if domain not in panels]),
+        "facts_of": facts_page,
+        "idle": {domain for domain, facts in facts_page.facts.items() if facts.running_ads == 0},
+        "facts": {domain: panels.get(domain) for domain in facts_page.domains},
+        "uncharted": read_uncharted(
+            [domain for domain in facts_page.domains if domain not in panels]
+        ),
         "names": names,
         "notes": {client.name: _("Your client") for client in roles.clients},
     }

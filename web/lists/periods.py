@@ -23,6 +23,7 @@ def named_periods(reader_today: date | None = None) -> Mapping[str, ReportPeriod
     today = archive_today()
     local_today = reader_today or today
     periods = {_("Last 30 days"): ReportPeriod.until(today)}
+    # Omit "This month" if the user's month has not begun in Pacific time yet.
     if local_today.replace(day=1) <= today:
         is_same_month = local_today.month == today.month
         periods[_("This month")] = ReportPeriod.month_until(today if is_same_month else local_today)
@@ -47,6 +48,7 @@ def parse_list_period(first: object, last: object) -> ReportPeriod:
     """
     today = archive_today()
     try:
+        # Validate the last day on its own, by parsing it as a period of one day.
         end = ReportPeriod.parse(str(last or today), str(last or today), today).last
         return (
             ReportPeriod.parse(str(first), str(last or end), today)

@@ -77,6 +77,7 @@ def progress(list_id: int) -> Response:
             return make_response("", HTTPStatus.NO_CONTENT)
         return make_response(render_template("lists/reading_ended.html", kept=domain_list))
     bar = _progress_bar(domain_list, _read_table_page(RowChoice(list_id), count=0).totals)
+    # `shown` is how many checked domains the open page shows, and `bar.read` how many exist now.
     shown_count = request.args.get("shown", 0, type=int)
     if not shown_count and bar.read:
         return make_response(_render_list(domain_list), HTTPStatus.OK, FULL_UPDATE_HEADERS)
@@ -107,6 +108,7 @@ def _read_table_page(choice: RowChoice, count: int = LIST_PAGE_SIZE) -> ListTabl
 def _progress_bar(domain_list: UserDomainList, totals: Totals) -> ListBar:
     list_id, waiting = domain_list.id, ""
     backlog = services().catalogue.read(backlog_of_list, list_id)
+    # If a rate limit (the pace) applies, it predicts when the list's last check will end.
     pace = services().catalogue.read(read_pace) if totals.running else None
     is_paced = pace is not None and pace.per_second
     last_check = services().catalogue.read(read_last_forecast, list_id) if is_paced else None
@@ -166,6 +168,7 @@ def _bar_context(
         "kept": domain_list,
         "bar": bar,
         "update": poll_url if bar.is_live or bar.unread_ads else None,
+        # Poll five times less often for a long list, or if only the reading of ads remains.
         "every": LIST_POLL_SECONDS
         * (1 if bar.is_live and bar.total < SLOW_POLL_DOMAINS else SLOW_POLL_DOMAINS // 200),
         "more": max(0, bar.read - shown_count),

@@ -1,12 +1,13 @@
 """Search the text of ads for the words of brand alerts, and store the matches ("hits").
 
-Workers call `match_queued` and `match_stored` periodically, through `brands.chore`. A hit is stored
-in `brand_ads`, and its advertiser becomes a finding of the alert, for the user to review.
+If a user's alert has the word "Oak", the ad "Cheap Oak Tents" is a hit. It is stored in
+`brand_ads`, and its advertiser becomes a finding, a row of `brand_findings` for the user to review.
 
-A trigger queues an ad whenever its text changes or it resumes after a gap, so the order of commits
-does not matter and unchanged ads cost nothing. Only an alert with new words scans all stored ads,
-once. If the ad is the same and only the text that we extracted has changed (say, by better OCR), it
-is queued with `is_quiet`: findings are corrected, but nobody is notified.
+Workers call `match_queued` periodically. A trigger queues an ad whenever its text changes or it
+resumes after a gap, so the order of commits does not matter and unchanged ads cost nothing. Only an
+alert with new words scans all stored ads, once, in `match_stored`. If only our reading of an ad has
+changed (say, by better OCR), it is queued with `is_quiet`: hits are corrected, but nobody is
+notified.
 """
 
 import json
@@ -36,6 +37,7 @@ MAX_ADVERTISERS = 1_000
 MAX_QUOTE = 300
 
 _AD_KEY = "domain, advertiser_id, creative_id"
+# `earlier` is a JSON array of the ad's previous texts, so its last `until` is the latest edit.
 _TEXT_COLUMNS = f"""
 {_AD_KEY}, display_url, business, picture_text, source, read_at,
 earlier -> -1 ->> 'until' AS reworded_at,
@@ -43,6 +45,7 @@ array_remove(ARRAY[headline, description, call_to_action] || sitelinks || pictur
     AS texts
 """
 
+# Removes a batch from the queue and returns its texts. `OFFSET 0` forces one index look-up per ad.
 _DEQUEUE_ADS = text(f"""
 WITH taken AS (
     DELETE FROM brand_queue WHERE id = ANY(ARRAY(
@@ -87,9 +90,17 @@ _SOMEBODY_ELSE_SQL = f"""
 SELECT target FROM ({FINDINGS}) finding WHERE alert_id = :alert AND review = '{Review.OTHER}'
 """
 # Stores hits, and returns for each stored row whether it is news (`is_new`). An old ad is not news
-# just because we read it late, as in the first check of a suspect. It must have been reworded
-# lately, have resumed after a gap, or be both new for the alert and found by a recent check (by the
-# rule of `events.checks`). An existing hit is updated only if its ad has resumed since.
+# just because we read it late. `:since` is when the alert's words were saved, `found.at` is when a
+# check first fetched the ad, and `compared.at` is the end of the last complete check before that.
+# A hit with `is_fresh` is news in three cases (the third follows the rule of `events.checks`):
+# 1. The ad was reworded in the last 7 days, and after `:since`.
+# 2. It resumed after a gap in the last 30 days, and after `:since`.
+# 3. It was first fetched in the last 30 days, and either
+#    - began no earlier than 7 days before both `:since` and `compared.at` (else `found.at`), or
+#    - was listed late: the earlier check lacked it, and it was fetched after `:since`. It must have
+#      begun within `MAX_LISTING_DELAY` of that, or else belong to a confirmed third party and have
+#      run until about the earlier check or later.
+# `IS true` turns NULL into false. An existing hit is updated only if its ad has resumed since.
 _ADD_ADS = text(f"""
 INSERT INTO brand_ads AS held
     (alert_id, advertiser_id, creative_id, word, quote, from_picture, found_at, is_new)
@@ -211,6 +222,7 @@ def match_stored(connection: Connection) -> int:
         for ad in ads
     )
     _record_hits(connection, alert, list(filter(None, hits)))
+    # The first three columns are the ad's key. A cursor of None marks the scan as finished.
     next_cursor = list(ads[-1][:3]) if len(ads) == SCAN_BATCH else None
     connection.execute(
         _SAVE_SCAN_PROGRESS, {"alert": alert.id, "after": next_cursor, "count": len(ads)}
@@ -275,12 +287,12 @@ def _correct_hits(
     """Update the quotes of re-read ads, or withdraw those without a hit. Needs the alert's lock."""
     hits_by_ad = {(hit["advertiser"], hit["creative"]): hit for hit in hits}
     for advertiser, creative in ad_keys:
-        ad = {"alert": alert.id, "advertiser": advertiser, "creative": creative}
+        params = {"alert": alert.id, "advertiser": advertiser, "creative": creative}
         if hit := hits_by_ad.get((advertiser, creative)):
-            connection.execute(_UPDATE_QUOTE, hit | ad)
+            connection.execute(_UPDATE_QUOTE, hit | params)
         else:
             for statement in _WITHDRAW_HIT:
-                connection.execute(text(statement), ad)
+                connection.execute(text(statement), params)
     if ad_keys - hits_by_ad.keys():
         plan_checks(connection, alert.id)
 
@@ -298,6 +310,7 @@ def _record_hits(
         connection.execute(_ADD_ADVERTISERS, params | {"advertisers": added, "is_quiet": is_quiet})
         plan_checks(connection, alert.id)
         tracked.update(added)
+    # An ad can be stored under several domains. Reversing keeps its first hit.
     first_hits = {(hit["advertiser"], hit["creative"]): hit for hit in reversed(hits)}
     rows = json.dumps([hit for hit in first_hits.values() if hit["advertiser"] in tracked])
     if any(connection.scalars(_ADD_ADS, params | {"hits": rows}).all()) or (added and not is_quiet):

@@ -78,9 +78,10 @@ WHERE (SELECT count(*) FROM brand_alerts WHERE user_id = :user) < {MAX_ALERTS}
 RETURNING id, words
 """)
 
-# Sets new words, restarts the scan of stored ads, and deletes what the removed words had found.
-# Reviews stay, in case a finding comes back. In `brand_findings`, `named` is the brand word in the
-# suspect's name, and `said_at` is when its first ad with a brand word was found.
+# Sets new words, restarts the scan of stored ads, and deletes what the removed words had found. A
+# finding's `named` (the brand word in its name) is cleared if that word was removed, and its
+# `said_at` (when its first ad with a brand word was found) if no such ad is left. A finding with
+# neither is deleted, unless it has a review, which is kept in case the finding comes back.
 _REPLACE_WORDS = (
     """
     UPDATE brand_alerts SET words = :words, searches = :searches, changed_at = DEFAULT,
@@ -177,9 +178,9 @@ class Alerts:
             for target in targets:
                 # The finding's row stores a domain's review, or "unrelated". Any other review of an
                 # advertiser is stored as a verdict, after the loop.
-                on_row = review is not Review.UNKNOWN and not (target.advertiser_id and verdict)
-                row_review = review.value if on_row else None
-                params = {"alert": alert_id, "target": target.name, "review": row_review}
+                on_finding = review is not Review.UNKNOWN and not (target.advertiser_id and verdict)
+                finding_review = review.value if on_finding else None
+                params = {"alert": alert_id, "target": target.name, "review": finding_review}
                 if not connection.execute(_SET_REVIEW, params).rowcount:
                     raise NotFound(f"{target} is no finding of this alert")
             verdicts = {target.name: verdict for target in targets if target.advertiser_id}

@@ -50,6 +50,8 @@ SELECT (SELECT name FROM advertisers WHERE advertiser_id = :target) AS name,
     {own_verdict_sql(":brand", ":target", ":user")} AS verdict
 """)
 
+# The advertiser's ads that contain a brand word or lead to one of the look-alike `:domains`.
+# `OFFSET 0` makes Postgres look up each ad by its key.
 _SELECT_CASE_ADS = text(f"""
 WITH chosen AS (
     SELECT creative_id, true AS has_word FROM brand_ads
@@ -86,6 +88,8 @@ SELECT advertiser_id, name, ads FROM domain_advertisers LEFT JOIN advertisers US
 WHERE domain = :target ORDER BY ads DESC, advertiser_id LIMIT {MAX_PAYERS}
 """)
 
+# One row per alert of the user. A finding counts only while a brand word is in its ads (`said_at`)
+# or its name (`named`). The review 'other' means that the user has confirmed the suspicion.
 _SELECT_STATUSES = text(f"""
 SELECT domain, {own_verdict_sql("alert.domain", ":target", ":user")} AS verdict, found.*
 FROM brand_alerts alert CROSS JOIN LATERAL (
@@ -183,6 +187,8 @@ def read_case(connection: Connection, user_id: int, brand: DomainName, suspect: 
         raise NotFound(f"your brand alert for {brand} has not found {suspect}")
     # `direct` is the suspect's own finding, or None if it only advertises a look-alike.
     direct, details = rows.get(suspect.name), connection.execute(_SELECT_SUSPECT, params).one()
+    # Without a finding or verdict of its own, an advertiser takes the review of its domains,
+    # preferring a domain that is still under suspicion (False sorts first).
     worst_review = min(
         (row.review for row in rows.values()), key=lambda value: value not in _UNCLEARED
     )

@@ -18,8 +18,9 @@ from ppcfetch.tracking.lists.rivalries import read_rivals_of
 from ppcfetch.tracking.scope import user_alerts_sql
 from ppcfetch.verdicts.rule import YEAR
 
-# One row per finding with the given review, with the fields of `Suspect`. `paid` assigns each
-# look-alike domain to its largest advertiser among those findings.
+# One row per finding with the given review, with the fields of `Suspect`. `finding` collects them
+# alert by alert (`OFFSET 0` forces that plan), and `paid` assigns each look-alike domain to its
+# largest advertiser among them. `named` is the brand word in the finding's name, if there is one.
 _SELECT_SUSPECTS = planned_once(f"""
 WITH finding AS MATERIALIZED (
     SELECT every.*, brand.domain AS brand
@@ -59,6 +60,7 @@ class Suspect:
     alert_id: int
     brand: str
     target: str
+    """The advertiser's ID, or the look-alike domain."""
     company: str
     """The advertiser's ID, or the domain itself if none of its advertisers is a finding with the
     same review."""
@@ -96,15 +98,15 @@ def without_listed_rivals(
     An advertiser stays if it also runs ads that lead to the brand's domain.
     """
     suspects = [suspect for company in companies for suspect in company]
-    rivals = (
+    rivals_by_brand = (
         read_rivals_of(connection, user_id, {suspect.brand for suspect in suspects})
         if suspects
         else {}
     )
-    if not any(rivals.values()):
+    if not any(rivals_by_brand.values()):
         return companies
     params = {
-        "domains": [*set(rivals).union(*rivals.values())],
+        "domains": [*set(rivals_by_brand).union(*rivals_by_brand.values())],
         "ids": [suspect.target for suspect in suspects],
     }
     advertised = {
@@ -116,7 +118,7 @@ def without_listed_rivals(
         owned_domains[advertiser].add(domain)
 
     def needs_review(suspect: Suspect) -> bool:
-        is_rival = rivals[suspect.brand] & {suspect.target, *owned_domains[suspect.target]}
+        is_rival = rivals_by_brand[suspect.brand] & {suspect.target, *owned_domains[suspect.target]}
         return not is_rival or (suspect.brand, suspect.target) in advertised
 
     return [

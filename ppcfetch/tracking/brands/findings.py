@@ -112,7 +112,7 @@ FROM brand_alerts alert JOIN brand_findings marked ON alert_id = alert.id AND re
 JOIN domain_advertisers paying ON paying.domain = marked.target
 WHERE {own_verdict_sql("alert.domain", "paying.advertiser_id", "alert.user_id")} IS NULL
 """
-"""Selects the advertisers that inherit 'other' from a look-alike; compare `MARKED_OTHER`."""
+"""Selects the advertisers that inherit 'other' from a look-alike, as if they had that verdict."""
 
 FINDINGS = f"""
 SELECT alert_id, target, found.found_at, said_at, check_every,
@@ -127,15 +127,17 @@ LEFT JOIN LATERAL (
 ) known ON true
 WHERE said_at IS NOT NULL OR named IS NOT NULL
 """
-"""Selects one row per finding, with its effective review.
+"""Selects one row per finding with a brand word in its name (`named`) or ads (since `said_at`).
 
-Only verdicts of the alert's owner and their team count. `said_at` is when the suspect's first ad
-with a brand word was found."""
+`review` is the first of these that exists: a verdict by the alert's owner or their team, the
+finding's stored review, and an inherited review. `OFFSET 0` forces a look-up by key."""
 
 FINDING_ADS_SQL = "brand_ads WHERE alert_id = finding.alert_id AND advertiser_id = finding.target"
 QUOTE_SQL = "jsonb_build_array(creative_id, word, quote, from_picture)"
 
-# One row per finding that matches the filter `{chosen}`, with the columns for a `Finding`.
+# One row per finding that matches the filter `{chosen}`, with the columns for a `Finding`. Its
+# quotes are distinct texts, from new ads first. `is_failing` means that the latest attempt to fetch
+# the suspect's ads did not complete.
 _DETAILS_SQL = f"""
 SELECT finding.*, checked_at, coalesce(domains.ads, 0) AS stored_ads,
     (SELECT political FROM advertisers WHERE advertiser_id = target) IS true AS is_political,
@@ -208,8 +210,8 @@ def _query_findings(
         finding.target.name: finding.name for finding in findings if finding.target.advertiser_id
     }
     accounts = read_accounts(connection, [(alert.domain, key) for key in names], alert.user_id)
-    advertiser_names = {key: name for finding in findings for key, name in finding.payers.items()}
-    unique_names = read_disambiguated_names(connection, advertiser_names | names)
+    payer_names = {key: name for finding in findings for key, name in finding.payers.items()}
+    unique_names = read_disambiguated_names(connection, payer_names | names)
     return [
         replace(
             finding,

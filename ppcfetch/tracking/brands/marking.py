@@ -49,6 +49,8 @@ def _word_spans(text: str, word: str) -> Iterator[tuple[int, int]]:
 
 def _first_span(text: str, word: str, edges: Sequence[int]) -> tuple[int, int]:
     """Bisect the word boundaries `edges` for the first match's end, and then for its start."""
+    # Bisecting for 1 finds the first edge whose key is True. The match ends where the shortest
+    # matching prefix ends, and starts one edge before trimming from the left would lose it.
     end = edges[bisect_left(edges, 1, key=lambda edge: has_brand_word(text[edges[0] : edge], word))]
     after = bisect_left(edges, 1, key=lambda edge: not has_brand_word(text[edge:end], word))
     return edges[after - 1], end

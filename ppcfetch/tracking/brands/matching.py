@@ -1,9 +1,9 @@
 """Parse the words of a brand alert, and match them in the text of ads and in domain names.
 
-Words match as in the site's search, and also when disguised by look-alike characters: "0ak" matches
-"Oak". Look-alikes come from Unicode's confusables (UTS #39), through confusable-homoglyphs. Texts
-are compared by their `normalised_forms`: normalised forms, with umlauts both stripped and written
-out.
+Impostors disguise a brand with look-alike characters, so "0ak" must match "Oak". Each brand word
+therefore becomes a regex with a class of look-alikes per letter, taken from Unicode's confusables
+(UTS #39). Otherwise words match as in the site's search, which supplies their `Spelling` variants.
+A text is searched in all its `normalised_forms`: "Bär" as both "Bar" and "Baer".
 """
 
 import re
@@ -112,7 +112,10 @@ def _text_pattern(word: str) -> re.Pattern[str]:
 
 @lru_cache(maxsize=50_000)
 def _domain_pattern(word: str) -> re.Pattern[str]:
-    """Match a short word only as a whole, a longer one as a prefix, a distinctive one anywhere."""
+    """Match a short word only as a whole, a longer one as a prefix, a distinctive one anywhere.
+
+    `starts` and `ends` say whether the match needs a word boundary on that side.
+    """
     return _compile_any(
         _whole_word_pattern(variant)
         if variant.letters < MIN_PREFIX
@@ -130,6 +133,7 @@ def _whole_word_pattern(spelling: Spelling) -> str:
 
 
 def _compile_any(patterns: Iterable[str]) -> re.Pattern[str]:
+    # `(?!)` never matches, whereas an empty pattern always would.
     return re.compile("|".join(patterns) or "(?!)")
 
 
@@ -157,6 +161,7 @@ def _look_alike_class(letter: str) -> str:
     glyphs = _confusables(cases | _confusables(cases))
     with suppress(KeyError):
         glyphs.add(unicodedata.lookup(f"LATIN LETTER SMALL CAPITAL {letter.upper()}"))
+    # ASCII letters are not look-alikes of each other here: the swap tables decide those cases.
     others = {
         char for char in glyphs if char.isalnum() and not (char.isascii() and letter.isascii())
     }

@@ -61,8 +61,9 @@ WHERE (known.client, known.rival, known.advertiser_id, known.checksum, known.cre
     )
 """)
 
-# Inserts one row per ad, client and phrase (identified by `checksum`). A phrase is news only once,
-# however many ads repeat it, unless none of the earlier ads has been shown lately.
+# Inserts one row per ad, client and phrase (identified by `checksum`). A mention is news only if
+# its ad is active (EXISTS), and no active ad of the same advertiser is already known to have that
+# phrase (NOT EXISTS). So a phrase is reported once, however many ads repeat it.
 _INSERT_MENTIONS = text(f"""
 INSERT INTO mentions (client, rival, advertiser_id, creative_id, checksum, word, is_news)
 SELECT client, rival, advertiser, creative, checksum, word, NOT is_quiet AND EXISTS (
@@ -129,6 +130,8 @@ def record_mentions(connection: Connection, ads: Sequence[Row[Any]]) -> bool:
 def phrases_with(word: str, texts: Sequence[str]) -> Mapping[int, str]:
     """Map the checksum of each phrase that contains `word` to the first text with that phrase."""
     return {
+        # Each text is split like a headline (at separators), and then like a description (into
+        # sentences). The checksum ignores case and punctuation.
         crc32(" ".join(brand_word_parts(sentence.text)).encode()): ad_text
         for ad_text in reversed(texts)
         if has_brand_word(ad_text, word)
@@ -153,6 +156,7 @@ def _find_mentions(
     """Yield an ad's mentions. A rival called "Oak and Loom" does not name a client called Oak."""
     ad_key = {"rival": ad.domain, "advertiser": ad.advertiser_id, "creative": ad.creative_id}
     for client in clients:
+        # Reversing lets the client's first name win if a phrase matches several.
         word_by_checksum = {
             checksum: word
             for word in reversed(names[client])

@@ -34,9 +34,11 @@ _MAX_QUOTE_LENGTH = 140
 _CONTEXT_LENGTH = 60
 """An excerpt of a long text starts at most this many characters before the client's name."""
 
-# One row per stored mention (client, ad and phrase) within an `EventFilter`, with the ad's days and
-# texts. Null limits do not filter. Omits rivals that the user has cleared in the client's brand
-# alert. Exact texts come before those read from pictures, and then the newest ads first.
+# One row per stored mention (client, ad and phrase), with the ad's days (`shown`) and texts
+# (`said`); `OFFSET 0` makes Postgres look up both by key. The limits come from an `EventFilter`:
+# `:after` and `:until` bound `position`, the serial number in the news. `IS NOT false` lets a row
+# pass a limit that is NULL. NOT EXISTS omits rivals that the user has reviewed as harmless in the
+# client's brand alert. Exact texts come before OCR texts, and then the newest ads first.
 _SELECT_MENTIONS = planned_once(f"""
 SELECT client, rival, advertiser_id, creative_id, checksum, word, found_at, position,
 said.*, shown.*, EXISTS (
@@ -74,6 +76,7 @@ WHERE (is_news OR NOT CAST(:only_news AS boolean))
 ORDER BY source = 'picture', first_day DESC NULLS LAST, mention.creative_id, checksum
 """)
 
+# Selects when our reading of an ad was corrected, and all strings of the ad's earlier versions.
 _SELECT_AD_REVISION = text("""
 SELECT revised_at, jsonb_path_query_array(earlier, '$[*].* ? (@.type() == "string")') AS earlier
 FROM ad_content JOIN revised_claims USING (domain)
@@ -113,7 +116,7 @@ def read_mentions(
     """Return the mentions in all lists that a user edits, or only in `list_id`.
 
     Args:
-        span: its days select the ads shown then; its other limits select only news.
+        span: selects ads by the days shown. A limit on position or time found selects only news.
         with_alerted: whether to include ads that the user's brand alerts have found too.
         by_quote: return one mention per distinct text, for a report's author to choose from.
             Otherwise a client whose name is a common word has no mentions.
@@ -122,6 +125,7 @@ def read_mentions(
     params = asdict(span) | {"user": user_id, "list": list_id, "only_news": only_news}
     all_rows = connection.execute(_SELECT_MENTIONS, params).all()
     rows = [row for row in all_rows if with_alerted or not row.is_in_alert]
+    # Drop client names that are ordinary words. A search for news judges this on all mentions.
     if rows and not by_quote:
         if only_news:
             no_limits = asdict(EventFilter()) | {"only_news": False}
@@ -130,6 +134,7 @@ def read_mentions(
         rows = [row for row in rows if row.word not in common]
     if not rows:
         return []
+    # Group by client and rival, keeping only the rival's own ads that still have the phrase.
     rival_accounts = read_own_accounts(
         connection, {(row.rival, row.advertiser_id) for row in rows}, user_id
     )

@@ -5,7 +5,7 @@ found, when its first ad with a brand word is found, and for each ad that is new
 resumed after 30 days. Ads that were read before the alert's words were saved, or began more than
 seven days before that, appear on the alert's page but are not new.
 
-An `EventFilter` selects news by time or by position, the serial number of each piece of news.
+A span (an `EventFilter`) selects news by time or by position, the serial number of a news item.
 """
 
 from collections.abc import Mapping, Sequence
@@ -90,14 +90,20 @@ class BrandNews:
 
 
 # Aggregates a suspect's ads: their number, how many are new, and the best quote.
-_SUMS = f"""
+_AD_TOTALS_SQL = f"""
 count(creative_id) AS ads, count(*) FILTER (WHERE is_new) AS new_ads,
 (array_agg({QUOTE_SQL} ORDER BY is_new DESC, from_picture, creative_id))[1] AS quote
 """
 
-# One row per alert and uncleared suspect with news in that alert's span. `touched` holds the
-# suspects that were found, or had an ad found, in the span. `said_at` is when the first ad was
-# found. A silent correction sets it to the epoch, which only a span without limits includes.
+# One row per alert and suspect with news in that alert's span, unless the user has cleared the
+# suspect. A suspect's first report counts all its ads, and later reports count only new ads.
+# - `asked` has each alert's span: positions in (after, until], and times in (since, before].
+# - `touched` has the suspects that were found (`is_found`), or had an ad found, in the span.
+# - `finding` adds the review, and `named`, the brand word in the suspect's name. `OFFSET 0` makes
+#   Postgres compute these only for the touched suspects.
+# - `earlier` tests whether the suspect's first ad, found at `said_at`, falls in the span. A silent
+#   correction sets `said_at` to the epoch, which only a span without a start includes.
+# - `said` counts the ads to report.
 _SELECT_NEWS = planned_once(f"""
 WITH asked AS (
     SELECT alert_id, coalesce(after, 0) AS after, coalesce(until, last_position()) AS until,
@@ -132,7 +138,7 @@ CROSS JOIN LATERAL (
         AND NOT EXISTS (SELECT FROM {FINDING_ADS_SQL} AND position <= after) AS is_first
 ) earlier
 CROSS JOIN LATERAL (
-    SELECT {_SUMS} FROM {FINDING_ADS_SQL} AND (is_new OR is_first)
+    SELECT {_AD_TOTALS_SQL} FROM {FINDING_ADS_SQL} AND (is_new OR is_first)
         AND position > after AND position <= until AND found_at > since AND found_at <= before
 ) said
 WHERE review IN {UNCLEARED_SQL} AND (ads > 0 OR named IS NOT NULL AND is_found)
@@ -141,8 +147,9 @@ ORDER BY new_ads DESC, ads DESC, brand.domain, finding.target
 
 _SELECT_ALERT_IDS = planned_once(user_alerts_sql(":user"))
 
-# One row per suspect and time at which something was found. Rows with the same alert and time share
-# an `entry` number, which counts from the newest.
+# One row per suspect and time at which something was found. The first half of the UNION gives its
+# new ads and its first ads; the second gives a match by name, unless that coincided with the first
+# ads. Rows with the same alert and time share an `entry` number, which counts from the newest.
 _SELECT_FEED = text(f"""
 SELECT * FROM (
     SELECT brand.domain, target, name, named, review, said.*,
@@ -150,7 +157,7 @@ SELECT * FROM (
     FROM brand_alerts brand
     CROSS JOIN LATERAL (SELECT * FROM ({FINDINGS}) every WHERE alert_id = brand.id OFFSET 0) finding
     CROSS JOIN LATERAL (
-        SELECT found_at, {_SUMS} FROM {FINDING_ADS_SQL} AND (is_new OR found_at = said_at)
+        SELECT found_at, {_AD_TOTALS_SQL} FROM {FINDING_ADS_SQL} AND (is_new OR found_at = said_at)
         GROUP BY found_at
         UNION ALL
         SELECT finding.found_at, 0, 0, NULL
@@ -203,7 +210,9 @@ def read_mention_events(
 def read_alert_events(connection: Connection, spans: Mapping[int, EventFilter]) -> list[Event]:
     """Return one event per brand and suspect. `spans` maps alert IDs to the span to read."""
     # Colleagues may each have an alert for the same brand. Reversing keeps the first duplicate.
-    unique = {(pair[1].domain, pair[1].target): pair for pair in _read(connection, spans)[::-1]}
+    unique = {
+        (pair[1].domain, pair[1].target): pair for pair in _read_news(connection, spans)[::-1]
+    }
     return [
         Event(
             Kind.BRAND,
@@ -233,7 +242,7 @@ def read_brand_feed(
     return [[_build_news(row, unique_names) for row in group] for _entry, group in entries]
 
 
-def _read(
+def _read_news(
     connection: Connection, spans: Mapping[int, EventFilter]
 ) -> list[tuple[Row[Any], BrandNews]]:
     """Return the news for a span per alert ID, each with the database row that it came from."""

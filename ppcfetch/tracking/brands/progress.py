@@ -2,8 +2,10 @@
 
 from sqlalchemy import Connection, text
 
-# Searching stored ads and the archive's name suggestions yields suspects, whose ads must then be
-# fetched and read. Only that shows who advertises a look-alike domain, and which ads use the brand.
+# Only a suspect's ads show who advertises a look-alike domain, and which ads use the brand. So work
+# is pending if name suggestions have arrived since the alert last processed them (`planned_at`), or
+# if a scheduled suspect has ads that are not yet fetched (`attempted_at`), read (`preview_backlog`)
+# or searched for brand words (`brand_queue`).
 _HAS_PENDING_WORK = text("""
 SELECT EXISTS (
     SELECT FROM brand_alerts alert JOIN suggestions ON text = ANY(searches)

@@ -59,15 +59,21 @@ ON CONFLICT (alert_id, target) DO UPDATE SET name = excluded.name, named = exclu
 WHERE brand_findings.named IS NULL
 """)
 
+# `planned_at` is when `update_suspects` last processed the alert.
 _SET_PLANNED_AT = text("""
 UPDATE brand_alerts SET planned_at = :now,
     news_at = greatest(news_at, (SELECT max(found_at) FROM brand_findings WHERE alert_id = :alert))
 WHERE id = :alert
 """)
 
-# Sets `check_every` for an alert's `MAX_CHECKED_SUSPECTS` most important suspects, and unsets it
-# for the rest. A domain that is cleared only through its advertisers is still checked weekly,
-# because a new advertiser would make it a suspect again.
+# Sets `check_every` for an alert's most important suspects (`chosen`), and unsets it for the rest.
+# - A suspect is checked daily, or weekly if it had no ads.
+# - A cleared suspect is not checked. But a domain that is cleared only through its advertisers is
+#   checked weekly, because a new advertiser would make it a suspect again.
+# - A large suspect must be confirmed. `total_lower` is the archive's lower estimate of its number
+#   of ads, and `IS NOT true` lets a suspect of unknown size pass.
+# Confirmed suspects rank first, and cleared or empty ones last. Among equals, a brand word in the
+# name (`named`) wins, and then the newer finding.
 _SET_CHECK_INTERVALS = text(f"""
 WITH chosen AS MATERIALIZED (
     SELECT target,
@@ -159,10 +165,11 @@ def update_suspects(
     plan_checks(connection, alert.id)
     connection.execute(_SET_PLANNED_AT, params)
     free_slots = MAX_WAITING - count_waiting(connection, alert.user_id, Pool.BULK)
-    # Repeat name searches less often when the user's share of paid searches is too small.
+    # If the user's share of paid searches is too small, a factor above 1 spaces out the repeats.
     max_age = FRESH_SECONDS * read_billed_stretch(connection, alert.user_id)
     for search in sorted(alert.searches) if searches_names else ():
         if free_slots > 0 and checks_left(connection, alert.user_id, pages_per_day) != 0:
+            # The call returns True, which counts as 1, only if it has queued a search.
             free_slots -= request_suggestions(
                 connection, search, user_id=alert.user_id, pool=Pool.BULK, max_age_s=max_age
             )

@@ -26,6 +26,8 @@ WHERE state = 'active' AND domain IN (SELECT domain FROM list_domains WHERE list
 ORDER BY id
 """)
 
+# The active checks that the user started, or that one of `:parties` has requested. A job's parties
+# are its requester (`promoted_from` if a visit promoted it) and the JSON array `wanted_by`.
 _SELECT_USER_CHECKS = text("""
 SELECT id FROM fetches
 WHERE state = 'active'

@@ -1,8 +1,6 @@
 """Read the headline of each domain in a list's table: its most important recent event.
 
-The domain's own page shows the same event. Candidates include acts (launches, stops and similar
-changes in the number of ads), moves (changed offers or phrases, such as a price cut) and takedowns
-(almost all running ads have left the archive early).
+For example, "launched 25 video ads". The domain's own page shows the same event.
 """
 
 from collections.abc import Mapping, Sequence
@@ -43,22 +41,33 @@ def read_headlines(
 ) -> Mapping[DomainName, HistoryRow]:
     """Return headlines by domain. For a domain not checked recently, only a takedown qualifies."""
     checked_on = {row.domain: archive_day(row.checked_at) for row in rows if row.checked_at}
-    fresh = {
+    recently_checked = {
         domain: day for domain, day in checked_on.items() if archive_today() - day <= RECENT_PERIOD
     }
-    earliest = min(fresh.values(), default=archive_today())
+    earliest = min(recently_checked.values(), default=archive_today())
+    # Collect candidates in three steps. First, general news, such as a new advertiser.
+    # `warned_from` is a first day that also admits older third-party ads found since then.
     span = EventFilter(warned_from=earliest - HEADLINE_DAYS, with_move=False)
     candidates = read_events(
-        connection, fresh, span, viewer, kinds=REPORTED_KINDS - ACT_KINDS, routine=False
+        connection, recently_checked, span, viewer, kinds=REPORTED_KINDS - ACT_KINDS, routine=False
     )
+    # Second, acts: launches, stops and similar changes in the number of ads.
     candidates += read_events(
-        connection, fresh, EventFilter(first_day=earliest - ACTIVE_PERIOD), viewer, kinds=ACT_KINDS
+        connection,
+        recently_checked,
+        EventFilter(first_day=earliest - ACTIVE_PERIOD),
+        viewer,
+        kinds=ACT_KINDS,
     )
-    first_days = {domain: day - HEADLINE_DAYS + timedelta(days=1) for domain, day in fresh.items()}
-    last_day = max([archive_today(), *fresh.values()])
+    # Third, moves: changed offers, such as a price cut. The result includes the `beside` events.
+    first_days = {
+        domain: day - HEADLINE_DAYS + timedelta(days=1) for domain, day in recently_checked.items()
+    }
+    last_day = max([archive_today(), *recently_checked.values()])
     candidates = read_biggest_moves(
         connection, first_days, last_day, viewer, of_each=_MOVES_PER_DOMAIN, beside=candidates
     ).events
+    # Choose one event per domain. In a takedown, almost all running ads have left the archive.
     by_domain = group_events(candidates, lambda event: event.domain)
     takedowns = group_events(read_takedowns(connection, checked_on), lambda event: event.domain)
     headlines = [
@@ -66,6 +75,7 @@ def read_headlines(
         for domain, day in checked_on.items()
         if (headline := headline_among(by_domain.get(domain, ()), takedowns.get(domain, ()), day))
     ]
+    # Describe the events. A count of new ads gets the suffix "in the 14 days to <day>".
     entries = {}
     for event, entry in zip(headlines, read_entries(connection, headlines), strict=True):
         line = entry.line

@@ -122,6 +122,7 @@ SELECT list_id, id FROM brand_alerts JOIN list_domains USING (domain)
 WHERE list_id = :list AND user_id = :user AND domain = ANY(CAST(:domains AS text[]))
 ON CONFLICT DO NOTHING
 """)
+# Detaches the brand alerts of `:user` for these domains, or everybody's if `:user` is NULL.
 _DETACH_ALERTS = text("""
 DELETE FROM list_alerts USING brand_alerts
 WHERE list_id = :list AND id = alert_id AND domain = ANY(CAST(:domains AS text[]))
@@ -383,6 +384,7 @@ class PostgresLists:
     def watch(self, list_id: int, user_id: int) -> None:
         """Watch all present and future domains of a list. A team shares one watch per list."""
         params = {"list": list_id, "user": user_id}
+        # Raises NotFound unless the user may see the list.
         self.get(list_id, user_id)
         with translate_db_errors(), self._writing.begin() as connection:
             if connection.execute(_WATCH, params).rowcount and is_member(connection, user_id):

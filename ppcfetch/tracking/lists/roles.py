@@ -71,12 +71,13 @@ def read_rivals(
 
 
 def with_roles(connection: Connection, user_id: int, events: Sequence[Event]) -> list[Event]:
-    """Annotate events for ranking, so that a client's warnings come before any news of rivals.
+    """Set the flags by which events are ranked, according to the role of each event's domain.
 
-    A client's deliberate changes get `is_known` and rank lower, since the user presumably
-    knows of them. This applies only to a client that is listed with rivals, and is nowhere a rival
-    itself.
+    Warnings about a client come before any news of rivals. A client's deliberate changes get
+    `is_known` and rank lower, since the user presumably knows of them. `is_known` applies only to a
+    client that is listed with rivals, and is nowhere a rival itself.
     """
+    # Look up roles only where they matter. An event's `move` is a changed offer or phrase.
     notable = {event.domain for event in events if event.move or not is_routine(event)}
     rivals = read_rivals(connection, user_id, [*notable]) if notable else frozenset()
     changed = [

@@ -36,6 +36,8 @@ from ppcfetch.words import sanitise_text
 MAX_NAMES = 20
 """A row names at most this many unreviewed advertisers."""
 
+# `running` is the domain's unfinished check, if any (`fetches` has one row per check). `is_asking`
+# is false while it runs, true if it has stopped for a user's consent, and NULL if there is none.
 FROM_LIST_DOMAINS_SQL = f"""
 FROM list_domains listed
 LEFT JOIN domains ON domains.domain = listed.domain
@@ -47,6 +49,7 @@ LEFT JOIN (
     UNION ALL SELECT domain, true FROM stopped_checks
 ) running ON running.domain = listed.domain
 """
+# `checked_at` is the end of the last complete check, and `attempted_at` that of any check.
 # `has_failed` looks only at the latest check, so a newer running or complete check resets it.
 ROW_STATE_COLUMNS = f"""
 listed.domain, listed.is_rival, counted.running_ads,
@@ -57,6 +60,8 @@ domains.attempted_at IS DISTINCT FROM domains.checked_at AND (
     WHERE domain = listed.domain ORDER BY id DESC LIMIT 1
 ) IS true AS has_failed
 """
+# In a summary, `advertiser_id` has the most active ads, and `own` says whether it is proven to be
+# the domain's own account. `strangers` are the active advertisers without such proof.
 _ROWS_SQL = f"""
 SELECT {ROW_STATE_COLUMNS}, now() AS now, summary.active, summary.new, summary.payers, summary.own,
     summary.strangers, summary.first_shown, summary.last_shown, summary.advertiser_id,
@@ -151,6 +156,7 @@ class ListedDomain:
     is_asking: bool = False
     """Whether its check stopped at a spending limit, and needs a user's consent to continue."""
     active: int | None = None
+    """The number of active ads, out of `ads` in total."""
     ads: int | None = None
     advertiser_id: str | None = None
     """The advertiser to show: an active "somebody else" if any, else the most active one."""
@@ -190,6 +196,7 @@ class ListedDomain:
     taken_down_on: date | None = None
     """The day its ads vanished from the archive, unless they are back. Set by `with_takedowns`."""
     running_ads: int | None = None
+    """The number of ads shown within 3 days of the check. It is unrelated to `is_running`."""
     is_partly_read: bool = False
     """Whether some ads are stored, although no check is complete."""
 
@@ -248,6 +255,7 @@ def read_some_rows(
 def _build_rows(
     connection: Connection, db_rows: Sequence[Row[Any]], viewer: int | None
 ) -> Sequence[ListedDomain]:
+    # A database row doubles as its domain's summary. Missing or stale summaries are computed now.
     summaries: dict[str, Row[Any] | ListRowSummary] = {
         row.domain: row for row in db_rows if row.checked_at
     }
@@ -344,6 +352,7 @@ def _checked_row(
     verdicts: Mapping[str, Row[Any]],
     names: Mapping[str, str | None],
 ) -> ListedDomain:
+    # Show the largest active "somebody else" as a warning, or else the most active advertiser.
     somebody_else = next((judged for judged in verdicts.values() if judged.active), None)
     advertiser = somebody_else or summary
     unreviewed = _unreviewed_ids(summary, verdicts)

@@ -19,6 +19,8 @@ from ppcfetch.tracking.lists.summary import ACTIVE_ADS, IS_ACTIVE, NEWEST_FIRST
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import MARKED_OTHER, AdvertiserKey, viewer_verdicts_sql
 
+# One row per domain and advertiser matching `{chosen}`, for domains checked at least in part.
+# `elsewhere` lists the advertiser's other domains. `:with_quiet` includes inactive advertisers.
 _ADVERTISERS_SQL = f"""
 SELECT domain, advertiser_id, held.ads, first_shown, last_shown, advertisers.name,
     {other_domains_sql("held")} AS elsewhere,
@@ -39,7 +41,8 @@ _SELECT_BY_KEY = planned_once(
 _IS_CLIENT_SQL = (
     "domain IN (SELECT domain FROM list_domains WHERE list_id = :list AND NOT is_rival)"
 )
-# The column `namesakes` holds the active advertisers that were recognised as own accounts.
+# An account is disputed if it was recognised as a client's own (it is in `namesakes`), but some
+# user has marked it as somebody else. EXCEPT drops accounts that have a verdict for the viewer.
 _HAS_DISPUTED_ACCOUNT = text(f"""
 SELECT EXISTS (
     SELECT domain, marked.advertiser_id
@@ -75,10 +78,12 @@ def read_unreviewed(
     clients = roles.clients
     exact = [domain for domain in (*clients, *roles.rivals) if domain.name == query]
     to_review = [
-        (domain, payer)
-        for domain, payer in _read_active(connection, exact or clients, viewer, count_ads=count_ads)
-        if payer.account.is_for_review
-        and (exact or query in f"{domain.unicode} {payer.label}".casefold())
+        (domain, advertiser)
+        for domain, advertiser in _read_active(
+            connection, exact or clients, viewer, count_ads=count_ads
+        )
+        if advertiser.account.is_for_review
+        and (exact or query in f"{domain.unicode} {advertiser.label}".casefold())
     ]
     return sorted(to_review, key=lambda pair: pair[1].verdict is None)
 

@@ -30,7 +30,7 @@ ACTIVE_ADS = f"""(
     WHERE ad_days.domain = held.domain AND ad_days.advertiser_id = held.advertiser_id
         AND day > {ACTIVE_AFTER}
 )"""
-"""The number of active ads of the advertiser `held`."""
+"""Counts the active ads of the advertiser `held`. `ended` counts the ads last shown on `day`."""
 NEWEST_FIRST = "held.first_shown DESC NULLS LAST, held.advertiser_id"
 WITH_SUMMARY = """
 LEFT JOIN domain_summaries summary ON summary.domain = domains.domain
@@ -120,12 +120,13 @@ class ListRowSummary:
     attempted_at: datetime | None = None
     """When the last check ended, whatever its outcome."""
     new: int = 0
+    """The number of ads first shown in the 7 days before the check."""
     namesakes: Sequence[str] = ()
     """The IDs of the active advertisers that are proven to be the domain's own accounts."""
     strangers: Sequence[str] = ()
     """The IDs of all other active advertisers, the newest first."""
     quiet: int = 0
-    """How many ads became inactive in the 7 days before the check, in which the `new` ads began."""
+    """The number of ads that became inactive in the 7 days before the check."""
 
 
 def summarise(connection: Connection, domains: Sequence[str]) -> Sequence[ListRowSummary]:

@@ -3,7 +3,7 @@
 Normally the database counts and sorts the domains' cached summaries, and only the page's rows are
 built. For a text search, a sort by advertiser or verdict, or while a summary is missing, all rows
 are built and filtered in Python. A test keeps both paths equal. A check is one fetch of a domain's
-ads; `lists.rows` explains the fields of a row.
+ads. `checked_at` is when the last complete check ended, and `attempted_at` when any check last did.
 """
 
 from collections.abc import Mapping, Sequence
@@ -58,9 +58,13 @@ _TAB_COUNTS_SQL = ", ".join(
     f"count(*) FILTER (WHERE {condition})" for condition in _TAB_FILTERS.values()
 )
 # Returns a single row: the fields of `Totals` in order, whether any summary is missing, and the
-# page's domains. `said` holds the advertisers that have a verdict for the viewer; `every` has one
-# row per domain. `namesakes` are a domain's proven own accounts, `strangers` its other active
-# advertisers.
+# page's domains.
+# - `said` has each domain's advertisers with a verdict for the viewer (`judged`), and among them
+#   those marked as somebody else (`others`).
+# - `every` has one row per domain. Its active advertisers are either proven own accounts
+#   (`namesakes`) or `strangers`. It is a warning if they overlap (`&&`) with `others`. Strangers
+#   without a verdict are unreviewed, except at a rival.
+# `is_asking` means that a check has stopped until a user consents to its cost.
 _TOTALS_AND_PAGE_SQL = f"""
 WITH said AS (
     SELECT domain, array_agg(advertiser_id) AS judged,
@@ -150,6 +154,7 @@ def read_table(
     """Return a page of `count` rows. `window` is the age at which a domain's check is outdated."""
     connection.execute(_DISABLE_JIT)
     start = (choice.page - 1) * count
+    # The fast path: count, filter and sort in SQL.
     if choice.sort in _SORT_COLUMNS and not choice.text:
         direction = "DESC" if choice.is_descending else "ASC"
         order = "".join(f"{key} {direction} NULLS LAST, " for key in _SORT_COLUMNS[choice.sort])
@@ -169,6 +174,7 @@ def read_table(
             totals = Totals(now, dict(zip(_TAB_FILTERS, tab_counts, strict=True)), *other_totals)
             rows = read_some_rows(connection, choice.list_id, viewer, domains) if domains else ()
             return ListTable(_with_details(connection, rows), totals.tabs[choice.tab], totals)
+    # The slow path: build all rows, and do the same in Python.
     full_list = read_list_rows(connection, choice.list_id, viewer)
     rows = filter_and_sort(connection, full_list.rows, choice)
     page = _with_details(connection, rows[start : start + count])

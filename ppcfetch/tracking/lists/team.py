@@ -42,7 +42,7 @@ WHERE user_id = :user AND for_team
 
 _CLOSE_LISTS = text("UPDATE lists SET for_team = false WHERE user_id = :user AND for_team")
 
-# Deletes what `:users` have set up on those `:lists` that they can no longer edit. This is
+# Deletes what `:users` have set up on those `:lists` that they can no longer edit (`lost`). This is
 # permanent: rejoining the team or reopening the list restores nothing. Reports can quote private
 # notes and brand findings, so they are deleted even if the list is still shared with everybody.
 _REVOKE_ACCESS = text(f"""
