@@ -25,7 +25,8 @@ _LABELS_PATTERN = re.compile(r"collapsed\s*ad\s*on|mobile|desktop|expanded\s*ad|
 _MAX_MISREAD = 10
 """How many letters or digits may remain after removing the labels, to allow for OCR errors."""
 
-# Restores one ad's previous text and picture, and marks its preview as failed.
+# Restores one ad's previous text, and marks its preview as failed. `replaced` takes the previous
+# picture back out of the history. With `:lacks_words`, that picture is queued for OCR again.
 _RESTORE_CONTENT = text("""
 WITH replaced AS (
     DELETE FROM earlier_pictures
@@ -65,6 +66,7 @@ def restore_content(connection: Connection, ad: Row[Any], broken: bytes) -> None
 
     `ad` is a locked row of `ad_content`, and `broken` is the screenshot's hash.
     """
+    # `earlier` lists the ad's previous texts. Restore the last only if this download replaced it.
     earlier = list(ad.earlier)
     was_replaced = (
         earlier and ad.read_at and datetime.fromisoformat(earlier[-1]["until"]) == ad.read_at
@@ -77,7 +79,7 @@ def restore_content(connection: Connection, ad: Row[Any], broken: bytes) -> None
     banner = None
     if (
         source is WordsOrigin.PICTURE and "headline" not in words
-    ):  # `earlier` calls this a description
+    ):  # The history stores a banner's loose words as a description.
         banner, source = words.pop("description", None), None
     values = words_to_columns(Words(**words), source) | {"picture_text": banner}
     values |= {

@@ -31,7 +31,7 @@ _SAMPLE_SIZE = 4
 
 # The limit keeps each call short during a large import. For the skipped domains, markers lead to a
 # page that says that the ads are unread, as on a site with real ads.
-_SELECT_LATEST_COUNTS = text("""
+_SELECT_LATEST_CHARTS = text("""
 SELECT domain, fetch_id FROM domains JOIN domain_activity USING (domain)
 WHERE checked_at IS NOT NULL ORDER BY checked_at DESC LIMIT 20
 """)
@@ -52,16 +52,17 @@ class ChartSampler:
         Raises: DatabaseUnavailable.
         """
         with translate_db_errors(), self._database.connect() as connection:
-            counts = connection.execute(_SELECT_LATEST_COUNTS).all()
-        for count in counts:
-            if count.fetch_id not in self._sampled_checks:
-                self._queue_for_domain(count.domain)
-        self._sampled_checks = {count.fetch_id for count in counts}
+            charts = connection.execute(_SELECT_LATEST_CHARTS).all()
+        for chart in charts:
+            if chart.fetch_id not in self._sampled_checks:
+                self._queue_for_domain(chart.domain)
+        self._sampled_checks = {chart.fetch_id for chart in charts}
 
     def _queue_for_domain(self, domain: str) -> None:
         with translate_db_errors(), self._database.begin() as connection:
             samples = set(_read_samples(connection, DomainName(domain)))
             if unread := due_among(connection, domain, samples):
+                # Treat the ads as opened by a user, so they are downloaded however old they are.
                 mark_opened(connection, domain, unread)
                 queue_content(connection, domain, previews=self._previews, with_countries=False)
 

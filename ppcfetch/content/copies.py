@@ -15,6 +15,7 @@ from ppcfetch.content.window import DueAd, due_ads, due_among
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.queue.lease import Lease
 
+# `OFFSET 0` makes Postgres look up each ad by its key.
 _SELECT_OTHER_TARGETS = text("""
 SELECT DISTINCT other.domain
 FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[])) AS ad (advertiser, creative)
@@ -79,6 +80,7 @@ class PreviewReservations:
         if not other_targets:
             return ads
         with translate_db_errors(), self._database.begin() as connection:
+            # An ad that another job holds is not written, and so is missing from the row count.
             is_free = connection.execute(_RESERVE_ADS, parameters).rowcount == len(ads)
             due_keys = due_among(connection, self._domain, [ad.key for ad in ads])
             ads_to_read = [ad for ad in ads if is_free and ad.key in due_keys]

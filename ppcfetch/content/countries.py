@@ -45,7 +45,8 @@ _SELECT_REMOVED_ADVERTISERS = text("""
 SELECT advertiser_id FROM domain_advertisers WHERE domain = :domain AND is_removed
 """)
 
-# Adds placements and never removes any. Inserts the row if the ad's preview has not been read yet.
+# Adds placements and never removes any: `united` is our SQL function for the union of two arrays.
+# Inserts the row if the ad's preview has not been read yet.
 _MERGE_PLACEMENTS = text("""
 INSERT INTO ad_content AS held (
     domain, advertiser_id, creative_id, countries, platforms, looked_up, looked_up_at
@@ -89,7 +90,7 @@ def read_countries(
     """
     task, checkpoint = run.lease.job.task, run.lease.job.checkpoint
     domain, placements = DomainName(task["domain"]), task.get("placements", countries)
-    if "times" not in checkpoint:  # also the checkpoint of an earlier release
+    if "times" not in checkpoint:  # a new job, or one begun by an earlier release
         checkpoint = _initial_checkpoint(database, domain, window, task.get("ads"))
     remaining = [placement for placement in placements if placement not in checkpoint["shown"]]
     while remaining:
@@ -134,7 +135,12 @@ def _search_next_page(
     *,
     access: ArchiveAccess,
 ) -> Generator[None, None, Mapping[str, Any]]:
-    """Fetch the next page of results for a placement, and return the updated checkpoint."""
+    """Fetch the next page of results for a placement, and return the updated checkpoint.
+
+    In the paging state `search`, `listed` has the indexes of the ads found so far, `passed` is the
+    time that the previous page went back to, and `rejected_after` has the page counts at which the
+    archive rejected a cursor. A second rejection at the same count is raised.
+    """
     search = checkpoint.get("search")
     if not search or search["placement"] != placement:
         search = {"placement": placement, "cursor": None, "pages": 0, "listed": []}
@@ -157,6 +163,7 @@ def _search_next_page(
     indexes = (index for index, (_, creative) in enumerate(ads) if creative in page_ids)
     listed, pages = sorted({*search["listed"], *indexes}), search["pages"] + 1
     cutoff = search.get("passed") and datetime.fromtimestamp(search["passed"], UTC)
+    # `without_strays` returns None if too many of the page's ads are out of order.
     is_unordered = (
         search.get("is_unordered") or without_strays(last_shown_times(page.ads), cutoff) is None
     )
@@ -206,6 +213,7 @@ def _store_results(
     )
     ads = {}
     for index, (advertiser, creative) in enumerate(checkpoint["ads"]):
+        # Keep only definite results: the ad was found, or the search would have had to find it.
         was_shown_in = {
             placement: index in listed
             for placement, listed in indexes_by_placement.items()

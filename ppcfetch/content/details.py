@@ -102,7 +102,7 @@ def read_many_details(
         ad, is_last = {"advertiser": task["domain"], "creative": next_ids[0]}, len(next_ids) == 1
         try:
             details = yield from _fetch_details(run, ad, ad_pages, access)
-        except CeilingReached:
+        except CeilingReached:  # The job has spent all the paid searches that it may.
             raise
         except Permanent as failure:
             all_failed = len(ad_ids) == 1 and not isinstance(failure.__cause__, DetailsFailed)
@@ -138,6 +138,7 @@ def store_details(connection: Connection, ad: Mapping[str, str], details: AdDeta
         structlog.get_logger().warning(
             "details.repaired", ad=ad["creative"], warnings=details.warnings
         )
+    # A complete list of countries also proves that the ad was shown in no other country.
     looked_up = [ALL_COUNTRIES] if details.countries and not details.lacks_country else []
     if (previous := connection.scalar(_SELECT_DETAILS, ad)) is not None:
         details = details.completed_by(AdDetails.from_json(previous))

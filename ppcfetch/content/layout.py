@@ -101,9 +101,10 @@ def parts_of(lines: Sequence[OcrLine]) -> Parts | None:
         blocks = blocks[1:]  # a logo
     if len(blocks) <= 1 or blocks[1][0] > MAX_ABOVE_HEADLINE:
         return None
-    above, headline, grey, *_ = *blocks, []
+    # The extra [] stands in for a missing description. Every later blue block holds sitelinks.
+    header, headline, grey, *_ = *blocks, []
     links = [index for block in blocks[3::2] for index in block]
-    return Parts(above[-1], headline, _description_indexes(lines, grey, lines[above[-1]]), links)
+    return Parts(header[-1], headline, _description_indexes(lines, grey, lines[header[-1]]), links)
 
 
 def fields_of(lines: Sequence[OcrLine]) -> Words | None:
@@ -188,6 +189,8 @@ def _reading_order(words: Sequence[Word], is_reversed: bool) -> list[Word]:  # n
     """
     words = words[::-1] if is_reversed else words
     ordered: list[Word] = []
+    # `embedded` collects a phrase of the opposite direction, reversing it. `neutral` holds numbers
+    # and symbols after it, until the next word shows whether the phrase continues.
     embedded: list[Word] = []
     neutral: list[Word] = []
     for word in words:

@@ -1,9 +1,10 @@
-"""The preview queue: domains whose ad previews are waiting to be downloaded, most urgent first.
+"""The preview queue: domains whose ad previews (texts and pictures) wait to be downloaded.
 
-The queue is the table `preview_backlog`. A domain gets a background job only when one of a few
-slots (`lanes`) is free, so priorities apply across domains and downloads use only a few threads.
-`request` fills the queue and creates the jobs, `previews` runs them, and
-`ppcfetch.catalogue.backlog` shows the queue to users.
+If 1,000 imported domains each got a job at once, they would occupy every thread, in no useful
+order. Instead they wait in this queue, the table `preview_backlog`. The most urgent domain (lowest
+`priority`) gets a job in the background pool, 'bulk', when one of a few slots is free.
+
+The parameter `lanes` is the number of slots. It is unrelated to `Lane`, which selects a rate limit.
 """
 
 from collections.abc import Sequence
@@ -24,6 +25,7 @@ MAX_JOBS_PER_SLOT = 3
 
 # The redundant `kind <> 'walk'` matches the condition of a partial index on `jobs`.
 _ACTIVE_JOB_SQL = "kind = 'previews' AND state IN ('queued', 'running') AND kind <> 'walk'"
+# A queued domain is waiting if it is due and has no job yet.
 _WAITING_SQL = f"""
 due_at <= statement_timestamp()
 AND NOT EXISTS (SELECT FROM jobs WHERE {_ACTIVE_JOB_SQL} AND subject = preview_backlog.domain)
@@ -44,8 +46,10 @@ UPDATE preview_backlog SET ads = :ads, pictures = :pictures, scripts = :scripts,
 WHERE domain = :domain
 """)
 
-# Returns one waiting domain per free slot; a postponed job occupies no slot. A job requeues its
-# domain when it ends. If it dies or is cancelled instead, the domain is due again in six hours.
+# Returns one waiting domain per free slot. The LIMIT is the smaller of two numbers: the slots that
+# no due job occupies, and the room under the job limit, which counts postponed jobs too. With 2
+# slots, no due job and 5 postponed ones, that is min(2 - 0, 6 - 5) = 1. A job requeues its domain
+# when it ends. If it dies or is cancelled instead, the domain is due again in six hours.
 _TAKE_NEXT_DOMAINS = text(f"""
 UPDATE preview_backlog SET due_at = clock_timestamp() + interval '6 hours'
 WHERE domain = ANY(ARRAY(
@@ -63,7 +67,9 @@ WHERE domain = ANY(ARRAY(
 RETURNING domain
 """)  # noqa: S608 -- our own names
 
-# Returns one row with the fields of `CompetingWork`.
+# Returns one row with the fields of `CompetingWork`. `asked_at` is when a user opened an unread ad.
+# A job is `admitted` once it may be handed to a worker. With `needs_permit`, its admission depends
+# on the rate limit for searches.
 _SELECT_COMPETING_WORK = text(f"""
 SELECT
     least(

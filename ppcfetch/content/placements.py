@@ -21,7 +21,9 @@ ARCHIVE_PAGE_SIZE = 100
 MAX_PLACEMENT_ADS = 2_000
 """The maximum number of a domain's ads whose placements a user can request."""
 
-# One row per distinct state of the ads in `{}`; `known` lists placements with a definite result.
+# One row per distinct state of the ads in `{}`. `known` lists the placements where an ad was found,
+# plus those searched for it (`looked_up`); with `:again`, only searches younger than `:fresh`.
+# `is_too_old` means that the ad ended before the archive began to record platforms.
 _PLACEMENT_STATES_SQL = """
 SELECT DISTINCT countries IS NOT NULL AS has_countries,
     countries || platforms || CASE WHEN NOT :again THEN looked_up ELSE ARRAY(

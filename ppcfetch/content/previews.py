@@ -91,8 +91,8 @@ def read_previews(
 
 def read_preview(ad: DueAd, pool: Pool, *, access: PreviewAccess) -> PreviewResult | timedelta:
     """Return the result of one download, even a failed one, or the wait for the rate limit."""
-    if reading := _read_without_request(ad, access.database):
-        return reading
+    if result := _read_without_request(ad, access.database):
+        return result
     rate_limiter = access.rate_limiters[ad.preview.kind]
     permit = rate_limiter.acquire(pool)
     if not isinstance(permit, Permit):
@@ -111,19 +111,17 @@ def read_preview(ad: DueAd, pool: Pool, *, access: PreviewAccess) -> PreviewResu
             ad, ContentState.FAILED, problem=FORBIDDEN_ERROR if is_forbidden else NO_RESPONSE_ERROR
         )
     except PreviewGone as gone:
-        reading = PreviewResult(ad, ContentState.GONE, problem=str(gone))
+        result = PreviewResult(ad, ContentState.GONE, problem=str(gone))
     except PreviewUnreadable as unreadable:
-        reading = PreviewResult(ad, ContentState.FAILED, problem=str(unreadable))
+        result = PreviewResult(ad, ContentState.FAILED, problem=str(unreadable))
     except Exception:  # noqa: BLE001 - one strange preview must not keep the others from being read
         structlog.get_logger().exception("preview.failed", url=ad.preview.url)
-        reading = PreviewResult(
-            ad, ContentState.FAILED, problem=_("Its preview could not be read.")
-        )
+        result = PreviewResult(ad, ContentState.FAILED, problem=_("Its preview could not be read."))
     else:
         is_empty = content.words is None and content.picture is None
-        reading = PreviewResult(ad, ContentState.NONE if is_empty else ContentState.READ, content)
+        result = PreviewResult(ad, ContentState.NONE if is_empty else ContentState.READ, content)
     rate_limiter.succeeded(permit)
-    return reading
+    return result
 
 
 def _read_without_request(ad: DueAd, database: Engine) -> PreviewResult | None:
@@ -178,6 +176,8 @@ class _PreviewRun:
         self._job = run.lease.job
         self._reservations = PreviewReservations(access.database, run.lease)
         self._skipped_reserved_ads = False
+        # `address` identifies a preview. Text that is encoded in the URL needs no download, so it
+        # goes into the queue `NONE`, which never waits for a rate limit.
         ads_by_preview = defaultdict(list)
         for ad in due:
             ads_by_preview[ad.address, _content_in_url(ad)].append(ad)
@@ -225,17 +225,24 @@ class _PreviewRun:
 
     def _priority_cutoff(self) -> int:
         """Return the least urgent (highest) priority to read before yielding to other domains."""
-        waiting = self._competing.priority
+        waiting_priority = self._competing.priority
         if self._job.pool is Pool.INTERACTIVE:
             cutoff = int(Priority.FIRST_SCREEN)
-        elif waiting is None:
+        elif waiting_priority is None:
             cutoff = Priority.ACTIVE
         else:
-            cutoff = waiting if self._saved_count < MAX_ADS_PER_TURN else waiting - 1
+            cutoff = (
+                waiting_priority if self._saved_count < MAX_ADS_PER_TURN else waiting_priority - 1
+            )
         # Every run must make progress, even if its first ad is beyond the cutoff.
         return cutoff if self._saved_count else max(cutoff, self._top_priority)
 
     def _should_stop(self) -> bool:
+        """Return whether to end this run, although previews remain.
+
+        It ends if users have opened more of the domain's ads, if another kind of job needs the
+        thread (`look_up_waits`), or if an interactive job has used up its time.
+        """
         if self._competing.opened > self._opened_count:
             return True  # the next job begins with the ads that were opened meanwhile
         is_late = self._saved_at - self._started_at > INTERACTIVE_SECONDS
@@ -259,11 +266,12 @@ class _PreviewRun:
         if ads is None:
             self._skipped_reserved_ads = True
         elif ads:
-            reading = read_preview(ads[0], self._job.pool, access=self._access)
-            if not isinstance(reading, PreviewResult):
+            result = read_preview(ads[0], self._job.pool, access=self._access)
+            if not isinstance(result, PreviewResult):
                 self._reservations.give_back(ads)
-                return reading
-            self._unsaved += [replace(reading, ad=ad) for ad in ads]
+                return result
+            self._unsaved += [replace(result, ad=ad) for ad in ads]
+        # Ads that `take` left out were stored meanwhile by the job of another domain or advertiser.
         already_read = [ad for ad in queue.popleft() if ads is not None and ad not in ads]
         self._opened_count -= sum(ad.priority is Priority.OPENED for ad in already_read)
         return None
@@ -274,6 +282,7 @@ class _PreviewRun:
         if access.clock.monotonic() - self._saved_at + wait.total_seconds() > MAX_UNSAVED_SECONDS:
             yield from self._save()
         waited = timedelta(seconds=access.clock.monotonic() - self._saved_at)
+        # A bulk job may sleep on its thread only if older running jobs do not fill all the slots.
         has_slot = self._job.pool is Pool.INTERACTIVE or self._competing.older < access.lanes
         if waited + wait > access.patience or not has_slot:
             yield from self._save()
@@ -297,6 +306,6 @@ class _PreviewRun:
     def _write(self, connection: Connection) -> None:
         domain = self._job.task["domain"]
         store_readings(connection, domain, self._unsaved)
-        self._reservations.release(connection, [reading.ad for reading in self._unsaved])
+        self._reservations.release(connection, [result.ad for result in self._unsaved])
         remaining_ads = [ad for queue in self._queues.values() for ads in queue for ad in ads]
         update_backlog(connection, domain, remaining_ads)

@@ -25,12 +25,14 @@ def read_profile(run: JobRun, *, access: ArchiveAccess, steps: JobStepStore) -> 
     """
     advertiser_id = run.lease.job.task["advertiser"]
     request = partial(access.archive.advertiser, advertiser_id)
-    found = yield from ask_archive(run, request, access=access)
-    steps.save(run, {}, write=partial(_store, advertiser_id=advertiser_id, found=found), ended=True)
+    profile = yield from ask_archive(run, request, access=access)
+    steps.save(
+        run, {}, write=partial(_store, advertiser_id=advertiser_id, profile=profile), ended=True
+    )
 
 
-def _store(connection: Connection, advertiser_id: str, found: Advertiser | None) -> None:
-    if found is None:
+def _store(connection: Connection, advertiser_id: str, profile: Advertiser | None) -> None:
+    if profile is None:
         connection.execute(_TOUCH_PROFILE, {"advertiser": advertiser_id})
     else:
-        store_profile(connection, found)
+        store_profile(connection, profile)

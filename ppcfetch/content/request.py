@@ -62,6 +62,7 @@ MAX_DETAILS_ADS = 200
 _BATCH_JOB_PREFIX = "ads of "
 """A batch job reads many ads' details, with the kind `COUNTRIES` and the subject "ads of AR…"."""
 
+# Here and below, the redundant `kind <> 'walk'` lets Postgres use a partial index on `jobs`.
 PENDING_DETAILS_SQL = f"""
 SELECT subject FROM jobs
 WHERE kind = 'details' AND state IN ('queued', 'running') AND kind <> 'walk'
@@ -109,6 +110,7 @@ WHERE kind = 'countries' AND subject = :subject AND state IN ('queued', 'running
     AND kind <> 'walk'
 """)
 
+# False if the ad's details have just failed or are under a day old. No row if the ad is unknown.
 _NEEDS_DETAILS = text(f"""
 SELECT NOT EXISTS ({DETAILS_FAILURE}) AND NOT EXISTS (
     SELECT FROM ad_details WHERE advertiser_id = :advertiser AND creative_id = :creative
@@ -125,6 +127,7 @@ SELECT coalesce(sum(jsonb_array_length(task -> 'creatives') - CAST(greatest(page
 FROM jobs WHERE pool = 'bulk' AND requester = :requester AND state IN ('queued', 'running')
 """)
 
+# `IS NOT true` also covers a profile that was never read, whose `profile_at` is NULL.
 _NEEDS_PROFILE = text("""
 SELECT (profile_at > clock_timestamp() - interval '30 days') IS NOT true
 FROM advertisers WHERE advertiser_id = :advertiser
@@ -143,7 +146,9 @@ def queue_previews(
 ) -> int | None:
     """Return the ID of a preview job that skips the waiting domains; None if nothing is due."""
     job = NewJob(PREVIEWS, {"domain": domain}, domain, requester, pool)
-    return _put_once(connection, job) if _requeue_domain(connection, domain, window).due else None
+    return (
+        _enqueue_once(connection, job) if _requeue_domain(connection, domain, window).due else None
+    )
 
 
 def queue_next(connection: Connection, lanes: int = PREVIEW_SLOTS) -> int:
@@ -152,7 +157,9 @@ def queue_next(connection: Connection, lanes: int = PREVIEW_SLOTS) -> int:
     for domain in domains:
         # If the lock is taken, its holder is about to requeue the domain anyway.
         if connection.scalar(_TRY_LOCK_SUBJECT, {"kind": PREVIEWS, "subject": domain}):
-            _put_once(connection, NewJob(PREVIEWS, {"domain": domain}, domain, PREVIEWS, Pool.BULK))
+            _enqueue_once(
+                connection, NewJob(PREVIEWS, {"domain": domain}, domain, PREVIEWS, Pool.BULK)
+            )
     return len(domains)
 
 
@@ -168,7 +175,7 @@ def queue_successors(connection: Connection, job: Job, *, window: int, lanes: in
     due = _requeue_domain(connection, domain, window).due
     if due and due[0].priority is Priority.OPENED:
         requester = connection.execute(_SELECT_REQUESTER, {"id": job.id}).scalar_one()
-        _put_once(connection, NewJob(PREVIEWS, job.task, domain, requester, Pool.INTERACTIVE))
+        _enqueue_once(connection, NewJob(PREVIEWS, job.task, domain, requester, Pool.INTERACTIVE))
     queue_next(connection, lanes)
 
 
@@ -196,7 +203,7 @@ def queue_profile(connection: Connection, advertiser_id: str, person: int | None
     if connection.scalar(_NEEDS_PROFILE, {"advertiser": advertiser_id}):
         task = {"advertiser": advertiser_id}
         requester = _background_requester(PROFILE, person)
-        _put_once(connection, NewJob(PROFILE, task, advertiser_id, requester, Pool.BULK))
+        _enqueue_once(connection, NewJob(PROFILE, task, advertiser_id, requester, Pool.BULK))
 
 
 def queue_content(
@@ -258,6 +265,7 @@ class ContentRequests:
         ignored. Return whether any preview is being requested.
         Raises: NotAllowedNow if the user has too many active requests.
         """
+        # The IDs come from the user, and Postgres rejects text with a NUL character.
         keys = {ad for ad in islice(ads, MAX_OPENED_ADS) if "\0" not in "".join(ad)}
         with translate_db_errors(), self._engine.begin() as connection:
             transcribe_first(connection, domain.name, keys)
@@ -290,7 +298,7 @@ class ContentRequests:
             if job_id is None and needed:
                 _enforce_job_limit(connection, person, pool)
                 job = NewJob(DETAILS, task, creative_id, _requester(person), pool)
-                job_id = _put_once(connection, job)
+                job_id = _enqueue_once(connection, job)
                 queue_profile(connection, advertiser_id, person)
         return self._promote(job_id, person) if is_awaited else self._publish(job_id)
 
@@ -342,6 +350,7 @@ class ContentRequests:
         """
         with translate_db_errors(), self._engine.begin() as connection:
             jobs = _lock_placement_jobs(connection, domain.name)
+            # A placement is in progress only if its job covers at least as many ads as requested.
             pending = {code for job in jobs if (job.ads or 0) >= ads for code in job.placements}
             unknown = unknown_placements(connection, domain.name, placements, ads, again=True)
             to_search = [placement for placement in unknown if placement not in pending]
@@ -435,7 +444,7 @@ def _active_job(connection: Connection, kind: str, subject: str) -> int | None:
     return job_id
 
 
-def _put_once(connection: Connection, job: NewJob) -> int:
+def _enqueue_once(connection: Connection, job: NewJob) -> int:
     """Return the active job of this kind for the same subject; queue this one if there is none."""
     connection.execute(_LOCK_SUBJECT, {"kind": job.kind, "subject": job.subject})
     active = _active_job(connection, job.kind, job.subject)

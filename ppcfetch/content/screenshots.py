@@ -89,6 +89,7 @@ class PictureReader:
 
     def _read_text_ad(self, picture: Image.Image) -> Transcript | None:
         """Read the fields of a text ad; return None if the picture is not laid out as one."""
+        # Find the fields from colours and positions alone, and confirm them by reading the URL.
         scale = WIDTH / picture.width
         cleaned = without_photos(picture) if picture.height * scale <= 2 * MAX_HEIGHT else None
         rows = rows_of(_scale_and_pad(cleaned, scale)) if cleaned else []
@@ -96,6 +97,7 @@ class PictureReader:
         url_words = parts and self._read_url(rows[parts.address])
         if not parts or not url_words:
             return None
+        # The headline and description decide the model. A string result is the reason for failure.
         main_rows = [*parts.headline, *parts.description]
         attempt = self._models.read([rows[index].picture for index in main_rows])
         if isinstance(attempt, str):
@@ -126,6 +128,7 @@ class PictureReader:
         return best
 
     def _read_banner(self, picture: Image.Image) -> Transcript:
+        """Find lines with the Latin model, reread non-Latin ones, and keep confident words."""
         large = _scale_and_pad(picture, min(2, MAX_HEIGHT / max(picture.size)))
         model = latin_model = self._models.names(LATIN)[0]
         texts, empty_reason = [], UNCLEAR

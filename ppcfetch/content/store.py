@@ -75,7 +75,8 @@ FROM ad_content JOIN pictures ON pictures.hash = ad_content.picture
 WHERE read_from = :address AND picture IS NOT NULL AND look IS NOT NULL AND state = 'read' LIMIT 1
 """)
 
-# Failed rows are excluded, because they still hold the content of an earlier address.
+# Failed rows are excluded, because they still hold the content of an earlier address. So are rows
+# whose picture was deleted to free space, which have a `look` but no `picture`.
 _SELECT_SCRIPT_CONTENT = text(f"""
 SELECT {", ".join(_TEXT_COLUMNS)}, body, width, height, hash, look
 FROM ad_content LEFT JOIN pictures ON pictures.hash = ad_content.picture
@@ -143,18 +144,22 @@ def store_pictures(connection: Connection, pictures: Sequence[Picture]) -> None:
 
 def store_readings(connection: Connection, domain: str, readings: Sequence[PreviewResult]) -> None:
     """Store download results for a domain's ads, and notify OCR processes of new pictures."""
-    pictures = [r.content.picture for r in readings if r.content and r.content.picture]
+    pictures = [
+        result.content.picture for result in readings if result.content and result.content.picture
+    ]
     store_pictures(connection, pictures)
-    lock_advertisers(connection, (reading.ad.advertiser_id for reading in readings))
-    creatives = [reading.ad.creative_id for reading in readings]
+    lock_advertisers(connection, (result.ad.advertiser_id for result in readings))
+    creatives = [result.ad.creative_id for result in readings]
     rows = connection.execute(_LOCK_CONTENT, {"domain": domain, "creatives": creatives}).mappings()
     old_rows = {(row["advertiser_id"], row["creative_id"]): dict(row) for row in rows}
     now = connection.execute(text("SELECT clock_timestamp()")).scalar_one()
     new_rows = []
-    for reading in sorted(readings, key=lambda item: (item.ad.advertiser_id, item.ad.creative_id)):
-        advertiser, creative = reading.ad.advertiser_id, reading.ad.creative_id
+    for result in sorted(
+        readings, key=lambda result: (result.ad.advertiser_id, result.ad.creative_id)
+    ):
+        advertiser, creative = result.ad.advertiser_id, result.ad.creative_id
         before = old_rows.get((advertiser, creative))
-        row = _build_row(before, reading, now)
+        row = _build_row(before, result, now)
         if before and before["picture"] not in {None, row["picture"]}:
             connection.execute(_RECORD_REPLACED_PICTURE, {**before, "now": now})
         key = {"domain": domain, "advertiser_id": advertiser, "creative_id": creative}
@@ -202,27 +207,29 @@ def _wording_and_digits(values: Mapping[str, Any]) -> tuple[str | None, list[str
 
 
 def _build_row(
-    old_row: Mapping[str, Any] | None, reading: PreviewResult, now: datetime
+    old_row: Mapping[str, Any] | None, result: PreviewResult, now: datetime
 ) -> dict[str, Any]:
     """Return an ad's new column values after a download attempt."""
     before = old_row or _EMPTY_CONTENT
-    same_address = old_row is not None and old_row["read_from"] == reading.ad.address
+    same_address = old_row is not None and old_row["read_from"] == result.ad.address
     values = {name: before[name] for name in _CONTENT_COLUMNS}
-    if reading.content is not None:
-        values = _merge_content(before, reading.content, same_address=same_address)
+    if result.content is not None:
+        values = _merge_content(before, result.content, same_address=same_address)
         values["earlier"] = _updated_history(before, values, now)
     return {
         **values,
         **derived_columns(values),
         "earlier": json.dumps(values["earlier"]),
-        "state": reading.state,
-        "problem": reading.problem,
-        "tries": 0 if reading.content else 1 + (before["tries"] if old_row and same_address else 0),
+        "state": result.state,
+        "problem": result.problem,
+        # `tries` counts consecutive failures at one address.
+        "tries": 0 if result.content else 1 + (before["tries"] if old_row and same_address else 0),
         "read_at": now,
-        "captured_at": None if reading.state is ContentState.READ else before.get("captured_at"),
-        "read_from": reading.ad.address,
+        "captured_at": None if result.state is ContentState.READ else before.get("captured_at"),
+        "read_from": result.ad.address,
+        # `asked_at` marked an ad that a user opened. Its urgency now passes on to OCR.
         "asked_at": None,
-        "priority": int(Priority.OPENED) if before.get("asked_at") else _ocr_priority(reading.ad),
+        "priority": int(Priority.OPENED) if before.get("asked_at") else _ocr_priority(result.ad),
     }
 
 
@@ -244,6 +251,7 @@ def _merge_content(
                 "picture_text": None,
                 "transcribe_at": None,
             }
+    # Text without a picture keeps a stored picture only if it is from the same address.
     elif words is not None and (not same_address or before["picture"] is None):
         values |= {"picture": None, "look": None, "picture_text": None}
     if words is not None:
@@ -268,6 +276,7 @@ def _updated_history(
     """Return an ad's earlier versions, oldest first, adding `before` if its text was replaced."""
     old_text = {name: before[name] for name in ("headline", "description")}
     old_text["description"] = old_text["description"] or before["picture_text"] or None
+    # Minor fields are compared only between exact texts. Filling in an empty one is no change.
     is_exact = before["source"] == after["source"] == WordsOrigin.SCRIPT
     compared = ("landing_url", "picture_text", *(_EXTRA_COLUMNS if is_exact else ()))
     is_unchanged = says_the_same(before, after) and all(

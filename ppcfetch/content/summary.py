@@ -10,6 +10,7 @@ from ppcfetch.tracking.events.activity import MAX_INLINE_ADS, count_if_awaited
 from ppcfetch.tracking.events.day_queue import MERGE_DAYS_SQL, QueuedDays, process_day_queue
 from ppcfetch.tracking.lists.summary import store_summaries
 
+# Queues the work if the domain has over `:small` ads and its check was a short one ('refresh').
 _DEFER_IF_LARGE = text(f"""
 INSERT INTO event_queue (domain, task, first_day, last_day)
 SELECT :domain, 'summary', CAST(checked_at AS date), CAST(checked_at AS date)

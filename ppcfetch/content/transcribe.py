@@ -42,8 +42,8 @@ REREAD_SECONDS = 3600.0
 _UNRESERVED_SQL = "(transcribe_at IS NULL OR transcribe_at <= clock_timestamp())"
 _RETRY_AT_SQL = "clock_timestamp() + interval '2 minutes'"
 
-# Reserves and returns the most urgent picture. A second reservation clears `to_transcribe`, so
-# there is no third.
+# Picks the most urgent picture (`next`), reserves every waiting ad that shows it (`taken`), and
+# returns the picture. A second reservation clears `to_transcribe`, so there is no third.
 _RESERVE_NEXT_PICTURE = text(f"""
 WITH next AS MATERIALIZED (
     SELECT picture FROM ad_content
@@ -61,7 +61,8 @@ WITH next AS MATERIALIZED (
 SELECT hash, body FROM pictures JOIN next ON next.picture = pictures.hash
 """)  # noqa: S608 -- our own names
 
-# Returns the hash of the first outdated picture in the next batch, or else the batch's last hash.
+# Returns the hash of the first outdated picture among the next `:step` ads: one read by older OCR
+# code, or that a new model may read. Otherwise returns their last hash, to advance the cursor.
 _SCAN_FOR_OUTDATED = text(f"""
 WITH step AS NOT MATERIALIZED (
     SELECT picture, {IS_OUTDATED} AND {_UNRESERVED_SQL} AS is_due FROM ad_content
@@ -102,6 +103,7 @@ ON CONFLICT (name) DO UPDATE SET value = excluded.value
 
 _DELETE_HEARTBEAT = text("DELETE FROM facts WHERE name = :name")
 
+# Format 1 is a text ad. The source 'script' means exact text, which needs no OCR.
 _SELECT_TEXT_AD_PICTURES = text("""
 SELECT body FROM ad_content JOIN pictures ON pictures.hash = ad_content.picture
 WHERE source IS DISTINCT FROM 'script' AND EXISTS (
@@ -133,22 +135,23 @@ def transcribe_all(
     fast. `models` returns the OCR models that `read` can use now; without any, no picture is
     transcribed again. `when_idle` is called before each wait.
     """
-    wait, report_at = 0.0, 0.0
+    wait, heartbeat_at = 0.0, 0.0
+    # The heartbeat reports the mean time of the last 20 pictures, starting from a guess of 1 s.
     durations = deque([1.0], maxlen=20)
     rereading = Rereading(engine, read)
     while not stopping.wait(wait):
         start, usable_models, wait = time.monotonic(), models(), 0.0
         try:
-            if start >= report_at:
+            if start >= heartbeat_at:
                 _write_heartbeat(
                     engine, _UPSERT_HEARTBEAT, {"engine": name, "seconds": fmean(durations)}
                 )
-                report_at = start + REPORT_SECONDS
+                heartbeat_at = start + REPORT_SECONDS
             if transcribe_next(engine, read, usable_models):
                 durations.append(time.monotonic() - start)
             elif not (usable_models and rereading.next(usable_models)):
                 when_idle()
-                if not wait_for_notification(engine, NEW_PICTURES, report_at - start, stopping):
+                if not wait_for_notification(engine, NEW_PICTURES, heartbeat_at - start, stopping):
                     wait = IDLE_SECONDS
         except DatabaseUnavailable as error:
             structlog.get_logger().warning("transcribe.waits", error=str(error))

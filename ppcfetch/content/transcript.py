@@ -58,6 +58,8 @@ LIMIT 1
 
 _SELECT_ADVERTISERS = text("SELECT DISTINCT advertiser_id FROM ad_content WHERE picture = :hash")
 
+# Locks the ads with this picture that await OCR, are reserved for it (`transcribe_at`), or are
+# outdated. `targets` lists all domains and advertisers under which the same ad is stored.
 _LOCK_WAITING_ADS = text(f"""
 SELECT domain, advertiser_id, creative_id, earlier, landing_url, source, picture_text, read_by,
     read_at, ARRAY(
@@ -128,6 +130,7 @@ def store_transcript(
     lock_picture(connection, picture)
     for ad in connection.execute(_LOCK_WAITING_ADS, {"hash": picture, **parameters}).all():
         key = {name: getattr(ad, name) for name in ("domain", "advertiser_id", "creative_id")}
+        # The archive sometimes serves an error picture in place of the ad. Undo that download.
         if is_broken_text(transcript.found):
             restore_content(connection, ad, picture)
         elif not transcript.found and ad.read_by and _model(ad) not in models:

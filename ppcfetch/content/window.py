@@ -96,9 +96,13 @@ WHERE place <= {SCREEN_ADS} OR last_shown > {_ACTIVE_SINCE_SQL}
 """  # noqa: S608 -- our own names
 """Selects the ads of `NEWEST_ADS_SQL` that are active or on the first screen."""
 
-# One row per ad of the subquery `{}`: its preview, the last download's outcome, and whether a
-# download is due. An ad listed under several domains or its advertiser uses the preview seen last;
-# otherwise their updates would alternate between an old and a new preview.
+# One row per ad of the subquery `{}`, saying whether its preview must be downloaded.
+# - `seen` is the ad's latest preview (kind 0 means none). An ad can be listed under several domains
+#   and its advertiser, whose updates would otherwise alternate between an old and a new preview.
+# - `held` is the outcome of the last download. `look` is the picture's perceptual hash, and
+#   `OFFSET 0` makes Postgres look up each ad by its key.
+# - `judged` calls a download due if there has been none, a user has opened the ad (`asked_at`), the
+#   preview differs from the one downloaded (`read_from`), or it is time for a retry.
 _STATES_SQL = f"""
 WITH chosen AS MATERIALIZED ({{}})
 SELECT chosen.advertiser_id, chosen.creative_id, format, seen.preview_kind, seen.preview_width,
@@ -158,8 +162,9 @@ SELECT found.* FROM ad_content named {_JOIN_ADS_SQL}
 WHERE named.domain = :domain AND named.asked_at IS NOT NULL
 """)  # noqa: S608 -- our own names
 )
-# The active ads of the advertisers `:others`, chosen round-robin. If there are too many ads to
-# scan, the largest advertisers are left out.
+# The active ads of the advertisers `:others`. `place` numbers each advertiser's ads, so ordering by
+# it takes them round-robin. `searched` is a running total of ads from the smallest advertiser up,
+# so if there are too many ads to scan, the largest advertisers are left out.
 _SELECT_OTHERS_ADS = text(
     _STATES_SQL.format(f"""
 SELECT found.* FROM (
@@ -255,17 +260,19 @@ def plan_reading(connection: Connection, domain: str, window: int) -> PendingPre
     """Return the ads whose previews were not read, have changed or are due for another try."""
     values = {**newest_ads_parameters(domain, window), **_RETRY_PARAMETERS}
     rows = {_key(row): row for row in connection.execute(_SELECT_ACTIVE, values)} if window else {}
-    is_full = 0 < window == len(rows)
+    # If the limit is reached, it may have cut off new ads and other advertisers' ads.
+    is_at_limit = 0 < window == len(rows)
     # Advertisers only affect the order, so skip their query if there is nothing to order.
-    needs_order = is_full or any(row.is_due for row in rows.values())
+    needs_order = is_at_limit or any(row.is_due for row in rows.values())
     others = _other_advertisers(connection, domain) if needs_order else ()
-    if is_full:
-        # New ads reveal what has changed, but may not be among the most recently shown.
+    if is_at_limit:
+        # New ads reveal what has changed, so they go right after the first screen.
         new_ads = {_key(row): row for row in connection.execute(_SELECT_NEW_ADS, values)}
         rows = dict(list(rows.items())[:SCREEN_ADS]) | new_ads | rows
-    if others and is_full:
+    if others and is_at_limit:
         others_ads = connection.execute(_SELECT_OTHERS_ADS, {**values, "others": others})
         rows |= {_key(row): row for row in others_ads}
+    # Ads that users have opened come first, and do not count towards the limit.
     automatic_ads = _prioritise(list(rows), others)[:window]
     due = {
         _key(row): _due_ad(row, Priority.OPENED)

@@ -1,8 +1,8 @@
 """Choose the OCR model for the rows of text in an ad's screenshot, and validate its result.
 
-Each model reads only certain writing systems, such as Latin or Cyrillic. `shapes` estimates the
-writing system from the pixels, and models are tried in that order until one is confident.
-Confidences run from 0 to 100. The caller is `ppcfetch.content.screenshots`.
+Each model reads only certain writing systems: a Latin model turns a Russian headline into nonsense.
+So `likelihoods` estimates the writing system from the pixels, and models are tried in that order
+until one is confident. A row is one line of text, and confidences run from 0 to 100.
 """
 
 import re
@@ -43,6 +43,7 @@ _DISTINCTIVE_LETTERS = {
     "Cyrillic": "[бджзилфцчшщыьэюяй]",
     "Greek": "[γδθλξπσφψωάέήίώ]",
 }
+# These share characters, so if either is the likeliest, both are tried.
 _HAN = ["Japanese", "Chinese"]
 _SHORT_WORD = 2
 _MODELS_WITHOUT_LATIN = {f"Tesseract {name}" for name in ("Cyrillic", "Greek", "Arabic", "Hebrew")}
@@ -82,6 +83,7 @@ class OcrAttempt:
         accented = [
             normalize("NFD", word.text) for word in self.words if _ACCENT_PATTERN.search(word.text)
         ]
+        # Vietnamese words have one group of vowels. Under a fifth may have more.
         return 5 * sum(len(_VOWELS_PATTERN.findall(text)) > 1 for text in accented) < len(accented)
 
     def shows(self, writing_system: str) -> bool:
@@ -125,30 +127,38 @@ class Models:
         The reason is `UNCLEAR`, `UNSUPPORTED`, or a writing system whose model is not installed.
         """
         odds = [likelihoods(row) for row in rows]
-        ranked = _rank_writing_systems(odds, [row.width for row in rows])
+        to_try = _rank_writing_systems(odds, [row.width for row in rows])
         # The writing systems that appear to be present: the likeliest, and any likely in one row.
-        seen = [ranked[0], *(name for name in ranked if any(row[name] > LIKELY for row in odds))]
-        seen = [name for name in seen if name != VIETNAMESE]  # French has the same shapes
+        present = [
+            to_try[0],
+            *(name for name in to_try if any(row_odds[name] > LIKELY for row_odds in odds)),
+        ]
+        present = [name for name in present if name != VIETNAMESE]  # French has the same shapes
         attempts: list[OcrAttempt] = []
-        for name in ranked:  # grows when a Latin model meets words of another writing system
-            if name not in {*seen, LATIN, VIETNAMESE} and _any_confident(attempts):
+        for name in to_try:  # The loop may append to this list.
+            if name not in {*present, LATIN, VIETNAMESE} and _any_confident(attempts):
                 continue  # one doubtful word is no reason to try a system seen in no row
             for model in self.names(name):
                 attempt = self._attempt(model, rows)
                 if name == LATIN:
-                    other_system = _non_latin_system(attempt, rows, ranked[0])
+                    # A Latin result can reveal another writing system, which is then tried too. If
+                    # the model has clearly misread that system, its result is discarded.
+                    other_system = _non_latin_system(attempt, rows, to_try[0])
                     hint = other_system or (VIETNAMESE if attempt.may_be_vietnamese else LATIN)
-                    ranked += [] if hint in ranked else [hint]
+                    to_try += [] if hint in to_try else [hint]
                     if other_system:
-                        seen.append(other_system)
+                        present.append(other_system)
                         continue
+                # Keep a legible result that has the letters typical of its writing system. Return
+                # it at once if it is confident, unless it is Latin with a doubtful word.
                 if all(map(is_legible, attempt.rows)) and attempt.shows(name):
                     if attempt.confidence >= HIGH_CONFIDENCE and not (
                         name == LATIN and attempt.has_doubts
                     ):
                         return attempt
                     attempts.append(attempt)
-        if missing := [name for name in seen if not self.names(name)]:
+        # No result was beyond doubt. Report a missing model, or else settle for the best result.
+        if missing := [name for name in present if not self.names(name)]:
             return missing[0] if missing[0] in WRITING_SYSTEMS else UNSUPPORTED
         usable = (attempt for attempt in attempts if attempt.confidence >= MIN_CONFIDENCE)
         return max(usable, key=lambda attempt: attempt.confidence, default=None) or UNCLEAR
@@ -166,6 +176,7 @@ class Models:
             and likelihoods(row)[LATIN] > LIKELY
         ):
             return latin
+        # The row mixes alphabets, so choose between the two models word by word.
         return [next((alt for alt in latin if _prefer_latin(alt, word)), word) for word in words]
 
     def _attempt(self, model: str, rows: Sequence[Image.Image]) -> OcrAttempt:
@@ -181,6 +192,7 @@ class Models:
 def is_legible(row: Sequence[OcrWord], least: float = MIN_ROW_CONFIDENCE) -> bool:
     """Return whether a row's confidence reaches `least`, with no gap or long unreadable word."""
     unreadable = (word.box for word in row if word.confidence < MIN_WORD_CONFIDENCE)
+    # An unreadable box is tolerated if it is under 1.5 times as wide as high, like an icon.
     is_whole = all(right - left < 1.5 * (bottom - top) for left, top, right, bottom in unreadable)
     return (
         is_whole and confidence_in(row) >= least and all(word.text != SKIPPED_TEXT for word in row)
@@ -206,6 +218,7 @@ def _non_latin_system(
     """Return the other writing system that a Latin model has misread, or None."""
     if likeliest == VIETNAMESE and attempt.may_be_vietnamese:
         return VIETNAMESE  # a Latin model drops accents but still reports high confidence
+    # Classify each doubtful word by its shape, if it is over twice as wide as the row is high.
     for words, row in zip(attempt.rows, rows, strict=False):
         for left, _, right, _ in (word.box for word in words if word.confidence < MIN_CONFIDENCE):
             if right - left > 2 * row.height:
@@ -218,11 +231,13 @@ def _non_latin_system(
 def _prefer_latin(latin: OcrWord, word: OcrWord) -> bool:
     """Return whether the Latin model's word overlaps `word` and should replace it."""
     lefts, _, rights, _ = zip(latin.box, word.box, strict=True)
+    # The boxes must share more than half of the width that they cover together.
     overlaps = 2 * (min(rights) - max(lefts)) > max(rights) - min(lefts)
     if latin.text.isupper() and word.text.isalpha() and word.confidence >= HIGH_CONFIDENCE:
         return False  # capitals often look the same in both alphabets, and so do short words
-    is_plain = not latin.text.isalpha() or (latin.text.isascii() and len(latin.text) > _SHORT_WORD)
-    return overlaps and is_plain and latin.confidence >= max(HIGH_CONFIDENCE, word.confidence)
+    # Accept a number, a word with punctuation, or an ASCII word of at least three letters.
+    is_safe = not latin.text.isalpha() or (latin.text.isascii() and len(latin.text) > _SHORT_WORD)
+    return overlaps and is_safe and latin.confidence >= max(HIGH_CONFIDENCE, word.confidence)
 
 
 def _as_bar_or_letter(word: OcrWord, row: Image.Image) -> OcrWord:

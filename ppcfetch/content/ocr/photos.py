@@ -43,18 +43,19 @@ def without_photos(picture: Image.Image) -> Image.Image | None:
     return cleaned
 
 
-def _is_photo(width: int, height: int, cells: int) -> bool:
-    fill, size = cells / (width * height), min(width, height)
-    if size >= PHOTO_SIZE:
+def _is_photo(width: int, height: int, ink_cells: int) -> bool:
+    """Return whether a patch is a photo (large), or a logo (small, solid, about square or tall)."""
+    fill, shorter_side = ink_cells / (width * height), min(width, height)
+    if shorter_side >= PHOTO_SIZE:
         return fill >= (WIDE_FILL if width > COLUMNS / 2 else PHOTO_FILL)
-    return size >= LOGO_SIZE and fill >= LOGO_FILL and width <= height + 2
+    return shorter_side >= LOGO_SIZE and fill >= LOGO_FILL and width <= height + 2
 
 
 def _patches(ink: set[Cell]) -> Iterator[tuple[Box, int]]:
     """Yield the bounding box and cell count of each connected patch, emptying `ink`."""
     while ink:
         patch = [ink.pop()]
-        for y, x in patch:
+        for y, x in patch:  # A flood fill: the list grows as neighbours are found.
             neighbours = ink & {(y - 1, x), (y + 1, x), (y, x - 1), (y, x + 1)}
             ink -= neighbours
             patch += neighbours

@@ -21,7 +21,7 @@ from ppcfetch.content.ocr.rows import MARGIN as ROW_MARGIN
 from ppcfetch.content.ocr.rows import has_ink, phrase_spans
 
 MARGIN = 0.2
-"""RapidOCR pads a box on each side by this fraction of its height."""
+"""RapidOCR pads a detected box by this fraction of its height. `ROW_MARGIN` is our own padding."""
 UNCERTAINTY_FACTOR = 2
 """RapidOCR is more confident than Tesseract, so its uncertainty is multiplied by this factor."""
 CHARACTER_RADIUS = 0.6
@@ -47,7 +47,7 @@ class Rapid:
                 "Global.return_word_box": True,
                 "Det.model_path": str(models / "PP-OCRv6_det_small.onnx"),
                 "Det.limit_type": "max",
-                "Det.limit_side_len": 576,
+                "Det.limit_side_len": 576,  # in pixels, for the step that locates text
                 "Rec.model_path": str(models / "PP-OCRv6_rec_small.onnx"),
                 "Rec.rec_batch_num": 1,
                 "EngineConfig.onnxruntime.intra_op_num_threads": 1,
@@ -76,6 +76,7 @@ class Rapid:
         self._ocr = None
 
     def _detect_phrases(self, picture: Image.Image) -> Iterator[OcrWord]:
+        """Yield each phrase as a single `OcrWord`, without the padding at its left and right."""
         result = self._ocr(picture)
         if not getattr(result, "txts", None):
             return
@@ -93,14 +94,18 @@ class Rapid:
         letters = result.word_results[0]
         # Convert the model's output column for each non-space character to an x coordinate.
         columns = (column for word in letters.word_cols for column in word)
-        xs = [round((column + 0.5) * phrase.width / letters.line_txt_len) for column in columns]
+        centres = [
+            round((column + 0.5) * phrase.width / letters.line_txt_len) for column in columns
+        ]
         radius, offset = round(CHARACTER_RADIUS * row.height), 0
         for word in re.finditer(r"\S+", result.txts[0]):
-            first, last = xs[offset], xs[(offset := offset + len(word[0])) - 1]
+            # Take the centres of the word's first and last character, and advance `offset` past the
+            # word. A third of the radius on each side extends the box towards their outer edges.
+            first, last = centres[offset], centres[(offset := offset + len(word[0])) - 1]
             box = (left + max(first - radius // 3, 0), 0, left + last + radius // 3, row.height)
             yield OcrWord(word[0], box, _confidence(fmean(letters.confs[slice(*word.span())])))
         # RapidOCR skips unknown characters without losing confidence, so look for text in the gaps.
-        for before, after in pairwise([-radius, *xs, phrase.width + radius]):
+        for before, after in pairwise([-radius, *centres, phrase.width + radius]):
             box = (left + before + radius, 0, left + after - radius, row.height)
             if box[2] - box[0] > radius and has_ink(row.crop(box)):
                 yield OcrWord(SKIPPED_TEXT, box, 0)

@@ -48,8 +48,9 @@ class RowImage:
 def rows_of(picture: Image.Image) -> list[RowImage]:
     """Return the rows of dark text on white, from the top down."""
     ink = _ink_mask(picture)
+    # Erase the sides of a frame: pixel columns that are ink for over 200/255 of their height.
     for left, right in _spans(_profile(ink.transpose(Image.Transpose.TRANSPOSE)), above=200):
-        ink.paste(0, (left, 0, right, ink.height))  # the sides of a frame
+        ink.paste(0, (left, 0, right, ink.height))
     bands = _spans(_profile(ink))
     if not bands:
         return []
@@ -81,6 +82,7 @@ def descends(row: Image.Image, left: int, right: int) -> bool:
     """Return whether a part of a row has ink clearly below the baseline."""
     ink = _ink_mask(row)
     profile = _profile(ink)
+    # The baseline is the lowest pixel row with over a third of the densest row's ink.
     spans = _spans(profile, above=max(profile) / 3)
     part = ink.crop((left, 0, max(right, left + 1), ink.height)).getbbox()
     return bool(spans and part and part[3] > spans[-1][1] + row.height / 20)
@@ -111,7 +113,7 @@ def _columns(ink: Image.Image, gap: float) -> list[Span]:
 
 
 def _remove_logo(ink: Image.Image, band: Span, line_height: float) -> None:
-    """Erase a patch at either end of a band if it joins two rows."""
+    """Erase a narrow patch at one end of a band, if the band then falls apart into several rows."""
     top, bottom = band
     strip = ink.crop((0, top, ink.width, bottom))
     columns = _columns(strip, gap=ink.width / 50)
@@ -143,6 +145,8 @@ def _split_band(band: Span, profile: list[float], line_height: float) -> Iterato
     """Split a tall band into its touching rows, cutting where there is hardly any ink."""
     top, bottom = band
     if bottom - top > TALL * line_height:
+        # Cut at the emptiest pixel row near the middle, if it has under a tenth of the ink of the
+        # densest pixel row on each side.
         margin = round(line_height * TALL / 3)
         valley = min(range(top + margin, bottom - margin), key=profile.__getitem__)
         if profile[valley] < min(max(profile[top : valley + 1]), max(profile[valley:bottom])) / 10:

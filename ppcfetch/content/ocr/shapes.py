@@ -35,6 +35,7 @@ _KERNEL = ImageFilter.Kernel((3, 3), (1, 2, 4, 8, 16, 32, 64, 128, 0), scale=1)
 
 def likelihoods(line: Image.Image) -> dict[str, float]:
     """Return how likely each writing system is for a picture of one line, in any colours."""
+    # A softmax over each system's weights times the features. The final 1 is for the intercept.
     counts = [*patterns(line), 1]
     nonzero = list(filter(None, counts))  # most patterns do not occur
     scores = [math.exp(sum(map(mul, compress(row, counts), nonzero))) for row in _weights()]
@@ -58,6 +59,8 @@ def _histograms(ink: Image.Image, height: int) -> Iterator[list[float]]:
     """Scale a line to `height`, and yield the pattern frequencies in each third of it."""
     width = max(min(round(ink.width / ink.height * height), _MAX_ASPECT_RATIO * height), 1)
     small = ink.resize((width, height), Image.Resampling.BILINEAR)
+    # Threshold to black and white, pad by 2 pixels, and replace each pixel by its pattern's code.
+    # Code 0 is blank paper, which `[1:]` leaves out of the histogram.
     codes = ImageOps.expand(small.point(lambda shade: shade > 0.8 * ZERO), 2).filter(_KERNEL)
     for top in range(2, height + 2, height // 3):
         counts = codes.crop((1, top, width + 3, top + height // 3)).histogram()[1:]

@@ -76,6 +76,7 @@ class Tesseract:
                 piece = OcrWord(
                     row[11].strip(), (left, top, left + width, top + height), float(row[10])
                 )
+                # In a fragmenting model, a piece with no blank before it continues the last word.
                 is_joined = not next(blanks) and self._splits_words and words
                 words.append([*words.pop(), piece] if is_joined else [piece])
             lines.append([word for word in map(_join_pieces, words) if word.text])

@@ -82,6 +82,7 @@ def html_text(content: bytes) -> str:
     if page is None:
         return ""
     etree.strip_elements(page, "head", "script", "style", etree.Comment, with_tail=False)
+    # Surround each element's text with the whitespace that its tag implies, and append its link.
     for node in page.iter(etree.Element):
         link = node.get("href", "")
         gap = "" if node.tag in _INLINE_TAGS else " "
@@ -111,6 +112,7 @@ def json_records(text: str) -> Sequence[Line]:
     """
     value = _parse_json(text)
     records, other_items = [], []
+    # An object with a "domain" is itself a record, so do not look for lists inside it.
     members = value if isinstance(value, dict) and "domain" not in value else {"": value}
     for key, items in members.items():
         if items and isinstance(items, list) and all(isinstance(item, dict) for item in items):

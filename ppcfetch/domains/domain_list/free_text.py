@@ -24,6 +24,7 @@ PROFILE_SITES = frozenset(
 )
 """Sites with pages about companies."""
 
+# The full stop, and its ideographic, full-width and half-width forms.
 _DOTS = ".\u3002\uff0e\uff61"
 _DOT_PATTERN = re.compile(f"[{_DOTS}]")
 _DOMAIN_HINT = re.compile(rf"[{_DOTS}](?:[^\W\d_]|\ufffd)[^\s{_DOTS}]|://")
@@ -113,7 +114,7 @@ def may_have_domain(text: str) -> bool:
 
 
 def words(text: str) -> Sequence[str]:
-    """Return the parts of a text between spaces, brackets and separators."""
+    """Split a text at spaces, brackets and separators. The disguised "a[.]example" is one word."""
     if not text.isascii() and _UNSPACED_SENTENCE.search(text):
         text = _UNSPACED_EDGE.sub(" ", text)
     return _WORD_PATTERN.findall(_JOINED_DOMAINS_PATTERN.sub(r"\1 ", text.replace("[.]", ".")))

@@ -107,6 +107,7 @@ class DomainList:
         self._source = open_source(self.text, self._requested)
         results = self._scan_tables() if self._source.tables else self._scan_lines()
         while batch := list(islice(results, BATCH)):
+            # A name with an unknown ending is accepted if already stored. Ask once per batch.
             doubtful = [item.unless_stored for _line, item in batch if item.unless_stored]
             stored_domains = self.stored(doubtful) if doubtful else ()
             for line, item in batch:
@@ -173,18 +174,18 @@ class DomainList:
         return notes
 
     def _scan_lines(self) -> _Results:
-        heading, names = self._source.heading or (0, ())
+        heading_line, names = self._source.heading or (0, ())
         for name in self._requested:
             if name not in {EVERYTHING, "1"} and header_key(name) not in map(header_key, names):
                 raise _unknown_column_error(name, names or self._source.beginning[:1])
         for line, text in self._source.lines:
-            if text and not self._roles.take_heading(line, text) and line != heading:
-                yield from self._scan_line(line, text, needs_domain=line > heading)
+            if text and not self._roles.take_heading(line, text) and line != heading_line:
+                yield from self._scan_line(line, text, needs_domain=line > heading_line)
 
     def _scan_tables(self) -> _Results:
         tables = self._source.tables
         for table, selected in zip(tables, _select_columns(tables, self._requested), strict=True):
-            tally = _Seen()
+            tally = _ColumnTally()
             self._roles.begin_table(table, is_read=selected is None or bool(selected))
             for row in table.rows:
                 yield from self._scan_row(row, table, selected, tally)
@@ -200,40 +201,50 @@ class DomainList:
             ]
 
     def _scan_row(
-        self, row: Row, table: InputTable, selected: Collection[int] | None, tally: "_Seen"
+        self, row: Row, table: InputTable, selected: Collection[int] | None, tally: "_ColumnTally"
     ) -> _Results:
-        """Yield a row's domains and rejections. `selected` has column indexes, or None for all."""
+        """Yield a row's domains and rejections.
+
+        `selected` has the indexes of the columns to import, or is None for all. If it is empty, the
+        table's domains are only counted, so that its columns can be offered to the user.
+        """
         (line, cells), layout = row, table.layout
-        header = layout.header[0] if layout.header else -1
-        is_read = selected is None or bool(selected)
+        header_line = layout.header[0] if layout.header else -1
+        is_imported = selected is None or bool(selected)
         # Strict means that the header or the user named the column, so it is not a guess.
         is_strict = selected is not None and (layout.is_named or bool(self._requested))
-        if line == header or cells == layout.names:
+        if line == header_line or cells == layout.names:
             return
-        if is_read and self._roles.take_heading(line, " ".join(cells), is_title=line < header):
+        if is_imported and self._roles.take_heading(
+            line, " ".join(cells), is_title=line < header_line
+        ):
             return
         if free_text.is_comment(cells[0]):
             self._commented_count += len(self._domains(" ".join(cells)))
-        elif is_read and line < header and (is_strict or (selected and layout.is_regular)):
+        elif is_imported and line < header_line and (is_strict or (selected and layout.is_regular)):
+            # A domain in a title above the table is reported, but not imported.
             for domain in self._domains(" ".join(cells)):
                 reason = _("{} stands above the header of the table.").format(domain.unicode)
                 yield line, DomainCandidate(domain.name, reason=reason)
-        elif is_read and not is_strict and self._source.separator and len(cells) != layout.width:
-            yield from self._scan_line(line, " ".join(cells), needs_domain=line > header)
+        elif (
+            is_imported and not is_strict and self._source.separator and len(cells) != layout.width
+        ):
+            # The columns are a guess and this CSV row does not fit them, so read it as free text.
+            yield from self._scan_line(line, " ".join(cells), needs_domain=line > header_line)
         else:
             results = list(self._scan_cells(row, layout, selected, tally))
-            if is_read and not is_strict and not layout.header:
+            if is_imported and not is_strict and not layout.header:
                 results += _rejections_in_other_cells(row, selected or range(len(cells)))
             yield from results
-            if is_read and not results and line > header:
+            if is_imported and not results and line > header_line:
                 yield line, self._explain_no_domain(cells, selected or ())
 
     def _scan_cells(
-        self, row: Row, layout: Layout, selected: Collection[int] | None, tally: "_Seen"
+        self, row: Row, layout: Layout, selected: Collection[int] | None, tally: "_ColumnTally"
     ) -> _Results:
         line, cells = row
-        is_read = selected is None or bool(selected)
-        has_role = is_read and any(map(free_text.may_have_domain, cells))
+        is_imported = selected is None or bool(selected)
+        has_role = is_imported and any(map(free_text.may_have_domain, cells))
         row_role = self._roles.of_row(line, cells, layout) if has_role else None
         step = int(self._source.separator is not None)  # only CSV counts line breaks in cells
         for index, cell in enumerate(cells):
@@ -268,6 +279,7 @@ class DomainList:
             yield line_no, item if is_rival is None else replace(item, is_rival=is_rival)
 
     def _scan_text(self, line: int, text: str, *, needs_domain: bool) -> _Results:
+        """Yield a text's candidates. With `needs_domain`, a text without any is rejected."""
         text, comment = free_text.split_comment(text)
         if comment:
             self._commented_count += len(self._domains(comment))
@@ -320,7 +332,7 @@ class DomainList:
             raise TooManyCells(message.format(number(int(self._max_words))))
 
 
-class _Seen:
+class _ColumnTally:
     """How many domains each column of a table has, and the first of them."""
 
     def __init__(self) -> None:
@@ -341,6 +353,7 @@ def _select_columns(
     if EVERYTHING in requested:
         return [None] * len(tables)
     if not requested:
+        # By default, import only the first table, from its detected columns or else from all.
         return [tables[0].layout.chosen or None, *[()] * len(tables[1:])]
     selected: list[set[int]] = [set() for _table in tables]
     for name in requested:

@@ -74,6 +74,7 @@ class RoleReader:
                 message = _("The sheet “{}” was not read. Choose its column to add it.")
                 self._warn(table.title, message.format(table.title))
             return
+        # With a role column or yes/no columns, each row states its own role.
         if layout.roles is not None or layout.marks:
             return
         if self._title_role is None:
@@ -93,6 +94,7 @@ class RoleReader:
         role, section = role_of_label(text), self._section
         if role is None:
             self._warn_if_role_ignored(_line_name(line), text)
+            # Other text ends a section of rivals, except a header like "Website" at its very start.
             is_header = section and not section.last_text and header_key(text) in DOMAIN_HEADERS
             is_form = text.rstrip().endswith(":") or text.strip() in _EMPTY_FIELD_VALUES
             if is_form or (any(map(str.isalpha, text)) and not is_header):
@@ -109,14 +111,17 @@ class RoleReader:
             return None
         role, is_leading = self._inline_role(line, text)
         text = text[:MAX_CELL_CHARS]
+        # A label before the domains opens a section. One after them applies to this line alone.
         if role is not None and is_leading:
             self._begin_section(RoleSection(role, "", line, line, is_sentence=True, last_text=text))
             return role
         if self._section and role is None and not self._section.reaches(line, text):
             self._end_rival_section()
         if role is None:
-            is_odd = self._is_under_rivals and (mentions_client(text) or _compares_domains(text))
-            return self._inherit_role(line, text, is_odd=is_odd)
+            suggests_client = self._is_under_rivals and (
+                mentions_client(text) or _compares_domains(text)
+            )
+            return self._inherit_role(line, text, is_odd=suggests_client)
         if self._section:
             self._section.add(line, text)
         return role
@@ -124,7 +129,8 @@ class RoleReader:
     def of_row(self, line: int, cells: Sequence[str], layout: Layout) -> bool | None:
         """Return the role given by a row's own cells, or else by the heading of its section."""
         role_text, row = layout.role_in(cells), " ".join(cells)
-        # The row's cells in yes/no columns, such as "Competitor?".
+        # `layout.marks` maps each yes/no column, such as "Competitor?", to the role that yes means.
+        # `flags` has this row's cells in those columns; slicing tolerates a short row.
         flags = {i: "".join(cells[i : i + 1]).strip() for i in layout.marks}
         # A "no" counts only if neither the role column nor a "yes" gives a role.
         roles = {role_of_cell(role_text), *_roles_from_yes(flags, layout)} - {
@@ -132,6 +138,7 @@ class RoleReader:
         } or _roles_from_no(flags, layout)
         if len(roles) == 1:
             return roles.pop()
+        # The cells give no role, or contradict each other. Warn where that is suspicious.
         if text := role_text or " ".join(flags.values()).strip():
             message = _("Check line {}: “{}” is neither client nor rival.")
             self._warn(text, message.format(number(line), short_excerpt(text)))
@@ -179,6 +186,7 @@ class RoleReader:
         `is_odd` means that the line's wording suggests a client.
         """
         section = self._section
+        # The number of the previous line with a domain; falsy at the start of a section or table.
         previous = (section.last_text and section.last_line) if section else self._last_line
         # Warn only when the gap between lines grows, so a double-spaced list gets one warning.
         last_spacing, self._spacing = self._spacing, line - previous if previous else 1

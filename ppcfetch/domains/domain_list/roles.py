@@ -91,6 +91,8 @@ def role_of_cell(text: str) -> bool | None:
     role = says_rival(text)
     if not role or role_of_label(text):
         return role
+    # Drop a qualifier such as "of Oak", then allow one adjective before a singular role word. "Has
+    # competitors" and "High competition" describe a company's market, not its role.
     head = _QUALIFIER_PATTERN.split(text[:_MAX_LENGTH])[0]
     adjective, _space, noun = _normalise(head).partition(" ")
     is_described = adjective not in {"has", "with", "high", "medium", "low"} and not names_several(

@@ -41,6 +41,7 @@ class RoleSection:
         if not self.is_rival:
             return True
         name = _words_before_domain(text)
+        # "Our site: a.example", "Website: a.example" or an e-mail's signature ends the rivals.
         if mentions_client(text) or (name and is_filler(name)) or _SIGN_OFF.match(text):
             return False
         if not self.last_text:
@@ -53,6 +54,7 @@ class RoleSection:
         # Allow one space less of indentation, for a right-aligned "10." below "9.".
         if (had_bullet and not has_bullet) or _indent(text) + 1 < _indent(self.last_text):
             return False
+        # After bare domains without bullets, a line that begins with words is something else.
         is_alike = had_bullet or not name or _words_before_domain(self.last_text)
         return bool(is_alike) and line - self.last_line <= self.spacing
 

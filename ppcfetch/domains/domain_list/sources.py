@@ -29,6 +29,7 @@ SHOWN_LINES = 3
 
 _EXCEL_SEP_PATTERN = re.compile(r'"?sep=([^"\w ]|\t)"?[,;]*', re.IGNORECASE)
 """A first line such as `sep=;`, with which Excel declares the separator."""
+# Matches `[`, `{` or `[{`, followed by a quote or by the end of the line.
 _JSON_START_PATTERN = re.compile(r'\s*(?:\[\s*)?(?:\{\s*)?(?<=[\[{\s])(?:"|\Z)')
 
 
@@ -87,7 +88,7 @@ def _open_workbook(content: bytes, wanted: Collection[str]) -> FileContents:
         layout = find_layout(sample, wanted)
         # Prefer sheets that have domains, are visible, are more than a cover page, and have a
         # header such as "Website". Among sheets without such a header, prefer the longest.
-        is_cover = layout.listed <= 1
+        is_cover = layout.listed <= 1  # `listed` counts the rows with a domain in its own cell.
         length = 0 if layout.is_named else -layout.listed
         rank = (not layout.has_domains, sheet.is_hidden, is_cover, not layout.is_named, length)
         name = short_excerpt(sheet.name)
@@ -102,6 +103,7 @@ def _open_workbook(content: bytes, wanted: Collection[str]) -> FileContents:
 def _open_text(
     stream: Iterator[Line], wanted: Collection[str], kind: str | None = None
 ) -> FileContents:
+    """Interpret lines as JSON, else as CSV if they form several columns, else as free text."""
     head = _take_lines(stream, SAMPLE_LINES, SAMPLE_SIZE)
     if not head:
         return FileContents(kind)
@@ -120,6 +122,7 @@ def _open_text(
     head = head[1:] if declared else head
     separator, layout = _detect_separator(head, [declared[1]] if declared else SEPARATORS, wanted)
     lines = chain(head, stream)
+    # `is_named`: there is a header such as "Website". `is_regular`: most rows are equally wide.
     if layout.width > 1 and (layout.is_named or layout.is_regular or wanted):
         return FileContents(
             kind, beginning, [InputTable(csv_rows(lines, separator), layout)], separator

@@ -154,6 +154,7 @@ def find_layout(rows: Sequence[Row], wanted: Collection[str] = ()) -> Layout:
     width, row_count = widths.most_common(1)[0] if widths else (0, 0)
     names = header[1] if header else ()
     chosen, is_named = _choose_domain_columns(names, body)
+    # The cells without a domain, by column, show which columns state roles.
     other_texts: dict[int, list[str]] = {}
     for cells, domains in body:
         for col, text in enumerate(cells):
@@ -226,7 +227,9 @@ def _header_rank(name: str) -> float | None:
         return None
     if any(scan_domains(name[:MAX_CELL_CHARS])):
         return None
-    url_rank = DOMAIN_HEADERS.index("url")  # "Company Website" ranks between "Website" and "URL"
+    # The name only contains a known word. If that word is better than "URL", as in "Company
+    # Website", a fraction puts it just ahead of "URL". Otherwise it follows all exact names.
+    url_rank = DOMAIN_HEADERS.index("url")
     return (
         url_rank - 1 / (min(ranks) + 2)
         if min(ranks) < url_rank
@@ -242,6 +245,7 @@ def _find_header(
     Prefer a row with a requested name, then a multi-cell row with a name like "Website" above
     domains, then the row with the most filled cells, then an exact name, then the earliest row.
     """
+    # For each column, the last row with a domain in it. A header must be above that row.
     last_row = {col: row for row, domains in enumerate(domain_cells) for col in domains}
     candidates, after_data = [], False
     for row, (_line, cells) in enumerate(rows[:MAX_TITLE_ROWS]):
@@ -281,24 +285,27 @@ def _choose_domain_columns(
         filled.update(col for col, text in enumerate(cells) if text.strip())
         for col, cell in domains.items():
             columns.setdefault(col, []).append(cell)
-    sites = {col for col, cells in columns.items() if not _are_profiles(cells)} or {*columns}
+    # Ignore columns of links to LinkedIn and the like, unless there are no others.
+    site_cols = {col for col, cells in columns.items() if not _are_profiles(cells)} or {*columns}
     ranks = {
         col: rank for col, name in enumerate(names) if (rank := _header_rank(name)) is not None
     }
-    mostly_domains = {col for col in sites if 2 * len(columns[col]) > filled[col]}
-    if named := sites & ranks.keys():
+    mostly_domains = {col for col in site_cols if 2 * len(columns[col]) > filled[col]}
+    if named_cols := site_cols & ranks.keys():
         # A good header loses if its column has under half as many domains as another candidate.
-        top_count = max(len(columns[col]) for col in named)
+        top_count = max(len(columns[col]) for col in named_cols)
         return {
-            min(named, key=lambda col: (2 * len(columns[col]) < top_count, ranks[col], col))
+            min(named_cols, key=lambda col: (2 * len(columns[col]) < top_count, ranks[col], col))
         }, True
-    exact = [col for col in ranks if header_key(names[col]) in DOMAIN_HEADERS]
-    if exact and not mostly_domains:
-        return {min(exact, key=ranks.__getitem__)}, True
+    # No column with domains has a fitting header. An empty "Website" column still beats domains
+    # that are scattered through remarks.
+    exact_cols = [col for col in ranks if header_key(names[col]) in DOMAIN_HEADERS]
+    if exact_cols and not mostly_domains:
+        return {min(exact_cols, key=ranks.__getitem__)}, True
     person_cols = {
         col for col, name in enumerate(names) if _PERSON_HEADERS & {*header_key(name).split()}
     }
-    return mostly_domains - person_cols or mostly_domains or sites, False
+    return mostly_domains - person_cols or mostly_domains or site_cols, False
 
 
 def _are_profiles(cells: Sequence[_DomainCell]) -> bool:

@@ -61,9 +61,10 @@ def main(rows_left: int, text_left: int, memory: int) -> int:
             for line, cells in filled_rows:
                 rows[line] = cells
                 rows_left -= 1
-                text_left -= sum(map(len, cells)) + 8 * len(cells)  # an empty cell takes room too
+                text_left -= sum(map(len, cells)) + 8 * len(cells)  # 8 is the overhead per cell
                 if min(rows_left, text_left) < 0:
                     return TOO_MANY_ROWS if rows_left < 0 else TOO_MUCH_TEXT
+            # Merged cells and links can multiply a text, so they count towards the limit too.
             for line, column, text in _fill_down(rows, links):
                 rows[line][column : column + 1] = [text]
                 text_left -= len(text)
@@ -102,6 +103,7 @@ def _exit_code(error: BaseException) -> int:
 def _read_sheets(content: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Link]]]:
     import python_calamine as calamine  # noqa: PLC0415 - as above
 
+    # "PK" begins a zip file (xlsx, ods), and D0 CF an old xls file. Anything else is plain XML.
     if not content.startswith((b"PK", b"\xd0\xcf")):
         yield from _xml_sheets(content)
         return
@@ -116,6 +118,7 @@ def _read_sheets(content: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Link]
             cells = book.get_sheet_by_name(sheet.name, **options)
             ranges = cells.merged_cell_ranges if has_ranges else None
             grid = cells.to_python(skip_empty_area=False)
+            # calamine's ranges are inclusive and count rows from 0; ours count rows from 1.
             merged = [
                 _Link(range(top + 1, bottom + 2), range(left, left + 1), "", is_merged=True)
                 for (top, left), (bottom, _right) in ranges or ()
@@ -160,6 +163,7 @@ def _zipped_links(content: bytes) -> dict[str, list[_Link]]:
     links_by_sheet = {}
     with ZipFile(BytesIO(content)) as zip_file, suppress(KeyError, ET.ParseError):
         if "content.xml" in zip_file.namelist():
+            # Parse an ods file a second time only if it has links or vertically merged cells.
             if re.search(
                 rb'<text:a |HYPERLINK|rows-spanned="(?!1")', xml := zip_file.read("content.xml")
             ):
@@ -200,6 +204,7 @@ def _relationships(zip_file: ZipFile, part: str) -> dict[str, str]:
 
 def _parse_range(cells: str) -> tuple[range, range] | None:
     """Return the rows and columns of a reference such as B2 or B2:C9."""
+    # Column letters are a number in base 26: A is 1, and AA is 27.
     corners = [
         (int(line), sum((ord(char) - 64) * 26**i for i, char in enumerate(reversed(letters))))
         for letters, line in _CELL_REFERENCE_PATTERN.findall(cells)
@@ -233,6 +238,8 @@ def _xls_links(content: bytes) -> dict[str, list[_Link]]:
 
 def _xml_sheets(xml: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Link]]]:
     """Yield the sheets of OpenDocument XML or Excel 2003 XML, which have a similar structure."""
+    # Lower-case names are OpenDocument's, and capitalised names Excel's. Elements arrive as they
+    # end, so a sheet's element comes after all its rows.
     hidden_styles, line = set(), 1
     rows: list[tuple[range, list[str]]] = []
     links: list[_Link] = []
