@@ -180,7 +180,7 @@ def test_a_stale_page_requests_a_refresh_and_fills_during_the_fetch(
     expect(bar).to_contain_text("Checked just now.")
     expect(page.locator("#shown")).to_contain_text("All ads (1,200)")
 
-    expect(page.locator(".gallery .ads > li")).to_have_count(8)
+    expect(page.locator(".gallery .ads > li")).to_have_count(9)
     assert deployment.one("SELECT count(*) FROM fetches") == 1
     assert violations(page) == []
     page.get_by_role("link", name="Whole history").click()
