@@ -504,7 +504,11 @@ _RENAMED: Mapping[str, Mapping[str, str]] = {
     },
     "ppcfetch.activity.comparison": {"days_before": "baseline_period"},
     "ppcfetch.activity.counting": {"running_from": "group_running_ads"},
-    "ppcfetch.activity.counts": {"Counts": "ActivityCounts", "add_up": "sum_series"},
+    "ppcfetch.activity.counts": {
+        "Counts": "ActivityCounts",
+        "TODAY": "TODAY_INDEX",
+        "add_up": "sum_series",
+    },
     "ppcfetch.activity.credit": {"other_payer": "main_third_party"},
     "ppcfetch.activity.levels": {"Change": "LevelChange"},
     "ppcfetch.activity.rules": {"lasting_stop": "ongoing_stop"},
@@ -1512,6 +1516,7 @@ _RENAMED: Mapping[str, Mapping[str, str]] = {
     },
     "ppcfetch.tracking.news.reading.history": {
         "Entry": "HistoryRow",
+        "HEADLINE_DAYS": "MAX_HEADLINE_AGE",
         "by_day": "sort_for_history",
         "first_of_month_to": "start_of_30_days",
     },

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from sqlalchemy import Connection, text
 
 from ppcfetch.activity.acts import FALL_KINDS, Contribution, DatedAct, act_date_range
-from ppcfetch.activity.counts import TODAY
+from ppcfetch.activity.counts import TODAY_INDEX
 from ppcfetch.activity.credit import is_owners_account, is_owners_act
 from ppcfetch.activity.thresholds import LOOKBACK_DAYS
 from ppcfetch.archive.ad_codes import FORMAT_CODES
@@ -88,7 +88,7 @@ def read_act_ads(
         return _ActAds()
     parameters |= {"ids": [row.advertiser_id for row in rows], "ads": [row.ads for row in rows]}
     owner_ids = _read_owner_ids(
-        connection, parameters, is_recent=TODAY - found.day <= LOOKBACK_DAYS
+        connection, parameters, is_recent=TODAY_INDEX - found.day <= LOOKBACK_DAYS
     )
     # Keep a stored classification, although an account's name gains credibility with age.
     was_owner = {share.advertiser_id: share.is_owners for share in found.act.shares}

@@ -1,7 +1,7 @@
 """Count how many ads a domain ran on each day of the last year.
 
 Each ad adds 1 on its first day and subtracts 1 after its last. SQL sums these changes by day, and
-Python accumulates them. Days are indexes, from 0 (a year ago) to the integer `TODAY`.
+Python accumulates them. Days are indexes, from 0 (a year ago) to the integer `TODAY_INDEX`.
 
 Google's archive removes ads without notice, so we must infer which are still *listed*. A check (one
 update of the ads, and one row of `fetches`) reads from the most recently shown ad back to a time
@@ -20,7 +20,7 @@ from typing import Any
 from sqlalchemy import Connection, text
 
 from ppcfetch.activity import thresholds
-from ppcfetch.activity.counts import TODAY, ActivityCounts, Series
+from ppcfetch.activity.counts import TODAY_INDEX, ActivityCounts, Series
 from ppcfetch.activity.running import IS_LISTED, ListedAdsFilter, RunningAds
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
@@ -201,7 +201,7 @@ def count_by_day(
 
     `gap` is the number of days since the previous count, and `part` the batch size in ads.
     """
-    first_day = checked_on - timedelta(days=TODAY)
+    first_day = checked_on - timedelta(days=TODAY_INDEX)
     parameters = {
         "domain": domain,
         "formats": sorted(FORMATS_BY_CODE),
@@ -213,11 +213,11 @@ def count_by_day(
         "reaches": [check.reach for check in checks],
         "first_day": first_day,
         "days": _starts_of_days(first_day),
-        "today": TODAY,
+        "today": TODAY_INDEX,
         "part": part,
         "tomorrow": start_of(checked_on + timedelta(days=1)),
         "grace": thresholds.LAG_DAYS,
-        "just_left_from": TODAY - gap - thresholds.MONTH,
+        "just_left_from": TODAY_INDEX - gap - thresholds.MONTH,
         "rare_share": thresholds.RARE_SHARE,
         "daily_share": thresholds.DAILY_SHARE,
     }
@@ -265,7 +265,7 @@ def _count_running(
 @lru_cache(maxsize=4)
 def _starts_of_days(first_day: date) -> str:
     """Return the first instant of each day whose ads count, as an array for PostgreSQL."""
-    days = range(-thresholds.LAG_DAYS, TODAY + 1)
+    days = range(-thresholds.LAG_DAYS, TODAY_INDEX + 1)
     instants = (start_of(first_day + timedelta(days=day)) for day in days)
     return "{" + ",".join(map(datetime.isoformat, instants)) + "}"
 
@@ -273,7 +273,7 @@ def _starts_of_days(first_day: date) -> str:
 def _build_series(rows: Iterable[Sequence[Any]]) -> Mapping[AdFormat, Series]:
     """Turn the rows of `_SELECT_DAILY_DELTAS` into a `Series` for each format."""
     deltas_by_format = defaultdict[AdFormat, list[list[int]]](
-        lambda: [[0] * (TODAY + 1) for _ in Series._fields]
+        lambda: [[0] * (TODAY_INDEX + 1) for _ in Series._fields]
     )
     for code, day, *day_deltas in rows:
         for series, delta in zip(deltas_by_format[FORMATS_BY_CODE[code]], day_deltas, strict=True):

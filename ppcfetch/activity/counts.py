@@ -14,9 +14,9 @@ from ppcfetch.activity.running import RunningAds
 from ppcfetch.activity.thresholds import HORIZON
 from ppcfetch.archive.ad import AdFormat
 
-TODAY = HORIZON
+TODAY_INDEX = HORIZON
 """The index of the day of the check in every series. Index 0 is a year earlier."""
-_ZEROS = (0,) * (TODAY + 1)
+_ZEROS = (0,) * (TODAY_INDEX + 1)
 
 
 class Series(NamedTuple):

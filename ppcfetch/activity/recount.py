@@ -10,7 +10,7 @@ from dataclasses import replace
 from itertools import accumulate, pairwise
 
 from ppcfetch.activity.acts import DatedAct
-from ppcfetch.activity.counts import TODAY, Series
+from ppcfetch.activity.counts import TODAY_INDEX, Series
 from ppcfetch.activity.rules import usual_level
 from ppcfetch.activity.thresholds import CUTBACK_SHARE, LAG_DAYS, MONTH, STRAY_SHARE, WEEK
 from ppcfetch.archive.ad import AdFormat
@@ -19,13 +19,13 @@ from ppcfetch.news_kinds import Kind
 
 def recount(by_format: Mapping[AdFormat, Series], total: Series, found: DatedAct) -> DatedAct:
     """Return the act with current counts, and redate a cutback. `total` sums `by_format`."""
-    if not 0 < found.day <= TODAY:
+    if not 0 < found.day <= TODAY_INDEX:
         return found
     if found.kind is Kind.ADS_CUT_BACK:
         found = _dated_by_largest_drop(total, found)
     kind, day, act = found
-    last = min(day + act.days - 1, TODAY)
-    before, after = total.running[day], total.running[min(last + LAG_DAYS + 1, TODAY)]
+    last = min(day + act.days - 1, TODAY_INDEX)
+    before, after = total.running[day], total.running[min(last + LAG_DAYS + 1, TODAY_INDEX)]
     if kind is Kind.ADS_STOPPED:
         return found._replace(act=replace(act, before=before, after=0))
     if kind is Kind.ADS_CUT_BACK:
@@ -56,10 +56,10 @@ def recount(by_format: Mapping[AdFormat, Series], total: Series, found: DatedAct
 
 def _dated_by_largest_drop(total: Series, cutback: DatedAct) -> DatedAct:
     """Redate a cutback to last from its largest daily drop to its last significant drop."""
-    levels, last = total.whole, min(cutback.day + cutback.act.days - 1, TODAY)
+    levels, last = total.whole, min(cutback.day + cutback.act.days - 1, TODAY_INDEX)
     usual = usual_level(levels, last)
     halved = max((day for day in range(last + 1) if levels[day] > CUTBACK_SHARE * usual), default=0)
-    if not usual or not MONTH <= halved <= TODAY - WEEK:
+    if not usual or not MONTH <= halved <= TODAY_INDEX - WEEK:
         return cutback
     # Count only lasting drops, and ignore peaks above the usual level, such as overlapping ads.
     days = range(halved - MONTH, halved + WEEK + 1)

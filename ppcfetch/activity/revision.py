@@ -8,7 +8,7 @@ archive lists some ads late, so ads can turn up in the days after a stored fall.
 - The ads kept running. The fall is withdrawn, a withdrawn stop is corrected by a return, and the
   rules may detect what happened instead, such as a cutback.
 
-Days are indexes into `counts.Series`, in which `TODAY` is the day of the check.
+Days are indexes into `counts.Series`, in which `TODAY_INDEX` is the day of the check.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -16,7 +16,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from ppcfetch.activity.acts import DatedAct
-from ppcfetch.activity.counts import TODAY, Series, sum_series
+from ppcfetch.activity.counts import TODAY_INDEX, Series, sum_series
 from ppcfetch.activity.recount import recount
 from ppcfetch.activity.rules import (
     find_acts,
@@ -72,7 +72,7 @@ def _contradicting_days(total: Series, fall: DatedAct) -> list[int]:
     levels = total.listed if is_stop else total.whole
     max_level = 0 if is_stop else CUTBACK_SHARE * usual_level(levels, fall.day)
     days = list[int]()
-    for day in range(last + 1, TODAY + 1):
+    for day in range(last + 1, TODAY_INDEX + 1):
         if levels[day] > max_level and (not days or day - days[-1] <= SHORTEST_STOP):
             days.append(day)
     return days
@@ -89,14 +89,16 @@ def _is_undecided(total: Series, fall: DatedAct) -> bool:
     Those ads may have just ended, or may be too recent to show that the fall was a cutback.
     """
     days = _contradicting_days(total, fall)
-    may_be_cutback = TODAY - days[0] < WEEK + LAG_DAYS and stays_low(total.regular, fall.day)
-    return days[-1] >= TODAY - LAG_DAYS and (days[-1] <= _confirmed_on(fall) or may_be_cutback)
+    may_be_cutback = TODAY_INDEX - days[0] < WEEK + LAG_DAYS and stays_low(total.regular, fall.day)
+    return days[-1] >= TODAY_INDEX - LAG_DAYS and (
+        days[-1] <= _confirmed_on(fall) or may_be_cutback
+    )
 
 
 def _redate_fall(total: Series, fall: DatedAct) -> DatedAct | None:
     """Move a fall to the last day of its late-listed ads; None if those ads kept running."""
     day = _contradicting_days(total, fall)[-1]
-    if day >= TODAY - LAG_DAYS or day > _confirmed_on(fall) + WEEK:
+    if day >= TODAY_INDEX - LAG_DAYS or day > _confirmed_on(fall) + WEEK:
         return None
     # Keep the day of confirmation, so that the fall does not open a second report.
     wait = fall.act.established_after + fall.day - day

@@ -1,7 +1,7 @@
 """Detect big changes (*acts*) in a domain's ads, such as a launch that takes it from 28 to 53 ads.
 
 Each kind of act has a `_detect_` function, which `find_acts` tries on every day. Days are indexes,
-from 0 (a year ago) to `TODAY`. A *level* is the number of ads shown on a day, in one of these
+from 0 (a year ago) to `TODAY_INDEX`. A *level* is the number of ads shown on a day, in one of these
 series:
 
 - `stored` has all ads, and `listed` those still in Google's archive.
@@ -19,7 +19,7 @@ from statistics import median_high, median_low
 
 from ppcfetch.activity import thresholds as limits
 from ppcfetch.activity.acts import FALL_KINDS, Act, DatedAct
-from ppcfetch.activity.counts import TODAY, Series, sum_series
+from ppcfetch.activity.counts import TODAY_INDEX, Series, sum_series
 from ppcfetch.activity.thresholds import CONFIRM_DAYS, LAG_DAYS, MONTH, WEEK
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.news_kinds import Kind
@@ -48,7 +48,7 @@ def find_acts(
         candidate for candidate in previous_month if not any(year.total.listed[candidate + 1 :])
     ):
         year.known.extend(filter(None, [_detect_stop(year, day)]))
-    for day in range(max(since, 0), TODAY + 1):
+    for day in range(max(since, 0), TODAY_INDEX + 1):
         for detect in (
             _detect_return,
             _detect_new_format,
@@ -63,7 +63,7 @@ def find_acts(
 
 def with_late_ads(by_format: Mapping[AdFormat, Series], known: DatedAct) -> DatedAct:
     """Add late-listed ads of its first week to a launch or new format. Other acts are unchanged."""
-    if known.kind not in {Kind.ADS_LAUNCHED, Kind.FORMAT_NEW} or not 0 <= known.day < TODAY:
+    if known.kind not in {Kind.ADS_LAUNCHED, Kind.FORMAT_NEW} or not 0 <= known.day < TODAY_INDEX:
         return known
     year = _Year(by_format, sum_series(by_format.values()), [])
     formats = known.act.started if known.kind is Kind.FORMAT_NEW else by_format
@@ -84,7 +84,7 @@ def is_undone(total: Series, known: DatedAct) -> bool:
     fortnight = slice(last + 1, last + 1 + CONFIRM_DAYS)
     if known.kind is Kind.ADS_STOPPED:
         return any(total.listed[fortnight][: limits.SHORTEST_STOP])
-    if known.day > TODAY - CONFIRM_DAYS:
+    if known.day > TODAY_INDEX - CONFIRM_DAYS:
         return False
     levels = total.whole
     return median_low(levels[fortnight]) > limits.UNDONE_SHARE * usual_level(levels, known.day)
@@ -96,7 +96,8 @@ def find_return(by_format: Mapping[AdFormat, Series], fall: DatedAct) -> DatedAc
         return None
     year = _Year(by_format, sum_series(by_format.values()), [fall])
     return next(
-        filter(None, (_detect_return(year, day) for day in range(fall.day + 1, TODAY + 1))), None
+        filter(None, (_detect_return(year, day) for day in range(fall.day + 1, TODAY_INDEX + 1))),
+        None,
     )
 
 
@@ -136,7 +137,7 @@ def _detect_return(year: _Year, day: int) -> DatedAct | None:
 
 def _detect_new_format(year: _Year, day: int) -> DatedAct | None:
     """Detect a few ads starting within a week in a long-unused format, while other ads run."""
-    if not (year.total.starts[day] and limits.MIN_HISTORY_DAYS <= day <= TODAY - LAG_DAYS):
+    if not (year.total.starts[day] and limits.MIN_HISTORY_DAYS <= day <= TODAY_INDEX - LAG_DAYS):
         return None
     nearby_acts = year.between(day - MONTH, day + MONTH, Kind.FORMAT_NEW, Kind.ADS_LAUNCHED)
     new_formats = [
@@ -161,7 +162,7 @@ def _detect_new_format(year: _Year, day: int) -> DatedAct | None:
 def _detect_launch(year: _Year, day: int) -> DatedAct | None:
     """Detect a launch: unusually many ads start within a week, and the level rises with them."""
     starts = year.total.starts
-    if not (starts[day] and MONTH <= day <= TODAY - LAG_DAYS):
+    if not (starts[day] and MONTH <= day <= TODAY_INDEX - LAG_DAYS):
         return None
     # Require enough new ads, a first day with more than stray ads, and no other launch nearby.
     week_starts, earlier = starts[day : day + WEEK], _preceding(starts, day, limits.PACE_DAYS)
@@ -183,7 +184,7 @@ def _detect_launch(year: _Year, day: int) -> DatedAct | None:
     reported_level = max((rise.act.after for rise in rises), default=0)
     # The ads may just replace a similar recent batch. If so, wait for the full week's levels.
     may_replace = 2 * max(_preceding(starts, day, limits.REPLACED_WITHIN)) >= sum(week_starts)
-    for end in range(day + (WEEK if may_replace else LAG_DAYS), min(day + WEEK, TODAY) + 1):
+    for end in range(day + (WEEK if may_replace else LAG_DAYS), min(day + WEEK, TODAY_INDEX) + 1):
         if all(
             _has_grown(
                 max(reported_level, _recent_level(levels, day)),
@@ -201,7 +202,7 @@ def _detect_stop(year: _Year, day: int) -> DatedAct | None:
     if not total.listed[day] or any(total.listed[day + 1 : day + 1 + CONFIRM_DAYS]):
         return None
     # An ad that has left the archive may have been the last one shown, and may be listed again.
-    week = range(day, min(day + WEEK, TODAY))
+    week = range(day, min(day + WEEK, TODAY_INDEX))
     last = max((index for index in week if total.unlisted[index]), default=day)
     fortnight = slice(last + 1, last + 1 + CONFIRM_DAYS)
     listed_level, before = (
@@ -217,9 +218,9 @@ def _detect_stop(year: _Year, day: int) -> DatedAct | None:
     # At most one removed ad counts among the ads that were stopped.
     day, before = last, min(before, listed_level + 1)
     wait_days = _days_to_confirm_fall(total, day, before)
-    if before < limits.MIN_CHANGE_ADS or day + wait_days > TODAY:
+    if before < limits.MIN_CHANGE_ADS or day + wait_days > TODAY_INDEX:
         return None
-    if year.between(day - CONFIRM_DAYS, TODAY, Kind.ADS_STOPPED):
+    if year.between(day - CONFIRM_DAYS, TODAY_INDEX, Kind.ADS_STOPPED):
         return None
     return DatedAct(Kind.ADS_STOPPED, day, Act(before, 0, established_after=wait_days))
 
@@ -228,7 +229,7 @@ def _detect_cutback(year: _Year, day: int) -> DatedAct | None:
     """Detect a cutback: for two weeks, some ads still run, but at most half the usual level."""
     total, fortnight = year.total, slice(day + 1, day + 1 + CONFIRM_DAYS)
     if not (
-        MONTH <= day <= TODAY - CONFIRM_DAYS
+        MONTH <= day <= TODAY_INDEX - CONFIRM_DAYS
         and all(stays_low(levels, day) for levels in (total.regular, total.stored))
         and median_low(total.listed[fortnight])
         and any(total.listed[fortnight][-LAG_DAYS - 1 :])
@@ -241,7 +242,7 @@ def _detect_cutback(year: _Year, day: int) -> DatedAct | None:
     )
     wait_days = _days_to_confirm_fall(total, fell_on, before - after)
     if (
-        fell_on + wait_days > TODAY
+        fell_on + wait_days > TODAY_INDEX
         or year.between(fell_on - limits.USUAL_DAYS, fell_on + limits.USUAL_DAYS, Kind.ADS_CUT_BACK)
         or year.between(fell_on, day, Kind.ADS_STOPPED)
     ):

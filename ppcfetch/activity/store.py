@@ -12,7 +12,7 @@ from operator import sub
 import msgspec
 from sqlalchemy import Connection, text
 
-from ppcfetch.activity.counts import TODAY, ActivityCounts, sum_series
+from ppcfetch.activity.counts import TODAY_INDEX, ActivityCounts, sum_series
 from ppcfetch.activity.levels import Activity
 from ppcfetch.activity.running import RunningAds
 from ppcfetch.archive.ad import AdFormat
@@ -112,10 +112,10 @@ def store_activity(
     # `regular` include ads that have since left the archive.
     series = _StoredSeries(
         running=counts.running,
-        levels={name: daily.running[:TODAY] for name, daily in formats if any(daily.running)},
+        levels={name: daily.running[:TODAY_INDEX] for name, daily in formats if any(daily.running)},
         starts={name: daily.began for name, daily in formats if any(daily.began)},
-        regular=total.whole[:TODAY],
-        rare=list(map(sub, total.drawn, total.regular))[:TODAY],
+        regular=total.whole[:TODAY_INDEX],
+        rare=list(map(sub, total.drawn, total.regular))[:TODAY_INDEX],
         ended=total.ended,
         resumed=_to_sparse(total.resumed),
         removed=_to_sparse(total.removed),

@@ -866,8 +866,8 @@ ppcfetch/activity/recount.py
 - act=replace(act, before=before, after=after, started=started or act.started)
 + act=replace(act, before=before, started=started or act.started)
 * activity: a cutback waits until its ads no longer count (contract/activity/test_recount.py)
-- total.running[min(last + LAG_DAYS + 1, TODAY)]
-+ total.running[min(last + 1, TODAY)]
+- total.running[min(last + LAG_DAYS + 1, TODAY_INDEX)]
++ total.running[min(last + 1, TODAY_INDEX)]
 ppcfetch/activity/levels.py
 * activity: a past day has its count, not its level (contract/activity/test_recount.py)
 - ads, unseen = self.totals[

@@ -2,7 +2,8 @@
 
 An act is a launch, stop or similar change in the number of ads (see `ppcfetch.activity`). Recent
 acts are stored as *news*, of which users are notified; older acts are only history. An act's `day`
-is an index into the daily counts, in which `TODAY` is the day of the check that updated the ads.
+is an index into the daily counts, in which `TODAY_INDEX` is the day of the check that updated the
+ads.
 """
 
 from dataclasses import dataclass, replace
@@ -13,7 +14,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.activity.act_ads import read_act_ads
 from ppcfetch.activity.acts import Act, DatedAct
-from ppcfetch.activity.counts import TODAY, ActivityCounts
+from ppcfetch.activity.counts import TODAY_INDEX, ActivityCounts
 from ppcfetch.activity.revision import revise_acts
 from ppcfetch.activity.rules import ongoing_stop
 from ppcfetch.activity.thresholds import LOOKBACK_DAYS, MAX_NEWS_DAYS, WEEK
@@ -62,7 +63,7 @@ class CountedCheck:
 
     def index_of(self, day: date) -> int:
         """Return the index of a day in the series of this check."""
-        return TODAY - (self.day - day).days
+        return TODAY_INDEX - (self.day - day).days
 
 
 def write_acts(connection: Connection, check: CountedCheck, counts: ActivityCounts) -> None:
@@ -95,7 +96,9 @@ def write_acts(connection: Connection, check: CountedCheck, counts: ActivityCoun
         # News is confirmed today. A first count instead keeps the days on which regular checks
         # would have confirmed its acts.
         days_to_confirm = (
-            TODAY - dated.day if is_news and check.counted_before else dated.act.established_after
+            TODAY_INDEX - dated.day
+            if is_news and check.counted_before
+            else dated.act.established_after
         )
         to_store = dated._replace(act=replace(dated.act, established_after=days_to_confirm))
         connection.execute(
@@ -108,7 +111,7 @@ def _is_news(check: CountedCheck, dated: DatedAct, *, is_lasting_stop: bool) -> 
     if check.news_from is None:
         return False
     if check.counted_before:
-        return is_lasting_stop or TODAY - dated.day <= MAX_NEWS_DAYS
+        return is_lasting_stop or TODAY_INDEX - dated.day <= MAX_NEWS_DAYS
     if check.news_from <= check.tracked_from:  # A first check.
         return is_lasting_stop or dated.day > check.index_of(check.tracked_from) - WEEK
     # A domain from before an upgrade, which was checked again before its past was counted.
@@ -116,7 +119,7 @@ def _is_news(check: CountedCheck, dated: DatedAct, *, is_lasting_stop: bool) -> 
 
 
 def _act_columns(connection: Connection, check: CountedCheck, dated: DatedAct) -> dict[str, object]:
-    day = check.day - timedelta(days=TODAY - dated.day)
+    day = check.day - timedelta(days=TODAY_INDEX - dated.day)
     ads = read_act_ads(connection, check.domain, dated, day, examples=MAX_AD_IDS)
     return {
         "domain": check.domain,

@@ -16,7 +16,7 @@ from ppcfetch.tracking.events.kinds import ACT_KINDS, Kind
 from ppcfetch.tracking.lists.rows import ListedDomain
 from ppcfetch.tracking.news.reading.biggest_moves import read_biggest_moves
 from ppcfetch.tracking.news.reading.history import (
-    HEADLINE_DAYS,
+    MAX_HEADLINE_AGE,
     HistoryRow,
     first_day_of,
     headline_among,
@@ -47,7 +47,7 @@ def read_headlines(
     earliest = min(recently_checked.values(), default=archive_today())
     # Collect candidates in three steps. First, general news, such as a new advertiser.
     # `warned_from` is a first day that also admits older third-party ads found since then.
-    span = EventFilter(warned_from=earliest - HEADLINE_DAYS, with_move=False)
+    span = EventFilter(warned_from=earliest - MAX_HEADLINE_AGE, with_move=False)
     candidates = read_events(
         connection, recently_checked, span, viewer, kinds=REPORTED_KINDS - ACT_KINDS, routine=False
     )
@@ -61,7 +61,8 @@ def read_headlines(
     )
     # Third, moves: changed offers, such as a price cut. The result includes the `beside` events.
     first_days = {
-        domain: day - HEADLINE_DAYS + timedelta(days=1) for domain, day in recently_checked.items()
+        domain: day - MAX_HEADLINE_AGE + timedelta(days=1)
+        for domain, day in recently_checked.items()
     }
     last_day = max([archive_today(), *recently_checked.values()])
     candidates = read_biggest_moves(
@@ -81,9 +82,9 @@ def read_headlines(
         line = entry.line
         if (
             event.kind is Kind.NEW_ADS
-            and checked_on[event.domain] - first_day_of(event) < HEADLINE_DAYS
+            and checked_on[event.domain] - first_day_of(event) < MAX_HEADLINE_AGE
         ):
-            line = with_period(line, HEADLINE_DAYS, checked_on[event.domain])
+            line = with_period(line, MAX_HEADLINE_AGE, checked_on[event.domain])
         entries[event.domain] = replace(entry, line=line)
     return entries
 

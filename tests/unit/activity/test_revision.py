@@ -9,7 +9,7 @@ from random import Random
 import pytest
 
 from ppcfetch.activity.acts import FALL_KINDS
-from ppcfetch.activity.counts import TODAY, Series
+from ppcfetch.activity.counts import TODAY_INDEX, Series
 from ppcfetch.activity.revision import revise_acts
 from ppcfetch.activity.thresholds import LAG_DAYS, LOOKBACK_DAYS
 from ppcfetch.archive.ad import AdFormat
@@ -22,13 +22,13 @@ def listed_on(today, batches):
     starts, changes, counted = ([0] * 2000 for _ in range(3))
     for ads, first, last, listed in batches:
         if listed <= today:
-            start, end = max(first - today + TODAY, 0), last - today + TODAY + 1
+            start, end = max(first - today + TODAY_INDEX, 0), last - today + TODAY_INDEX + 1
             starts[start] += ads * bool(start)
             for series, grace in ((changes, 0), (counted, LAG_DAYS)):
                 series[start] += ads
                 series[end + grace] -= ads
-    levels, running = (list(accumulate(series[: TODAY + 1])) for series in (changes, counted))
-    starts = starts[: TODAY + 1]
+    levels, running = (list(accumulate(series[: TODAY_INDEX + 1])) for series in (changes, counted))
+    starts = starts[: TODAY_INDEX + 1]
     return {AdFormat.TEXT: Series(starts, levels, levels, levels, levels, running, began=starts)}
 
 
@@ -36,12 +36,14 @@ def follow(batches, checks):
     """Return the acts that hold after some checks, and the kinds of the withdrawn ones."""
     acts, denied, ids, previous = {}, [], count(), 0
     for today in checks:
-        known = {key: act._replace(day=act.day - today + TODAY) for key, act in acts.items()}
-        since = TODAY - (today - previous) - LOOKBACK_DAYS
+        known = {key: act._replace(day=act.day - today + TODAY_INDEX) for key, act in acts.items()}
+        since = TODAY_INDEX - (today - previous) - LOOKBACK_DAYS
         kept, withdrawn, new = revise_acts(listed_on(today, batches), known, since)
         denied += sorted(known[key].kind for key in withdrawn)
         holding = {**kept, **{next(ids): act for act in new}}
-        acts = {key: act._replace(day=act.day + today - TODAY) for key, act in holding.items()}
+        acts = {
+            key: act._replace(day=act.day + today - TODAY_INDEX) for key, act in holding.items()
+        }
         previous = today
     return list(acts.values()), denied
 

@@ -4,11 +4,11 @@ import random
 
 import pytest
 
-from ppcfetch.activity.counts import TODAY, Series
+from ppcfetch.activity.counts import TODAY_INDEX, Series
 from ppcfetch.activity.rules import find_acts
 from ppcfetch.archive.ad import AdFormat
 
-DAYS = range(-TODAY, 1)
+DAYS = range(-TODAY_INDEX, 1)
 
 
 def levels(batches):
@@ -25,7 +25,7 @@ def acts(*texts, videos=(), gone=()):
     by_format = {AdFormat.TEXT: series(texts, gone), AdFormat.VIDEO: series(videos)}
     found = find_acts(by_format)
     assert find_acts(by_format, found) == [], "nothing is found twice"
-    return [(one.kind, one.day - TODAY, one.ads) for one in found]
+    return [(one.kind, one.day - TODAY_INDEX, one.ads) for one in found]
 
 
 def monthly(ads, until, overlap=0):

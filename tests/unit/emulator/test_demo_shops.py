@@ -13,8 +13,7 @@ from fixtures.emulator.days import day_of
 from fixtures.emulator.market.demo import SHOPS
 from fixtures.emulator.market.lines import ROUND_DAYS
 from fixtures.emulator.market.script import LAST_DAY
-from ppcfetch.activity.counts import TODAY as LAST
-from ppcfetch.activity.counts import Series
+from ppcfetch.activity.counts import TODAY_INDEX, Series
 from ppcfetch.activity.rules import find_acts
 from ppcfetch.activity.thresholds import BIG_SHARE, LAG_DAYS
 from ppcfetch.archive.ad import AdFormat
@@ -30,11 +29,11 @@ MONTH = 30
 
 def year_of(spans, lag=0):
     """Return the ads on each day of a year, from their first and last days before its end."""
-    steps = [0] * (LAST + 2)
+    steps = [0] * (TODAY_INDEX + 2)
     for first, last in spans:
-        if last - lag <= LAST:
-            steps[max(LAST - first, 0)] += 1
-            steps[min(LAST - last + lag, LAST) + 1] -= 1
+        if last - lag <= TODAY_INDEX:
+            steps[max(TODAY_INDEX - first, 0)] += 1
+            steps[min(TODAY_INDEX - last + lag, TODAY_INDEX) + 1] -= 1
     return list(accumulate(steps))[:-1]
 
 
@@ -47,10 +46,10 @@ def spans_on(domain, today):
 def acts_on(domain, today):
     """Return the kind and date of what the product's rules find in a first check."""
     spans = spans_on(domain, today)
-    began, levels = Counter(LAST - first for first, _ in spans), year_of(spans)
-    series = Series([began[day] for day in range(LAST + 1)], *[levels] * 4)
+    began, levels = Counter(TODAY_INDEX - first for first, _ in spans), year_of(spans)
+    series = Series([began[day] for day in range(TODAY_INDEX + 1)], *[levels] * 4)
     found = find_acts({AdFormat.TEXT: series})
-    return {(one.kind, today - timedelta(LAST - one.day)) for one in found}
+    return {(one.kind, today - timedelta(TODAY_INDEX - one.day)) for one in found}
 
 
 @cache
@@ -91,7 +90,7 @@ def test_every_year_has_launches_a_cutback_a_stop_and_a_return():
     acts = {act for domain in BY_DOMAIN for act in acts_of(domain)}
 
     for today in ROUND:
-        kinds = Counter(kind for kind, day in acts if 0 < (today - day).days < LAST - MONTH)
+        kinds = Counter(kind for kind, day in acts if 0 < (today - day).days < TODAY_INDEX - MONTH)
         assert kinds[Kind.ADS_LAUNCHED] >= 4, today
         assert all(kinds[one] for one in (Kind.ADS_CUT_BACK, Kind.ADS_STOPPED, Kind.ADS_RESUMED))
 
@@ -120,7 +119,7 @@ def test_an_ad_keeps_its_id_words_and_first_day_as_the_days_pass(domain):
         for creative, ad in ads.items():
             facts = (ad.advertiser, ad.wording, ad.first_us)
             assert known.setdefault(creative, facts) == facts
-        recent = today - timedelta(LAST)
+        recent = today - timedelta(TODAY_INDEX)
         assert all(one in ads for one, facts in known.items() if day_of(facts[2]) >= recent)
 
 

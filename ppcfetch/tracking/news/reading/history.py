@@ -23,7 +23,7 @@ from ppcfetch.tracking.news.rows.ranking import Weight, is_warning, merge, weigh
 from ppcfetch.tracking.news.words.descriptions import EventText, describe
 from ppcfetch.words import LOCALE, _, day, number
 
-HEADLINE_DAYS = timedelta(days=14)
+MAX_HEADLINE_AGE = timedelta(days=14)
 """How long an event can be a domain's headline. A takedown stays until the ads are back."""
 
 # Whether any background work that produces events is pending for the domains. A partly checked
@@ -148,7 +148,7 @@ def _recent_events(events: Sequence[Event], on: date) -> Iterable[Event]:
     return (
         event
         for event in events
-        if on - _news_day(event) < (ACTIVE_PERIOD if event.kind in FALL_KINDS else HEADLINE_DAYS)
+        if on - _news_day(event) < (ACTIVE_PERIOD if event.kind in FALL_KINDS else MAX_HEADLINE_AGE)
         and not (event.act and event.day < last_act_day)
     )
 
