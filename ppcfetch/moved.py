@@ -309,6 +309,7 @@ _MOVED_ELSEWHERE: Mapping[str, str | Mapping[str, str | int]] = {
     "ppcfetch.fetching.refresh.postgres.agreement": {"join_free": "ppcfetch.retired.waiting"},
     "ppcfetch.fetching.refresh.postgres.promotion": {"stays_in_bulk": "ppcfetch.retired.waiting"},
     "ppcfetch.fetching.refresh.postgres.spending": {"LIMITS": "ppcfetch.retired.waiting"},
+    "ppcfetch.tracking.events.kinds": {"WORDINGS": "ppcfetch.retired.new_wordings"},
     "ppcfetch.tracking.watches.visits": {"PAUSE": "ppcfetch.retired.following"},
     "ppcfetch.tracking.watches.watch_list": {
         "MOST": 1_000,
@@ -1471,7 +1472,6 @@ _RENAMED: Mapping[str, Mapping[str, str]] = {
         "ACTS": "ACT_KINDS",
         "OPENED": "MAX_EXPANDED",
         "SHOWN": "MAX_AD_IDS",
-        "WORDINGS": "WORDING_KINDS",
     },
     "ppcfetch.tracking.events.past": {"fill_past": "backfill_events"},
     "ppcfetch.tracking.lateness.late_reasons": {"note_reasons": "record_late_reasons"},

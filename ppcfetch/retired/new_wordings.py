@@ -14,8 +14,11 @@ from ppcfetch.retired.replaced import TRIES as TRIES  # noqa: PLC0414 - released
 from ppcfetch.retired.replaced import read_replaced
 from ppcfetch.retired.wordings import is_rereading as is_rereading  # noqa: PLC0414 - released here
 from ppcfetch.retired.wordings import without
+from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.phrases.postgres.older_ads import NewAds as NewAds  # noqa: PLC0414 - released here
 from ppcfetch.tracking.phrases.postgres.older_ads import read_ready_domains as read_ready_domains  # noqa: PLC0414 - released here
+
+WORDINGS = frozenset({Kind.WORDING_NEW, Kind.WORDING_CHANGED, Kind.WORDING_ENDED})
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,7 +17,6 @@ from ppcfetch.news_kinds import Kind as Kind  # noqa: PLC0414 - offered here too
 MAX_AD_IDS = 24
 """The maximum number of ad IDs stored with one event."""
 
-WORDING_KINDS = frozenset({Kind.WORDING_NEW, Kind.WORDING_CHANGED, Kind.WORDING_ENDED})
 ACT_KINDS = frozenset(
     {Kind.ADS_LAUNCHED, Kind.ADS_CUT_BACK, Kind.ADS_STOPPED, Kind.ADS_RESUMED, Kind.FORMAT_NEW}
 )
