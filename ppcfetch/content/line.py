@@ -2,7 +2,8 @@
 
 If 1,000 imported domains each got a job at once, they would occupy every thread, in no useful
 order. Instead they wait in this queue, the table `preview_backlog`. The most urgent domain (lowest
-`priority`) gets a job in the background pool, 'bulk', when one of a few slots is free.
+`priority`) gets a job in the background pool, 'bulk', when one of a few slots is free. The module
+`request` fills the queue and creates the jobs, and `previews` runs them.
 
 The parameter `lanes` is the number of slots. It is unrelated to `Lane`, which selects a rate limit.
 """

@@ -276,7 +276,8 @@ def _updated_history(
     """Return an ad's earlier versions, oldest first, adding `before` if its text was replaced."""
     old_text = {name: before[name] for name in ("headline", "description")}
     old_text["description"] = old_text["description"] or before["picture_text"] or None
-    # Minor fields are compared only between exact texts. Filling in an empty one is no change.
+    # `_EXTRA_COLUMNS` are compared only if both texts are exact, not from OCR. Filling in one of
+    # the `compared` columns for the first time is no change.
     is_exact = before["source"] == after["source"] == WordsOrigin.SCRIPT
     compared = ("landing_url", "picture_text", *(_EXTRA_COLUMNS if is_exact else ()))
     is_unchanged = says_the_same(before, after) and all(

@@ -1,10 +1,12 @@
 """Turn facts about the installation into the diagnoses that `ppcfetch doctor` prints.
 
-A diagnosis is `good(topic, summary)` or `warn(topic, summary, advice)`, such as "pool bulk", "no
-worker is alive", "start one". The caller gathers the facts, so nothing here contacts a server.
+A diagnosis has a severity (good, warning or bad), a topic, a summary and advice, as in `warn("pool
+bulk", "no worker is alive", "start one")`. `cli.status` gathers the facts, so nothing here contacts
+a server.
 
 A pool is a job queue with its workers. One worker at a time has the *turn* to run the *sweep*, a
-periodic round of maintenance tasks (*chores*). The archive is Google's ad archive.
+periodic round of maintenance tasks (*chores*). The archive is Google's ad archive, and an *egress*
+is a route to it, such as a proxy.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -96,7 +96,7 @@ jobs.task ->> 'domain' AS domain
 
 _FILTER_CONDITIONS = {
     "pool": "pool = :pool",
-    # The domain's checks and its active downloads. `kind <> 'walk'` only matches a partial index.
+    # The domain's checks and its active downloads. `kind <> 'walk'` is there for a partial index.
     "domain": """id IN (
         SELECT job_id FROM fetches WHERE domain = :domain
         UNION ALL

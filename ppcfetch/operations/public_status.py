@@ -18,7 +18,7 @@ from ppcfetch.pool import Pool
 MAX_COUNTED_CHECKS = 10_000
 """The cap on the counts of active checks, and of checks that ended in the last day."""
 
-# Alarms that do not affect visitors are ignored. `state <> 'active'` matches a partial index.
+# The three excluded alarms concern only operators. `state <> 'active'` matches a partial index.
 _SELECT_SUMMARY = text("""
 SELECT clock_timestamp() AS now,
     (SELECT count(*) FROM (

@@ -101,8 +101,7 @@ def build_list_bar(
         details = [pace.sentence if pace else "", hourly, eta, _("You may close this page.")]
     elif totals.oldest and totals.now and not unchecked:
         details = [_("The oldest check ended {}.").format(ago(totals.oldest, totals.now))]
-    # `backlog.words` counts ads that await OCR, which a falsy backlog can have if OCR is not
-    # running.
+    # Also mention ads that await OCR (`words`): the backlog ignores them while OCR is not running.
     if not running and (backlog or backlog.words):  # Show only one estimate at a time.
         details.append(describe_ad_backlog(backlog))
     return ListBar(

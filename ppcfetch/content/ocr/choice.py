@@ -83,7 +83,7 @@ class OcrAttempt:
         accented = [
             normalize("NFD", word.text) for word in self.words if _ACCENT_PATTERN.search(word.text)
         ]
-        # Vietnamese words have one group of vowels. Under a fifth may have more.
+        # A Vietnamese word is one syllable, so it has only one group of vowels.
         return 5 * sum(len(_VOWELS_PATTERN.findall(text)) > 1 for text in accented) < len(accented)
 
     def shows(self, writing_system: str) -> bool:

@@ -87,7 +87,7 @@ class ReviewQuestion:
         first = self.findings[0]
         if first.review is not Review.UNKNOWN:
             return None
-        # `record.share` is the company's fraction of the domain's ads, so it has a history there.
+        # If the company has run some of the domain's ads (`record.share`), judge by that record.
         if first.account.verdict or first.account.record.share:
             return Review(first.account.verdict or suggest_verdict(first.account.record, 0))
         if self.is_namesake:

@@ -132,7 +132,8 @@ def read_inbox_news(
             events = [event for event in events if list_of(event)[0] == list_id]
         return with_roles(connection, user_id, events)
 
-    # `summed` only counts new ads. `beside` ranks the brand alerts' findings with the other events.
+    # With `summed`, new ads are counted but not loaded. `beside` ranks the brand alerts' findings
+    # with the other events.
     query = AllEvents(domains, span, summed=True)
     findings = read_brand_events(connection, user_id, span)
     news = read_ranked_news(connection, query, user_id, beside=findings, adapt=filter_and_add_roles)

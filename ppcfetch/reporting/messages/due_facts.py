@@ -49,7 +49,7 @@ WHERE next_at <= now
 # 1. `is_untold`: an 'at once' subscription has something to report, because
 # - the domain has a new event, or a rival's ad mentions it;
 # - the domain joined the subscription (`since`, `chosen_at`) after the last notification;
-# - a new check was incomplete or lost most ads (`shrunk`), or the user wants every check reported;
+# - a new check was incomplete or lost nearly all ads (`shrunk`), or every check is to be reported;
 # - or a new check may have confirmed an event that was deferred (`held_events`).
 # 2. `is_being_read`: the domain's ads are still being downloaded or analysed.
 # 3. `is_busy`: a check is in progress, for which a daily or weekly notification may wait.

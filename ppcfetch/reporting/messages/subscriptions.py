@@ -94,7 +94,7 @@ class Subscription:
 
 
 # One row per subscription that matches the WHERE placeholder. `trying` is its current job, if any.
-# A disabled user's subscriptions appear paused. `kind <> 'walk'` only matches a partial index.
+# A disabled user's subscriptions appear paused. `kind <> 'walk'` is there for a partial index.
 _SUBSCRIPTIONS_SQL = f"""
 SELECT subscriptions.id, subscriptions.user_id, subscriptions.list_id, channel, secret, rhythm,
     weekday, hour, even_if_nothing, stop_token, told_until, told_position, sent_at, time_zone,

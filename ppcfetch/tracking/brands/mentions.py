@@ -125,7 +125,8 @@ def read_mentions(
     params = asdict(span) | {"user": user_id, "list": list_id, "only_news": only_news}
     all_rows = connection.execute(_SELECT_MENTIONS, params).all()
     rows = [row for row in all_rows if with_alerted or not row.is_in_alert]
-    # Drop client names that are ordinary words. A search for news judges this on all mentions.
+    # Drop client names that are ordinary words, judging by all mentions, even if only news is
+    # requested.
     if rows and not by_quote:
         if only_news:
             no_limits = asdict(EventFilter()) | {"only_news": False}

@@ -1,6 +1,6 @@
 """Read the headline of each domain in a list's table: its most important recent event.
 
-For example, "launched 25 video ads". The domain's own page shows the same event.
+For example, "Oak launched 25 video ads". The domain's own page shows the same event.
 """
 
 from collections.abc import Mapping, Sequence
@@ -46,7 +46,8 @@ def read_headlines(
     }
     earliest = min(recently_checked.values(), default=archive_today())
     # Collect candidates in three steps. First, general news, such as a new advertiser.
-    # `warned_from` is a first day that also admits older third-party ads found since then.
+    # `warned_from` is the first day, but older ads count too if they were found since then and
+    # their advertiser is marked as "somebody else".
     span = EventFilter(warned_from=earliest - MAX_HEADLINE_AGE, with_move=False)
     candidates = read_events(
         connection, recently_checked, span, viewer, kinds=REPORTED_KINDS - ACT_KINDS, routine=False
@@ -68,7 +69,7 @@ def read_headlines(
     candidates = read_biggest_moves(
         connection, first_days, last_day, viewer, of_each=_MOVES_PER_DOMAIN, beside=candidates
     ).events
-    # Choose one event per domain. In a takedown, almost all running ads have left the archive.
+    # Choose one event per domain. In a takedown, almost all running ads left the archive early.
     by_domain = group_events(candidates, lambda event: event.domain)
     takedowns = group_events(read_takedowns(connection, checked_on), lambda event: event.domain)
     headlines = [
