@@ -156,7 +156,7 @@ def _big_change_sign(before: float, after: float) -> int:
 
 
 def _lost_by_removal(activity: Activity, comparison: Comparison) -> float:
-    """Return how much of a fall is due to ads that were removed from the archive.
+    """Return how much of a fall may be due to ads that were removed from the archive.
 
     If 10 long-running ads were removed halfway through an averaged period, the result is 5.
     """

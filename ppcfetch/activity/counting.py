@@ -1,4 +1,4 @@
-"""Count how many ads a domain ran on each day of the last year.
+"""Count how many ads a domain ran on each day of the last year, for `tracking.events.activity`.
 
 Each ad adds 1 on its first day and subtracts 1 after its last. SQL sums these changes by day, and
 Python accumulates them. Days are indexes, from 0 (a year ago) to the integer `TODAY_INDEX`.

@@ -107,7 +107,7 @@ def store_activity(
 ) -> None:
     """Replace a domain's activity by what was counted after a check."""
     formats, total = counts.by_format.items(), sum_series(counts.by_format.values())
-    # `[:TODAY]` drops the day of the check, which is unfinished.
+    # `[:TODAY_INDEX]` drops the day of the check, which is unfinished.
     # Some stored names differ: `levels` has the running ads that charts show, and `starts` and
     # `regular` include ads that have since left the archive.
     series = _StoredSeries(

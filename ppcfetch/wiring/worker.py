@@ -172,7 +172,7 @@ def build_handlers(tools: Tools) -> Mapping[str, Handler]:
         pay=meter.pay if meter else None,
         control_history=PostgresControlHistory(tools.database),
     )
-    # `hurry` makes the client give up slow requests, so that the worker can stop in time.
+    # `hurry` makes a provider's client give up slow requests, so that the worker can stop in time.
     tools.stopping.callback(archive.hurry)
     finish = partial(
         finish_walk,

@@ -202,7 +202,7 @@ def _redirect_back(status: int, text: str, error: Exception) -> BaseResponse | N
     if page_url is None or isinstance(error, NotOverHttps):  # a flash message needs a cookie
         return None
     response = redirect(page_url, HTTPStatus.SEE_OTHER)
-    # A user with too many running checks (updates of a domain's ads) gets a link to their list.
+    # A user with too many running checks (updates of a domain's ads) gets a link to them.
     checks_url = url_for("accounts.show", _anchor="checks")
     details_url = checks_url if isinstance(error, TooManyActive) else None
     set_flash(response, FlashMessage(_with_request_id(status, text), details_url, is_refusal=True))

@@ -156,6 +156,6 @@ def _joint_regex(joint: Joint, *, is_short: bool) -> str:
     and_word = f"(?<!{_LETTER})(?i:{'|'.join(AND_WORDS)})(?!{_LETTER})"
     if not is_short:
         and_word += f"|(?i:{'|'.join(JOINABLE_AND_WORDS)})"
-    # A typed "&" may be missing from the text ("PikePerch"), but a typed "and" needs word or sign.
+    # The text may omit a typed "&" ("PikePerch") unless the term is short, but never a typed "and".
     and_sign = "" if joint is Joint.SIGN and not is_short else _UP_TO_AND_SIGN
     return f"(?:{_SEPARATOR}(?:{and_word})|{and_sign}){_SEPARATOR}"

@@ -85,7 +85,7 @@ GROUP BY day, advertiser_id HAVING max(ads) > 0 ORDER BY day, advertiser_id
 
 # Inserts an event whenever an advertiser's number of active ads leaves or reaches zero.
 # - `changes` adds each ad on its first day, and subtracts it 30 days after its last. Ads without a
-#   last day (stored as '-infinity') were never active, so the second half cancels them out.
+#   last day ('-infinity' in `ad_days`) were never active, so the second half cancels them out.
 # - `counted` has the running total, and `turns` the days on which it became or had been zero.
 # - `reported` has the existing events. From the first of them on, checks report these changes.
 # An advertiser that is tracked directly (its ID is `:domain`) gets no event for its first arrival.

@@ -74,7 +74,7 @@ class Event:
     """Whether an amount comes from a single picture, which OCR may have misread."""
     is_offer: bool = False
 
-    # Set when events are loaded for a viewer and folded.
+    # Set when events are loaded for a viewer (`reading`) and folded (`rows.ranking.merge`).
     verdict: Verdict | None = None
     """Whose account the advertiser is, for the viewer. None if unknown or followed directly."""
     finding: BrandFindingNews | None = None

@@ -120,7 +120,7 @@ class MoveDetector:
             is_recent = event.event_id is None or event.day >= self._history.today - RECENT_PERIOD
             if is_recent and move.kind not in ENDINGS:
                 self._revise_move(event)
-            # Only launches and changes of offers have a level. Later ads may confirm them.
+            # Only an offer's launch, spread or change has a level. Later ads may confirm it.
             if move.level:
                 self.offers.settle(event)
                 offer_moves.append(event)

@@ -1,4 +1,4 @@
-"""Detect *moves* of offers: changed amounts, launches, and returns to an earlier amount.
+"""Detect offers' *moves* for `MoveDetector`: new offers, and changed or restored amounts.
 
 When "Tents $60" appears, it may be a cut from "Tents $80", a new offer, or an OCR error. This
 module finds the older ads to compare it with, and reports each move only once. A `Sighting` is one

@@ -19,7 +19,7 @@ _MIN_FRAME_WORDS = 2
 
 
 def find_families(history: PhraseHistory) -> Mapping[int, int]:
-    """Map the ID (`topic`) of each phrase to that of the first phrase with the same frame.
+    """Map the ID (`topic`) of each non-offer phrase to that of the first with the same frame.
 
     A frame needs three or more phrases. A phrase that fits several joins the largest group.
     """

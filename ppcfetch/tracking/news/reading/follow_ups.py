@@ -30,7 +30,7 @@ from ppcfetch.tracking.phrases.moves import MIN_REACH
 # Finds the already reported events that the new events may continue. The three branches find a
 # change between the same two amounts (topics); an offer in over half as many ads as a launch; and a
 # new advertiser, return or new format of that size. `|| ''` and `OFFSET 0` only steer the planner:
-# the first rules out indexes on `domain`, and the second keeps one look-up per event.
+# the first matches the index by topic, and the second keeps one look-up per event.
 _SELECT_EARLIER_IDS = planned_once(f"""
 SELECT DISTINCT earlier.id FROM events new
 CROSS JOIN LATERAL (

@@ -382,8 +382,8 @@ def _build_query(
 ) -> TextClause:
     """Fill a template's `{limits}` with the conditions for the named fields of `EventFilter`."""
     where = " AND ".join(_SPAN_CONDITIONS[name] for name in limits) or "true"
-    # A query by days skips events that a backfill has replaced. A query for news includes ads that
-    # were found too late to be new (`only_warns`) only if they are somebody else's.
+    # A query by days skips the events that early releases wrote about whole headlines. A query for
+    # news includes ads found too late to be new (`only_warns`) only if they are somebody else's.
     if not {"after", "known_after"}.intersection(limits):
         where += " AND NOT is_superseded"
     else:

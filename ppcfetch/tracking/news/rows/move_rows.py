@@ -102,7 +102,7 @@ def _without_redundant_spreads(events: Sequence[Event]) -> Sequence[Event]:
     spreads = [event for event in events if event.move and event.move.kind is MoveKind.OFFER_SPREAD]
     if not spreads:
         return events
-    # When each offer (`topic`) began or changed. Only moves about an amount have a `level`.
+    # When each offer (`topic`) began or changed. Endings and non-offers have no `level`.
     start_days = {
         (event.domain, event.move.topic): event.day
         for event in events
