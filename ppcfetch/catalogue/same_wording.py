@@ -20,7 +20,7 @@ MAX_SIMILAR_ADS = 10
 """If no older ad has exactly the same headline, up to this many similar ads are returned."""
 
 # Selects the older ads that may have the same wording as `asked`, which is one `WordingQuery`.
-# `wording` is an ad's normalised headline and description without numbers, and `asked.key` such a
+# `wording` is an ad's normalised headline and description, numbers masked, and `asked.key` such a
 # headline alone. A candidate's wording must begin with the key (chr(1114111) is the highest
 # character); without a description, it must be the whole key or have the same headline. The
 # headlines' digits must match too, so that "20% off" differs from "30% off". The lengths 40 and 100

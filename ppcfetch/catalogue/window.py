@@ -80,8 +80,8 @@ def _select_ads(
             known=_count_known_values(all_ads, filtered, query, as_of),
             undated=undated,
         )
+    # A large domain takes its totals from the database, since not all ads are loaded.
     if query.period:
-        # A large domain takes its totals from the database, since not all ads are loaded.
         counters, is_undercounted = _read_period_counts(connection, query, as_of)
     else:
         counters, is_undercounted = _read_facet_counts(connection, page, query, as_of), False

@@ -129,8 +129,8 @@ def read_records(
     )
     rows = {(row.domain, row.id): row for row in as_named_tuples(result.all())}
     records = {key: _record_from_row(row) for key, row in rows.items()}
-    # An advertiser with a similar name and most of the ads (`may_be_main`) can count as the owner,
-    # but not through a recent flood of ads. So also compute its fraction half a year earlier.
+    # An advertiser whose name begins like the domain can count as the owner by having most ads
+    # (`may_be_main`), but not through a recent flood. So compute its fraction half a year earlier.
     if candidates := [key for key, record in records.items() if record.may_be_main]:
         cutoffs = [(rows[key].last_shown - YEAR / 2).date() for key in candidates]
         for recent in connection.execute(

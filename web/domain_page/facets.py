@@ -42,11 +42,12 @@ class Option:
 
     words: str
     address: str
+    """The link's URL."""
     count: int | None
     """The number of matching ads; None if they were not counted."""
     is_on: bool = False
     value: str = ""
-    """The value that a form submits for this option. `address` is the link's URL."""
+    """The value that a form submits for this option."""
 
 
 @dataclass(frozen=True, slots=True)

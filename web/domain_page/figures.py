@@ -33,7 +33,7 @@ def figures_of(page: DomainPage, selection: PageSelection) -> tuple[Figure, ...]
     if as_of is None:
         return ()
     total = sum(page.figures.values(), Figures())
-    # Active ads count from the day `as_of.quiet`, new ads from `recent` and ads gone quiet from
+    # Active ads count after the day `as_of.quiet`, new ads after `recent` and ads gone quiet after
     # `quieter`: 30, 7 and 37 days back, unless a takedown (`removed_on`) moved the cut-off.
     month_label, week_label = _period_label(as_of, 30, page), _period_label(as_of, 7, page)
     if as_of.quiet == as_of.removed_on:

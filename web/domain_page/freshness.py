@@ -128,7 +128,7 @@ def _with_join_button(
     bar: FreshnessBar, page: DomainPage, fetch: Fetch, *, user: User, rest: RemainingCost | None
 ) -> FreshnessBar:
     """Add the button to join, or as an operator to end, a check that others requested."""
-    # If the check waits at its requester's spending limit, operators are offered to join as well.
+    # If the check waits at its requester's spending limit, even operators get the join button.
     if user.operator and page.waiting.reason not in PAYER_LIMITS:
         return replace(bar, action=BarAction.END, label=_("Stop for everyone"))
     label = _("Check now") if is_unbegun_background_work(fetch) else _("Keep it running")

@@ -91,8 +91,8 @@ def _removal_card(page: DomainPage, on: date | None, marks: Sequence[Event]) -> 
 
 def _event_card(page: DomainPage, event: Event) -> _NewsCard:
     line = describe(event)
-    # An event's text has three parts: `event` ("Oak launched"), `subject` ("25 ads") and `rest` ("
-    # on 15 May"). If they form no sentence, the first part serves as the card's label.
+    # An event's text has three parts: `event` ("Oak launched"), `subject` ("25 ads") and `rest`
+    # (" on 15 May"). If they form no sentence, the first part serves as the card's label.
     label = line.label if line.is_sentence else line.event.removesuffix(":") or line.label
     url = site().prefix + line.path
     # The text of a move (a changed phrase or offer) says how long it lasted. Its last event may

@@ -38,7 +38,7 @@ from web.rendering.activity_chart import ActivityChart, AverageLine, ChartMark, 
 
 _DAY = timedelta(days=1)
 _REPORT_LEAD_IN = timedelta(days=59)
-"""A report's chart begins with the month that contains the day this long before its period."""
+"""A report's chart begins this long before its period, rounded down to the start of a month."""
 _TOLERANCE = 0.2
 """Two counts are about the same if they differ by at most this fraction."""
 _MARKER_LABELS = {

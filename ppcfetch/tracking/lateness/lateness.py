@@ -92,8 +92,8 @@ WHERE is_late AND is_overdue AND NOT (
 # Adds a notice when its cause begins, and deletes it when the cause ends. A notice's `position` is
 # its serial number in the news.
 # - `causes` has a row for each watch and kind of notice whose condition (`lasts`) applies.
-# - `ended` deletes the other notices. A slowed notice survives the 10 days before a renewal, when
-#   leftover searches speed watches up, and the hour after it.
+# - `ended` deletes notices whose cause is gone. A slowed notice survives the 10 days before a
+#   renewal, when leftover searches speed watches up, and the hour after it.
 # - `resumed` turns a stopped notice into a 'resumed' one once the domain has been checked again.
 #   That keeps its position for 8 days, for weekly notifications.
 # - `untold` has the causes not yet reported. Watches that stop together become late one by one, so

@@ -1,9 +1,9 @@
 """Divide a provider's plan of paid searches among users' watches, lists and brand alerts.
 
 Each user is guaranteed what their checks need, up to an equal part of the billing period's
-automatic searches. Of 800 searches, users who need 100 and 900 get 100 and 700. Searches that
-nobody needs are *spare*. A domain's first check reads all its ads; if the user has agreed to it and
-it can start, its cost is reserved, oldest agreement first.
+automatic searches, and may use what others leave: of 800, users who need 100 and 900 get 100 and
+700. Searches that nobody needs are *spare*. A domain's first check reads all its ads; if the user
+has agreed to it and it can start, its cost is reserved, oldest agreement first.
 
 The scheduler calls this in every round, and `fetching.permits.meter` enforces the shares.
 """
