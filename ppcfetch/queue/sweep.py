@@ -90,7 +90,7 @@ def sweep(  # noqa: PLR0913 - one for each chore
     """
     if not due.take_turn(holder, turn):
         return None
-    # The keys are the fields of `SweepReport`. Pruning gets a quarter of the time.
+    # The keys are the fields of `SweepReport`. Pruning may take a quarter of `turn`.
     chores: dict[str, Callable[[], int]] = {
         "rebuilt": partial(
             rebuild_after_loss, due=due, publisher=publisher, maintenance=maintenance

@@ -69,7 +69,7 @@ def figures_clause(sentence: str, shown: ShownFacts) -> Clause:
         return Clause((sentence,), idle)
     if not phrase:
         return Clause((sentence,))
-    # For example: count "12 running ads", remark ", down from about 40", caveat "none since …".
+    # For example: count "12 running ads", remark ", down from about 40", caveat "; none since …".
     remark, caveat = shown.endings
     fall = () if shown.facts.numbers.is_average else shown.fall_ground.split()
     count = phrase.removesuffix(remark + caveat)

@@ -48,7 +48,7 @@ WHERE state IN ('queued', 'running') AND admitted AND kind = 'walk' ORDER BY poo
 """)
 
 # `lower` and `upper` bound the domain's number of ads. `rereads` means that the check is only
-# rereading its first pages. `last_refresh` is the pages of the last check, if it was not full.
+# rereading its first pages. `last_refresh` is the pages of the last complete check, unless full.
 _READ_SIZES = text("""
 SELECT job_id, fetches.kind = 'full' AS is_full, fetches.pages, jobs.checkpoint ? 'lap' AS rereads,
     coalesce(fetches.total_lower, domains.total_lower) AS lower,

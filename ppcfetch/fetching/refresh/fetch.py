@@ -128,7 +128,7 @@ class Fetch:
     in_order: bool = True
     """False once a page was not sorted by last-shown time, which turns a short check into full."""
     shrunk: bool = False
-    """Whether the check found under 5% of the expected ads, and that loss is unconfirmed."""
+    """Whether the check found under 5% of 20 or more expected ads, a loss not yet confirmed."""
     job_id: int | None = None
     lost: int = 0
     """The number of ads gone from the archive, if this check confirmed a takedown."""

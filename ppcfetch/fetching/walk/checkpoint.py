@@ -251,7 +251,7 @@ def _cannot_catch_up(after: Checkpoint, walk_pages: int, found: int) -> bool:
 
 def _next_pass(after: Checkpoint) -> Checkpoint:
     """Return the start of the next pass if one is needed, else the checkpoint as it is."""
-    # A one-page pass has missed nothing. With `leaves_top`, longer passes are accepted too.
+    # A one-page pass has missed nothing. With `leaves_top`, any pass under 20 pages is accepted.
     is_short = after.lap_pages < (_LONG_PASS_PAGES if after.leaves_top else 2)
     if not after.ended or is_short or after.dirty or after.lap == MAX_LAPS:
         return after

@@ -5,7 +5,7 @@ One user's single job must not wait behind another's thousand. So only a few job
 
 A job's turn is one more than that of its requester's last job, but never less than the turn being
 served. If Ann's jobs have the turns 1 to 1,000 and turn 20 is being served, Bob's first job gets
-turn 20. Admission reads only the jobs that it admits, however many wait.
+turn 20 (from the SQL function `next_turn`). Admission reads only the jobs that it admits.
 
 Jobs that wait for the rate limit (`needs_permit`) are admitted by `fetching.permits` instead.
 """

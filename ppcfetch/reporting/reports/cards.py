@@ -144,7 +144,8 @@ def read_candidates(
     )
     advertisers = read_period_advertisers(connection, accounts, days, viewer, clients=clients)
     by_duration = [row for row in by_duration if (row[0], row[1]) in advertisers]
-    # Reversed, so each domain's top row wins. Only a row from the oldest ads counts as proof.
+    # Reversed, so that each domain's top row wins. That ad is certain to be the longest-running
+    # only if it is among the oldest ads (`is_early`).
     longest_ids = {row[0]: row.creative_id if row.is_early else "" for row in reversed(by_duration)}
     by_start = [row for row in by_start if (row[0], row[1]) in advertisers]
     newest = _first_keys(by_start, 1)  # Fallback for domains without any ad content.

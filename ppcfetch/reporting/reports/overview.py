@@ -158,7 +158,7 @@ def read_overview(
         {*extra_counts, *minor_domains, *news.changed}, key=lambda name: (-extra_counts[name], name)
     )
     trends = read_trends(connection, compared[:_MAX_CHARTS], period)
-    # A row that `is_only_listed` opens another period's page, and so cannot open this one.
+    # Choose the top story, preferably a rival's. A row that `is_only_listed` is not eligible.
     opening = news.opening(row for row in ranked if row.domain in rivals)
     if opening is None and (leading := [row for row in ranked if not row.is_only_listed]):
         [[opening]] = news.detailed(leading[:1])

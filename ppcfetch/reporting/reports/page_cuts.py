@@ -6,6 +6,7 @@ goes, together with its summary sentence, its ad and the totals that count it.
 
 An element's `data-rests-on` lists its grounds, the keys of the claims that it depends on, such as
 `event:12`. The patterns and CSS classes here match stored HTML, and must not change.
+`corrections` calls this module for those old pages, and `clause_cuts` for later ones.
 """
 
 import re

@@ -20,9 +20,8 @@ from ppcfetch.queue.postgres.kinds import enqueue_jobs
 # Adding a check takes a shared lock on this row, so none is added until the transaction ends.
 _LOCK_DOMAIN = text("SELECT FROM domains WHERE domain = :domain FOR UPDATE")
 
-# What the new job inherits. `handover` splits the cost between two users. New ads reach the first
-# pages during a long stop, so after :same_top the flag that skips rereading them (`leaves_top`)
-# goes.
+# What the new job inherits. `handover` splits the cost between two users. After a stop longer than
+# :same_top, `leaves_top` is dropped, so that the job rereads the first pages for new ads.
 _SELECT_STOPPED_JOB = text("""
 SELECT jobs.pages, jobs.searches, task -> 'handover' AS handover,
     CASE WHEN stopped.finished_at > clock_timestamp() - CAST(:same_top AS interval)

@@ -59,6 +59,7 @@ FOR UPDATE OF fetches
 #   complete check, `partly_read_at` is when a check last stopped at its spending limit (ceiling).
 # - `mark` is the time before which all ads are stored. Null makes the next check read all pages.
 # - `walked_at`, `walked_ads` and `walked_in` are the end, ad count and ID of the last full check.
+#   A doubted check leaves the count and ID unchanged.
 # - `agreed_ads` is the most ads of any complete check. Reading as many again needs no consent.
 # A retried job may end an older check after a newer one, so only the `newest` moves the mark.
 _END_FETCHES = b"""

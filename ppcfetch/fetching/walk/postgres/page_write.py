@@ -45,8 +45,8 @@ from ppcfetch.verdicts.store import MARKED_OTHER
 _PLAN_AT_EACH_RUN = b"SET LOCAL plan_cache_mode = force_custom_plan"
 
 # Locks the domain, and returns the thresholds for `_pending_ads`. No ad first shown before
-# `new_from` can be new. It is counted back from the last complete check (`checked_at`) or, to be
-# safe, the last full check (`walked_at`), with a day added for rounding. Ads shown since
+# `new_from` can be new. It is counted back from the earlier of the last complete check
+# (`checked_at`) and the last full check (`walked_at`), plus a day for rounding. Ads shown since
 # `running_from` are running. `others` are the advertisers marked as neither owner nor partner.
 _LOCK_DOMAIN = f"""
 SELECT least(checked_at, walked_at, now(), (SELECT asked_at FROM fetches WHERE id = %(fetch)s))
