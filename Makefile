@@ -63,8 +63,9 @@ newest: .venv/dev.stamp $(NEWEST_PYTHON) ## run make test on the newest Python a
 	@$(UV) pip install --python .venv/newest --upgrade --editable '.[local]' --group install --group dev
 	@$(MAKE) test BIN=.venv/newest/bin MAKEOVERRIDES=
 
+# Of the tests that `make test` runs, only the property tests run again here, with more examples.
 proof: $(PROOF_NEEDS) ## run the long tests: crashes, chaos, deployments, sabotage, Debian's Redis
-	@$(PYTEST) $(PARALLEL) -m "proof or hypothesis" --hypothesis-profile thorough
+	@$(PYTEST) $(PARALLEL) -m "(proof and not quick) or hypothesis" --hypothesis-profile thorough
 
 servers: .venv/dev.stamp $(SERVERS) ## test the stream and the rate limit on other versions of Redis and Valkey
 	@ALL_SERVERS=1 $(PYTEST) $(PARALLEL) tests/contract -k "redis-server- or valkey-server-" \
