@@ -80,10 +80,10 @@ def test_the_manual_says_of_exactly_our_tables_how_long_they_keep_rows():
 
 
 EXPORTED = {
-    "Exports": [column.name for column in export.COLUMNS],
-    "Lists of domains": download.COLUMNS,
-    "Watched domains": watch_list.COLUMNS,
-    "Offers": offers._COLUMNS,  # noqa: SLF001 - no other module needs them
+    "Download ads": [column.name for column in export.COLUMNS],
+    "Download a list": download.COLUMNS,
+    "Download your watched domains": watch_list.COLUMNS,
+    "Download offers": offers._COLUMNS,  # noqa: SLF001 - no other module needs them
     "Kinds of move": list(MoveKind),
 }
 
@@ -95,8 +95,8 @@ def explained(page, heading):
 
 @pytest.mark.parametrize("heading", EXPORTED)
 def test_the_manual_explains_exactly_what_is_exported(heading):
-    assert explained("docs/export.md", heading) == set(EXPORTED[heading]), (
-        f"Update the table under '{heading}' in docs/export.md."
+    assert explained("web/help/guides/downloads.md", heading) == set(EXPORTED[heading]), (
+        f"Update the table under '{heading}' in web/help/guides/downloads.md."
     )
 
 
