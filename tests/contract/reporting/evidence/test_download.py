@@ -55,7 +55,8 @@ def test_each_ad_comes_once_and_says_how_it_is_known(content, postgres, download
     page = BeautifulSoup(files["index.html"], "lxml").get_text(" ", strip=True)
     for total in ("OCR 1", "re-encoded 2", "make room 1", "Still unread 1", "the ad itself 1"):
         assert f"{total} of 5" in page
-    manual = "".join((ROOT / f"docs/{name}.md").read_text() for name in ("brands", "export"))
+    guides = ROOT / "web/help/guides"
+    manual = "".join((guides / name).read_text("utf-8") for name in ("brands.md", "downloads.md"))
     assert [name for name in rows[0] if f"`{name}`" not in manual] == []
     alone = download(f"/ads/{ADVERTISER}/{rows[0]['ad_id']}")
     assert rows_in(alone) == rows[:1]
