@@ -1,5 +1,5 @@
 #!/bin/sh
-# Follow docs/servers.md on a fresh Debian in a container, and check the site that results.
+# Follow docs/install.md on a fresh Debian in a container, and check the site that results.
 # Pebble issues the certificate and the emulator is the provider. It tries the last commit.
 # SUITE=trixie takes Debian 13 instead of 12. FROM=COMMIT installs that older release first, updates
 # it, and rolls back to it in the end.
@@ -223,7 +223,7 @@ check_site
 
 step "Restoring over the data as the manual says: a damaged backup, then a sound one twice"
 restore_by_manual() {
-    inside sh -c "$(sed -n "/^backup=/,/^systemctl start/ { s,/var/backups/ppcfetch-1,$1,; p }" docs/servers.md)"
+    inside sh -c "$(sed -n "/^backup=/,/^systemctl start/ { s,/var/backups/ppcfetch-1,$1,; p }" docs/backup.md)"
 }
 ! restore_by_manual /root/damaged || fail "a damaged backup counts as restored"
 check_site

@@ -17,7 +17,7 @@ SITE = "server {{ listen 127.0.0.1:{port}; return 200 $http_x_forwarded_for; }}"
 @pytest.mark.parametrize("file", ["nginx.conf", "nginx-path.conf"])
 @pytest.mark.parametrize(("cdn", "seen"), [("127.0.0.1", VISITOR), ("192.0.2.1", "127.0.0.1")])
 def test_only_the_cdn_may_name_the_visitor(file: str, cdn: str, seen: str) -> None:
-    manual = (ROOT / "docs/servers.md").read_text("utf-8")
+    manual = (ROOT / "docs/install.md").read_text("utf-8")
     [lines] = re.findall(r"```nginx\n(set_real_ip_from[^`]+)", manual)
     with daemons() as prepare:
         nginx, site_port = prepare("nginx"), prepare("site").port
