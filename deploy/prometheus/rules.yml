@@ -1,4 +1,4 @@
-# Alerts for Prometheus. Each names the line of docs/operations.md that says what to do.
+# Alerts for Prometheus. Each names the line of docs/alarms.md that says what to do.
 # "page" is for a person who is on duty, "ticket" for the next working day.
 groups:
   - name: ppcfetch
@@ -9,20 +9,20 @@ groups:
         labels: {severity: page}
         annotations:
           summary: The site gives no metrics
-          runbook: docs/operations.md#no-metrics
+          runbook: docs/alarms.md#no-metrics
       - alert: PpcfetchServerBroken
         expr: ppcfetch_server_works == 0
         for: 1m
         labels: {severity: page}
         annotations:
           summary: "The {{ $labels.server }} does not answer or refuses writes"
-          runbook: docs/operations.md#server-broken
+          runbook: docs/alarms.md#server-broken
       - alert: PpcfetchAlarm
         expr: ppcfetch_alarm == 1
         labels: {severity: page}
         annotations:
           summary: "The alarm {{ $labels.alarm }} is on"
-          runbook: docs/operations.md#alarms
+          runbook: docs/alarms.md#alarms
       - alert: PpcfetchPersonWaits
         expr: >
           ppcfetch_oldest_waiting_seconds{pool="interactive"} > 30
@@ -32,7 +32,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Somebody has waited {{ $value | humanizeDuration }} for a check to start"
-          runbook: docs/operations.md#person-waits
+          runbook: docs/alarms.md#person-waits
       - alert: PpcfetchStandstill
         expr: >
           (ppcfetch_jobs_waiting > 0 and on (pool) ppcfetch_last_page_age_seconds > 60)
@@ -42,14 +42,14 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Jobs of the pool {{ $labels.pool }} wait, and no page is saved"
-          runbook: docs/operations.md#standstill
+          runbook: docs/alarms.md#standstill
       - alert: PpcfetchMessagesOverdue
         expr: ppcfetch_messages_overdue > 0 unless on (pool) ppcfetch_pool_paused == 1
         for: 1m
         labels: {severity: page}
         annotations:
           summary: "No worker renews or recovers {{ $value }} messages of the pool {{ $labels.pool }}"
-          runbook: docs/operations.md#messages-overdue
+          runbook: docs/alarms.md#messages-overdue
       - alert: PpcfetchWorkersMissing
         # As many as in most of the last hour are expected.
         expr: ppcfetch_workers_alive < quantile_over_time(0.5, ppcfetch_workers_alive[1h])
@@ -57,26 +57,26 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Only {{ $value }} workers of the pool {{ $labels.pool }} are alive"
-          runbook: docs/operations.md#workers-missing
+          runbook: docs/alarms.md#workers-missing
       - alert: PpcfetchLeasesLost
         expr: rate(ppcfetch_leases_lost_total[5m]) > 0.1
         labels: {severity: page}
         annotations:
           summary: "Workers of the pool {{ $labels.pool }} lose their leases"
-          runbook: docs/operations.md#leases-lost
+          runbook: docs/alarms.md#leases-lost
       - alert: PpcfetchWorkersCrash
         # One crash frees the jobs of all its threads, so count the periods with any recovery.
         expr: changes(ppcfetch_jobs_recovered_total[6h:5m]) >= 3
         labels: {severity: ticket}
         annotations:
           summary: "Workers of the pool {{ $labels.pool }} keep dying or falling silent"
-          runbook: docs/operations.md#workers-crash
+          runbook: docs/alarms.md#workers-crash
       - alert: PpcfetchJobsDie
         expr: delta(ppcfetch_dead_letters[30m]) > 0
         labels: {severity: ticket}
         annotations:
           summary: "Jobs of the pool {{ $labels.pool }} failed for good"
-          runbook: docs/operations.md#jobs-die
+          runbook: docs/alarms.md#jobs-die
       - alert: PpcfetchArchiveRefuses
         expr: >
           sum(rate(ppcfetch_archive_requests_total{outcome!="answered"}[5m]))
@@ -85,21 +85,21 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the requests to the archive fail"
-          runbook: docs/operations.md#archive-refuses
+          runbook: docs/alarms.md#archive-refuses
       - alert: PpcfetchArchiveUnreadable
         expr: rate(ppcfetch_archive_requests_total{outcome="unreadable"}[5m]) > 0
         for: 5m
         labels: {severity: page}
         annotations:
           summary: The archive sends answers that this release cannot read
-          runbook: docs/operations.md#archive-unreadable
+          runbook: docs/alarms.md#archive-unreadable
       - alert: PpcfetchPagesSlow
         expr: histogram_quantile(0.95, rate(ppcfetch_http_request_seconds_bucket[5m])) > 0.5
         for: 10m
         labels: {severity: page}
         annotations:
           summary: "One in twenty pages takes longer than {{ $value | humanizeDuration }}"
-          runbook: docs/operations.md#pages-slow
+          runbook: docs/alarms.md#pages-slow
       - alert: PpcfetchBacklog
         expr: >
           (ppcfetch_oldest_waiting_seconds{pool="bulk"} > 86400
@@ -110,4 +110,4 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: The bulk pool has more work than it can do in a day
-          runbook: docs/operations.md#backlog
+          runbook: docs/alarms.md#backlog

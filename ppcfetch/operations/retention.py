@@ -1,6 +1,6 @@
 """Delete expired records in batches, as part of the workers' periodic maintenance.
 
-docs/operations.md lists each table's retention time. Pictures are limited by size instead of age.
+docs/retention.md lists each table's retention time. Pictures are limited by size instead of age.
 
 A check (a row in `fetches`) is one update of a domain's ads. A domain with ads always keeps its
 last check and its last complete check, because its page shows them. Ads may refer to a deleted

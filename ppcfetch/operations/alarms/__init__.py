@@ -5,7 +5,7 @@ problem, or None. Causes run after every sweep (a worker's periodic maintenance 
 be cheap.
 
 To add an alarm, write its cause in the matching submodule, register it in `build_alarm_causes`, and
-give it a column in `operations.idleness`. Document it in docs/operations.md, and trigger it on real
+give it a column in `operations.idleness`. Document it in docs/alarms.md, and trigger it on real
 servers in tests/contract/operations.
 """
 

@@ -62,7 +62,7 @@ def deliver(commands: Commands, job_id: int, *, idle: timedelta) -> None:
 
 
 def test_every_alarm_is_explained_to_operators(commands: Commands) -> None:
-    page = (ROOT / "docs" / "operations.md").read_text("utf-8").partition("## Sweeps")[0]
+    page = (ROOT / "docs" / "alarms.md").read_text("utf-8")
     first_cells = re.findall(r"^\| (`\w+_\w+`[^|]*) \|", page, re.MULTILINE)
 
     assert sorted(re.findall(r"`(\w+)`", " ".join(first_cells))) == sorted(

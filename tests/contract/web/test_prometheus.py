@@ -182,10 +182,10 @@ def test_alerts_and_dashboard_name_only_metrics_that_exist(situation: Situation)
 
 @pytest.mark.proof
 def test_each_alert_leads_to_its_line_in_the_docs() -> None:
-    page = (ROOT / "docs" / "operations.md").read_text("utf-8")
+    page = (ROOT / "docs" / "alarms.md").read_text("utf-8")
 
     for rule in RULE_LIST:
         file, _, place = rule["annotations"]["runbook"].partition("#")
-        assert file == "docs/operations.md"
+        assert file == "docs/alarms.md"
         is_line = f'<a id="{place}"></a>`{rule["alert"]}`' in page
         assert is_line or f"\n## {place.title()}\n" in page

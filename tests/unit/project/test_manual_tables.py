@@ -72,7 +72,7 @@ def test_the_paths_that_always_need_a_key_are_named():
 
 
 def test_the_manual_says_of_exactly_our_tables_how_long_they_keep_rows():
-    rows = rows_of("docs/operations.md", "How long records are kept")
+    rows = rows_of("docs/retention.md", "How long records are kept")
     schema = (ROOT / "migrations/schema.sql").read_text("utf-8")
 
     listed = {table for tables, _ in rows for table in quoted(tables)}
