@@ -8,6 +8,9 @@ update of the ads, and one row of `fetches`) reads from the most recently shown 
 called its *reach*. If it reached 1 May without finding an ad last shown on 5 May, that ad was
 removed. If that was an advertiser's latest ad, the advertiser has *vanished* with all its ads,
 which lets even a short check notice.
+
+The archive forgets an ad's pause when the ad resumes. A trigger therefore stores in `ad_pauses` the
+pauses of a week or more that a check has seen. An ad stops counting three days into such a pause.
 """
 
 from collections import defaultdict

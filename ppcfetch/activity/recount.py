@@ -18,7 +18,12 @@ from ppcfetch.news_kinds import Kind
 
 
 def recount(by_format: Mapping[AdFormat, Series], total: Series, found: DatedAct) -> DatedAct:
-    """Return the act with current counts, and redate a cutback. `total` sums `by_format`."""
+    """Return the act with current counts, and redate a cutback. `total` sums `by_format`.
+
+    In a launch's "now runs 53 ads instead of 28", 28 is the count on the day before the launch, and
+    53 the count four days after its last ad started. A cutback compares the day of its largest drop
+    with the fourth day after its last drop. A stop gives the count on the last day with ads.
+    """
     if not 0 < found.day <= TODAY_INDEX:
         return found
     if found.kind is Kind.ADS_CUT_BACK:

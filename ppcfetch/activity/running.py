@@ -2,6 +2,8 @@
 
 Both are stored when the ads are counted after a check (an update from Google's archive). So pages
 need not count, and each number that they show links to exactly the ads that it includes.
+
+Which ads ran on a past day is not stored, so a past day's count does not link to any ads.
 """
 
 from collections import Counter

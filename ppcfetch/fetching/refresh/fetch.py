@@ -213,7 +213,8 @@ def choose_fetch_kind(
 def has_shrunk(found: int, before: int) -> bool:
     """Return whether a check `found` almost none of the ads that the domain had `before`.
 
-    That may be a fault of the archive, so nothing is concluded until the next check agrees.
+    Over 95% of at least 20 ads must be missing. The loss may be a fault of the archive, so nothing
+    is concluded until the next check agrees.
     """
     return before >= MIN_TAKEDOWN_ADS and found < before * TAKEDOWN_FRACTION
 

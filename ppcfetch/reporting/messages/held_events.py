@@ -9,7 +9,8 @@ confirm. Waiting gives the user one e-mail instead of two. These events are defe
 - Text that one ad showed on a single day. It is sent if it is shown again.
 - A rival's new advertiser whose ads look like a launch.
 
-The subscription stores the events' IDs, and they are re-evaluated for each notification.
+The subscription stores the events' IDs, and they are re-evaluated for each notification. An
+offer's end is never sent if the offer returns, or if the newer ads' text stays unread for 30 days.
 """
 
 from collections.abc import Sequence

@@ -61,6 +61,7 @@ class CurrentOffer:
     written: str
     """The amount as written in the ad; may be empty."""
     since: date | None
+    """The offer's first day, going back over gaps of up to 30 days not reported as an end."""
     is_inferred: bool
     """Whether `since` predates the domain's first check, and so is only an ad's start date."""
     rank: int = 1
@@ -68,7 +69,7 @@ class CurrentOffer:
     pin: str = ""
     """The key under which the offer, or its earlier amount, is pinned; empty if it is not."""
     last_seen: date | None = None
-    """Its last day, if its ads no longer run but it is too early to say that it has ended."""
+    """The offer's last day, if it is unseen for over three days but does not count as ended."""
 
     def key_among(self, unticked: Collection[str]) -> str:
         """Return the offer's checkbox key, preferring a key under which it is already unticked."""

@@ -6,5 +6,25 @@
   the reader ("Sleep Better Outdoors").
 - A *move* is a change to a phrase or offer, such as a cut from $80 to $60.
 
+Suppose that ad A says "Tents From $80 | Oakly" until 9 March, and ad B says "Oakly | Tents From
+$60" from 10 March. The move is a `price_cut` on 10 March. Other outcomes are possible:
+
+- If A keeps running, the move is `also_advertised`. Once A stops, the move is *restated* as a cut.
+- If a third such ad says $50, the direction is *disputed*, and no direction is claimed.
+- If B was read from a single picture, the move is *doubted* (†) until a second picture confirms it.
+  If the picture was read as $30, which looks like $80, the move is only `perhaps_changed`.
+
+Some words have a special meaning in this package:
+
+- `level`: how much a move claims, from 1 (a direction) to 3 (only a new ad), as in the API.
+- `launch`: the first showing of an offer or an ad message.
+- `finding`: a move with its day and its ads.
+- `evidence`: the ads that show the old or the new amount.
+- `suspect`: an amount that may have been misread.
+- `share`: the fraction of a domain's ads that show a phrase.
+
 The rules use no SQL; start at `levels`. `postgres` loads their input and stores moves as events.
+After changing a rule, raise `postgres.rules_upgrade.REVISION` so that stored phrases are parsed
+again, and compare replays from before and after the change (see CONTRIBUTING.md). What users are
+promised is in web/help/guides/news.md.
 """

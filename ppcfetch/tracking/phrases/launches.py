@@ -144,7 +144,10 @@ def _is_routine_sale(history: PhraseHistory, shown: list[Sighting], day: date) -
 
 
 def _has_doubled(history: PhraseHistory, offer: Phrase, day: date) -> bool:
-    """Return whether, in a week, an offer gained three ads and doubled its fraction of all ads."""
+    """Return whether, in a week, an offer gained three ads and doubled its fraction of all ads.
+
+    The offer must have had fewer than 64 ads, and must now have at least five.
+    """
     advertiser, week_ago = offer.advertiser_id, day - RECENT_PERIOD
     # An ad's previews rotate, so one day's count may be low by chance. Take the highest of six.
     before = max(history.count_showing(offer, week_ago - step * ARCHIVE_LAG) for step in range(6))

@@ -70,7 +70,12 @@ def find_outgrown(
 
 
 def mark_single_day(history: PhraseHistory, finding: DatedMove) -> None:
-    """Flag a move whose text only one ad showed, for one day. Proven changes are exempt."""
+    """Flag a move whose text only one ad showed, for one day. Proven changes are exempt.
+
+    The flag makes the move minor, both in the news and in the table of offers over time. It can
+    only be set four days later, so a daily check may already have reported the move. If not, users
+    are notified if the text returns within a week.
+    """
     move, day = finding.move, finding.away_since or finding.day
     is_candidate = finding.ads == 1 and move.level != 1 and not move.is_minor
     is_single_day = is_candidate and _was_single_day(history, move.topic, day)

@@ -88,7 +88,7 @@ class AgreedAttempt:
     user_id: int
     check: FirstCheck
     searches_left: int
-    """The unspent part of the agreed maximum."""
+    """The unspent part of the agreed maximum. An API client's is set when the check starts."""
     state: FetchState | None = None
     """None while the check waits to be started or continued."""
     error: str | None = None

@@ -1,4 +1,4 @@
-"""The figures of docs/activity.md, counted ad by ad from the listings that checks have read.
+"""The figures of web/help/guides/news.md, counted ad by ad from the listings that checks have read.
 
 Nothing here may come from the product.
 """

@@ -4,7 +4,7 @@ Anybody can run ads for a domain: its owner, an agency, a reseller. `advertises_
 by the account's verdict (own, partner or somebody else) or, for an *unreviewed* account without
 one, by its fraction of the domain's ads. This module loads the data for that rule.
 
-The fraction is measured over both the last 30 days and the last few days, so that an agency that
+The fraction is measured over both the last 30 days and the last four days, so that an agency that
 has just taken over need not wait a month. An `AdvertiserKey` is a (domain, advertiser ID) pair.
 """
 

@@ -27,7 +27,10 @@ SELECT domain, day FROM removals WHERE domain = ANY(CAST(:domains AS text[]))
 def read_removal_days(
     connection: Connection, domains: Iterable[DomainName | str]
 ) -> dict[str, date]:
-    """Return the day of each takedown whose ads are still gone. Only ads shown later count."""
+    """Return the day of each takedown whose ads are still gone. Only ads shown later count.
+
+    The removed ads count again once most of them are back in the archive.
+    """
     rows = connection.execute(_SELECT_REMOVALS, {"domains": list(map(str, domains))})
     return {row.domain: row.day for row in rows}
 

@@ -242,7 +242,8 @@ def _is_of_first_week(row: Row[Any], domain_row: Row[Any]) -> bool:
 def _is_news(row: Row[Any], now: datetime) -> bool:
     """Return whether an ad was new in a recent check, other than the domain's first check.
 
-    An ad that was listed late and had already stopped is not news: a full check may find hundreds.
+    Text that is read over 30 days after that check is not news. Nor is an ad that was listed late
+    and had already stopped: a full check may find hundreds.
     """
     if row.is_past or None in (row.base, row.found_at, row.first_shown):
         return False
