@@ -23,15 +23,27 @@ if TYPE_CHECKING:
 
 @click.group()
 def archive() -> None:
-    """Run the archive emulator, or see what the archive answers."""
+    """Test the source of ads, or run the archive emulator."""
 
 
 @archive.command()
-@click.option("--host", default="127.0.0.1", show_default=True)
-@click.option("--port", type=click.IntRange(0, 65_535), default=8100, show_default=True)
-@click.option("--seed", type=int, default=1, show_default=True, help="Another seed, other ads.")
-@click.option("--today", help="The day that all ads lead up to, YYYY-MM-DD.")
-@click.option("--demo", is_flag=True, help="Add the demo's ads, and go on to each new day.")
+@click.option("--host", default="127.0.0.1", show_default=True, help="Address to listen on.")
+@click.option(
+    "--port",
+    type=click.IntRange(0, 65_535),
+    default=8100,
+    show_default=True,
+    help="Port to listen on.",
+)
+@click.option(
+    "--seed",
+    type=int,
+    default=1,
+    show_default=True,
+    help="Random seed from which the ads are invented.",
+)
+@click.option("--today", help="The emulator's current date, as YYYY-MM-DD.")
+@click.option("--demo", is_flag=True, help="Add the demo's ads, and advance the date every day.")
 def serve(host: str, port: int, seed: int, today: str | None, *, demo: bool = False) -> None:
     """Run the archive emulator until SIGTERM."""
     from ppcfetch.infrastructure.embedded.wheels import emulator_module
@@ -74,7 +86,7 @@ def read(file: Path) -> None:
     type=click.IntRange(min=1),
     default=20,
     show_default=True,
-    help="Stop after this many. A provider bills each as a search.",
+    help="Stop after this many requests. A provider bills each as a search.",
 )
 def _record(domain: str, file: Path, max_requests: int) -> None:
     """Check DOMAIN without storing ads, and write each request and response to FILE.
@@ -97,7 +109,7 @@ def _record(domain: str, file: Path, max_requests: int) -> None:
 @click.argument("domain")
 @click.option("--cursor", help="Request the page after this cursor.")
 def probe(domain: str, cursor: str | None) -> None:
-    """Send one request for DOMAIN to the archive and print the answer; store nothing.
+    """Send one request for DOMAIN to the archive and print the response. Nothing is stored.
 
     DOMAIN may also be an advertiser's ID, or a link to its page in the archive.
     """
@@ -130,18 +142,18 @@ def probe(domain: str, cursor: str | None) -> None:
     "--save",
     type=click.Path(file_okay=False, path_type=Path),
     callback=refuse_dash,
-    help="Keep answers and a recording here. Names and IDs are replaced, except in previews.",
+    help="Save responses and a recording here. Names and IDs are replaced, except in previews.",
 )
 @click.option("--json", "as_json", is_flag=True, help="Print JSON for scripts.")
 def verify(save: Path | None, *, as_json: bool) -> None:
-    """Find out whether the archive still answers as this release expects.
+    """Test whether the archive still responds as this release expects.
 
-    This takes up to 20 requests at the usual rate. `doctor` repeats the result.
+    The test takes up to 20 requests at the usual rate. Afterwards, `doctor` shows the result too.
 
     \b
     Exit codes:
       0  Everything is as expected.
-      1  Something is not; the last lines say what that breaks.
+      1  Something has changed; the last lines say which features are affected.
       2  Settings or arguments are wrong.
     """  # noqa: D301 - click needs the character itself
     from ppcfetch.cli.verify import verify_archive

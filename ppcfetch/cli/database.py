@@ -60,8 +60,8 @@ def db() -> None:
 def upgrade(*, as_json: bool) -> None:
     """Update the schema to the newest revision. Safe to repeat, even from several machines.
 
-    The previous release can keep running. Its processes are named on standard error, with what to
-    do about them.
+    The previous release can keep running. The command lists that release's processes on standard
+    error, and says what to do about them.
     """
     url = find_addresses(load_settings()).database
     old_revision = migrate.revision(url)
@@ -96,8 +96,9 @@ def upgrade(*, as_json: bool) -> None:
 def _kind(kind: str | None, reason: str | None, *, as_json: bool) -> None:
     """Show whether the stored ads are real or invented, or declare them to be of KIND.
 
-    Workers check and send nothing while their source is of the other kind. No stored ad changes, so
-    those that the source does not have will be reported as gone. Running processes follow at once.
+    While the source and the database are of different kinds, workers run no checks and send
+    nothing. Declaring a kind changes no stored ad, so ads that the source lacks will be reported as
+    gone. Running processes notice the change immediately.
     """
     with _open_database() as engine, engine.begin() as connection:
         before = read_kind(connection)
@@ -148,10 +149,10 @@ def _upgrade_with_progress(url: str) -> None:
     help="What the login is for.",
 )
 def grant_(login: str, part: str) -> None:
-    """Let LOGIN do what the site or the workers need, and no more.
+    """Give the database LOGIN only the rights that the site or the workers need.
 
-    PostgreSQL must have the login already. Run this as the owner of the tables; safe to repeat. It
-    also prints how to limit a Redis user to our keys.
+    The login must already exist in PostgreSQL. Run this command as the owner of the tables; it is
+    safe to repeat. It also prints how to limit a Redis user to ppcfetch's keys.
     """
     grant(find_addresses(load_settings()).database, login, LoginPurpose(part))
     click.echo(f"{login} can now be used for the {part} in PPCFETCH_DATABASE_URL.")
@@ -196,14 +197,17 @@ def backup(file: Path, *, as_json: bool) -> None:
 @click.command()
 @click.argument("file", type=FILE)
 @click.option("--check", is_flag=True, help="Only verify FILE; this needs no database.")
-@click.option("--drill", is_flag=True, help="Make a copy that sends nothing and asks no source.")
+@click.option("--drill", is_flag=True, help="Make a copy that sends nothing and requests no ads.")
 @json_option
 def restore(file: Path, *, check: bool = False, drill: bool = False, as_json: bool) -> None:
     """Fill an empty database from FILE (- for standard input), and update its schema.
 
-    If anything goes wrong, the database stays empty. Workers publish waiting jobs to Redis
-    afterwards, whatever it holds. All sessions and password links end, and a checklist says what to
-    do again. Give a drill a Redis database of its own; `db go-live` makes it the real site.
+    If anything goes wrong, the database stays empty. Redis needs no restoring, because workers
+    publish the waiting jobs again. All users are signed out, and password links stop working. A
+    checklist says which changes you need to repeat.
+
+    A drill is a rehearsal of a restore, and needs a Redis database of its own. `db go-live` turns a
+    drill into the real site.
     """
     if check and drill:
         raise click.UsageError("--check restores nothing: use either --check or --drill")
@@ -237,10 +241,13 @@ def restore(file: Path, *, check: bool = False, drill: bool = False, as_json: bo
 @reason_option
 @json_option
 def _go_live(reason: str | None, *, as_json: bool) -> None:
-    """Make a drill the real site. Stop the original first, or both check and send.
+    """Turn a drill, a copy made with `restore --drill`, into the real site.
 
-    Running processes follow within seconds. Run this also on a database that has come back by other
-    means than `restore`: its news then gets positions above all that programs may hold.
+    Stop the original site first, or both sites will check domains and send notifications. Running
+    processes notice the change within seconds.
+
+    Also run this command on a database that you recovered without `ppcfetch restore`. Future news
+    then gets higher positions than any that API clients have seen, so they miss nothing.
     """
     with _open_database() as engine, engine.begin() as connection:
         notice = go_live(connection, audit_entry(AuditAction.GO_LIVE, reason).record)

@@ -34,7 +34,8 @@ from ppcfetch.wiring.connections import open_engine
 def evidence(advertiser: str, file: Path, *, ad: str | None, force: bool, as_json: bool) -> None:
     """Write the stored ads of ADVERTISER, an ID or its link in the archive, to the ZIP FILE.
 
-    FILE appears only once it is complete; - is standard output. The archive is not asked.
+    FILE appears only once it is complete. Give - to write to standard output. Nothing is requested
+    from the archive.
     """
     advertiser_id = parse_advertiser(advertiser).name
     use_stderr = is_standard_output(file)
@@ -67,8 +68,9 @@ def evidence(advertiser: str, file: Path, *, ad: str | None, force: bool, as_jso
 def unmark(advertiser: str, reason: str | None, *, as_json: bool) -> None:
     """Remove everybody's verdict "somebody else" on ADVERTISER, for all domains.
 
-    Look-alike domains that it pays for lose that mark too, as it would keep the pictures.
-    The next sweep may delete its pictures. Save them first with `ppcfetch evidence`.
+    The verdict is also removed from look-alike domains whose ads the advertiser pays for, because
+    it would still protect the pictures. The advertiser's pictures may then be deleted at any time,
+    so save them first with `ppcfetch evidence`.
     """
     advertiser_id = parse_advertiser(advertiser).name
     action = audit_entry(AuditAction.REMOVE_VERDICT, reason)

@@ -35,8 +35,8 @@ from ppcfetch.words import duration
 def explain(what: str, *, as_json: bool) -> None:
     """Say where a job is, who runs it, why it is not running and what happens next.
 
-    For a domain, this is the job of its active or else of its newest fetch. The first line shows
-    what the fetch has found.
+    Give a domain to see the job of its current check, or else of its latest check. The first line
+    shows what the check has found.
     """
     is_number = what.isascii() and what.isdigit()
     subject = JOB_ID_TYPE.convert(int(what), None, None) if is_number else parse_target(what)

@@ -47,20 +47,24 @@ POLL_SECONDS = 0.25
 
 @click.command()
 @click.argument("domain")
-@click.option("--wait", is_flag=True, help="Watch the fetch to its end, then show who advertises.")
-@click.option("--if-stale", is_flag=True, help="Do nothing if the domain is fresh.")
-@click.option("--full", is_flag=True, help="Read all of it again, however much is known.")
-@click.option("--read-all", is_flag=True, help="Continue a check that has stopped to ask.")
+@click.option("--wait", is_flag=True, help="Wait for the check to end, then show who advertises.")
+@click.option("--if-stale", is_flag=True, help="Do nothing if the domain is up to date.")
+@click.option("--full", is_flag=True, help="Read all ads again, including those already stored.")
+@click.option(
+    "--read-all",
+    is_flag=True,
+    help="Continue a large check that has stopped to ask, like 'Read all' on the site.",
+)
 @json_option
 def fetch(
     domain: str, *, wait: bool, if_stale: bool, full: bool, as_json: bool, read_all: bool = False
 ) -> None:
-    """Refresh DOMAIN from the archive, or join the fetch that is already reading it.
+    """Check DOMAIN for its latest ads, or join the check that is already in progress.
 
-    In place of DOMAIN, an advertiser's ID (AR...) or its link in the archive reads all its ads.
+    To check all ads of an advertiser, give its ID (AR...) or its link in the archive as DOMAIN.
 
-    With --wait, the exit code is 0 only if the domain was read to its end, or if it is fresh and
-    --if-stale was given. It is 1 for an advertiser that the archive does not know.
+    With --wait, the exit code is 0 only if the check is complete, or if the domain is up to date
+    and you gave --if-stale. The exit code is 1 for an advertiser that the archive does not know.
     """
     settings = load_settings()
     target = parse_target(domain)

@@ -47,13 +47,12 @@ STOPPED_BY_HAND = "interrupted"
     multiple=True,
     help="Name or number of a column to read, or * for all; repeatable. Default: the likeliest.",
 )
-@click.option("--list", "name", help="Keep the domains in this list of a person as well.")
-@click.option("--user", "email", help="Whose list it is: the e-mail address of an account.")
+@click.option("--list", "name", help="Also add the domains to this list; see --user.")
+@click.option("--user", "email", help="The e-mail address of the list's owner.")
 @click.option(
     "--role",
     type=click.Choice([role.value for role in Role]),
-    help="What all the domains become in that list. Default: new ones are clients, unless a table"
-    " says rival.",
+    help="The domains' role in the list. Default: new domains are clients, unless FILE says rival.",
 )
 @click.option("--dry-run", is_flag=True, help="Only show what would be requested.")
 @json_option
@@ -67,12 +66,14 @@ def import_list(
     as_json: bool,
     role: str | None = None,
 ) -> None:
-    """Request a bulk refresh of every outdated domain in FILE.
+    """Request a background check of every outdated domain in FILE.
 
-    FILE is a table (CSV, xlsx, xls, ods, JSON Lines) or any text with domains in it; - reads
-    standard input, where text has to be UTF-8. What is no domain is reported and skipped. If the
-    import is interrupted, run the same command again: domains that are fresh or being fetched by
-    then are skipped.
+    FILE is a table (CSV, xlsx, xls, ods, JSON Lines) or any text with domains in it. Give - to read
+    standard input, where text has to be UTF-8. Entries that are not domains are reported and
+    skipped.
+
+    If the import is interrupted, run the same command again. It skips domains that are up to date
+    or being checked.
     """
     if (name is None) is not (email is None):
         raise click.UsageError("--list and --user belong together")

@@ -39,10 +39,10 @@ NOT_REPRODUCED_MESSAGE = (
 )
 @json_option
 def incident(name: str, lease_seconds: float, *, as_json: bool) -> None:
-    """Replay an incident with the usual code and then with ours.
+    """Replay an outage, first with the usual code for a Redis queue and then with ppcfetch.
 
-    The replay uses temporary servers of its own. Exit code 0 means that the usual code failed and
-    that ours lost nothing and did nothing twice.
+    The replay uses temporary servers of its own. Exit code 0 means that the usual code failed, and
+    that ppcfetch lost nothing and did nothing twice.
     """
     results = []
     with open_rig(lease_seconds, _print_line) as rig:

@@ -42,9 +42,15 @@ DEAD = frozenset({JobState.DEAD})
 _PROGRESS_INTERVAL = 5_000
 """Without a terminal for a progress bar, a line is printed after this many checks."""
 
-pool_option = click.option("--pool", type=POOL, help="Only of this pool.")
-after_option = click.option("--after", type=JOB_ID_TYPE, help="Continue after this job.")
-limit_option = click.option("--limit", type=click.IntRange(1, 1000), default=50, show_default=True)
+pool_option = click.option("--pool", type=POOL, help="List only the jobs of this pool.")
+after_option = click.option("--after", type=JOB_ID_TYPE, help="Continue the list after this job.")
+limit_option = click.option(
+    "--limit",
+    type=click.IntRange(1, 1000),
+    default=50,
+    show_default=True,
+    help="List at most this many jobs.",
+)
 
 
 @click.command()
@@ -53,10 +59,10 @@ limit_option = click.option("--limit", type=click.IntRange(1, 1000), default=50,
     "states",
     type=click.Choice([s.value for s in JobState]),
     multiple=True,
-    help="Only in this state; can be repeated.",
+    help="List only jobs in this state; can be repeated.",
 )
 @pool_option
-@click.option("--domain", help="Only of this domain.")
+@click.option("--domain", help="List only the jobs of this domain.")
 @after_option
 @limit_option
 @json_option
@@ -126,14 +132,15 @@ def _job_row(job: JobView, *, as_json: bool) -> dict[str, object]:
 @click.option(
     "--imports",
     is_flag=True,
-    help="Call off the checks of `ppcfetch import` that no person, list or watch wants.",
+    help="Stop the checks of `ppcfetch import`, except those that a user, list or watch needs.",
 )
 @reason_option
 @json_option
 def _cancel(jobs: Sequence[int], reason: str | None, *, imports: bool, as_json: bool) -> None:
     """Stop queued or running JOBS, whoever requested them, and keep what they have saved.
 
-    `ppcfetch jobs --domain DOMAIN` gives their numbers. Exit with 1 if a job has already ended.
+    To find a job's number, run `ppcfetch jobs --domain DOMAIN`. The exit code is 1 if a job has
+    already ended.
     """
     if bool(jobs) == imports:
         raise click.UsageError("Name the jobs, or choose them by --imports.")
@@ -171,12 +178,14 @@ def _cancel_imports(action: OperatorAction, *, as_json: bool) -> None:
 
 @click.group()
 def dead() -> None:
-    """Show, retry or discard jobs that failed for good."""
+    """Show, retry or discard dead jobs, which have failed permanently."""
 
 
 @dead.command("list")
 @pool_option
-@click.option("--all", "with_discarded", is_flag=True, help="Also discarded and superseded jobs.")
+@click.option(
+    "--all", "with_discarded", is_flag=True, help="Also list discarded and superseded jobs."
+)
 @after_option
 @limit_option
 @click.option("--unreadable", is_flag=True, help="List messages without a valid job ID instead.")
@@ -273,13 +282,13 @@ def show(job: int, *, as_json: bool) -> None:
 @dead.command()
 @click.argument("jobs", type=JOB_ID_TYPE, nargs=-1)
 @click.option("--all", "all_", is_flag=True, help="Retry all dead jobs.")
-@click.option("--error", help="Retry those whose error contains this text.")
+@click.option("--error", help="Retry the jobs whose error contains this text.")
 @click.option(
     "--since",
     type=click.DateTime(["%Y-%m-%d", "%Y-%m-%d %H:%M"]),
-    help="Retry those that died at or after this time (UTC).",
+    help="Retry the jobs that died at or after this time (UTC).",
 )
-@click.option("--from-start", is_flag=True, help="Start over instead of at the last saved page.")
+@click.option("--from-start", is_flag=True, help="Start again from the first page.")
 @reason_option
 @json_option
 def retry(
@@ -317,7 +326,7 @@ def retry(
 
 @dead.command()
 @click.argument("jobs", type=JOB_ID_TYPE, nargs=-1, required=True)
-@click.option("--reason", required=True, help="Why; stored in the audit log.")
+@click.option("--reason", required=True, help="Your reason, for the audit log.")
 @json_option
 def discard(jobs: Sequence[int], reason: str, *, as_json: bool) -> None:
     """Hide dead JOBS from the list. They stay dead, and `dead list --all` still shows them."""

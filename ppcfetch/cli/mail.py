@@ -10,7 +10,7 @@ from ppcfetch.wiring.drill import refuse_in_drill
 
 @click.group()
 def mail() -> None:
-    """Try the settings for mail."""
+    """Test the mail settings."""
 
 
 @mail.command()

@@ -75,13 +75,13 @@ def list_users(*, as_json: bool) -> None:
 @click.option(
     "--operator",
     is_flag=True,
-    help="May also stop other people's checks, and check domains that are up to date.",
+    help="Make the user an operator, who can stop others' checks and check up-to-date domains.",
 )
-@click.option("--colleague", is_flag=True, help="May edit the team's lists.")
+@click.option("--colleague", is_flag=True, help="Let the user edit the team's lists.")
 @click.option(
     "--password",
     envvar="PPCFETCH_USER_PASSWORD",
-    help="Also PPCFETCH_USER_PASSWORD. Others on this machine may see it: prefer standard input.",
+    help="The password (PPCFETCH_USER_PASSWORD). Local users may see it, so prefer standard input.",
 )
 @link_option
 @json_option
@@ -96,8 +96,9 @@ def add(
 ) -> None:
     """Create an account for EMAIL.
 
-    You are asked for a password. If you give none, a link is printed with which the person can set
-    one; repeat that for a new link. Scripts pass the password as a line on standard input.
+    You are asked for a password. If you give none, the command prints a link with which the user
+    can set a password. Repeat the command to get a new link. Scripts pass the password as a line on
+    standard input.
     """
     settings = load_settings()
     if link:
@@ -134,9 +135,10 @@ def add(
 @link_option
 @json_option
 def password(email: str, *, link: bool, as_json: bool) -> None:
-    """Set a new password for EMAIL, which ends all sessions, or print a link that does.
+    """Set a new password for EMAIL, which signs the user out everywhere.
 
-    You are asked for the password. If you give none, a link is printed.
+    You are asked for the password. If you give none, the command prints a link with which the user
+    can set a password.
     """
     settings = load_settings()
     new_password = None if link else _ask_for_password()
@@ -161,18 +163,18 @@ def password(email: str, *, link: bool, as_json: bool) -> None:
 
 @user.command()
 @click.argument("email")
-@click.option("--undo", is_flag=True, help="Turn it back into an ordinary account.")
+@click.option("--undo", is_flag=True, help="Make the operator an ordinary user again.")
 @reason_option
 @json_option
 def operator(email: str, reason: str | None, *, undo: bool, as_json: bool) -> None:
-    """Make EMAIL an operator."""
+    """Make EMAIL an operator, who can use the console and stop other users' checks."""
     action = AuditAction.REMOVE_OPERATOR if undo else AuditAction.MAKE_OPERATOR
     _apply_change(email, action, reason, as_json=as_json)
 
 
 @user.command()
 @click.argument("email")
-@click.option("--undo", is_flag=True, help="End its access to the team's lists.")
+@click.option("--undo", is_flag=True, help="End the user's access to the team's lists.")
 @reason_option
 @json_option
 def colleague(email: str, reason: str | None, *, undo: bool, as_json: bool) -> None:
@@ -205,7 +207,7 @@ def enable(email: str, reason: str | None, *, as_json: bool) -> None:
 @reason_option
 @json_option
 def delete(email: str, reason: str | None, *, yes: bool, as_json: bool) -> None:
-    """Delete the account EMAIL with its lists, watched domains and keys. Checks stay."""
+    """Delete the account EMAIL with its lists, watches and API keys. Its checks are kept."""
     address = EmailAddress.parse(email)
     if not yes:
         click.confirm(f"Delete the account {address.text} for good?", abort=True, err=True)
@@ -220,9 +222,10 @@ def delete(email: str, reason: str | None, *, yes: bool, as_json: bool) -> None:
 @reason_option
 @json_option
 def _change_address(email: str, new: str, reason: str | None, *, as_json: bool) -> None:
-    """Give the account EMAIL the address NEW, without a confirmation. The old address is told.
+    """Change the address of the account EMAIL to NEW, without a confirmation.
 
-    An invitation that is still open goes to NEW instead; without a mail server its link is printed.
+    The old address is notified. If the account's invitation is still open, the invitation goes to
+    NEW instead. Without a mail server, the invitation's link is printed.
     """
     address, action = EmailAddress.parse(new), audit_entry(AuditAction.CHANGE_ADDRESS, reason)
     settings, link = load_settings(), None
@@ -258,11 +261,11 @@ def _reset_second_factor(email: str, reason: str | None, *, as_json: bool) -> No
 
 
 @user.command("require-second-factor")
-@click.option("--undo", is_flag=True, help="Make it optional again.")
+@click.option("--undo", is_flag=True, help="Make the second factor optional again.")
 @reason_option
 @json_option
 def _require_second_factor(reason: str | None, *, undo: bool, as_json: bool) -> None:
-    """Make everybody set up a second factor before they go on. API keys keep working."""
+    """Require every user to set up a second factor before continuing. API keys keep working."""
     action = AuditAction.WAIVE_SECOND_FACTOR if undo else AuditAction.REQUIRE_SECOND_FACTOR
     with open_commands(load_settings()) as services:
         SecondFactors(services.writing).set_required(audit_entry(action, reason))

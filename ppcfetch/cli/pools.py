@@ -31,16 +31,21 @@ from ppcfetch.wiring.commands import open_commands
 
 @click.command()
 @click.argument("pool", type=POOL)
-@click.option("--for", "length", metavar="LENGTH", help="Such as 90s, 30m, 1h30m or 2d; up to 7d.")
-@click.option("--reason", help="Why; shown by status, doctor and explain.")
+@click.option(
+    "--for",
+    "length",
+    metavar="LENGTH",
+    help="How long to pause, such as 90s, 30m, 1h30m or 2d; up to 7d.",
+)
+@click.option("--reason", help="Your reason, which status, doctor and explain show.")
 @json_option
 def pause(pool: str, reason: str | None, *, as_json: bool, length: str | None = None) -> None:
     """Pause POOL for some time, or until `ppcfetch resume POOL`.
 
-    Running jobs save their current page and are requeued, and new ones wait. This takes effect
+    Running jobs save their current page and are requeued, and new jobs wait. The pause takes effect
     within a second, and also applies to workers that are started later.
 
-    With --for, the pause ends by itself and raises no alarm. Pausing again replaces the end.
+    With --for, the pause ends by itself and raises no alarm. To change when it ends, pause again.
     """
     try:
         duration = None if length is None else parse_pause_length(length)
@@ -91,7 +96,8 @@ def consumers() -> None:
 def list_(*, as_json: bool) -> None:
     """List each name, how many messages it holds, and the process that uses it.
 
-    A process that has missed a heartbeat is not alive. `ppcfetch status --workers` says more.
+    A process that has missed a heartbeat is shown as not alive. For details, run `ppcfetch status
+    --workers`.
     """
     with open_commands(load_settings()) as services:
         all_consumers = services.inspector.consumers()
@@ -129,7 +135,7 @@ def _to_seconds(duration: timedelta | None) -> float | None:
 def remove(name: str, reason: str | None, *, as_json: bool) -> None:
     """Remove NAME, unless it holds messages or a process uses it.
 
-    Sweeps remove names that have done nothing for a day.
+    Names that have been idle for a day are removed automatically.
     """
     with open_commands(load_settings()) as services:
         action = audit_entry(AuditAction.REMOVE_CONSUMER, reason)

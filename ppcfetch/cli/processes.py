@@ -44,8 +44,20 @@ install_ocr_option = click.option(
 @click.command()
 @click.option("--host", help="Address to listen on (PPCFETCH_HOST).")
 @click.option("--port", type=int, help="Port to listen on (PPCFETCH_PORT).")
-@click.option("--processes", type=click.IntRange(1, 64), default=PROCESSES, show_default=True)
-@click.option("--threads", type=click.IntRange(1, 256), default=THREADS, show_default=True)
+@click.option(
+    "--processes",
+    type=click.IntRange(1, 64),
+    default=PROCESSES,
+    show_default=True,
+    help="Number of web processes.",
+)
+@click.option(
+    "--threads",
+    type=click.IntRange(1, 256),
+    default=THREADS,
+    show_default=True,
+    help="Number of threads in each process.",
+)
 def web(host: str | None, port: int | None, processes: int, threads: int) -> None:
     """Run the site under gunicorn until SIGTERM."""
     logs.configure()
@@ -79,8 +91,8 @@ def transcribe(
 ) -> None:
     """Read the words in pictures of ads until SIGTERM, on one core and at a low priority.
 
-    Each picture gets an installed model of Tesseract or RapidOCR that can read it. Some letters
-    will be wrong: --sample shows how well it works.
+    For each picture, a suitable model is chosen from the installed Tesseract and RapidOCR models.
+    Some characters will be misread; use --sample to judge the accuracy.
     """
     if idle_if_off and not may_transcribe(load_settings()):
         signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))

@@ -48,11 +48,11 @@ from ppcfetch.wiring.commands import open_commands
 def show(
     domains: tuple[str, ...], *, file: Path | None, every: bool, as_csv: bool, as_json: bool
 ) -> None:
-    """Show what is stored of DOMAINS, one on each line. Nothing is requested from the archive.
+    """Show a line of stored figures for each of DOMAINS. Nothing is requested from the archive.
 
-    Ads are running if they were shown within 3 days of the domain's last check, active if within
-    30 days, and new if they were first shown in the 7 days before it. They have gone quiet if they
-    stopped being active in those 7 days.
+    Days are counted back from the domain's last check. An ad is running if it was shown within 3
+    days, and active if it was shown within 30 days. An ad is new if it was first shown within 7
+    days. It has gone quiet if it stopped being active in those 7 days.
     """
     if not (domains or file or every):
         raise click.UsageError("name a domain, or use --from FILE or --all")
@@ -81,9 +81,14 @@ def show(
     type=click.Choice([choice.value for choice in FileFormat]),
     default=FileFormat.CSV.value,
     show_default=True,
+    help="The file format.",
 )
-@click.option("--from", "first", metavar="DAY", help="Only ads shown on or after this Pacific day.")
-@click.option("--to", "last", metavar="DAY", help="Only ads shown on or before this Pacific day.")
+@click.option(
+    "--from", "first", metavar="DAY", help="Only ads shown on or after this day (Pacific time)."
+)
+@click.option(
+    "--to", "last", metavar="DAY", help="Only ads shown on or before this day (Pacific time)."
+)
 @click.option("--platform", help="Only ads known to have been on search, youtube or shopping.")
 def export(
     domain: str | None,
@@ -97,8 +102,8 @@ def export(
 ) -> None:
     """Write the stored ads of DOMAIN to standard output. Nothing is requested from the archive.
 
-    Write days like 2026-11-30. Standard error says for how many ads a filter is not known, and of
-    which domains only the newest ads were read.
+    Write dates like 2026-11-30. A note on standard error says how many ads lack the data that a
+    filter needs. Another note names the domains of which only the newest ads were read.
     """
     if [domain is not None, list_id is not None, every].count(True) != 1:
         raise click.UsageError("name a domain, or use --list N or --all")

@@ -83,23 +83,26 @@ SEVERITY_LABELS = {Severity.GOOD: "ok  ", Severity.WARN: "warn", Severity.BAD: "
 
 @click.command()
 @click.option("--ledger", is_flag=True, help="List only jobs and messages that do not match.")
-@click.option("--egresses", is_flag=True, help="List only the egresses, the ways to the archive.")
 @click.option(
-    "--fetches", is_flag=True, help="List only active fetches and recent ones with problems."
+    "--egresses", is_flag=True, help="List only the routes to the archive, such as proxies."
+)
+@click.option(
+    "--fetches", is_flag=True, help="List only active checks, and recent checks with problems."
 )
 @click.option("--workers", is_flag=True, help="List only workers, their jobs, and recovered jobs.")
 @json_option
 def status(
     *, ledger: bool, egresses: bool, fetches: bool, as_json: bool, workers: bool = False
 ) -> None:
-    """Show alarms, what is waiting and running in each pool, and the state of each egress.
+    """Show alarms, the jobs of each pool, and the state of each egress (route to the archive).
 
-    The ledger difference is due + running - messages. It may differ from zero for a moment. If it
-    does so for longer than two sweeps, something is wrong: --ledger names the jobs. Up to 10,000
-    jobs are counted of those that wait for their turn, and of dead ones.
+    The ledger difference is due jobs + running jobs - messages in Redis. It may differ from zero
+    for a moment. If the difference lasts longer than two sweeps (30 seconds by default), something
+    is wrong, and --ledger names the jobs. The counts of dead jobs and of jobs that wait for their
+    turn stop at 10,000.
 
-    Failing sweeps, mixed releases and servers that refuse writes are named on standard error. With
-    --json, so are alarms, and workers that are silent or dead.
+    Failing sweeps, mixed releases and servers that refuse writes are reported on standard error.
+    With --json, alarms and silent or dead workers are reported there too.
 
     \b
     Exit codes:
@@ -243,9 +246,10 @@ def doctor(*, as_json: bool) -> None:
 @click.command("check-settings")
 @click.argument("file", type=click.Path(exists=True, dir_okay=False, path_type=Path))
 def _check_settings(file: Path) -> None:
-    """Check a server's FILE of settings as the services read it; variables take precedence.
+    """Validate a server's settings FILE, reading it as the services do.
 
-    Exit with 1 if a setting is wrong, or if a lost line would open the site or lose data.
+    Environment variables take precedence over the file. The exit code is 1 if a setting is wrong,
+    or if a mistyped line would let strangers in or lose data.
     """
     try:
         warnings = check_settings_file(file)

@@ -33,7 +33,7 @@ POOL = click.Choice([pool.value for pool in Pool])
 MAX_CELL_LENGTH = 2_000
 
 json_option = click.option("--json", "as_json", is_flag=True, help="Print JSON for scripts.")
-reason_option = click.option("--reason", help="Why; stored in the audit log.")
+reason_option = click.option("--reason", help="Your reason, for the audit log.")
 
 
 def audit_entry(action: "AuditAction", reason: str | None) -> "OperatorAction":

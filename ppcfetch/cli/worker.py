@@ -26,26 +26,30 @@ MAX_SILENCE_SECONDS = 60
     "--pool",
     type=click.Choice([pool.value for pool in Pool]),
     required=True,
-    help="Whose jobs to run.",
+    help="The pool whose jobs to run.",
 )
 @click.option(
-    "--threads", type=click.IntRange(1, 256), default=4, show_default=True, help="Jobs at once."
+    "--threads",
+    type=click.IntRange(1, 256),
+    default=4,
+    show_default=True,
+    help="How many jobs to run at the same time.",
 )
 @click.option(
     "--alive-file",
     type=click.Path(path_type=Path),
     callback=refuse_dash,
-    help="File that the worker touches every few seconds; by default one in PPCFETCH_DATA_DIR.",
+    help="File that the worker touches every few seconds; by default in PPCFETCH_DATA_DIR.",
 )
 @click.option(
     "--check",
     is_flag=True,
-    help="Run nothing: exit with 0 if the worker of this pool and machine is healthy, else with 1.",
+    help="Only test this machine's worker of the pool: exit with 0 if it is healthy, else with 1.",
 )
 def worker(pool: str, threads: int, alive_file: Path | None, *, check: bool) -> None:
-    """Run jobs until SIGTERM, then requeue the unfinished ones and exit with 0.
+    """Run jobs until SIGTERM, then requeue the unfinished jobs and exit with 0.
 
-    A second signal ends the process at once. Nothing is lost then either.
+    A second signal ends the process immediately. Even then, no job is lost.
     """
     name = f"worker-{pool}.alive"
     if check:

@@ -44,10 +44,13 @@ _PATH = click.Path(path_type=Path)
 
 @click.command()
 @click.option("--source", help=f"One of {', '.join(REAL_SOURCES)} (PPCFETCH_SOURCE).")
-@click.option("--only-country", help="One country to read, or all (PPCFETCH_ONLY_COUNTRY).")
-@click.option("--email", "user_email", help="Your own address (PPCFETCH_USER_EMAIL).")
+@click.option(
+    "--only-country",
+    help="The country whose ads are read, such as GB, or all (PPCFETCH_ONLY_COUNTRY).",
+)
+@click.option("--email", "user_email", help="Your e-mail address (PPCFETCH_USER_EMAIL).")
 @click.option("--mail-from", help="The address that mail comes from (PPCFETCH_MAIL_FROM).")
-@click.option("--no-mail", is_flag=True, help="Send no mail, and forget the mail server.")
+@click.option("--no-mail", is_flag=True, help="Send no mail, and remove the mail settings.")
 @click.option(
     "--data-dir",
     type=_PATH,
@@ -61,13 +64,15 @@ _PATH = click.Path(path_type=Path)
     default=_DEFAULT_FILE,
     help="The file of settings to change, by default .env.",
 )
-@click.option("--no-input", is_flag=True, help="Ask nothing, as without a terminal.")
+@click.option(
+    "--no-input", is_flag=True, help="Ask no questions. This is the default without a terminal."
+)
 def setup(file: Path, *, no_mail: bool, no_input: bool, **options: str | Path | None) -> None:
-    """Set up real ads, your own account and mail. Each answer is tried at once, at no cost.
+    """Set up real ads, your own account and mail. Each answer is tested, at no cost.
 
-    Run it again to change an answer: Enter keeps the others. Nothing is saved before the last
-    answer. Scripts pass secrets as PPCFETCH_SOURCE_KEY, PPCFETCH_USER_PASSWORD and
-    PPCFETCH_MAIL_URL (smtp://user:password@host:587).
+    To change an answer, run the command again, and press Enter to keep the other answers. Nothing
+    is saved before the last answer. Scripts pass secrets as PPCFETCH_SOURCE_KEY,
+    PPCFETCH_USER_PASSWORD and PPCFETCH_MAIL_URL (smtp://user:password@host:587).
     """
     env_file, environment = SettingsFile(file), settings_in_environment()
     presets = environment | {name: str(value) for name, value in options.items() if value}
