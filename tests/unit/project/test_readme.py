@@ -143,6 +143,13 @@ def test_the_figures_of_the_readme_are_those_of_their_source(figure: str) -> Non
     assert set(NUMBER.findall(figure)) <= set(NUMBER.findall(" ".join(sources)))
 
 
+def test_the_readme_links_to_every_page() -> None:
+    pages = {name_of(page) for page in (*PAGES, *ROOT.glob("web/help/guides/*.md"))}
+    linked = {where for _, where in LINK.findall(README)}
+
+    assert pages - linked == {"README.md"}
+
+
 def test_the_examples_are_printed_as_they_are_run() -> None:
     guide = (ROOT / "CONTRIBUTING.md").read_text("utf-8")
     company, first, second, *others = re.findall(
