@@ -73,6 +73,8 @@ def test_a_person_opens_a_domain_and_exports_its_ads_with_words(installed):
 
     try:
         up.wait_until_ready()
+        assert "Look up a domain</a>" in visitor.client.get("/help").text
+        assert "<table>" in visitor.client.get("/help/downloads").text
         visitor.log_in(*(empty / "var/demo-login").read_text().split())
         visitor.refresh(DOMAIN)
         wait_until(is_read, describe="all ads are stored, some with words", timeout=300, rest=5)

@@ -186,6 +186,8 @@ ROUTES: Mapping[str, Route] = {
     "health.livez": Route("/livez"),
     "health.metrics": METRICS,
     "health.readyz": Route("/readyz"),
+    "help.index": Route("/help"),
+    "help.show": Route("/help/downloads"),
     "own_account.create_key": private("/account/keys", "api_keys", name="reports"),
     "own_account.delete": private(
         "/account/delete",

@@ -32,6 +32,8 @@ ALWAYS_OPEN = frozenset(
         "health.livez",
         "health.metrics",
         "health.readyz",
+        "help.index",
+        "help.show",
         "messages.ask_stop",
         "messages.stop",
         "pages.favicon",

@@ -166,10 +166,17 @@ def test_templates_contain_nothing_that_the_policy_blocks_and_escape_everything(
     assert not FORBIDDEN.search(text)
 
 
-def test_only_the_bar_formatting_and_stored_pages_create_markup() -> None:
+def test_only_the_bar_formatting_guides_and_stored_pages_create_markup() -> None:
     writers = {path.name for path in FOLDER.rglob("*.py") if "Markup(" in path.read_text()}
 
-    assert writers == {"bar.py", "ended_bar.py", "freshness.py", "formatting.py", "secret_links.py"}
+    assert writers == {
+        "bar.py",
+        "ended_bar.py",
+        "freshness.py",
+        "formatting.py",
+        "markdown.py",
+        "secret_links.py",
+    }
 
 
 def test_the_address_of_a_file_contains_a_hash_of_it(site: Site) -> None:

@@ -1,6 +1,7 @@
 """The container files use commands and settings that exist."""
 
 import re
+from fnmatch import fnmatch
 from typing import Any
 
 import click
@@ -10,6 +11,7 @@ import yaml
 from ppcfetch.cli import entry
 from ppcfetch.settings import PREFIX, Settings
 from tests.support.source import ROOT
+from web.help.contents import GUIDE_FOLDER
 
 COMPOSE = (ROOT / "docker-compose.yml").read_text("utf-8")
 SERVICES: dict[str, Any] = yaml.safe_load(COMPOSE)["services"]
@@ -60,6 +62,21 @@ def test_only_the_emulator_is_read_without_a_rate_limit(chosen, rates):
     settings = Settings(**{"archive_url": default, **chosen})
 
     assert (settings.requests_per_second, settings.pictures_per_second) == rates
+
+
+def is_in_build_context(file):
+    """Apply `.dockerignore`: the last rule that matches a file or one of its folders decides."""
+    path = file.relative_to(ROOT)
+    for rule in reversed((ROOT / ".dockerignore").read_text("utf-8").splitlines()):
+        if any(fnmatch(part, rule.removeprefix("!")) for part in (path, *path.parents)):
+            return rule.startswith("!")
+    return True
+
+
+def test_the_image_is_built_with_the_guides():
+    """The image installs the wheel, whose help `tests/e2e/installed_package.py` opens."""
+    assert {is_in_build_context(guide) for guide in GUIDE_FOLDER.iterdir()} == {True}
+    assert not is_in_build_context(ROOT / "CONTRIBUTING.md")
 
 
 def test_no_secret_has_a_default() -> None:
