@@ -1,5 +1,7 @@
 """Render a guide's Markdown as HTML, so that the links that work on GitHub work on the site too."""
 
+from __future__ import annotations
+
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -40,13 +42,13 @@ def render_markdown(text: str, prefix: str) -> RenderedGuide:
     return RenderedGuide(Markup(html), sections)  # noqa: S704 - the parser has escaped the text
 
 
-def _with_children(tokens: list["Token"]) -> Iterator["Token"]:
+def _with_children(tokens: list[Token]) -> Iterator[Token]:
     for token in tokens:
         yield token
         yield from token.children or ()
 
 
-def _add_anchors(tokens: list["Token"]) -> dict[str, str]:
+def _add_anchors(tokens: list[Token]) -> dict[str, str]:
     """Give every heading an ID, and return the texts of the second-level headings by ID."""
     used_anchors: set[str] = set()
     sections = {}
