@@ -1,7 +1,7 @@
 # PostgreSQL, Redis, the site, both pools and OCR. Put PPCFETCH_SECRET_KEY, POSTGRES_PASSWORD and
 # REDIS_PASSWORD into .env (each from `openssl rand -hex 24`), then run: docker compose up -d
 # For real ads, set PPCFETCH_SOURCE and a provider's PPCFETCH_SOURCE_KEY there too; for the
-# emulator, COMPOSE_PROFILES=emulator. docs/servers.md has all steps.
+# emulator, COMPOSE_PROFILES=emulator. docs/install.md has all steps.
 
 x-logging: &logging
   driver: json-file

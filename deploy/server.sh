@@ -58,7 +58,7 @@ obstacles() {
     fi
     [ -e "$SITE_NAME" ] || obstacles_of_earlier_installation
     if [ -n "$backup" ] && [ -n "$has_postgres" ] && has_tables && ! is_restored; then
-        echo "The database already has data. docs/servers.md says how to restore over it."
+        echo "The database already has data. docs/backup.md says how to restore over it."
     fi
 }
 

@@ -341,7 +341,7 @@ def _print_link(url: str | None, lifetime: timedelta) -> None:
         click.echo(f"This link sets the password. It works once, within {duration(lifetime)}:")
         click.echo(url)
         if is_local_link(url):
-            click.echo("It opens only on this computer. For others, see docs/servers.md.", err=True)
+            click.echo("It opens only on this computer. For others, see docs/install.md.", err=True)
 
 
 @click.command()

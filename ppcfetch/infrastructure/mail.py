@@ -91,7 +91,7 @@ _ADVICE = {
     r"\b5\.7\.(?:30|57|139)\b|\A535 5\.7\.3 ": (
         "Microsoft 365 has turned off SMTP with a password. Use a mail service, or have an"
         " administrator turn it on again. Its SMTP relay needs a fixed IP address and an open port"
-        " 25: see docs/servers.md."
+        " 25: see docs/install.md."
     ),
     r"\b(?:5\.7\.6[48]|4\.4\.62)\b": (
         "No connector of Microsoft 365 matches this server. Add one for its fixed IP address, and"

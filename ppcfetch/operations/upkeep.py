@@ -97,7 +97,7 @@ def diagnose_upkeep(
     A demo's invented ads need no backup. An `overdue` of zero means that backups are made in
     another way and are not monitored.
     """
-    advice = "schedule `ppcfetch backup` (docs/servers.md), unless something else saves PostgreSQL"
+    advice = "schedule `ppcfetch backup` (docs/backup.md), unless something else saves PostgreSQL"
     if not overdue:
         yield good("backup", "not watched, because PPCFETCH_BACKUP_DAYS is 0")
     elif backup_age is not None:

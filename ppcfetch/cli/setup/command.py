@@ -214,4 +214,4 @@ def _print_next_steps(settings: Settings) -> None:
     is_running = running.find(settings.data_dir) is not None
     instruction = "stop ppcfetch with Ctrl-C, run" if is_running else "run"
     click.echo(f"\nNext: {instruction} `{command}`, and sign in at {settings.links_to}")
-    click.echo("For a site that colleagues and clients can reach, see docs/servers.md.")
+    click.echo("For a site that colleagues and clients can reach, see docs/install.md.")

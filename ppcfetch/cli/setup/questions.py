@@ -149,7 +149,7 @@ class Questions:
     def ask_for_mail(self, own: EmailAddress) -> None:
         """Ask for a mail server. If it has changed, send a test to the user's address `own`."""
         self._intro("\nA mail server sends invitations, news and alarms. You can add one later.")
-        self._intro("A mail service is surest. For Gmail and Microsoft 365, see docs/servers.md.")
+        self._intro("A mail service is surest. For Gmail and Microsoft 365, see docs/install.md.")
         self._retry(lambda given: self._try_mail(given, own))
 
     def _try_source(self, given: Mapping[str, str]) -> None:

@@ -1,4 +1,4 @@
-"""Write the CSV files of the evidence ZIP. docs/brands.md explains their columns.
+"""Write the CSV files of the evidence ZIP. web/help/guides/brands.md explains their columns.
 
 ads.csv has a row per ad, and earlier.csv a row per past version of an ad.
 """

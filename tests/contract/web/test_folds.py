@@ -58,7 +58,7 @@ def test_what_few_people_need_is_folded(ada, path, words):
     whole, seen = " ".join(page_of(ada, path).text.split()), in_sight(ada, path)
 
     assert [one for one in words if one in whole and one not in seen] == words
-    assert "docs/servers.md" not in seen
+    assert "docs/install.md" not in seen
 
 
 def test_an_ads_ids_source_and_citation_are_folded(ada):

@@ -153,7 +153,7 @@ def test_only_a_site_on_loopback_says_that_its_links_cannot_be_shared(site, host
     }
 
     for sentence, page in pages.items():
-        said = sentence in page.text, "docs/servers.md" in page.text
+        said = sentence in page.text, "docs/install.md" in page.text
         assert (page.status_code, *said) == (200, *[host == "localhost"] * 2), sentence
 
 

@@ -194,3 +194,15 @@ def is_defined(folder: Path, name: str, method: str, file: str) -> bool:
     return bool(re.search(rf"^(?:def|class) {name}\b", text, re.MULTILINE)) and bool(
         not method or re.search(rf"^    def {method}\b", text, re.MULTILINE)
     )
+
+
+def test_every_page_that_code_or_a_deployment_file_names_exists() -> None:
+    patterns = ("ppcfetch/**/*.py", "web/**/*.py", "web/**/*.html", "workers/*.py", "deploy/**/*")
+    files = [file for pattern in patterns for file in ROOT.glob(pattern) if file.is_file()]
+    files += [ROOT / "docker-compose.yml", ROOT / ".env.example"]
+    page_path = re.compile(r"(?:docs|web/help/guides)/[\w-]+\.md")
+
+    named = {page for file in files for page in page_path.findall(file.read_text("utf-8"))}
+
+    assert "docs/install.md" in named
+    assert [page for page in named if not (ROOT / page).exists()] == []
