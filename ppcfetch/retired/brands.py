@@ -5,7 +5,7 @@ from datetime import datetime
 
 from sqlalchemy import Connection
 
-from ppcfetch.tracking.brands.news import BrandNews, _read
+from ppcfetch.tracking.brands.news import BrandNews, _read_news
 from ppcfetch.tracking.news.reading.selection import EventFilter
 
 
@@ -14,4 +14,4 @@ def read_brand_news(
 ) -> Sequence[BrandNews]:
     """Return the news of alerts, new ads first. Without a moment, that is all that stands."""
     spans = {alert: EventFilter(known_after=moment) for alert, moment in since.items()}
-    return [news for _row, news in _read(connection, spans)]
+    return [news for _row, news in _read_news(connection, spans)]
