@@ -71,13 +71,14 @@ COMMANDS = {
 _SUGGESTIONS = {
     "check": "To check a domain, run `ppcfetch fetch DOMAIN`. "
     "To check the installation, run `ppcfetch doctor`.",
+    "start": "To start everything on this machine, run `ppcfetch up`.",
     "stop": "To stop a check, run `ppcfetch cancel JOB`. "
     "To pause a pool of workers, run `ppcfetch pause POOL`.",
     "retry": "To retry a failed job, run `ppcfetch dead retry JOB`.",
     "workers": "To list the workers, run `ppcfetch status --workers`. "
     "To start a worker, run `ppcfetch worker --pool POOL`.",
 }
-"""Advice for words that the site uses, but that are not the names of commands."""
+"""Advice for words that people are likely to try, but that are not the names of commands."""
 
 SKIP_SETTINGS_WARNING = frozenset(
     {"archive", "check-settings", "doctor", "incident", "web", "worker"}

@@ -34,11 +34,13 @@ def test_a_command_and_its_options_are_explained_in_the_words_of_the_site(name: 
     ("typed", "suggested"),
     [
         ("check", "fetch DOMAIN"),
+        ("start", "up"),
+        ("restart", "up"),
         ("stop", "cancel JOB"),
         ("retry", "dead retry JOB"),
         ("workers", "status --workers"),
-        ("chekc", "fetch DOMAIN"),
-        ("stauts", "status"),
+        ("chekc", "fetch DOMAIN"),  # codespell:ignore
+        ("stauts", "status"),  # codespell:ignore
         ("BACKUP", "backup"),
         ("check_settings", "check-settings"),
     ],
