@@ -154,6 +154,8 @@ def open_the_demo(reader, address):
     reader.page.goto(address)
     reader.press("Open the demo")
     reader.see("New since")
+    expect(reader.page.get_by_text("Earlier news")).to_be_visible()
+    reader.met.add("Earlier news")
     reader.press("Client report")
     reader.see("and its rivals")
     reader.press("Inbox")
