@@ -68,7 +68,7 @@ workers/leases.py
 * a waiting suspect is offered once a heartbeat (unit/workers/test_crash_loops.py)
 -  and now >= self._next_offer_at
 workers/active_leases.py
-* a job in a crash loop stays a suspect despite progress (seeds)
+* a job in a crash loop stays a suspect despite progress (unit/workers/test_crash_loops.py)
 - starts > 1 or self._lease.crashes_often
 + starts > 1
 * a job in a crash loop gives way to other suspects (unit/workers/test_crash_loops.py)
