@@ -193,6 +193,6 @@ def test_an_advertiser_has_one_table_of_domains_and_is_marked_there(site, worker
         ("moss.example", "Not reviewed", "5"),
         ("fern.example named in the ads", "Partner", "1"),
     ]
-    assert section.xpath("p/a/@href") == [case]
+    assert section.xpath("p/a[not(starts-with(@href, '/help'))]/@href") == [case]
     assert "its pictures are kept" in ada.get(case).text
     assert "Partner</td>" not in site.signed_in(BOB).get(page).text

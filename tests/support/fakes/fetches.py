@@ -10,6 +10,7 @@ from ppcfetch.fetching.refresh.fetch import (
     WALK,
     Fetch,
     FetchKind,
+    FetchReason,
     FetchState,
     Freshness,
     WalkTask,
@@ -39,6 +40,10 @@ class FakeFetches(FakeJobs):
                 row = self.job_of(active)
                 if POOLS[request.reason] is Pool.INTERACTIVE and row is not None:
                     self._promote(row, request)
+                if request.asked_by is None and row is not None:
+                    self._add_command(
+                        row, active, has_promoted=POOLS[request.reason] is Pool.INTERACTIVE
+                    )
             else:
                 self._refuse_if_needless(request)
             fetch = active or self._make(request)
@@ -106,6 +111,18 @@ class FakeFetches(FakeJobs):
             row.change(pool=Pool.INTERACTIVE)
             row.requester = request.requester
             self.line_up(row)
+
+    def _add_command(self, row: JobRow, fetch: Fetch, *, has_promoted: bool) -> None:
+        """Record that a command wants the check, after the list, watch or import that queued it."""
+        if fetch.reason is FetchReason.COMMAND or "wanted_by" in row.job.task:
+            return
+        parties = ["command"]
+        if fetch.reason is not FetchReason.PERSON:
+            kind = "lists" if fetch.reason is FetchReason.IMPORT else "schedule"
+            parties.insert(0, f"{kind}:{fetch.asked_by}" if fetch.asked_by else "import")
+        if has_promoted and parties[0] == "import":
+            parties.insert(1, "unknown")  # The promotion looks like that of an older release.
+        row.change(task={**row.job.task, "wanted_by": parties})
 
     def _refuse_if_needless(self, request: RefreshRequest) -> None:
         domain = self.domains.get(request.domain.name)
