@@ -118,7 +118,7 @@ def up(folder: Path, port: int, settings=SETTINGS) -> Iterator[Up]:
 def test_a_first_and_a_second_start_over_one_folder(folder: Path) -> None:
     """The demo account works, killed programs restart, and no kind of end leaves one running."""
     port = free_port()
-    with up(folder, port) as first:
+    with up(folder, port, SETTINGS | {"PPCFETCH_PREVIEWS": "1"}) as first:
         first.wait_until_ready()
         visitor = Visitor(f"http://127.0.0.1:{port}")
         email, password = (folder / "var" / "demo-login").read_text().split()
