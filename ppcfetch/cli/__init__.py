@@ -71,6 +71,9 @@ COMMANDS = {
 _SUGGESTIONS = {
     "check": "To check a domain, run `ppcfetch fetch DOMAIN`. "
     "To check the installation, run `ppcfetch doctor`.",
+    "refresh": "To check a domain, run `ppcfetch fetch DOMAIN`.",
+    "help": "To list the commands, run `ppcfetch --help`.",
+    "list": "To list the jobs, run `ppcfetch jobs`. To list the commands, run `ppcfetch --help`.",
     "start": "To start everything on this machine, run `ppcfetch up`.",
     "stop": "To stop a check, run `ppcfetch cancel JOB`. "
     "To pause a pool of workers, run `ppcfetch pause POOL`.",

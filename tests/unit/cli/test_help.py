@@ -39,6 +39,8 @@ def test_a_command_and_its_options_are_explained_in_the_words_of_the_site(name: 
         ("stop", "cancel JOB"),
         ("retry", "dead retry JOB"),
         ("workers", "status --workers"),
+        ("refresh", "fetch DOMAIN"),
+        ("list", "jobs"),
         ("chekc", "fetch DOMAIN"),  # codespell:ignore
         ("stauts", "status"),  # codespell:ignore
         ("BACKUP", "backup"),
