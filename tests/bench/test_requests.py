@@ -3,6 +3,9 @@
 The fewest are the pages that list the wanted ads, and each preview once. The extra searches reread
 the top of a list for ads that moved, and tell "no ads" from a block. The refresh needs few
 previews, because the emulator's new ads reuse known ones. The clock is virtual.
+
+A preview that was missing or unreadable is still needed on the next day, so one retry counts among
+the fewest. Lest that hide a broken reader, at most one preview in a hundred may stay unread.
 """
 
 import re
@@ -33,6 +36,10 @@ DAY = timedelta(days=1)
 SIZES = [*range(1, 100), *(round(105 * 1.055**step) for step in range(51))]
 DOMAINS = [*(f"ads-{size}.example" for size in SIZES), *(f"none-{n}.example" for n in range(50))]
 """A quarter has no ads, half have one page, and the others up to 1,500 ads."""
+UNREAD_PREVIEWS = """
+SELECT preview_url FROM ad_content JOIN ads USING (domain, advertiser_id, creative_id)
+WHERE state IN ('failed', 'gone')
+"""
 
 
 class Undrawn(InProcess):
@@ -66,6 +73,10 @@ def test_requests_for_200_domains(database_url, redis_url, previews):
             assert postgres.run("SELECT DISTINCT state FROM jobs") == [("done",)]
             pages = [fewest_pages(worker.emulator, one, marks, reach.overlap) for one in DOMAINS]
             report(f"{name}, {previews} previews", worker, pages, seen)
+            unread = {address_of(url) for (url,) in postgres.run(UNREAD_PREVIEWS)}
+            print(f"  {len(unread)} of {len(seen):,} previews are missing or unreadable")
+            assert len(unread) <= len(seen) / 100
+            seen -= unread
             worker.passes(DAY)
 
 
@@ -85,8 +96,7 @@ def report(name, worker, pages, seen):
     sent, fewest, again = Counter(map(lane_of, requests)), Counter({Lane.SEARCHES: sum(pages)}), []
     for request in requests:
         if not request.form:
-            # Ads that share a script have URLs of their own.
-            [address] = parse_qs(urlsplit(request.url).query).get("creativeId", [request.url])
+            address = address_of(request.url)
             fewest[lane_of(request)] += address not in seen
             again += [request] * (address in seen)
             seen.add(address)
@@ -102,6 +112,12 @@ def report(name, worker, pages, seen):
     for request in again[:3]:
         print(f"    such as {request.url}", flush=True)
     assert sent.total() / fewest.total() < 1.3
+
+
+def address_of(url):
+    """Return what identifies a preview. Ads that share a script have URLs of their own."""
+    [address] = parse_qs(urlsplit(url).query).get("creativeId", [url])
+    return address
 
 
 def lane_of(request):
