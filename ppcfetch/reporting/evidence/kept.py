@@ -8,8 +8,9 @@ A user pins pictures in these ways, which use up their quota of `MAX_KEPT_PICTUR
 2. Saving an ad, for as long as the ad stays in its list.
 3. Sharing a report by secret link, until the link ends.
 
-Anybody may register, so only operators' marks are unlimited. Kept pictures do not count towards the
-storage limit; otherwise they could evict every new picture before its text is read.
+Anybody may register, so only operators' marks on advertisers are unlimited; their marks on
+look-alike domains are not. Kept pictures do not count towards the storage limit; otherwise they
+could evict every new picture before its text is read.
 """
 
 from dataclasses import dataclass
