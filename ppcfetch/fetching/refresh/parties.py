@@ -57,6 +57,8 @@ class Parties:
     """The account whose daily allowance the next pages count against."""
     pages_per_day: int | None
     """The daily allowance of the parties that joined; None if unlimited or searches are billed."""
+    was_newest_page: bool = False
+    """Whether the schedule asked only for the newest page, before a user took the check over."""
 
     def __contains__(self, party: str) -> bool:
         """Return whether a party wants the check."""
@@ -82,6 +84,16 @@ class Parties:
         has_free_visit = others.visitor is not None and self.payer == COMMAND
         return bool(others.people or others.background) or has_free_visit
 
+    def joined_schedules(self) -> list[str]:
+        """Return the schedules that have joined a check for which a user pays.
+
+        They never inherit the cost, because only the scheduler knows what fits a watcher's share.
+        """
+        if self.payer == COMMAND:
+            return []
+        joined = [party for party in self.background if party != self.queued_by]
+        return [party for party in joined if party.startswith("schedule:")]
+
     def successors(self) -> list[str]:
         """Return the parties whose daily allowance could be charged next, the payer's first.
 
@@ -96,7 +108,8 @@ class Parties:
         """Return who pays once `leaving` have withdrawn; None if the payer stays the same.
 
         The first choice is the last account that accepted the cost, then the schedule that queued
-        the check, and then the first remaining party.
+        the check, and then the first remaining party. A schedule that asked only for the newest
+        page comes last.
         """
         # A colleague may pay for a team's list, so the payer can differ from the list's owner.
         may_lose_payer = self.payer in map(account_of, leaving) or self.queued_by in leaving
@@ -109,5 +122,7 @@ class Parties:
         if not candidates or self.payer in map(account_of, candidates):
             return None
         if self.queued_by in candidates and self.queued_by.startswith("schedule:"):
-            return NewPayer(None, keeps_ceiling=True)
+            candidates.remove(self.queued_by)
+            if not (self.was_newest_page and candidates):
+                return NewPayer(None, keeps_ceiling=True)
         return NewPayer(account_of(candidates[0]), keeps_ceiling=False)

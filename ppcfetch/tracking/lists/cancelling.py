@@ -6,12 +6,11 @@ check ends only when its last party withdraws, and the ads that it has already f
 """
 
 from collections.abc import Iterator, Sequence
-from typing import Any
 
-from sqlalchemy import Connection, Engine, Row, text
+from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.fetching.refresh.postgres.ends import JOB_HOOKS
-from ppcfetch.fetching.refresh.postgres.parties import add_party, leave_checks, lock_parties
+from ppcfetch.fetching.refresh.postgres.parties import leave_checks, lock_parties
 from ppcfetch.fetching.refresh.postgres.requesters import lock_requests
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.queue.postgres.kinds import cancel
@@ -40,13 +39,10 @@ WHERE state = 'active'
 ORDER BY id
 """)
 
-# One row is a check of a domain that the user no longer lists or watches. Its `watcher` is
-# another user who has the domain checked regularly, if there is one.
+# The checks of domains that the user no longer lists or watches. If the account has been disabled
+# or deleted, everybody's lists count, because colleagues may have inherited the user's lists.
 _SELECT_ORPHANS = text(f"""
-SELECT id, (
-    SELECT min(user_id) FROM ({WANTED_DOMAINS_SQL}) wanted WHERE wanted.domain = fetches.domain
-) AS watcher
-FROM fetches
+SELECT id FROM fetches
 WHERE id = ANY(CAST(:ids AS bigint[]))
     AND NOT EXISTS (
         SELECT FROM ({WANTED_DOMAINS_SQL}) wanted
@@ -54,7 +50,9 @@ WHERE id = ANY(CAST(:ids AS bigint[]))
     )
     AND NOT EXISTS (
         SELECT FROM list_domains JOIN lists ON lists.id = list_id JOIN users ON users.id = user_id
-        WHERE list_domains.domain = fetches.domain AND user_id = :user AND disabled_at IS NULL
+        WHERE list_domains.domain = fetches.domain AND disabled_at IS NULL
+            AND (user_id = :user
+                OR NOT EXISTS (SELECT FROM users WHERE id = :user AND disabled_at IS NULL))
     )
 """)
 
@@ -79,7 +77,8 @@ def cancel_list(engine: Engine, list_id: int, user_id: int) -> int:
 def cancel_orphans(engine: Engine, user_id: int, domains: Sequence[str] | None = None) -> int:
     """Cancel a user's checks that no list or watch needs any more, and return how many ended.
 
-    If `domains` is given, only the checks of those domains are considered.
+    If `domains` is given, only the checks of those domains are considered. Another user's watch
+    does not inherit a check: the scheduler queues a new one, within that user's limits.
     """
     parties = [requester_of(user_id), f"schedule:{user_id}"]
     with translate_db_errors(), engine.begin() as connection:
@@ -89,19 +88,9 @@ def cancel_orphans(engine: Engine, user_id: int, domains: Sequence[str] | None =
     for batch in _batches(fetch_ids):
         with translate_db_errors(), engine.begin() as connection:
             lock_requests(connection, batch)
-            orphans = connection.execute(_SELECT_ORPHANS, {"ids": batch, "user": user_id}).all()
-            _add_watchers(connection, orphans)
-            cancelled += _withdraw(connection, [check.id for check in orphans], parties)
+            orphans = connection.scalars(_SELECT_ORPHANS, {"ids": batch, "user": user_id}).all()
+            cancelled += _withdraw(connection, orphans, parties)
     return cancelled
-
-
-def _add_watchers(connection: Connection, orphans: Sequence[Row[Any]]) -> None:
-    """Add other watchers as parties, because the scheduler itself never joins an active check."""
-    # Lock all jobs first, so that they are locked in a consistent order.
-    lock_parties(connection, [check.id for check in orphans])
-    for watcher in {check.watcher for check in orphans} - {None}:
-        watched = [check.id for check in orphans if check.watcher == watcher]
-        add_party(connection, watched, f"schedule:{watcher}")
 
 
 def _batches(fetch_ids: Sequence[int]) -> Iterator[Sequence[int]]:

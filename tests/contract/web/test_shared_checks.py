@@ -1,10 +1,16 @@
 """Several parties want one check: it goes on while any of them remains, and at their cost."""
 
+from datetime import timedelta
+
 import pytest
 
+from ppcfetch.accounts.administration import delete_user
+from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.fetching.refresh.postgres.budget import pages_read
+from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest
 from ppcfetch.fetching.refresh.request import RefreshRequest
+from ppcfetch.tracking.watches.due import read_next_check
 from tests.contract.database_rig import stop_at_ceiling
 from tests.contract.web.test_promotion import SHOPS, call_off_imports, post, queue, visit
 from tests.support.site import ADA, BOB, DOMAIN, OPERATOR
@@ -132,18 +138,101 @@ def test_a_check_goes_on_for_whoever_remains(billed, *, queued, joined, together
         assert who_pays(billed) == "ended"
 
 
-@pytest.mark.parametrize("queued", ["list", "watch"])
-@pytest.mark.parametrize(("bob_watches", "outcome"), [(True, "bob"), (False, "ended")])
-def test_a_deleted_list_never_pays_for_somebody_elses_domain(billed, queued, bob_watches, outcome):
+@pytest.mark.parametrize("queued", ["person", "list", "watch"])
+@pytest.mark.parametrize("has_joined", [False, True])
+def test_nobody_inherits_a_check_by_listing_or_watching_its_domain(billed, queued, has_joined):
     withdraw = want(billed, queued, ADA)
     billed.services.lists.create(BOB.id, "Unchecked", [DOMAIN])
-    if bob_watches:
-        billed.services.watches.add(BOB.id, DOMAIN)
+    billed.services.watches.add(BOB.id, DOMAIN)
+    if has_joined:
+        billed.services.imports.ask([DOMAIN], scheduled_request(BOB))
 
     withdraw()
 
+    assert who_pays(billed) == "ended"
+    assert charges_after(billed, 30) == [0, 0]
+
+
+@pytest.mark.parametrize(("queued", "hours"), [("list", 0), ("watch", 1)])
+def test_a_watcher_gets_a_check_of_their_own_after_a_withdrawal(site, queued, hours):
+    withdraw = want(site, queued, ADA)
+    site.services.watches.add(BOB.id, DOMAIN)
+    site.run("UPDATE watches SET created_at = now() - interval '1 day'")
+
+    withdraw()
+
+    next_check = site.services.catalogue.read(read_next_check, BOB.id, timedelta(days=1))
+    assert next_check.at - next_check.now <= timedelta(hours=hours)
+
+
+def scheduled_request(user, **terms):
+    requester = f"schedule:{user.id}"
+    return BulkRequest(FetchReason.SCHEDULE, timedelta(0), requester, asked_by=user.id, **terms)
+
+
+def schedule_newest_page(site, user):
+    site.services.watches.add(user.id, DOMAIN)
+    request = scheduled_request(user, ceilings={DOMAIN: 1}, newest_page_only=frozenset([DOMAIN]))
+    site.services.imports.ask([DOMAIN], request)
+
+
+@pytest.mark.parametrize("way", ["button", "api"])
+@pytest.mark.parametrize(("pages", "outcome"), [(0, "ada"), (1, "asks")])
+def test_a_check_that_returns_to_a_watcher_reads_only_the_newest_page(billed, way, pages, outcome):
+    schedule_newest_page(billed, ADA)
+    stop = want(billed, way, BOB)
+    assert billed.run("SELECT task ? 'newest_page' FROM jobs") == [(False,)]
+    billed.run("UPDATE jobs SET pages = :pages", pages=pages)
+
+    stop()
+
     assert who_pays(billed) == outcome
-    assert charges_after(billed, 30)[0] == 0
+    assert billed.run("SELECT payer, task ? 'newest_page' FROM jobs") == [(None, True)]
+
+
+def test_a_user_who_wants_more_than_the_newest_page_pays_before_the_watcher(billed):
+    schedule_newest_page(billed, ADA)
+    stop = want(billed, "button", OPERATOR)
+    want(billed, "button", BOB)
+
+    stop()
+
+    assert who_pays(billed) == "bob"
+
+
+def test_unwatching_ends_a_check_that_the_schedule_has_continued(billed):
+    want(billed, "person", ADA)
+    billed.services.watches.add(ADA.id, DOMAIN)
+    queue(billed, owner=ADA.id)
+    reach_ceiling(billed)
+    stopped = billed.services.fetches.get(billed.run("SELECT id FROM fetches")[0].id)
+    billed.services.imports.resume(stopped, ADA.id, scheduled_request(ADA, ceilings={DOMAIN: 80}))
+    assert who_pays(billed) == "ada"
+
+    post(billed, ADA, form="unwatch")
+
+    assert who_pays(billed) == "ended"
+
+
+def test_a_disabled_account_does_not_inherit_a_check(billed):
+    stop = want(billed, "person", ADA)
+    want(billed, "button", BOB)
+    billed.run("UPDATE users SET disabled_at = now() WHERE id = :id", id=BOB.id)
+
+    stop()
+
+    assert who_pays(billed) == "ended"
+
+
+@pytest.mark.parametrize(("for_team", "state"), [(True, "active"), (False, "cancelled")])
+def test_the_checks_of_a_team_list_outlast_its_deleted_owner(site, for_team, state):
+    site.run("UPDATE users SET colleague = true")
+    want(site, "list", ADA)
+    site.run("UPDATE lists SET for_team = :for_team", for_team=for_team)
+
+    delete_user(site.engine, EmailAddress(ADA.email))
+
+    assert site.run("SELECT state FROM fetches") == [(state,)]
 
 
 def charges_after(site, pages):

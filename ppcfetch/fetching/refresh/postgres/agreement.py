@@ -35,11 +35,12 @@ _LOCK_JOB = text("SELECT FROM jobs WHERE id = :job FOR UPDATE")
 
 # Sets the payer, allows :searches more, and lifts any limit to one page (`newest_page`). A
 # revocable agreement gets `confirmed_by`, a list of consenting users from which the Stop button
-# removes them.
+# removes them. `was_newest_page` lets `parties` restore the limit if the payer withdraws.
 _SET_PAYER = text("""
 UPDATE jobs SET payer = :payer, error = NULL, wait_reason = NULL,
     max_searches = coalesce(searches + CAST(:searches AS bigint), max_searches),
     task = CASE WHEN :is_revocable THEN task || '{"confirmed_by": []}' ELSE task END - 'newest_page'
+        || jsonb_strip_nulls(jsonb_build_object('was_newest_page', task -> 'newest_page'))
 WHERE id = :job
 """)
 

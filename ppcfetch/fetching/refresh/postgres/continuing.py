@@ -46,7 +46,7 @@ SELECT true FROM jobs
 WHERE id = :job AND state = 'queued' AND wait_reason = ANY(CAST(:limits AS text[])) FOR UPDATE
 """)
 
-# Turns the check into a scheduled check that is charged entirely to :user, and drops its followers.
+# Turns the check into a scheduled check that is charged entirely to :user, without other parties.
 _CHARGE_WATCHER = text("""
 WITH noted AS (
     UPDATE domains SET continued_at = now() WHERE domain = :domain
@@ -56,7 +56,8 @@ WITH noted AS (
 ), withdrawn AS (
     DELETE FROM followers WHERE fetch_id = :fetch
 )
-UPDATE fetches SET reason = 'schedule', asked_by = :user, asked_at = now(), is_paced = :is_paced
+UPDATE fetches SET reason = 'schedule', asked_by = :user, asked_at = now(), is_paced = :is_paced,
+    also_wanted = false
 WHERE id = :fetch
 """)
 

@@ -17,8 +17,12 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.fetching.refresh.parties import COMMAND, IMPORT, UNKNOWN, Parties, party_of
+from ppcfetch.fetching.refresh.postgres.ends import stop_check
 from ppcfetch.fetching.refresh.postgres.handover import hand_over, unable_to_take_over
 from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMIT_CODES
+
+STOPPED_BY_USER = "it was stopped: the rest is read when somebody asks for it"
+"""The error of a job that stopped because none of its remaining parties wants all its pages."""
 
 _LOCK_JOBS = text("""
 SELECT FROM jobs
@@ -37,7 +41,11 @@ SELECT id, job_id, reason, asked_by, also_wanted, payer,
     coalesce(promoted_from, requester, '') AS requester,
     CASE WHEN promoted_from IS NOT NULL THEN promoted_by END AS visitor,
     promoted_at IS NOT NULL AND promoted_by IS NULL AS is_promoted_by_command,
-    ARRAY(SELECT user_id FROM followers WHERE fetch_id = fetches.id ORDER BY joined_at) AS people
+    (task ? 'was_newest_page') IS true AS was_newest_page,
+    ARRAY(
+        SELECT user_id FROM followers JOIN users ON users.id = user_id
+        WHERE fetch_id = fetches.id AND disabled_at IS NULL ORDER BY joined_at
+    ) AS people
 FROM fetches
 LEFT JOIN LATERAL (
     SELECT task, payer, requester FROM jobs WHERE jobs.id = fetches.job_id OFFSET 0
@@ -64,6 +72,11 @@ UPDATE fetches SET also_wanted = true WHERE id = ANY(ARRAY(SELECT id FROM wanted
 _CHANGE_PAYER = text("""
 UPDATE jobs SET payer = :payer, max_searches = CASE WHEN :keeps_ceiling THEN max_searches END
 WHERE id = :job
+""")
+
+_LIMIT_TO_NEWEST_PAGE = text("""
+UPDATE jobs SET task = (task - 'was_newest_page') || '{"newest_page": true}' WHERE id = :job
+RETURNING state = 'running' OR pages > 0 AS has_begun
 """)
 
 _END_WAIT_FOR_PAYER = text("""
@@ -101,12 +114,13 @@ def leave_checks(
 ) -> list[Parties]:
     """Withdraw the `leaving` parties from locked checks, and charge the remaining parties instead.
 
-    Return the checks that nobody else wants, or only users whose daily allowance is used up. These
+    Return the checks that nobody else wants, or only parties that cannot take them over. These
     are left unchanged, for the caller to end.
     """
     unwanted, parties_by_job = [], {}
     for check in checks:
-        excluded = [*leaving, *unable_to_take_over(connection, check, leaving)]
+        excluded = [*leaving, *check.joined_schedules()]
+        excluded += unable_to_take_over(connection, check, excluded)
         if not check.is_wanted_by_others(excluded):
             unwanted.append(check)
             continue
@@ -121,9 +135,17 @@ def leave_checks(
             connection.execute(
                 _END_WAIT_FOR_PAYER, {"job": check.job_id, "limits": PAYER_LIMIT_CODES}
             )
+            if payer.account is None and check.was_newest_page:
+                _limit_to_newest_page(connection, check.job_id)
         hand_over(connection, others)
     _store_parties(connection, parties_by_job)
     return unwanted
+
+
+def _limit_to_newest_page(connection: Connection, job_id: int) -> None:
+    """Limit a job to one page again, and stop it if a worker has begun it without that limit."""
+    if connection.scalar(_LIMIT_TO_NEWEST_PAGE, {"job": job_id}):
+        stop_check(connection, job_id, STOPPED_BY_USER)
 
 
 def _store_parties(connection: Connection, by_job: Mapping[int, Sequence[str]]) -> None:
@@ -143,6 +165,7 @@ def _parse_parties(row: Row[Any]) -> Parties:
         agreed=tuple(row.confirmed_by or ()),
         charged=row.handed_to or str(row.asked_by or COMMAND),
         pages_per_day=row.pages_per_day,
+        was_newest_page=row.was_newest_page,
     )
 
 

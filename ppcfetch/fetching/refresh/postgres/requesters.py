@@ -11,7 +11,12 @@ from sqlalchemy import Connection, Engine, text
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.parties import COMMAND
 from ppcfetch.fetching.refresh.postgres.ends import cancel_fetch, stop_check
-from ppcfetch.fetching.refresh.postgres.parties import add_party, leave_checks, lock_parties
+from ppcfetch.fetching.refresh.postgres.parties import (
+    STOPPED_BY_USER,
+    add_party,
+    leave_checks,
+    lock_parties,
+)
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 
 # Serialises the requests and withdrawals of one check, so that nobody joins a check that is being
@@ -114,10 +119,9 @@ def _withdraw(connection: Connection, fetch_id: int, user_id: int) -> bool:
         return False
     connection.execute(_REMOVE_CONSENT, {"job": check.job_id, "who": str(user_id)})
     if check.agreed == (str(user_id),):  # None of the others has agreed to pay for the rest.
-        reason = "it was stopped: the rest is read when somebody asks for it"
-        stop_check(connection, check.job_id, reason)
+        stop_check(connection, check.job_id, STOPPED_BY_USER)
         connection.execute(_DEFER_CONTINUATION, {"fetch": fetch_id})
-    elif leave_checks(connection, [check], [party]):  # The others have no pages left.
+    elif leave_checks(connection, [check], [party]):  # The others cannot take it over.
         cancel_fetch(connection, fetch_id)
         return False
     connection.execute(_REMOVE_FOLLOWER, {"fetch": fetch_id, "user": user_id})

@@ -96,10 +96,9 @@ class Lists(Stage):
         ended = before.keys() - self.product.running().keys()
         # A shared check ends too, if the others have withdrawn before.
         shared = {name for name in kept.domains if name in before and before[name].also_wanted}
-        ended -= shared.difference(self.model.wanted(), *others)
-        expect(
-            "a list's own checks end with it", ended, own.difference(self.model.wanted(), *others)
-        )
+        still_wanted = self.model.wanted_by(who).union(*others)
+        ended -= shared - still_wanted
+        expect("a list's own checks end with it", ended, own - still_wanted)
 
     @rule(who=people, name=domains)
     def domain_is_watched_or_not(self, who, name):
