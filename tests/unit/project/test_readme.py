@@ -153,7 +153,7 @@ def test_the_readme_links_to_every_page() -> None:
 def test_the_examples_are_printed_as_they_are_run() -> None:
     guide = (ROOT / "CONTRIBUTING.md").read_text("utf-8")
     company, first, second, *others = re.findall(
-        r"This is `(\S+)`:\n\n```\w+\n(.*?)```", guide, re.DOTALL
+        r"This\sis\s`(\S+)`:\n\n```\w+\n(.*?)```", guide, re.DOTALL
     )
 
     for path, printed in (company, first, second, *others):
