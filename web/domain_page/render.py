@@ -86,7 +86,7 @@ WITHDRAWN = _(
 )
 _WITHDRAWN_AND_STOPPED = _(
     "Your request was withdrawn. A list, a watch or somebody else still wants this check, so it"
-    " goes on when somebody chooses “Read all” again, or later if the rest fits a watcher’s share."
+    " goes on when somebody chooses “Read all”, or later if the rest fits a watcher’s share."
 )
 
 

@@ -85,14 +85,15 @@ class Parties:
         return bool(others.people or others.background) or has_free_visit
 
     def joined_schedules(self) -> list[str]:
-        """Return the schedules that have joined a check for which a user pays.
+        """Return the schedules that have joined a check for which another user pays.
 
         They never inherit the cost, because only the scheduler knows what fits a watcher's share.
         """
         if self.payer == COMMAND:
             return []
-        joined = [party for party in self.background if party != self.queued_by]
-        return [party for party in joined if party.startswith("schedule:")]
+        own = {self.queued_by, f"schedule:{self.payer}"}
+        schedules = [party for party in self.background if party.startswith("schedule:")]
+        return [party for party in schedules if party not in own]
 
     def successors(self) -> list[str]:
         """Return the parties whose daily allowance could be charged next, the payer's first.

@@ -2,7 +2,7 @@
 
 A check (a row of `fetches`) is one update of a domain's ads. Several parties can request the same
 check, such as `lists:7` (the lists of user 7) and `schedule:7` (that user's automatic checks). A
-check ends only when its last party withdraws, and the ads that it has already fetched stay.
+check ends when no remaining party can take it over, and the ads that it has already fetched stay.
 """
 
 from collections.abc import Iterator, Sequence
@@ -40,7 +40,7 @@ ORDER BY id
 """)
 
 # The checks of domains that the user no longer lists or watches. If the account has been disabled
-# or deleted, everybody's lists count, because colleagues may have inherited the user's lists.
+# or deleted, all team lists and shared lists count, because others may have inherited them.
 _SELECT_ORPHANS = text(f"""
 SELECT id FROM fetches
 WHERE id = ANY(CAST(:ids AS bigint[]))
@@ -51,8 +51,8 @@ WHERE id = ANY(CAST(:ids AS bigint[]))
     AND NOT EXISTS (
         SELECT FROM list_domains JOIN lists ON lists.id = list_id JOIN users ON users.id = user_id
         WHERE list_domains.domain = fetches.domain AND disabled_at IS NULL
-            AND (user_id = :user
-                OR NOT EXISTS (SELECT FROM users WHERE id = :user AND disabled_at IS NULL))
+            AND (user_id = :user OR (for_team OR shared)
+                AND NOT EXISTS (SELECT FROM users WHERE id = :user AND disabled_at IS NULL))
     )
 """)
 

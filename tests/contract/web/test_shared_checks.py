@@ -214,6 +214,26 @@ def test_unwatching_ends_a_check_that_the_schedule_has_continued(billed):
     assert who_pays(billed) == "ended"
 
 
+def test_the_consent_of_a_disabled_account_keeps_no_check_running(billed):
+    want(billed, "list", OPERATOR)
+    stop = want(billed, "read_all", ADA)
+    post(billed, BOB, read_all="yes")
+    billed.run("UPDATE users SET disabled_at = now() WHERE id = :id", id=BOB.id)
+
+    stop()
+
+    assert who_pays(billed) == "asks"
+
+
+def test_a_person_whose_own_schedule_has_joined_goes_on_paying(billed):
+    stop = want(billed, "person", ADA)
+    billed.services.imports.ask([DOMAIN], scheduled_request(ADA))
+
+    stop()
+
+    assert who_pays(billed) == "ada"
+
+
 def test_a_disabled_account_does_not_inherit_a_check(billed):
     stop = want(billed, "person", ADA)
     want(billed, "button", BOB)
@@ -229,6 +249,7 @@ def test_the_checks_of_a_team_list_outlast_its_deleted_owner(site, for_team, sta
     site.run("UPDATE users SET colleague = true")
     want(site, "list", ADA)
     site.run("UPDATE lists SET for_team = :for_team", for_team=for_team)
+    site.services.lists.create(BOB.id, "Private", [DOMAIN])
 
     delete_user(site.engine, EmailAddress(ADA.email))
 

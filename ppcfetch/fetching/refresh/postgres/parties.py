@@ -154,6 +154,8 @@ def _store_parties(connection: Connection, by_job: Mapping[int, Sequence[str]]) 
 
 
 def _parse_parties(row: Row[Any]) -> Parties:
+    # A consent stays in the task after its account has been disabled or deleted.
+    accounts = {COMMAND, *map(str, row.people)}
     return Parties(
         fetch_id=row.id,
         job_id=row.job_id,
@@ -162,7 +164,7 @@ def _parse_parties(row: Row[Any]) -> Parties:
         background=_background_parties(row),
         visitor=f"user:{row.visitor}" if row.visitor in row.people else None,
         payer=row.payer or str(row.asked_by or COMMAND),
-        agreed=tuple(row.confirmed_by or ()),
+        agreed=tuple(account for account in row.confirmed_by or () if account in accounts),
         charged=row.handed_to or str(row.asked_by or COMMAND),
         pages_per_day=row.pages_per_day,
         was_newest_page=row.was_newest_page,

@@ -149,9 +149,8 @@ class PostgresRequesters:
     def withdraw(self, fetch_id: int, user_id: int) -> bool:
         """Withdraw a user's request and consent; return whether the check is kept for others.
 
-        The check is cancelled if nobody else wants it, or the others have no pages left. If only
-        this user had consented, it stops and can be continued later. Otherwise a remaining
-        requester pays for the rest.
+        The check is cancelled if nobody else can take it over. If only this user had consented, it
+        stops and can be continued later. Otherwise `leave_checks` passes the rest to another party.
         """
         with translate_db_errors(), self._writing.begin() as connection:
             return _withdraw(connection, fetch_id, user_id)

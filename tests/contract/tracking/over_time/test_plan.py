@@ -190,7 +190,7 @@ def test_stop_undoes_read_all_although_a_list_wants_the_check(start):
     site.passes(DAY, step=DAY)
 
     assert site.billed == 2
-    assert "goes on when somebody chooses “Read all” again" in page
+    assert "goes on when somebody chooses “Read all”" in page
     assert "so it continued" not in page
     assert 'name="read_all" value="yes"' in page
 
