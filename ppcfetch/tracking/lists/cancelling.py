@@ -9,8 +9,8 @@ from collections.abc import Iterator, Sequence
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.fetching.refresh.postgres.ends import JOB_HOOKS
-from ppcfetch.fetching.refresh.postgres.parties import leave_checks, lock_parties
+from ppcfetch.fetching.refresh.postgres.ends import JOB_HOOKS, mark_stopped
+from ppcfetch.fetching.refresh.postgres.parties import STOPPED_BY_USER, leave_checks, lock_parties
 from ppcfetch.fetching.refresh.postgres.requesters import lock_requests
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.queue.postgres.kinds import cancel
@@ -54,6 +54,12 @@ WHERE id = ANY(CAST(:ids AS bigint[]))
             AND (user_id = :user OR (for_team OR shared)
                 AND NOT EXISTS (SELECT FROM users WHERE id = :user AND disabled_at IS NULL))
     )
+""")
+
+# The jobs of checks that had begun before a watcher's schedule took them over and continued them.
+_SELECT_CONTINUED_JOBS = text("""
+SELECT job_id FROM fetches
+WHERE id = ANY(CAST(:ids AS bigint[])) AND reason = 'schedule' AND started_at < asked_at
 """)
 
 
@@ -102,6 +108,11 @@ def _withdraw(connection: Connection, fetch_ids: Sequence[int], parties: Sequenc
     checks = lock_parties(connection, fetch_ids)
     requested = [check for check in checks if any(party in check for party in parties)]
     unwanted = leave_checks(connection, requested, parties)
+    # Somebody else may have paid for the first pages of a continued check, so it keeps its place.
+    continued = connection.scalars(
+        _SELECT_CONTINUED_JOBS, {"ids": [check.fetch_id for check in unwanted]}
+    )
+    mark_stopped(connection, continued.all(), STOPPED_BY_USER)
     job_ids = [check.job_id for check in unwanted]
     cancel(connection, job_ids, JOB_HOOKS)
     return len(job_ids)

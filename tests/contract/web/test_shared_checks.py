@@ -200,16 +200,35 @@ def test_a_user_who_wants_more_than_the_newest_page_pays_before_the_watcher(bill
     assert who_pays(billed) == "bob"
 
 
-def test_unwatching_ends_a_check_that_the_schedule_has_continued(billed):
-    want(billed, "person", ADA)
-    billed.services.watches.add(ADA.id, DOMAIN)
-    queue(billed, owner=ADA.id)
-    reach_ceiling(billed)
-    stopped = billed.services.fetches.get(billed.run("SELECT id FROM fetches")[0].id)
-    billed.services.imports.resume(stopped, ADA.id, scheduled_request(ADA, ceilings={DOMAIN: 80}))
-    assert who_pays(billed) == "ada"
+def continue_for(site, user):
+    """Let the check stop at its ceiling, and the user's schedule continue it."""
+    site.run("UPDATE fetches SET started_at = now()")
+    reach_ceiling(site)
+    stopped = site.services.fetches.get(site.run("SELECT id FROM fetches")[0].id)
+    site.services.imports.resume(stopped, user.id, scheduled_request(user, ceilings={DOMAIN: 80}))
 
-    post(billed, ADA, form="unwatch")
+
+@pytest.mark.parametrize(("watcher", "name"), [(ADA, "ada"), (BOB, "bob")])
+def test_unwatching_stops_a_continued_check_and_keeps_its_place(billed, watcher, name):
+    want(billed, "person", ADA)
+    billed.services.watches.add(watcher.id, DOMAIN)
+    queue(billed, owner=ADA.id)
+    continue_for(billed, watcher)
+    assert who_pays(billed) == name
+
+    post(billed, watcher, form="unwatch")
+    assert who_pays(billed) == "asks"
+
+    post(billed, ADA, read_all="yes")
+    assert who_pays(billed) == "ada"
+    assert billed.run("SELECT state, pages FROM fetches") == [("active", 20)]
+
+
+def test_unwatching_cancels_a_begun_check_that_was_never_continued(billed):
+    unwatch = want(billed, "watch", ADA)
+    billed.run("UPDATE fetches SET started_at = now(), pages = 5")
+
+    unwatch()
 
     assert who_pays(billed) == "ended"
 
@@ -312,6 +331,19 @@ def test_a_check_goes_on_only_for_a_person_with_pages_left(site, queued, used, o
 
     assert who_pays(site) == outcome
     assert ("Keep it running" in page) == (outcome == "bob")
+
+
+def test_an_imported_check_goes_on_for_a_person_without_pages_left(site):
+    call_off = want(site, "import", None)
+    want(site.variant(pages_per_day=200), "button", BOB)
+    queue(site, SHOPS[:1], owner=BOB.id)
+    site.run(
+        "UPDATE fetches SET pages = 200, state = 'done', finished_at = now() WHERE asked_by = :bob",
+        bob=BOB.id,
+    )
+
+    assert call_off() == 0
+    assert who_pays(site) == "site"
 
 
 def test_a_new_payer_inherits_neither_an_agreed_price_nor_a_wait_for_an_allowance(billed):

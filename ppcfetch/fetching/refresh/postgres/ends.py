@@ -114,7 +114,7 @@ _SELECT_ACTIVE_JOB = text("SELECT job_id FROM fetches WHERE id = :fetch AND stat
 
 _MARK_STOPPED = text("""
 UPDATE jobs SET needs_consent = true, error = :error, wait_reason = NULL
-WHERE id = :job AND state IN ('queued', 'running')
+WHERE id = ANY(CAST(:jobs AS bigint[])) AND state IN ('queued', 'running')
 """)
 
 _SELECT_NEWER_FETCH = text("""
@@ -241,5 +241,10 @@ def cancel_fetch(connection: Connection, fetch_id: int) -> bool:
 
 def stop_check(connection: Connection, job_id: int, why: str) -> None:
     """End a job's check as if it had reached its spending limit, so that it can be continued."""
-    connection.execute(_MARK_STOPPED, {"job": job_id, "error": why})
+    mark_stopped(connection, [job_id], why)
     cancel(connection, [job_id], JOB_HOOKS)
+
+
+def mark_stopped(connection: Connection, job_ids: Collection[int], why: str) -> None:
+    """Mark jobs that are about to be cancelled, so that their checks can be continued later."""
+    connection.execute(_MARK_STOPPED, {"jobs": list(job_ids), "error": why})

@@ -66,6 +66,8 @@ def unable_to_take_over(
     connection: Connection, check: Parties, leaving: Collection[str]
 ) -> list[str]:
     """Return the remaining parties that could be charged for the rest, but have no pages left."""
+    if check.charged == COMMAND:  # `hand_over` charges nobody for an import or a command.
+        return []
     return [
         party
         for party in check.without(leaving).successors()
