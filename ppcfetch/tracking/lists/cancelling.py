@@ -56,10 +56,15 @@ WHERE id = ANY(CAST(:ids AS bigint[]))
     )
 """)
 
-# The jobs of checks that had begun before a watcher's schedule took them over and continued them.
-_SELECT_CONTINUED_JOBS = text("""
-SELECT job_id FROM fetches
-WHERE id = ANY(CAST(:ids AS bigint[])) AND reason = 'schedule' AND started_at < asked_at
+# Finds the checks that had begun before a watcher's schedule continued them, and returns their
+# jobs. The empty `wanted_by` records that the schedule has left, for whoever continues them next.
+_LEAVE_CONTINUED_CHECKS = text("""
+UPDATE jobs SET task = task || '{"wanted_by": []}'
+WHERE id = ANY(ARRAY(
+    SELECT job_id FROM fetches
+    WHERE id = ANY(CAST(:ids AS bigint[])) AND reason = 'schedule' AND started_at < asked_at
+))
+RETURNING id
 """)
 
 
@@ -110,7 +115,7 @@ def _withdraw(connection: Connection, fetch_ids: Sequence[int], parties: Sequenc
     unwanted = leave_checks(connection, requested, parties)
     # Somebody else may have paid for the first pages of a continued check, so it keeps its place.
     continued = connection.scalars(
-        _SELECT_CONTINUED_JOBS, {"ids": [check.fetch_id for check in unwanted]}
+        _LEAVE_CONTINUED_CHECKS, {"ids": [check.fetch_id for check in unwanted]}
     )
     mark_stopped(connection, continued.all(), STOPPED_BY_USER)
     job_ids = [check.job_id for check in unwanted]

@@ -204,6 +204,10 @@ def continue_for(site, user):
     """Let the check stop at its ceiling, and the user's schedule continue it."""
     site.run("UPDATE fetches SET started_at = now()")
     reach_ceiling(site)
+    resume(site, user)
+
+
+def resume(site, user):
     stopped = site.services.fetches.get(site.run("SELECT id FROM fetches")[0].id)
     site.services.imports.resume(stopped, user.id, scheduled_request(user, ceilings={DOMAIN: 80}))
 
@@ -222,6 +226,31 @@ def test_unwatching_stops_a_continued_check_and_keeps_its_place(billed, watcher,
     post(billed, ADA, read_all="yes")
     assert who_pays(billed) == "ada"
     assert billed.run("SELECT state, pages FROM fetches") == [("active", 20)]
+
+
+def test_a_watcher_who_has_left_is_not_charged_when_the_check_goes_on(site):
+    unwatch = want(site, "watch", ADA)
+    continue_for(site, ADA)
+    unwatch()
+
+    post(site, BOB, read_all="yes")
+    assert charges_after(site, 50) == [20, 30]
+
+    post(site, BOB, form="stop")
+    assert who_pays(site) == "ended"
+
+
+def test_a_second_watcher_can_continue_the_check_and_leave_it(billed):
+    unwatch = want(billed, "watch", ADA)
+    continue_for(billed, ADA)
+    unwatch()
+    billed.services.watches.add(BOB.id, DOMAIN)
+
+    resume(billed, BOB)
+    assert who_pays(billed) == "bob"
+
+    post(billed, BOB, form="unwatch")
+    assert who_pays(billed) == "asks"
 
 
 def test_unwatching_cancels_a_begun_check_that_was_never_continued(billed):

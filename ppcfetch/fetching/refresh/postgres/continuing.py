@@ -21,9 +21,14 @@ from ppcfetch.queue.postgres.kinds import enqueue_jobs
 _LOCK_DOMAIN = text("SELECT FROM domains WHERE domain = :domain FOR UPDATE")
 
 # What the new job inherits. `handover` splits the cost between two users. After a stop longer than
-# :same_top, `leaves_top` is dropped, so that the job rereads the first pages for new ads.
+# :same_top, `leaves_top` is dropped, so that the job rereads the first pages for new ads. An empty
+# `wanted_by` is inherited, or the list or schedule that has withdrawn would count as a party again.
 _SELECT_STOPPED_JOB = text("""
-SELECT jobs.pages, jobs.searches, task -> 'handover' AS handover,
+SELECT jobs.pages, jobs.searches,
+    jsonb_strip_nulls(jsonb_build_object(
+        'handover', task -> 'handover',
+        'wanted_by', CASE WHEN task -> 'wanted_by' = '[]' THEN task -> 'wanted_by' END
+    )) AS inherited_task,
     CASE WHEN stopped.finished_at > clock_timestamp() - CAST(:same_top AS interval)
         THEN checkpoint ELSE checkpoint - 'leaves_top' END AS checkpoint,
     (SELECT checked_at IS NULL FROM domains WHERE domain = stopped.domain) AS is_first
@@ -51,7 +56,7 @@ _CHARGE_WATCHER = text("""
 WITH noted AS (
     UPDATE domains SET continued_at = now() WHERE domain = :domain
 ), charged_in_full AS (
-    UPDATE jobs SET task = task - 'handover'
+    UPDATE jobs SET task = task - 'handover' - 'wanted_by'
     WHERE id = (SELECT job_id FROM fetches WHERE id = :fetch)
 ), withdrawn AS (
     DELETE FROM followers WHERE fetch_id = :fetch
@@ -88,7 +93,7 @@ def continue_check(connection: Connection, fetch: Fetch, rest: Continuation) -> 
     # `rest` holds the extra pages and searches allowed. `is_old` says the cursor may have expired.
     job = NewJob(
         kind=WALK,
-        task={**task.to_json(), "handover": old.handover} if old.handover else task.to_json(),
+        task={**task.to_json(), **old.inherited_task},
         subject=fetch.domain.name,
         requester=rest.requester,
         pool=rest.pool,
