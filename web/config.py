@@ -52,7 +52,7 @@ class SiteConfig:
     invented: bool = False
     """Whether the ads are sample data from the emulator."""
     examples: tuple[str, ...] = ()
-    """Domains that the start page suggests."""
+    """Domains that the demo suggests looking up."""
     fetches_at_once: int = 20
     """The maximum number of concurrent interactive checks per user."""
     pages_per_day: int | None = None

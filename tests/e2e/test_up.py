@@ -182,7 +182,7 @@ def test_a_first_and_a_second_start_over_one_folder(folder: Path) -> None:
 
         assert ask(f"http://127.0.0.1:{port}/readyz").json()["status"] == "ok"
         assert held.status_code == 200
-        assert "Invented data: this site uses an emulated archive." in held.text
+        assert "All data on this site is invented." in held.text
         assert password not in again.text()
         assert "the password is in" in again.text()
         assert again.stop() == 0

@@ -5,7 +5,8 @@ function fillInDemoPassword() {
   const form = document.getElementById("demo-sign-in");
   form.password.value = given[1];
   form.password.type = "hidden";
-  form.querySelector("label")?.replaceWith(form.password);
+  form.querySelector("label")?.remove();
+  form.closest("details").open = true;
   history.replaceState(null, "", location.pathname + location.search);
 }
 

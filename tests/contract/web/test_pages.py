@@ -14,7 +14,7 @@ from tests.support.site import ADDRESS, ADVERTISER, DOMAIN, NAME, Site, a_fetch,
 GOOGLE = "Google’s public ad archive"
 
 
-def test_the_start_page_has_a_search_field_examples_and_totals(site: Site) -> None:
+def test_the_start_page_has_a_search_field_domains_and_totals(site: Site) -> None:
     site.store(a_fetch(), count=2350)
 
     page = site.visitor().get("/").text
@@ -192,7 +192,7 @@ def test_a_missing_page_is_a_404(site: Site, path: str) -> None:
 def test_every_page_says_whether_its_data_is_invented(site: Site, path: str) -> None:
     real, emulated = (made.visitor().get(path).text for made in (site, site.variant(invented=True)))
 
-    assert "Invented data: this site uses an emulated archive." in emulated
+    assert "All data on this site is invented." in emulated
     assert GOOGLE not in emulated.replace(f"an emulator of {GOOGLE}", "")
     assert "nvented" not in real
     assert f"<span>Data: {GOOGLE}</span>" in real

@@ -1,17 +1,21 @@
 """The start page of a visitor."""
 
 import re
+from datetime import timedelta
 
 import pytest
 
 from ppcfetch.accounts.users import add_user
-from ppcfetch.days import PACIFIC
+from ppcfetch.days import PACIFIC, archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.wiring.addresses import DEMO_EMAIL, DEMO_LIST, DEMO_RIVALS
+from ppcfetch.words import day
 from tests.contract.web.test_lists import words
+from tests.contract.web.test_shown_payers import ACCOUNTS, OWNER, RESELLER, judge, store_rival
+from tests.support.routes import store_list
 from tests.support.shops import store_shops
-from tests.support.site import NAME, PASSWORD, a_fetch, an_ad
+from tests.support.site import NAME, OPERATOR, PASSWORD, a_fetch, an_ad, send
 
 
 def test_advertisers_with_equal_names_are_told_apart(site):
@@ -26,8 +30,8 @@ def test_the_busiest_and_the_latest_domains_stand_unfolded_below_the_search(site
 
     page = site.visitor().get("/")
 
-    assert "Who advertises" in words(page, "h1")
-    busiest = re.findall(r'<li data-rests-on="shop-(\d+)', page.text)
+    assert "Whose Google ads lead to" in words(page, "h1")
+    busiest = re.findall(r"shop-(\d+)", words(page, ".domain-cards"))
     assert busiest == ["13", "6", "12", "5", "11", "4"]
     assert re.findall(r"shop-(\d+)", words(page, "#latest + ul")) == list("123456")
     assert "16 Advertisers 14 Ads 140" in words(page, "#stored + ul")
@@ -64,12 +68,42 @@ def test_outdated_counts_only_fill_empty_places(site, days, from_running_ads, sh
     store_shops(site, 14)
     age_counts(site, days, from_running_ads=from_running_ads)
 
-    page = site.visitor().get("/").text
+    page = site.visitor().get("/")
 
-    assert re.findall(r'<li data-rests-on="shop-(\d+)', page) == shops.split()
-    assert "The charts show a year." in page
-    assert "No ads in the archive" not in page
-    assert ("No figures for these days" in page) is (days > 365)
+    cards = words(page, ".domain-cards")
+    assert re.findall(r"shop-(\d+)", cards) == shops.split()
+    assert "Charts show the last 12 months" in page.text
+    assert ("No figures for the last 12 months" in cards) is (days > 365)
+    if "13" in shops:
+        assert f"6 running ads on {day(archive_today() - timedelta(days))}" in cards
+
+
+def test_a_card_has_one_count_its_change_a_chart_in_words_and_two_ads_with_their_payers(site):
+    store_list(site)
+    store_rival(site, (OWNER, 6, "Tents", 400, 0), (OWNER, 9, "Stoves", 20, 0))
+
+    page = site.visitor().get("/")
+
+    assert words(page, ".running") == "15 running ads"
+    assert words(page, ".remark") == "up from about 6 a month or two ago"
+    assert f"{archive_today() - timedelta(90):%b %Y}: 6." in words(page, "svg[role=img] title")
+    assert words(page, ".samples") == f"Stoves {OWNER} Tents {OWNER}"
+
+
+@pytest.mark.proof
+def test_a_card_drops_a_hidden_name_and_shows_no_ad_of_a_possible_impostor(site):
+    store_list(site)
+    store_rival(site, (OWNER, 6, "Tents", 400, 0), (RESELLER, 9, "Codes", 20, 0))
+    visitor, operator = site.visitor(), site.signed_in(OPERATOR)
+    assert words(visitor.get("/"), ".samples") == f"Tents {OWNER}"
+
+    judge(operator, "partner", ACCOUNTS[RESELLER])
+    judge(operator, "other", ACCOUNTS[OWNER])
+    assert words(visitor.get("/"), ".samples") == f"Codes {RESELLER}"
+
+    send(operator, "/ops/names", advertiser=ACCOUNTS[RESELLER], reason="asked")
+    assert words(visitor.get("/"), ".samples") == f"Codes {ACCOUNTS[RESELLER]}"
+    assert RESELLER not in visitor.get("/").text
 
 
 @pytest.mark.parametrize(("public", "title"), [(True, "No domain"), (False, "With an account")])
