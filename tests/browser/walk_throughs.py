@@ -112,8 +112,8 @@ def browse(reader, site):
     page = reader.page
     page.goto(site)
     reader.see("Most running ads")
-    reader.see("Cobblecrow")
-    reader.picture("start-page", reader.see("Who advertises on a domain?"), 760)
+    reader.see("cobblecrow.example")
+    reader.picture("start-page", reader.see("Whose Google ads lead to a website?"), 760)
     reader.press("Domains")
     reader.press(OTHER_RIVAL)
     reader.see("Who pays")

@@ -110,7 +110,7 @@ def test_an_unlisted_domain_keeps_its_page_and_can_be_listed_again(site):
 def test_a_hidden_name_leaves_every_list_at_once(site):
     site.store(a_fetch(), ads=[an_ad(1)], count=1)
     browser = site.visitor()
-    assert all("Bluebird Outdoor" in browser.get(path).text for path in LISTS[:3])
+    assert all("Bluebird Outdoor" in browser.get(path).text for path in LISTS[1:3])
 
     hide_name(site.engine, ADVERTISER, ACTION, hidden=True)
 

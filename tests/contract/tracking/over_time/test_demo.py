@@ -121,7 +121,7 @@ def test_a_first_start_shows_true_price_moves_on_any_date(agency, day):
     assert_true_moves(agency, day)
     assert set(agency.site.run("SELECT domain, kind FROM events")) >= ACTS
     assert "hx-get" not in start_page(agency).text
-    assert "up from about" in start_page(agency).text
+    assert "paid for by Cobblecrow Ltd" in start_page(agency).text
     agency.person.post("/lists", name="Boots", rivals="\n".join(DEMO_RIVALS), watch=1)
     assert price_moves(agency.person.get("/"), "main li")
 
