@@ -1,5 +1,6 @@
-"""The pages that list domains, with 10,000 domains that have ads and with 100,000.
+"""The pages that list domains, and a search, with 10,000 domains that have ads and with 100,000.
 
+The words of only one ad have been read, so the search runs on a site whose ads are mostly unread.
 The sitemap's first file lists more domains on the larger site, so its time is compared per domain.
 """
 
@@ -7,8 +8,9 @@ from contextlib import ExitStack
 from statistics import median
 from time import perf_counter
 
+from ppcfetch.domains.domain_name import DomainName
 from tests.support.shops import store_shops
-from tests.support.site import open_test_site
+from tests.support.site import a_fetch, an_ad, open_test_site
 from web.pages.robots import MAX_SITEMAP_DOMAINS
 
 SIZES = 10_000, 100_000
@@ -17,6 +19,10 @@ WARM_UP, ROUNDS, LIMIT = 5, 21, 1.5
 
 def pages_of(site, size):
     """Store the domains; return the address of each page, and how many domains it links."""
+    read_ad = an_ad(0)
+    site.store(a_fetch(domain=DomainName("shop-0.example")), ads=[read_ad], count=1)
+    site.say(read_ad, domain="shop-0.example", headline="Warm Parkas")
+    site.run("UPDATE ad_content SET search = CAST(:word AS tsvector)", word="parkas:1")
     store_shops(site, size, without_ads=size // 5)
     with site.engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
         connection.exec_driver_sql("VACUUM ANALYZE")
@@ -33,6 +39,7 @@ def pages_of(site, size):
         "index by name, last page": (f"/domains?by=name&after={names[-51]}", 50),
         "sitemap, first file": ("/sitemap-first.xml", min(size, MAX_SITEMAP_DOMAINS)),
         "sitemap, last file": (f"/sitemap-after-{names[-10_000]}.xml", 9_999),
+        "search for a word": ("/search?q=parkas", 1),
     }
 
 

@@ -78,9 +78,11 @@ FROM (
     SELECT countries, looked_up, search FROM ad_content WHERE {{conditions}} LIMIT :looked_at
 ) nearly
 """  # noqa: S608 -- our own names
-_ESTIMATE_CONTENT_ROWS = text(
-    "SELECT reltuples FROM pg_class WHERE oid = CAST('ad_content' AS regclass)"
-)
+_ESTIMATE_ROWS_TO_COUNT = text("""
+SELECT max(reltuples) FROM pg_class
+-- The second table is the larger one on a site whose ads are mostly unread.
+WHERE oid IN (CAST('ad_content' AS regclass), CAST('domain_advertisers' AS regclass))
+""")
 _COUNT_STORED = f"""
 SELECT CAST(coalesce(sum(ads), 0) AS bigint) FROM (
     SELECT {ads_once_sql("held")} AS ads FROM domain_advertisers held WHERE {{conditions}}
@@ -191,7 +193,7 @@ def read_coverage(
     parameters = _query_parameters(SearchWords(), resolved)
     filter_names = [name for name in parameters if name not in _COUNTRY_FILTERS]
     is_narrowed = "domain" in filter_names or "advertiser" in filter_names
-    if not is_narrowed and connection.scalar(_ESTIMATE_CONTENT_ROWS) >= MAX_CANDIDATE_ADS:
+    if not is_narrowed and connection.scalar(_ESTIMATE_ROWS_TO_COUNT) >= MAX_CANDIDATE_ADS:
         return None
     counts = _count_searchable(connection, filter_names, parameters)
     if counts.ads >= MAX_CANDIDATE_ADS:

@@ -125,6 +125,14 @@ def test_a_name_with_a_dot_finds_its_advertiser(browser, typed, can_be_checked):
     assert (f"Check {typed.lower()} now" in page) is can_be_checked
 
 
+@pytest.mark.parametrize("typed", ["parkaz", "rivel"])
+def test_a_suggestion_does_not_hide_that_nothing_was_found(browser, typed):
+    page = search(browser, typed)
+
+    assert "Did you mean" in page
+    assert "No domain, advertiser or ad stored here has these words." in page
+
+
 def test_an_unknown_ending_is_named(browser):
     assert "“.con” is not a known ending" in search(browser, "tarn.con")
 
