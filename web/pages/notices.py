@@ -26,11 +26,11 @@ def status() -> str:
 def sentence_of(status: PublicStatus) -> str:
     """Summarise whether checks (downloads of ads) work. A look-up is a check that a user awaits."""
     if status.is_only_bulk_paused and not status.look_ups_wait:
-        return _("Lists and scheduled checks are paused; look-ups still run.")
+        return _("Lists, scheduled checks and long look-ups are paused; short look-ups still run.")
     if status.pauses:
         return _("Checks are paused. Stored pages can be read as usual.")
     if status.pace.continues_at:
-        who = _("Lists and scheduled checks are waiting; look-ups still run.")
+        who = _("Lists, scheduled checks and long look-ups wait; short look-ups still run.")
         return f"{_('Checks are waiting.') if status.look_ups_wait else who} {status.pace.sentence}"
     if status.pace.outage:
         return f"{_('Checks are waiting.')} {status.pace.outage}"

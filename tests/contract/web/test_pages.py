@@ -251,6 +251,6 @@ def test_the_chosen_colours_are_part_of_the_page(site: Site) -> None:
 
 
 def test_the_status_page_tells_which_checks_are_paused(site):
-    for pool, sentence in (("bulk", "look-ups still run"), ("interactive", "Checks are paused")):
+    for pool, sentence in (("bulk", "look-ups are paused"), ("interactive", "Checks are paused")):
         site.run("INSERT INTO pauses (pool, paused_by) VALUES (:pool, 'ada')", pool=pool)
         assert sentence in site.visitor().get("/status").text
