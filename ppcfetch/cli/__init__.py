@@ -74,7 +74,11 @@ _SUGGESTIONS = {
     "refresh": "To check a domain, run `ppcfetch fetch DOMAIN`.",
     "help": "To list the commands, run `ppcfetch --help`.",
     "list": "To list the jobs, run `ppcfetch jobs`. To list the commands, run `ppcfetch --help`.",
-    "start": "To start everything on this machine, run `ppcfetch up`.",
+    **dict.fromkeys(
+        ("start", "run", "serve", "site"),
+        "To start everything on this machine, run `ppcfetch up`. "
+        "To start only the site, run `ppcfetch web`.",
+    ),
     "stop": "To stop a check, run `ppcfetch cancel JOB`. "
     "To pause a pool of workers, run `ppcfetch pause POOL`.",
     "retry": "To retry a failed job, run `ppcfetch dead retry JOB`.",

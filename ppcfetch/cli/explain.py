@@ -12,6 +12,7 @@ from ppcfetch.catalogue.words import (
     MALFORMED_NOTE,
     MISSING_ADS_NOTE,
     advise_on_check,
+    count_pages,
     describe_scope,
 )
 from ppcfetch.cli.earlier_keys import legacy_job_keys
@@ -26,7 +27,7 @@ from ppcfetch.operations.servers import Severity
 from ppcfetch.queue.job import JobState
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.commands import open_commands
-from ppcfetch.words import duration
+from ppcfetch.words import duration, plural
 
 
 @click.command()
@@ -77,17 +78,18 @@ def _print_explanation(explanation: Explanation) -> None:
     click.secho(f"Job {job.id}: {job.state}", bold=True)
     kind = describe_kind(job.kind)
     click.echo(f"  of      {printable(job.subject)}, {printable(kind)}, pool {job.pool}")
-    since = f", since {format_utc_time(explanation.since)}" if explanation.since else ""
+    # A long job takes many leases in turn, so its time does not say when the job began.
+    label = "current lease since" if job.state is JobState.RUNNING else "since"
+    since = f", {label} {format_utc_time(explanation.since)}" if explanation.since else ""
     click.echo(f"  where   {explanation.place}{since}")
     if explanation.holder:
         ages = {"heartbeat": explanation.beat_age, "progress": explanation.progress_age}
         notes = (f", {name} {duration(age)} ago" for name, age in ages.items() if age is not None)
         click.echo(f"  run     by {explanation.holder}{''.join(notes)}")
-    click.echo(
-        # `starts` counts runs without an outcome, as after a crash; `attempts` those with an error.
-        f"  done    {job.pages:,} pages; since the last one {job.starts} starts,"
-        f" {job.attempts} attempts"
-    )
+    # `starts` counts runs without an outcome, as after a crash; `attempts` those with an error.
+    starts = plural(job.starts, "{} start", "{} starts")
+    attempts = plural(job.attempts, "{} attempt", "{} attempts")
+    click.echo(f"  done    {count_pages(job.pages)}; since the last one {starts}, {attempts}")
     for reason in explanation.why:
         click.echo(f"  why     {printable(reason)}")
     click.echo(f"  next    {printable(explanation.what_next)}")

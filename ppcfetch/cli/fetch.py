@@ -158,7 +158,7 @@ def _print_requested(fetch: Fetch, *, joined: bool, as_json: bool) -> None:
         print_json({"fetch": fetch.id, "domain": str(fetch.domain), "joined": joined})
         return
     state = "has stopped" if fetch.needs_consent else "is running" if joined else "was requested"
-    click.echo(f"Fetch {fetch.id} of {fetch.domain} {state}.")
+    click.echo(f"Check {fetch.id} of {fetch.domain} {state}.")
     click.echo(f"To see its progress: ppcfetch explain {fetch.domain}")
 
 
@@ -193,7 +193,8 @@ def _wait_for_fetch(fetch: Fetch, catalogue: Catalogue, *, quiet: bool) -> Fetch
             if fetch.pages:
                 # The archive gives the number of ads only as a range, so use its upper end.
                 total = fetch.total.upper if fetch.total and fetch.total.upper else None
-                progress = f"{fetch.pages:,} pages, {fetch.found:,} ads, {fetch.new:,} new"
+                counts = f"{count_pages(fetch.pages)}, {count_ads(fetch.found)}"
+                progress = f"{counts}, {fetch.new:,} new"
                 done = min(fetch.found, total or fetch.found)
                 bar.update(task, total=total, completed=done, progress=progress)
     return fetch
@@ -227,6 +228,6 @@ def describe_fetch(fetch: Fetch, *, is_job_queued: bool = False) -> str:
     counts = f"{count_pages(fetch.pages)}, {count_ads(fetch.found)}, {describe_changes(fetch)}"
     warnings = f", {plural(fetch.warnings, '{} warning', '{} warnings')}" if fetch.warnings else ""
     error = f" ({fetch.error})" if fetch.error else ""
-    name = _("Fetch {}").format(fetch.id)
+    name = _("Check {}").format(fetch.id)
     state = describe_state(fetch, is_job_queued=is_job_queued)
     return f"{name}: {state}; {describe_scope(fetch)}; {counts}{warnings}{error}"

@@ -13,7 +13,7 @@ from ppcfetch.cli.terminal import print_json, printable
 from ppcfetch.operations.console.workers import Worker, WorkersSnapshot
 from ppcfetch.operations.explain import format_utc_time
 from ppcfetch.operations.jobs import JobView, describe_kind
-from ppcfetch.words import duration
+from ppcfetch.words import duration, plural
 
 
 def print_workers(found: WorkersSnapshot, *, as_json: bool) -> None:
@@ -75,7 +75,8 @@ def _describe_worker(worker: Worker) -> str:
     if worker.is_cut_off:
         parts.append("cut off from the database")
     if worker.threads:
-        parts.append(f"{len(worker.jobs)} of {worker.threads} threads in use")
+        threads = plural(worker.threads, "{} thread", "{} threads")
+        parts.append(f"{len(worker.jobs)} of {threads} in use")
     if worker.heartbeat_age is not None:
         parts.append(f"heartbeat {duration(worker.heartbeat_age)} ago")
     if worker.messages:

@@ -113,13 +113,16 @@ def test_the_fetch_is_described_before_its_job(commands: Commands) -> None:
     lease = commands.database.lease(asked.jobs[0][0])
     commands.database.step(lease, ArchivePage((an_ad(1),), "more", None))
     commands.database.run("UPDATE fetches SET shrunk = true")
+    commands.database.run("UPDATE jobs SET starts = 1, taken_at = '2020-01-02 03:04:05Z'")
 
     lines = commands.run("explain", str(asked.fetch.domain)).stdout.splitlines()
     found = explained(commands, lease.job.id)
 
-    assert lines[0].startswith(f"Fetch {asked.fetch.id}: running; all ads; ")
+    assert lines[0].startswith(f"Check {asked.fetch.id}: running; all ads; ")
     assert lines[1].startswith("Almost none of the known ads")
     assert lines[2] == f"Job {lease.job.id}: running"
+    assert lines[4].endswith(", current lease since 2020-01-02 03:04:05 UTC")
+    assert "  done    1 page; since the last one 1 start, 0 attempts" in lines
     assert (found["fetch_state"], found["fetch_kind"], found["fetch_shrunk"]) == (
         "active",
         "all ads",

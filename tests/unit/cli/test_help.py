@@ -36,6 +36,8 @@ def test_a_command_and_its_options_are_explained_in_the_words_of_the_site(name: 
         ("check", "fetch DOMAIN"),
         ("start", "up"),
         ("restart", "up"),
+        ("serve", "web"),
+        ("runserver", "up"),
         ("stop", "cancel JOB"),
         ("retry", "dead retry JOB"),
         ("workers", "status --workers"),
