@@ -37,5 +37,5 @@ def _read_sources(package: str) -> Mapping[str, str]:
     return {
         file.name.removesuffix(".lua"): prelude + file.read_text(encoding="utf-8")
         for file in folder.iterdir()
-        if file.name.endswith(".lua") and file.name != PRELUDE
+        if file.name.endswith(".lua") and not file.name.startswith(".") and file.name != PRELUDE
     }

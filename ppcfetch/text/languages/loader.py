@@ -38,7 +38,7 @@ _ACCENTED_PATTERN = re.compile("[\u00a0-\u052f\u1e00-\u1eff\u2019\u202f\u3000\uf
 def vocabularies() -> Mapping[str, Mapping[str, Any]]:
     """Return each parsed vocabulary file by its language code. English comes last."""
     paths = sorted(
-        Path(__file__).parent.glob("*.toml"), key=lambda path: (path.stem == ENGLISH, path)
+        Path(__file__).parent.glob("[!.]*.toml"), key=lambda path: (path.stem == ENGLISH, path)
     )
     return {path.stem: tomllib.loads(path.read_text(encoding="utf-8")) for path in paths}
 

@@ -4,7 +4,7 @@ import pytest
 
 from fixtures.emulator.companies import COMPANIES, FOLDER, read_company
 from fixtures.emulator.directory import Directory
-from fixtures.emulator.fixture_files import FixtureError
+from fixtures.emulator.fixture_files import FixtureError, list_fixtures
 
 EXAMPLE = FOLDER / "plum-socks.example.toml"
 TEXT = EXAMPLE.read_text("utf-8")
@@ -67,3 +67,10 @@ def test_a_copied_company_gets_its_ids_after_those_of_the_demo(tmp_path):
     markets = [one for one in Directory(1).named if one not in COMPANIES]
 
     assert read_company(copy).edition > max(one.edition for one in markets)
+
+
+def test_the_hidden_files_of_editors_and_macos_are_ignored(tmp_path):
+    for name in ("oak.toml", ".#oak.toml", "._oak.toml"):
+        (tmp_path / name).touch()
+
+    assert list_fixtures(tmp_path) == [tmp_path / "oak.toml"]
