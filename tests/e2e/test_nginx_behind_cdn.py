@@ -26,8 +26,8 @@ def test_only_the_cdn_may_name_the_visitor(file: str, cdn: str, seen: str) -> No
         conf = nginx.write("conf", CONFIGURATION.format(server=proxy + SITE.format(port=site_port)))
         nginx.start(program("nginx"), "-p", nginx.folder, "-e", "stderr", "-c", conf)
 
-        # A CDN appends the visitor's address to whatever the visitor has sent.
-        headers = {"X-Forwarded-For": f"192.0.2.99, {VISITOR}"}
-        response = httpx.get(f"http://127.0.0.1:{nginx.port}/", headers=headers, trust_env=False)
-
-    assert response.text == seen
+        # A CDN appends the visitor's address to whatever the visitor has sent, and perhaps its own.
+        for appended in (VISITOR, f"{VISITOR}, {cdn}"):
+            headers = {"X-Forwarded-For": f"192.0.2.99, {appended}"}
+            url = f"http://127.0.0.1:{nginx.port}/"
+            assert httpx.get(url, headers=headers, trust_env=False).text == seen
