@@ -76,6 +76,10 @@ def add() -> Response:
     """
     webhook = request.form.get("webhook", "").strip()
     by_mail = request.form.get("channel") != "webhook"
+    if by_mail and webhook:
+        return _settings_page(
+            problem=_("Choose “A webhook” to use this URL, or clear the URL to get e-mail.")
+        )
     choice, if_no_news = _parse_options(), request.form.get("quiet")
     is_weekly_mail = by_mail and choice.rhythm is Rhythm.WEEKLY
     if if_no_news == "send" or (is_weekly_mail and if_no_news != "skip"):

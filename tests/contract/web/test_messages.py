@@ -54,6 +54,15 @@ def test_a_webhook_that_would_never_be_sent_to_is_refused_at_once(site: Site, ho
     assert site.run("SELECT FROM subscriptions") == []
 
 
+def test_a_webhook_url_is_not_ignored_when_e_mail_is_selected(site: Site) -> None:
+    refused = send(site.signed_in(), PAGE, channel="mail", webhook=HOOK)
+
+    assert refused.status_code == 422
+    assert "Choose “A webhook”" in refused.text
+    assert f'value="{HOOK}"' in refused.text
+    assert site.run("SELECT FROM subscriptions") == []
+
+
 def test_by_default_a_webhook_needs_https_and_a_public_name() -> None:
     hooks = ["http://chat.example/hook", "https://localhost/hook", HOOK]
 
