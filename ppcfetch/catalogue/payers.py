@@ -55,7 +55,8 @@ WITH listed AS MATERIALIZED (
     SELECT * FROM domain_advertisers WHERE domain = :domain AND advertiser_id = ANY(:also)
 )
 SELECT listed.advertiser_id, advertisers.name, listed.ads, listed.first_shown, listed.last_shown,
-    counted.*, {other_domains_sql("listed")} AS domains,
+    counted.*, other.domains,
+    ARRAY(SELECT domain FROM unlisted_domains WHERE domain = ANY(other.domains)) AS unlisted,
     EXISTS (
         SELECT FROM ad_days WHERE domain = :domain AND advertiser_id = listed.advertiser_id
             AND day = '-infinity' AND started > 0
@@ -67,6 +68,8 @@ CROSS JOIN LATERAL (
     WHERE domain = :domain AND advertiser_id = listed.advertiser_id AND day >= CAST(:since AS date)
         AND format = ANY(CAST(:formats AS smallint[]))
 ) counted
+-- OFFSET 0 keeps the planner from computing the array once for each use.
+CROSS JOIN LATERAL (SELECT {other_domains_sql("listed")} AS domains OFFSET 0) other
 ORDER BY active DESC, listed.last_shown DESC NULLS LAST, listed.ads DESC, listed.advertiser_id
 """  # noqa: S608 -- our own names
 _cached_text = cache(text)
@@ -109,6 +112,13 @@ class PayingAdvertiser:
     """The data from which `as_account` derived the verdict fields above."""
     twin_name: str | None = None
     """A unique name such as "Oak Ltd (ID …123456)", if another advertiser has the same name."""
+    unlisted: tuple[DomainName, ...] = ()
+    """The domains of `elsewhere` that an operator has unlisted. They count, but are not named."""
+
+    @property
+    def listed_elsewhere(self) -> Sequence[DomainName]:
+        """The other domains that a page may name."""
+        return [domain for domain in self.elsewhere if domain not in self.unlisted]
 
     @property
     def label(self) -> str:
@@ -127,7 +137,7 @@ class PayingAdvertiser:
         # Without a verdict, offer a hint: "Elm Ltd" also advertises elm.example.
         if not account.evidence:
             namesake = next(
-                (domain for domain in self.elsewhere if has_name_of(self.name, domain)), None
+                (domain for domain in self.listed_elsewhere if has_name_of(self.name, domain)), None
             )
         return replace(
             self,
@@ -265,4 +275,5 @@ def _advertiser_from_row(row: Row[Any], running: int) -> PayingAdvertiser:
         last_shown=row.last_shown,
         may_be_earlier=row.undated,
         elsewhere=tuple(map(DomainName, row.domains or ())),
+        unlisted=tuple(map(DomainName, row.unlisted)),
     )

@@ -20,8 +20,9 @@ def rank_other_domains(advertisers: Iterable[PayingAdvertiser]) -> Sequence[tupl
     """Return the advertisers' other domains, each with how many of these advertisers it has.
 
     The domain with the most comes first. Among equals, those of earlier advertisers come first.
+    Unlisted domains are left out.
     """
-    domains = (domain for advertiser in advertisers for domain in advertiser.elsewhere)
+    domains = (domain for advertiser in advertisers for domain in advertiser.listed_elsewhere)
     return Counter(domains).most_common()
 
 

@@ -19,7 +19,7 @@ from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.tracking.news.rows.ranking import WARNING_VERDICT
 from ppcfetch.verdicts.words import VERDICT_LABELS as VERDICT_LABELS  # noqa: PLC0414 - also imported from here
 from ppcfetch.verdicts.words import verdict_reasons
-from ppcfetch.words import _, day, number
+from ppcfetch.words import _, day, number, plural
 from web.domain_page.reading import as_visible
 from web.domain_page.selection import PageSection, PageSelection
 from web.http.visitor import may_browse, services
@@ -149,8 +149,8 @@ def _describe_other_domains(advertiser: PayingAdvertiser) -> str:
     count = len(advertiser.elsewhere)
     if not count:
         return _("pays for no other domain here")
-    if count == 1:
+    if count == 1 and advertiser.listed_elsewhere:
         return _("also pays for {}").format(advertiser.elsewhere[0].unicode)
     if count == MAX_OTHER_DOMAINS:
         return _("pays for {} or more other domains here").format(number(count))
-    return _("pays for {} other domains here").format(number(count))
+    return plural(count, "pays for {} other domain here", "pays for {} other domains here")

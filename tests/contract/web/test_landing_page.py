@@ -140,6 +140,21 @@ def test_other_domains_are_linked_unless_they_must_stay_out_of_sight(site):
     assert "Bright Media" not in visitor.get(PAGE).text
 
 
+def test_an_unlisted_domain_is_counted_but_neither_named_nor_suggested(site):
+    check(site, *RUNNING, *ENDED)
+    fetched(site.engine, *ads_of(RESELLER, [100]), domain="summit-resale.example")
+    ada = site.signed_in()
+    table = f"{PAGE}?all=payers"
+    paths = PAGE, table, PAGE.replace("/domains/", "/compare?domains=")
+    assert all("summit-resale.example" in ada.get(path).text for path in paths)
+    assert "name matches summit-resale.example" in ada.get(table).text.lower()
+
+    site.run("INSERT INTO unlisted_domains (domain) VALUES ('summit-resale.example')")
+
+    assert not any("summit-resale.example" in ada.get(path).text for path in paths)
+    assert "pays for 1 other domain here" in ada.get(table).text.lower()
+
+
 def test_a_ninth_other_domain_is_mentioned(site):
     check(site, *RUNNING)
     ada = site.signed_in()
