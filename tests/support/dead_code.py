@@ -18,6 +18,7 @@ CALLED_BY_LIBRARIES = (
     *("list_commands", "get_command", "format_commands"),  # Click
     *("recreate", "_do_get", "_do_return_conn"),  # SQLAlchemy
     *("raw_auth", "_get_socket"),  # httpx, smtplib
+    "MAX_CACHED_STATEMENT_LENGTH",  # psycopg
     *(
         "BufferingWorker",
         "on_starting",

@@ -14,11 +14,16 @@ from time import monotonic
 from typing import Any, TypeVar
 
 import psycopg
-from psycopg import sql
+from psycopg import _queries, sql
 from psycopg.abc import PQGen
 from psycopg.pq import TransactionStatus
 
 Result = TypeVar("Result")
+
+# psycopg caches the placeholders of its 128 latest statements, but parses a statement of over 4,096
+# bytes on every execution. Several of ours are longer, even without their comments. The limit has
+# no public setting. It guards against generated lists of values, whereas we pass lists as arrays.
+_queries.MAX_CACHED_STATEMENT_LENGTH = 32 * 1024
 
 SHORT_TIMEOUT_SECONDS = 5
 """The timeout for connecting and for trivial statements, such as a ping."""

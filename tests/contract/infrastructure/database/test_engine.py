@@ -6,6 +6,7 @@ from pathlib import Path
 
 import psycopg
 import pytest
+from psycopg._queries import _query2pg
 from sqlalchemy import Engine, event, exc, text
 
 from ppcfetch.domains.domain_name import DomainName
@@ -323,3 +324,14 @@ def test_a_server_that_ends_each_new_connection_is_unavailable(make, postgres):
 
     event.remove(engine, "connect", end)
     run(engine, "SELECT 1")
+
+
+def test_a_long_statement_is_parsed_only_once(make: Make) -> None:
+    """This fails if a new psycopg ignores the private limit that `connection.py` raises."""
+    statement = text("-- a comment beside a clause\n" * 1000 + "SELECT CAST(:number AS integer)")
+    with make().connect() as connection:
+        connection.execute(statement, {"number": 1})
+        hits = _query2pg.cache_info().hits
+
+        assert connection.scalar(statement, {"number": 2}) == 2
+        assert _query2pg.cache_info().hits > hits
