@@ -6,7 +6,6 @@ Each placement (a country or platform, such as `DE` or `youtube`) needs its own 
 
 from dataclasses import dataclass
 from functools import cache
-from urllib.parse import parse_qsl
 
 from flask import g, request
 
@@ -16,11 +15,10 @@ from ppcfetch.archive.sources.source import Source
 from ppcfetch.catalogue.figures import Figures, Shown
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.content.placements import MAX_PLACEMENT_ADS, max_search_pages
-from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter, NotAllowedNow, NotFound
 from ppcfetch.words import _
-from web.domain_page.selection import PageSelection, selection_from
+from web.domain_page.selection import PageSelection, submitted_selection
 from web.http.visitor import require_user, services, site
 from web.rendering.formatting import options_of
 
@@ -82,10 +80,8 @@ def request_placements(domain: DomainName) -> str:
     Raises: InvalidFilter, NotAllowedNow, NotFound.
     """
     user, form = require_user(), request.form
-    # `view` is the query string of the page with the form. An error page links to `g.back`.
-    url_args = dict(parse_qsl(form.get("view", "")))
-    selection = selection_from(domain, url_args, archive_today())
-    g.back = selection.link()
+    selection = submitted_selection(domain)
+    g.back = selection.url("ads")  # An error page links to it.
     stored_count = services().catalogue.state(domain).ads
     if not stored_count:
         raise NotFound(f"there are no ads of {domain} here")
@@ -100,7 +96,11 @@ def request_placements(domain: DomainName) -> str:
     content, budget = services().content, site().pages_per_day
     if not content.request_placements(domain, placements, ad_count, user.id, pages_per_day=budget):
         raise NotAllowedNow(_("That was looked up already. Nothing was requested."))
-    return selection.link(country=placements[0]) if "countries" in form else selection.link()
+    if "countries" not in form:
+        return selection.url("ads")
+    return selection.link(
+        country=placements[0], whole=selection.whole, payer_page=selection.payer_page
+    )
 
 
 def _parse_searchable_countries(text: str) -> list[str]:

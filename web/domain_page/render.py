@@ -199,18 +199,24 @@ def _polling_context(
 ) -> dict[str, object]:
     """Return the template variables for the bar and for polling (URL and interval)."""
     interval = page_poll_interval(page, has_asked=has_asked)
-    poll_url = url_for(
-        "domains.progress",
-        domain=page.domain.name,
-        view=selection.query_string or None,
+    progress_url = partial(
+        url_for, "domains.progress", domain=page.domain.name, view=selection.query_string or None
+    )
+    poll_url = progress_url(
         withdrawn=request.args.get("withdrawn", type=int),
         asked=1 if has_asked else None,
         every=interval,
         content=page_content_hash(page),
         version=progress_hash(page),
     )
+    # Only opening a page starts a check by itself; an update of an open page never does. After an
+    # invalid filter, the redirect would remove the message that explains it.
+    may_submit = request.endpoint != "domains.progress" and not selection.problem
     return {
-        "bar": bar,
+        "bar": bar if may_submit else replace(bar, submits=False),
+        "selection": selection,
+        # An empty `content` matches no hash, so this URL always returns the whole page.
+        "full_update": progress_url(content="") if page.known else None,
         "domain": page.domain.name,
         "update": poll_url if bar.is_live or has_asked or page.previews.is_looking_up else None,
         "every": interval,
@@ -279,7 +285,6 @@ def _render(page: DomainPage, selection: PageSelection, *, is_update: bool = Fal
         watched=watched,
         watched_list=watched_list,
         watch_cost="" if watched or watched_list else cost_of_watch([page.domain]),
-        selection=selection,
         orders=ORDERS,
         shares=shares_of(page, is_signed_in=user is not None),
         payers=has_table and payer_rows(replace(page, payers=payers), selection, user_id),

@@ -13,7 +13,7 @@ from functools import lru_cache
 from typing import Any, TypeVar
 from urllib.parse import parse_qsl, urlencode, urlsplit, urlunsplit
 
-from flask import url_for
+from flask import request, url_for
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.placements import parse_platform
@@ -21,6 +21,7 @@ from ppcfetch.archive.regions import parse_country
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.views import DomainQuery
+from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter
 from ppcfetch.words import _
@@ -107,14 +108,21 @@ class PageSelection:
         link = self.link(None, whole=self.whole, payer_page=self.payer_page)
         return "" if self.is_bare else urlsplit(link).query
 
+    def url(self, anchor: str | None = None, **arguments: object) -> str:
+        """Return the URL of exactly this selection, plus any `arguments` that are not None."""
+        path = url_for("domains.show", domain=self.query.domain.name)
+        return path + _url_suffix(anchor, **(dict(parse_qsl(self.query_string)) | arguments))
+
     @property
     def beside_period(self) -> Sequence[tuple[str, str]]:
         """The URL arguments that the date range form keeps: all but the time filters."""
-        return self.without("from", "to", "shown", "on")
+        # The default order depends on the time filters, so the order is always named.
+        return [*self.without("from", "to", "shown", "on", "sort"), ("sort", self.order)]
 
     def without(self, *names: str) -> Sequence[tuple[str, str]]:
         """Return the URL arguments except `names`, for a form that sets those itself."""
-        arguments = parse_qsl(urlsplit(self.link(None)).query)
+        link = self.link(None, whole=self.whole, payer_page=self.payer_page)
+        arguments = parse_qsl(urlsplit(link).query)
         return [(name, value) for name, value in arguments if name not in names]
 
     def link(self, anchor: str | None = "ads", **changes: object) -> str:
@@ -214,6 +222,16 @@ def selection_or_problem(
         else:
             accepted |= filter_args
     return replace(selection_from(domain, accepted, today), problem=" ".join(problems))
+
+
+def submitted_selection(domain: DomainName) -> PageSelection:
+    """Return the selection of the page whose form was submitted, so that the user can return to it.
+
+    Each form sends its page's query string in the field `view`. The return URL is built anew from
+    the parsed filters, so it cannot lead to another page or site.
+    """
+    arguments = dict(parse_qsl(request.values.get("view", "")))
+    return selection_or_problem(domain, arguments, archive_today())
 
 
 def period_and_platform(query: DomainQuery) -> dict[str, Any]:

@@ -36,7 +36,13 @@ from web.domain_page.payers import VERDICT_LABELS, explain_verdict
 from web.domain_page.placements import request_placements
 from web.domain_page.redirects import with_subdomain_note
 from web.domain_page.refreshing import request_check
-from web.domain_page.selection import MAX_ID_LENGTH, selection_of_page, selection_or_problem
+from web.domain_page.selection import (
+    MAX_ID_LENGTH,
+    PageSection,
+    selection_of_page,
+    selection_or_problem,
+    submitted_selection,
+)
 from web.domain_page.unread import lacks_preview, queue_form_previews
 from web.domain_page.watching import (
     SharedProgress,
@@ -130,7 +136,7 @@ def download(domain: str, file_format: str) -> Response:
 def refresh(domain: str) -> Response:
     """Start a check, or add the user to the requesters of the active check."""
     target = target_of(domain)
-    g.back = url_for("domains.show", domain=target.name)
+    g.back = submitted_selection(target).url()
     with suppress(AlreadyFresh):  # it was checked while the page was open: show the result
         # Only "Read all" consents to a cost; another button on an outdated page must not.
         consent = {"yes": True, "no": False}.get(request.form.get("read_all", ""))
@@ -176,8 +182,7 @@ def stop(domain: str) -> Response:
             services().fetches.cancel(latest.id)
         elif services().requesters.withdraw(latest.id, user.id):
             withdrawn_id = latest.id
-    url = url_for("domains.show", domain=target.name, withdrawn=withdrawn_id)
-    return redirect(url, HTTPStatus.SEE_OTHER)
+    return redirect(submitted_selection(target).url(withdrawn=withdrawn_id), HTTPStatus.SEE_OTHER)
 
 
 @blueprint.get("/domains/<domain>/verdicts/<advertiser_id>")
@@ -193,6 +198,7 @@ def ask_verdict(domain: str, advertiser_id: str) -> Response:
     html = render_template(
         "domain_page/verdict.html",
         domain=target,
+        selection=submitted_selection(target),
         advertiser_id=advertiser_id,
         payer=advertisers[0],
         profile=read(read_profiles, ids).get(advertiser_id),
@@ -207,10 +213,8 @@ def ask_verdict(domain: str, advertiser_id: str) -> Response:
 def judge(domain: str) -> Response:
     """Save the user's verdict on an advertiser, or delete it if the form has no valid verdict."""
     target, user = target_of(domain), require_user()
-    g.back = url_for("domains.show", domain=target.name, _anchor="payers")
-    if "view" in request.form:  # return to the table, where more advertisers may need a verdict
-        table = selection_of_page(target, dict(parse_qsl(request.form["view"])), archive_today())
-        g.back = table.link("advertisers", whole=table.whole, payer_page=table.payer_page)
+    selection = submitted_selection(target)
+    g.back = selection.url("advertisers" if selection.whole is PageSection.PAYERS else "payers")
     advertiser_id = request.form.get("advertiser", "")[:MAX_ID_LENGTH].replace("\0", "")
     verdict = next((option for option in Verdict if option == request.form.get("verdict")), None)
     if verdict is None:
@@ -225,7 +229,7 @@ def judge(domain: str) -> Response:
 def watch(domain: str) -> Response:
     """Start watching the domain, as the user's client unless the form says that it is a rival."""
     target = target_of(domain)
-    g.back = url_for("domains.show", domain=target.name)
+    g.back = submitted_selection(target).url()
     services().watches.add(
         require_user().id, target, submitted_role() if "role" in request.form else None
     )
@@ -239,5 +243,5 @@ def unwatch(domain: str) -> Response:
     """Stop watching the domain, and return to the page that had the button."""
     target = target_of(domain)
     services().watches.remove(require_user().id, target)
-    url = safe_path(request.form.get("next"), url_for("domains.show", domain=target.name))
+    url = safe_path(request.form.get("next"), submitted_selection(target).url())
     return redirect(url, HTTPStatus.SEE_OTHER)

@@ -248,7 +248,7 @@ def _authorise_request() -> Response | None:
     elif _needs_second_factor_setup(endpoint):
         if is_long_form():
             raise Forbidden("set up a second factor first")
-        setup_redirect = redirect(url_for("second_factor.show"), HTTPStatus.SEE_OTHER)
+        setup_redirect = _redirect_window(url_for("second_factor.show"))
         return None if endpoint in _SECOND_FACTOR_SETUP else setup_redirect
     # Allow what the visitor may use. Without an endpoint, Flask reports its own routing error.
     if endpoint is None or _allows_anonymous(endpoint):
@@ -262,8 +262,15 @@ def _authorise_request() -> Response | None:
     # Access is denied. Offer to sign in if that could help.
     next_url = return_url()
     if (allows_users or _is_anonymous_console_visit()) and next_url and not is_long_form():
-        return redirect(url_for("accounts.show_sign_in", next=next_url), HTTPStatus.SEE_OTHER)
+        return _redirect_window(url_for("accounts.show_sign_in", next=next_url))
     raise Forbidden("sign in first")
+
+
+def _redirect_window(url: str) -> Response:
+    """Redirect to a page. After a normal redirect, htmx would put that page inside the open one."""
+    if "HX-Request" in request.headers:
+        return Response(status=HTTPStatus.NO_CONTENT, headers={"HX-Redirect": url})
+    return redirect(url, HTTPStatus.SEE_OTHER)
 
 
 def _is_anonymous_console_visit() -> bool:

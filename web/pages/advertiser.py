@@ -11,7 +11,12 @@ from ppcfetch.domains.targets import parse_advertiser
 from ppcfetch.verdicts import Verdict
 from ppcfetch.words import _
 from web.domain_page.render import render_page
-from web.domain_page.selection import parse_enum, selection_or_problem
+from web.domain_page.selection import (
+    PageSection,
+    parse_enum,
+    selection_or_problem,
+    submitted_selection,
+)
 from web.http.notes import FlashMessage, set_flash
 from web.http.return_path import with_query
 from web.http.visitor import require_user, services
@@ -41,8 +46,10 @@ def mark_advertiser(advertiser_id: str) -> Response:
 
     A form without a valid verdict deletes the user's earlier verdict.
     """
-    known_id = services().catalogue.advertiser(parse_advertiser(advertiser_id).name).advertiser_id
-    g.back = url_for("pages.advertiser", advertiser_id=known_id, all="payers", _anchor="domains")
+    target = parse_advertiser(advertiser_id)
+    known_id = services().catalogue.advertiser(target.name).advertiser_id
+    selection = submitted_selection(target)
+    g.back = selection.url("domains", all=PageSection.PAYERS)
     domain = DomainName.parse(request.form.get("domain", ""))
     verdict = parse_enum(Verdict, request.form.get("verdict"))
     services().verdicts.change(domain, known_id, verdict, require_user().id)

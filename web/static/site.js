@@ -18,14 +18,27 @@
   // A stale page requests a refresh: once per domain and window, and only while it is visible.
   const refresh = () => {
     const form = document.querySelector("form[data-refresh]");
-    if (!form || document.visibilityState !== "visible") return;
+    if (!form || document.visibilityState !== "visible") return false;
     const key = "refreshed:" + form.dataset.refresh;
     const last = Number(memory.get(key));
-    if (last && Date.now() - last < Number(form.dataset.window) * 1000) return;
+    delete form.dataset.refresh; // Coming back to the tab on another day is not a new visit.
+    if (last && Date.now() - last < Number(form.dataset.window) * 1000) return false;
     // Without storage it would repeat the request after every refusal, so only the button is left.
-    if (memory.set(key, String(Date.now()))) form.requestSubmit(form.elements.visit);
+    if (!memory.set(key, String(Date.now()))) return false;
+    form.action += location.hash; // The redirect back to the page inherits it.
+    form.requestSubmit(form.elements.visit);
+    return true;
   };
-  document.addEventListener("visibilitychange", refresh);
+
+  // A tab that is shown again would still say "Checked just now", so its page is brought up to date.
+  const MIN_UPDATE_AGE_MS = 60_000;
+  let updatedAt = Date.now();
+  document.addEventListener("visibilitychange", () => {
+    const bar = document.querySelector("[data-update]");
+    if (document.hidden || refresh() || !bar || Date.now() - updatedAt < MIN_UPDATE_AGE_MS) return;
+    updatedAt = Date.now();
+    htmx.ajax("GET", bar.dataset.update, { source: bar, swap: "none" });
+  });
 
   // Announce each change of state once, but not every update.
   let announced = null;
