@@ -153,8 +153,11 @@ def read_transcriber(connection: Connection) -> Transcriber | None:
     )
 
 
-def describe_ad_backlog(backlog: Backlog) -> str:
-    """Tell the user how many ads are waiting, and how long they will take or what delays them."""
+def describe_ad_backlog(backlog: Backlog, *, with_caveat: bool = True) -> str:
+    """Tell the user how many ads are waiting, and how long they will take or what delays them.
+
+    `with_caveat` adds that other people's requests can lengthen the estimate.
+    """
     if not backlog:
         if not backlog.words:
             return _("No ads are waiting to be read.")
@@ -176,6 +179,8 @@ def describe_ad_backlog(backlog: Backlog) -> str:
         outlook = _("Reading continues on {}.").format(format_moment(backlog.resumes_at))
     elif backlog.time < timedelta(minutes=2):
         outlook = _("That takes a minute or two.")
+    elif not with_caveat:
+        outlook = _("That takes about {}.").format(duration(backlog.time))
     else:
         outlook = _("That takes about {}, longer if others add work.").format(
             duration(backlog.time)

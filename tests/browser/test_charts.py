@@ -36,7 +36,7 @@ def test_a_mark_and_the_table_work_without_scripts(window, site, address):
     page.goto(f"{address}/domains/{LAUNCHER}")
 
     expect(page.locator(".levels")).to_be_in_viewport(ratio=1)
-    page.get_by_text("As a table").click()
+    page.get_by_text("The chart as a table").click()
     expect(page.get_by_role("row", name="inferred 53 28 25").first).to_be_visible()
     page.locator(".levels").get_by_role("link", name="25 video ads").click()
 

@@ -1,9 +1,10 @@
 """The first screen of a domain's page has its warnings and the beginning of its ads."""
 
 import pytest
+from playwright.sync_api import expect
 
 from tests.browser.test_site_in_a_browser import sign_in
-from tests.contract.web.test_adding_up import OWNER, PAGE, RESELLER, ads_of, check, read
+from tests.contract.web.test_adding_up import OWNER, PAGE, RESELLER, RUNNING, ads_of, check, read
 from tests.support.site import send
 
 
@@ -28,3 +29,30 @@ def test_many_advertisers_and_a_warning_leave_room_for_the_ads(window, site, add
     page.set_viewport_size({"width": 1000, "height": 800})
     page.goto(f"{address}{PAGE}?all=payers")
     assert page.locator(".below-chart").bounding_box()["width"] > 900, "a table needs the room"
+
+
+@pytest.mark.proof
+@pytest.mark.parametrize("has_scripts", [True, False])
+def test_a_phone_begins_with_the_answer_and_the_ads(window, site, address, has_scripts):
+    ads = RUNNING[4:11]  # One more than a phone shows.
+    check(site, *ads)
+    read(site, *ads)
+    page = window(390, java_script_enabled=has_scripts)
+    page.goto(address + PAGE)
+    parts = ("#summary", ".ad", ".download", "#payers", "#sign-in-to-watch", "#about")
+
+    tops = [page.locator(part).first.bounding_box()["y"] for part in parts]
+
+    assert tops == sorted(tops)
+    assert tops[1] < 700
+    expect(page.locator(".ad:visible")).to_have_count(6)
+    page.get_by_role("link", name="Show more").click()
+    expect(page.locator(".ad:visible")).to_have_count(7)
+
+    expect(page.locator("#format")).to_be_hidden()
+    page.get_by_text("More filters").click()
+    page.locator("#format").dispatch_event("click")
+    page.locator("#format").select_option("video")
+    if not has_scripts:
+        page.get_by_role("button", name="Show", exact=True).click()
+    expect(page.locator("#ads")).to_have_text("3 running ads")

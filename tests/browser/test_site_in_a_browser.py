@@ -183,7 +183,7 @@ def test_a_stale_page_requests_a_refresh_and_fills_during_the_fetch(
     expect(page.locator(".gallery .ads > li")).to_have_count(9)
     assert deployment.one("SELECT count(*) FROM fetches") == 1
     assert violations(page) == []
-    page.get_by_role("link", name="Whole history").click()
+    page.get_by_role("link", name="History").click()
     expect(page.get_by_role("main")).to_contain_text("First check: 1,200 ads")
 
 

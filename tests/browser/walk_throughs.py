@@ -146,7 +146,7 @@ def stop_the_recovered_job(reader):
     reader.press(LARGE_DOMAIN, within=check)
     reader.press("Stop and keep results")
     reader.open_domain(LARGE_DOMAIN)
-    expect(reader.page.get_by_text("Then the check was stopped")).to_be_visible()
+    expect(reader.page.get_by_text("Stopped.", exact=True)).to_be_visible()
 
 
 def open_the_demo(reader, address):

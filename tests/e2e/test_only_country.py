@@ -136,7 +136,7 @@ def test_verify_blames_no_change_of_the_archive_on_the_country(deployment, contr
 
 
 @pytest.mark.proof
-@pytest.mark.parametrize(("chosen", "note"), [("GB", NOTE), (None, "All countries.")])
+@pytest.mark.parametrize(("chosen", "note"), [("GB", NOTE), (None, "All countries")])
 def test_readers_are_told_once_what_is_counted(deployment, chosen, note):
     deployment.settings["PPCFETCH_ONLY_COUNTRY"] = chosen or ""
     add_ads(deployment, "GB", 2)
@@ -158,7 +158,7 @@ def test_readers_are_told_once_what_is_counted(deployment, chosen, note):
     assert note in ZipFile(BytesIO(evidence)).read("index.html").decode()
     visitor.submit(f"/brands/{OAK}/settings", action=f"/brands/{OAK}/settings", words="Oak Tents")
     assert note in visitor.get(f"/brands/{OAK}").select_one("#searches").text
-    no_ads = "lists no ads that were shown in the United Kingdom." if chosen else "demo has no ads"
+    no_ads = "lists no ads that were shown in the United Kingdom." if chosen else "only invented"
     assert no_ads in visitor.get("/domains/elm.example").text
 
 

@@ -37,7 +37,7 @@ def test_a_fetch_continues_until_its_last_request_is_withdrawn(deployment: Deplo
     deployment.wait_for_end(LISTED[0])
 
     assert WITHDRAWN in withdrawn
-    assert "Then the check was stopped" in stopped
+    assert "Stopped." in stopped
     assert deployment.requests(domain=HUGE)["total"] <= requested + 1
     assert fetch["found"] == len(deployment.stored(HUGE)) >= 400
 

@@ -76,6 +76,23 @@ class FreshnessBar:
     """The maximum cost, in billed requests, that the user accepts by pressing the button."""
     also_ends: bool = False
     """Whether to show a second button, for `BarAction.END`."""
+    hint: str = ""
+    """Why to press the button for a check. It is shown only with that button."""
+    note: Markup = EMPTY_HTML
+    """Details that are not shown in the bar, but with the page's other explanations."""
+    reading: str = ""
+    """How long the ads' words and pictures will take. It is shown beside the ads."""
+
+    @property
+    def is_checking(self) -> bool:
+        """Whether a check is running or waiting to run."""
+        return self.state in {
+            BarState.QUEUED,
+            BarState.PAUSED,
+            BarState.RESTING,
+            BarState.STARTING,
+            BarState.RUNNING,
+        }
 
     @property
     def has_main_button(self) -> bool:

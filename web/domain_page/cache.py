@@ -77,7 +77,7 @@ class PageCache:
         # found by the latest check (download), and rows of the inbox.
         self.tables = VersionedCache[tuple[Wordings, Cards]](MAX_CACHED_ADS // 2)
         self.html = VersionedCache[bytes](MAX_CACHED_BYTES)
-        self.charts = VersionedCache[str](MAX_CACHED_BYTES // 4)
+        self.charts = VersionedCache[tuple[str, str]](MAX_CACHED_BYTES // 4)
         self.outcomes = VersionedCache[CheckOutcome](_MAX_CHECKS)
         self.inbox_rows = VersionedCache[str](MAX_CACHED_BYTES // 2)
 

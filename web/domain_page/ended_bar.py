@@ -92,7 +92,7 @@ def ended_bar(
             join_details(offer),
         )
     if latest is None:
-        return FreshnessBar(BarState.UNKNOWN, _("Never checked."))
+        return FreshnessBar(BarState.UNKNOWN, _("Not checked yet."))
     if page.complete is None:
         return _incomplete_bar(page, latest)
     if latest.state is FetchState.DONE:
@@ -131,10 +131,8 @@ def _incomplete_bar(page: DomainPage, latest: Fetch) -> FreshnessBar:
         of_total = _("{} of {} ads were found").format(number(page.ads), total)
         progress = of_total if page.total else _("{} were found").format(count_ads(page.ads))
         if latest.state is FetchState.CANCELLED:
-            ending = _("Then the check was stopped. The most recently shown ads come first.")
-            return FreshnessBar(
-                BarState.STOPPED, f"{progress}.", join_details(ending), needs_care=True
-            )
+            detail = _("{}, the most recently shown first.").format(progress)
+            return FreshnessBar(BarState.STOPPED, _("Stopped."), join_details(detail))
         ending = _("Then the check failed. The most recently shown ads come first.")
         ending = _describe_break(latest) if latest.broke_off else ending
         return FreshnessBar(
@@ -154,27 +152,12 @@ def _checked_bar(
 ) -> FreshnessBar:
     """Return a bar with the age of the last complete check, and any caveat about its result."""
     checked_at = page.freshness.checked_at or complete.asked_at
-    age = _("just now") if page.now - checked_at < JUST_NOW else ago(checked_at, page.now)
+    has_just_ended = page.now - checked_at < JUST_NOW
+    age = _("just now") if has_just_ended else ago(checked_at, page.now)
     when = time_tag(checked_at, age)
     headline = Markup(_("Checked {}.")).format(when)  # noqa: S704 - our catalogue
     if page.ads == 0:
-        no_ads = _("The archive lists no ads for this domain.")
-        disclaimer = _(
-            "Political ads are not included."
-            " The public archive hides some ads, such as age-restricted ones."
-        )
-        if page.is_political:
-            return FreshnessBar(BarState.POLITICAL, POLITICAL_NOTE, join_details(headline))
-        if page.domain.advertiser_id:
-            no_ads = describe_no_ads(
-                is_unknown=page.is_unknown_advertiser, is_confirmed=page.is_confirmed_advertiser
-            )
-        if page.is_unknown_advertiser:
-            hint = _("Compare it with the address of the advertiser’s page in the archive.")
-            return FreshnessBar(
-                BarState.NO_ADVERTISER, no_ads, join_details(headline, hint), needs_care=True
-            )
-        return FreshnessBar(BarState.NONE, no_ads, join_details(headline, disclaimer))
+        return _no_ads_bar(page, headline)
     # Almost all known ads were missing (`shrunk`), or their removal is confirmed (`lost`).
     if complete.shrunk or complete.lost:
         return FreshnessBar(
@@ -193,9 +176,30 @@ def _checked_bar(
         caveat = template.format(count_ads(page.ads), describe_total(page.total, complete))
     if page.freshness.is_stale(page.now, max_age):
         return FreshnessBar(BarState.STALE, headline, join_details(caveat), needs_care=True)
-    if outcome:
-        headline = escape(_("Checked {}: {}.")).format(when, outcome)
-    return FreshnessBar(BarState.FRESH, headline, join_details(caveat))
+    bar = FreshnessBar(BarState.FRESH, headline, join_details(caveat))
+    if not outcome:
+        return bar
+    # "No new ads" is an answer for somebody who has waited for the check, and a detail afterwards.
+    if complete.new or has_just_ended:
+        return replace(bar, headline=escape(_("Checked {}: {}.")).format(when, outcome))
+    return replace(bar, note=escape(_("The last check found {}.")).format(outcome))
+
+
+def _no_ads_bar(page: DomainPage, checked: Markup) -> FreshnessBar:
+    """Return the bar of a complete check without ads. `checked` says when that check was."""
+    no_ads = _("Google’s archive lists no ads for this domain.")
+    if page.is_political:
+        return FreshnessBar(BarState.POLITICAL, POLITICAL_NOTE, checked)
+    if page.domain.advertiser_id:
+        no_ads = describe_no_ads(
+            is_unknown=page.is_unknown_advertiser, is_confirmed=page.is_confirmed_advertiser
+        )
+    if page.is_unknown_advertiser:
+        hint = _("Compare it with the address of the advertiser’s page in the archive.")
+        return FreshnessBar(
+            BarState.NO_ADVERTISER, no_ads, join_details(checked, hint), needs_care=True
+        )
+    return FreshnessBar(BarState.NONE, no_ads, checked)
 
 
 def _describe_missing_ads(check: Fetch) -> str:

@@ -131,8 +131,11 @@ def _with_join_button(
     # If the check waits at its requester's spending limit, even operators get the join button.
     if user.operator and page.waiting.reason not in PAYER_LIMITS:
         return replace(bar, action=BarAction.END, label=_("Stop for everyone"))
-    label = _("Check now") if is_unbegun_background_work(fetch) else _("Keep it running")
-    bar = replace(bar, action=BarAction.CHECK, label=label)
+    if is_unbegun_background_work(fetch):
+        bar = replace(bar, action=BarAction.CHECK, label=_("Check now"))
+    else:
+        hint = _("Unless you keep it running, whoever requested this check can stop it.")
+        bar = replace(bar, action=BarAction.CHECK, label=_("Keep it running"), hint=hint)
     # Joining costs the user (`is_on_offer`) only if the check is automatic or waits at a limit.
     if not (rest and rest.is_on_offer):
         return bar
@@ -144,13 +147,12 @@ def _with_join_button(
 def _with_previews(bar: FreshnessBar, page: DomainPage) -> FreshnessBar:
     """Add a notice while the ads' texts and pictures are still being downloaded."""
     if page.backlog:
-        return replace(
-            bar, detail=join_details(bar.detail, describe_ad_backlog(page.backlog)), is_live=True
-        )
+        reading = describe_ad_backlog(page.backlog, with_caveat=False)
+        return replace(bar, reading=reading, is_live=True)
     if page.previews.pool is None:
         return bar
     notice = _("Texts and pictures of the newest ads are still being read.")
-    return replace(bar, detail=join_details(bar.detail, notice), is_live=True)
+    return replace(bar, reading=notice, is_live=True)
 
 
 def _with_check_button(
@@ -160,12 +162,10 @@ def _with_check_button(
     checked_at = page.freshness.checked_at
     is_operator = user is not None and user.operator
     if checked_at and not is_operator and not page.freshness.is_stale(page.now, max_age):
-        if page.backlog:
-            return bar  # the bar already gives a time, for the pending previews
         due = checked_at + max_age
-        template = Markup(_("It can be checked again in {}."))  # noqa: S704 - our catalogue
+        template = Markup(_("This page can be checked again in {}."))  # noqa: S704 - our catalogue
         notice = template.format(time_tag(due, duration(due - page.now)))
-        return replace(bar, detail=join_details(bar.detail, notice))
+        return replace(bar, note=join_details(bar.note, notice))
     if user is None:
         return replace(bar, action=BarAction.SIGN_IN, label=_("Sign in to check"))
     if page.advertiser and not page.known:  # no auto-submit: browsing must not spend the budget

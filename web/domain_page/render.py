@@ -8,8 +8,9 @@ pictures, and so polls more often.
 
 from collections.abc import Sequence
 from dataclasses import replace
-from datetime import date, datetime
+from datetime import date, datetime, timedelta
 from functools import partial
+from typing import Any
 
 from flask import (
     g,
@@ -19,8 +20,11 @@ from flask import (
     url_for,
 )
 
+from ppcfetch.activity.thresholds import HORIZON
 from ppcfetch.archive.only_country import no_ads_note
 from ppcfetch.archive.postgres.quota import read_quota
+from ppcfetch.catalogue.domain_index import read_busiest_listed, read_index_rows
+from ppcfetch.catalogue.domain_page import as_of_page
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.payers import disambiguated_names
 from ppcfetch.catalogue.related_domains import read_related_domains
@@ -36,7 +40,7 @@ from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.history import describe_wording_limit
 from ppcfetch.words import _
-from web.domain_page.bar import EMPTY_HTML, BarAction, BarState, FreshnessBar
+from web.domain_page.bar import EMPTY_HTML, BarAction, BarState, FreshnessBar, join_details
 from web.domain_page.cache import data_version, page_cache
 from web.domain_page.facets import (
     count_matching_ads,
@@ -65,7 +69,7 @@ from web.domain_page.places import keep_positions
 from web.domain_page.reading import read_domain
 from web.domain_page.selection import ORDERS, Order, PageSection, PageSelection
 from web.domain_page.shares import shares_of
-from web.domain_page.summary import summarize
+from web.domain_page.summary import summarize, summary_html
 from web.domain_page.unread import lacks_preview, reading_form
 from web.domain_page.watching import (
     page_content_hash,
@@ -74,13 +78,13 @@ from web.domain_page.watching import (
 )
 from web.domain_page.wordings import MAX_TAB_ITEMS, Cards, Wordings, cards_of, wordings_of
 from web.http import notes
-from web.http.visitor import cookie, current_user, services, site
+from web.http.visitor import cookie, current_user, may_browse, services, site
 from web.rendering.costs import allowance_left, cost_of_watch
 from web.rendering.facts import show_facts
 from web.rendering.template_globals import is_quiet
 
 _MAX_EXAMPLES = 3
-"""How many domains the demo suggests in place of an unknown domain."""
+"""How many other domains a page without ads suggests."""
 WITHDRAWN = _(
     "Your request was withdrawn. There were other requests for this check, so it continued."
 )
@@ -172,8 +176,16 @@ def _build_bar(page: DomainPage, *, are_cards_filled: bool = True) -> FreshnessB
     )
     if bar.state is BarState.NONE and site().only_country:
         bar = replace(bar, headline=no_ads_note(site().only_country))
-    elif bar.state is BarState.NONE and _is_unknown_to_demo(page):
-        bar = replace(bar, headline=_("The demo has no ads for this domain."), detail=EMPTY_HTML)
+    elif bar.state in {BarState.NONE, BarState.UNKNOWN} and _is_unknown_to_demo(page):
+        bar = replace(
+            bar,
+            headline=_("The demo has only invented domains."),
+            detail=EMPTY_HTML,
+            action=bar.action if user else BarAction.NOTHING,  # Signing in would not help.
+        )
+    elif bar.state is BarState.UNKNOWN and not (user or page.domain.advertiser_id):
+        offer = _("Sign in, and we will find out whose Google ads lead to it.")
+        bar = replace(bar, detail=join_details(offer))
     bar = within_limits(bar, page)
     if unfinished or bar.action is not BarAction.CHECK or not site().source.is_billed:
         return bar
@@ -215,6 +227,7 @@ def _polling_context(
     return {
         "bar": bar if may_submit else replace(bar, submits=False),
         "selection": selection,
+        "has_ads": page.ads > 0,
         # An empty `content` matches no hash, so this URL always returns the whole page.
         "full_update": progress_url(content="") if page.known else None,
         "domain": page.domain.name,
@@ -263,7 +276,8 @@ def _render(page: DomainPage, selection: PageSelection, *, is_update: bool = Fal
         wordings, cards = _cached_tabs(page, selection)
     # News, the form that requests missing ad texts and pictures, the status bar and the filters.
     chart_events = _chart_events(page, user_id)
-    news_cards, more_news = latest_news_cards(page, selection.query.on, user_id, chart_events)
+    chart, chart_notes = _render_chart(page, selection.query.on, chart_events)
+    news_cards, _omitted = latest_news_cards(page, selection.query.on, user_id, chart_events)
     card_ads = [group.face for group in cards.cards]
     preview_form = reading_form(page, card_ads, page.choice.ads)
     bar = _build_bar(
@@ -273,12 +287,22 @@ def _render(page: DomainPage, selection: PageSelection, *, is_update: bool = Fal
     watched_list = user and services().watches.list_of(user.id, page.domain)
     facets = facets_of(page, selection, can_look_up=user is not None)
     active_ads = sum(figures.active for figures in page.figures.values())
+    # A page without ads either waits for its first check, or has nothing to show.
+    has_content = page.ads or (paid and paid.page.domains)
+    is_empty = not has_content and (page.complete is not None or not bar.is_checking)
     return render_template(
         "domain_page/advertiser.html" if page.domain.advertiser_id else "domain_page/domain.html",
         paid=paid and replace(paid, rows=domains),
         page=page,
         title=page.title,
-        summary=_summary(page, selection),
+        description=_description(page, selection),
+        summary=summary_html(
+            page,
+            _("this domain"),
+            past_day=selection.query.on,
+            stale_window=site().stale_window,
+            only_country=site().only_country,
+        ),
         related_domains=_related_domains(page),
         searched=page.domain.unicode,
         done=_withdrawal_notice(bar),
@@ -308,18 +332,21 @@ def _render(page: DomainPage, selection: PageSelection, *, is_update: bool = Fal
         country_options=country_options() if user else "",
         warnings=[card for card in news_cards if card.line.is_warning],
         latest=[card for card in news_cards if not card.line.is_warning],
-        more_news=more_news,
+        history=_history_url(page, selection.query.on),
         wording_limit=describe_wording_limit(site().previews, active_ads),
         is_quiet=partial(_is_quiet, page),
-        year=page.ads and _render_chart(page, selection.query.on, chart_events),
+        year=chart,
+        chart_notes=chart_notes,
+        busiest_domains=partial(_busiest_domains, page),
         **_polling_context(page, bar, selection, has_asked=preview_form is not None),
         is_update=is_update,
+        is_empty=is_empty,
         is_unknown_to_demo=_is_unknown_to_demo(page),
         examples=[DomainName(example) for example in site().examples[:_MAX_EXAMPLES]],
     )
 
 
-def _summary(page: DomainPage, selection: PageSelection) -> str:
+def _description(page: DomainPage, selection: PageSelection) -> str:
     if _is_unknown_to_demo(page):
         return _("This demo cannot tell who runs Google ads to {}.").format(page.title)
     return summarize(
@@ -338,6 +365,23 @@ def _related_domains(page: DomainPage) -> Sequence[DomainName]:
     return services().catalogue.read(read_related_domains, advertisers)
 
 
+def _busiest_domains(page: DomainPage) -> Sequence[object]:
+    """Return the index's rows for the domains that a page without ads suggests instead."""
+    if not may_browse():
+        return ()
+    read = services().catalogue.read
+    return read(read_index_rows, read(read_busiest_listed, _MAX_EXAMPLES, archive_day(page.now)))
+
+
+def _history_url(page: DomainPage, past_day: date | None) -> str:
+    """Return the URL of the history of the chart's year, which includes every mark on the chart."""
+    last_day = as_of_page(page, past_day).day
+    if page.activity:
+        last_day = min(last_day, page.activity.checked_on)
+    period: dict[str, Any] = {"from": last_day - timedelta(days=HORIZON), "to": past_day}
+    return url_for("domains.show_history", domain=page.domain.name, **period)
+
+
 def _is_quiet(page: DomainPage, last_shown: datetime | None) -> bool:
     """Return whether an ad had ended at its domain's last check, or was not shown lately."""
     has_ended = last_shown and page.as_of and page.as_of.has_ended(last_shown)
@@ -351,8 +395,12 @@ def _chart_events(page: DomainPage, viewer: int | None) -> Sequence[Event]:
     return services().catalogue.read(read_chart_events, [page.domain], page.as_of.day, viewer)
 
 
-def _render_chart(page: DomainPage, past_day: date | None, marks: Sequence[Event]) -> str:
-    """Return the cached HTML of the running-ad count and the chart of its year."""
+def _render_chart(
+    page: DomainPage, past_day: date | None, marks: Sequence[Event]
+) -> tuple[str, str]:
+    """Return the cached HTML of the running-ad count with its chart, and of their explanations."""
+    if not page.ads:
+        return "", ""
     today, facts = archive_day(page.now), None
     if page.activity and page.as_of:
         period = ReportPeriod.until(past_day or today)
@@ -362,9 +410,14 @@ def _render_chart(page: DomainPage, past_day: date | None, marks: Sequence[Event
     html = cache.get(key, version)
     if html is None:
         year = facts and show_facts(facts, today)
-        section = get_template_attribute("domain_page/chart.html", "section")
-        html = section(page, year, past_day, _awaits_count(page), request.script_root)
-        cache.put(key, version, html, len(html))
+        if year:
+            year = replace(year, chart=replace(year.chart, averages=()))
+        macro = partial(get_template_attribute, "domain_page/chart.html")
+        html = (
+            macro("section")(page, year, past_day, _awaits_count(page), request.script_root),
+            macro("notes")(year, request.script_root),
+        )
+        cache.put(key, version, html, sum(map(len, html)))
     return html
 
 

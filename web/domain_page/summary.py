@@ -1,11 +1,13 @@
-"""The sentence that opens a domain's page, and describes the page in searches and link previews.
+"""The summary that opens a domain's page, and describes the page in searches and link previews.
 
-For example: "2 advertisers run 116 Google ads to shop.example; 702 ads are on record." The sentence
-is also read without the page, so it says by itself if its count is old, incomplete or estimated.
+For example: "2 advertisers run 116 Google ads to shop.example. The largest is Shop Ltd." It is also
+read without the page, so it says by itself if its count is old, incomplete or estimated.
 """
 
 from dataclasses import dataclass
 from datetime import date, timedelta
+
+from markupsafe import Markup
 
 from ppcfetch.activity.comparison import compare
 from ppcfetch.archive.only_country import country_phrase
@@ -13,6 +15,8 @@ from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.days import archive_day
 from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.words import _, day, plural
+from web.domain_page.bar import EMPTY_HTML, join_details
+from web.domain_page.largest_advertiser import describe_largest_advertiser
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,45 +29,68 @@ class _RunningCount:
 def summarize(
     page: DomainPage, *, past_day: date | None, stale_window: timedelta, only_country: str | None
 ) -> str:
-    """Return one sentence on who runs how many Google ads to the page's domain.
+    """Return, as plain text, who runs how many Google ads to the page's domain.
 
     `past_day` is the day that the reader has chosen to look back at. `only_country` is the country
-    to which the whole site is limited. The gallery's filters do not change the sentence.
+    to which the whole site is limited. The gallery's filters do not change the summary.
     """
+    return summary_html(
+        page, page.title, past_day=past_day, stale_window=stale_window, only_country=only_country
+    ).striptags()
+
+
+def summary_html(
+    page: DomainPage,
+    domain: str,
+    *,
+    past_day: date | None,
+    stale_window: timedelta,
+    only_country: str | None,
+) -> Markup:
+    """Return the text of `summarize` with links. `domain` is what to call the page's domain."""
     if not (page.ads or page.complete):
-        return _("It is not known yet who runs Google ads to {}.").format(page.title)
+        return join_details(_("It is not known yet who runs Google ads to {}.").format(domain))
     is_stale = page.freshness.is_stale(page.now, stale_window)
     if page.ads:
-        running = _describe_running(page, past_day, is_stale=is_stale)
-        sentence = f"{running}; {_describe_stored(page, past_day)}"
+        sentence, largest = _describe_running(page, domain, past_day, is_stale=is_stale)
     else:
-        sentence = _describe_empty_archive(page, is_stale=is_stale)
+        sentence, largest = _describe_empty_archive(page, domain, is_stale=is_stale), EMPTY_HTML
     if only_country:
         scope = _(" (counting only ads that were shown in {} at some time)")
         sentence += scope.format(country_phrase(only_country))
-    return f"{sentence[0].upper()}{sentence[1:]}."
+    return join_details(f"{sentence[0].upper()}{sentence[1:]}.", largest)
 
 
-def _describe_empty_archive(page: DomainPage, *, is_stale: bool) -> str:
+def _describe_empty_archive(page: DomainPage, domain: str, *, is_stale: bool) -> str:
     checked_on = archive_day(page.freshness.checked_at or page.now)
     if is_stale or _is_before_yesterday(checked_on, page):
-        return _("on {}, the archive listed no Google ads to {}").format(
-            day(checked_on), page.title
-        )
-    return _("the archive lists no Google ads to {}").format(page.title)
+        return _("on {}, the archive listed no Google ads to {}").format(day(checked_on), domain)
+    return _("the archive lists no Google ads to {}").format(domain)
 
 
-def _describe_running(page: DomainPage, past_day: date | None, *, is_stale: bool) -> str:
-    """Return the clause about running ads, with a date unless the count is current."""
+def _describe_running(
+    page: DomainPage, domain: str, past_day: date | None, *, is_stale: bool
+) -> tuple[str, Markup]:
+    """Return the clause about running ads, and the sentence on their largest advertiser, if known.
+
+    The clause has a date unless the count is current.
+    """
     count = _latest_count(page)
     if past_day and (count is None or past_day < count.day):
-        return _describe_past_day(page, past_day)
+        return _describe_past_day(page, domain, past_day), EMPTY_HTML
     if count is None:
-        return _("it is not known how many Google ads run to {}").format(page.title)
-    is_current = not (past_day or is_stale or _is_before_yesterday(count.day, page))
-    if not is_current or _count_advertisers(page, count) is None:
-        return _("on {}, {}").format(day(count.day), _describe_count(page, count, is_past=True))
-    return _describe_count(page, count, is_past=False)
+        return _("it is not known how many Google ads run to {}").format(domain), EMPTY_HTML
+    advertisers = _count_advertisers(page, count)
+    is_old = bool(past_day) or is_stale or _is_before_yesterday(count.day, page)
+    is_past = is_old or advertisers is None
+    clause = _describe_count(count, advertisers, domain, is_past=is_past)
+    if is_past:
+        clause = _("on {}, {}").format(day(count.day), clause)
+    if not advertisers:
+        return clause, EMPTY_HTML
+    return clause, describe_largest_advertiser(
+        page, is_past=is_past, is_partial=count.is_lower_bound
+    )
 
 
 def _latest_count(page: DomainPage) -> _RunningCount | None:
@@ -80,22 +107,23 @@ def _latest_count(page: DomainPage) -> _RunningCount | None:
     return None
 
 
-def _describe_count(page: DomainPage, count: _RunningCount, *, is_past: bool) -> str:
+def _describe_count(
+    count: _RunningCount, advertisers: int | None, domain: str, *, is_past: bool
+) -> str:
     if not count.ads:
         # The archive hides some ads, so the sentence must not say that nobody advertises.
         if is_past:
-            return _("the archive showed no running Google ads to {}").format(page.title)
-        return _("the archive shows no running Google ads to {}").format(page.title)
+            return _("the archive showed no running Google ads to {}").format(domain)
+        return _("the archive shows no running Google ads to {}").format(domain)
     qualifier = _("at least ") if count.is_lower_bound else ""
     ads = qualifier + _count_google_ads(count.ads)
-    advertisers = _count_advertisers(page, count)
     if advertisers is None:
-        return _("{} ran to {}").format(ads, page.title)
+        return _("{} ran to {}").format(ads, domain)
     if is_past:
         subject = plural(advertisers, "{} advertiser ran", "{} advertisers ran")
     else:
         subject = plural(advertisers, "{} advertiser runs", "{} advertisers run")
-    return _("{} {} to {}").format(qualifier + subject, ads, page.title)
+    return _("{} {} to {}").format(qualifier + subject, ads, domain)
 
 
 def _count_advertisers(page: DomainPage, count: _RunningCount) -> int | None:
@@ -108,25 +136,16 @@ def _count_advertisers(page: DomainPage, count: _RunningCount) -> int | None:
     return len(running.by_advertiser) if running and running.total == count.ads else None
 
 
-def _describe_past_day(page: DomainPage, past_day: date) -> str:
+def _describe_past_day(page: DomainPage, domain: str, past_day: date) -> str:
     """Describe a day before the last update, whose count is inferred from the ads' dates."""
     ads = page.activity.running_on(past_day) if page.activity else None
     if ads is None:
         return _("it is not known how many Google ads ran to {} on {}").format(
-            page.title, day(past_day)
+            domain, day(past_day)
         )
     if not ads:
-        return _("no Google ads are known to have run to {} on {}").format(
-            page.title, day(past_day)
-        )
-    return _("on {}, about {} ran to {}").format(day(past_day), _count_google_ads(ads), page.title)
-
-
-def _describe_stored(page: DomainPage, past_day: date | None) -> str:
-    stored = plural(page.ads, "{} ad is on record", "{} ads are on record")
-    if not page.complete:
-        return _("{} so far").format(stored)
-    return _("{} today").format(stored) if past_day else stored
+        return _("no Google ads are known to have run to {} on {}").format(domain, day(past_day))
+    return _("on {}, about {} ran to {}").format(day(past_day), _count_google_ads(ads), domain)
 
 
 def _count_google_ads(ads: int) -> str:

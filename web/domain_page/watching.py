@@ -57,7 +57,7 @@ def progress_hash(page: DomainPage) -> str:
 def page_content_hash(page: DomainPage) -> str:
     """Return a hash that changes when more than the status bar needs updating."""
     preview_state = page.previews.pool, page.previews.is_looking_up
-    return digest((data_version(page), *preview_state, bool(page.backlog)))
+    return digest((data_version(page), *preview_state, describe_ad_backlog(page.backlog)))
 
 
 def page_poll_interval(page: DomainPage, *, has_asked: bool = False) -> float:

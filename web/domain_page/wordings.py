@@ -178,7 +178,7 @@ def _coverage_note(page: DomainPage, selection: PageSelection) -> str:
     # Pictures await OCR (`words`), yet the backlog is falsy, which means that no OCR process runs.
     if page.backlog.words and not page.backlog:
         note += " " + _("Nothing is reading the words in pictures at the moment.")
-    if unread_count <= 0 or page.backlog:  # The status bar already counts pending downloads.
+    if unread_count <= 0 or page.backlog:  # The gallery's heading counts pending downloads.
         return note
     return f"{note} " + plural(unread_count, "{} has no preview yet.", "{} have no preview yet.")
 

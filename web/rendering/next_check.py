@@ -9,7 +9,7 @@ from ppcfetch.fetching.refresh.postgres.budget import describe_used_allowance
 from ppcfetch.tracking.lists.lists import UserDomainList
 from ppcfetch.tracking.lists.rows import domains_of_list
 from ppcfetch.tracking.shares.outlook import read_waiting_reasons
-from ppcfetch.tracking.watches.due import read_next_check
+from ppcfetch.tracking.watches.due import NextCheck, read_next_check
 from ppcfetch.words import _
 from web.http.visitor import current_user, require_user, services, site
 
@@ -23,7 +23,7 @@ def next_check(domains: Collection[DomainName | str] | None = None) -> str:
         return ""
     names = None if domains is None else [DomainName(str(domain)) for domain in domains]
     upcoming = services().catalogue.read(read_next_check, user.id, site().schedule_every, names)
-    return upcoming.sentence if upcoming else ""
+    return _within_allowance(upcoming, user.id).sentence if upcoming else ""
 
 
 def next_check_of_page(page: DomainPage) -> str:
@@ -37,9 +37,9 @@ def next_check_of_page(page: DomainPage) -> str:
         reasons = read(read_waiting_reasons, user_id, [page.domain], interval)
         if reason := reasons.get(page.domain.name):
             return f"{reason} {upcoming.slowed}".strip()
-    if upcoming and read(describe_used_allowance, user_id, site().pages_per_day):
-        upcoming = replace(upcoming, is_all_waiting=True)  # The bar says when a check is possible.
-    return replace(upcoming, out_of_order=0).sentence if upcoming else NEVER
+    if upcoming is None:
+        return NEVER
+    return replace(_within_allowance(upcoming, user_id), out_of_order=0).sentence
 
 
 def next_check_of_list(kept: UserDomainList) -> str:
@@ -53,6 +53,21 @@ def next_check_of_list(kept: UserDomainList) -> str:
     elif kept.refresh_every:
         schedules.append((kept.user_id, None))
     domains = read(domains_of_list, kept.id) if schedules else ()
-    upcoming = filter(None, (read(read_next_check, *schedule, domains) for schedule in schedules))
+    upcoming = [
+        _within_allowance(check, user_id)
+        for user_id, interval in schedules
+        if (check := read(read_next_check, user_id, interval, domains))
+    ]
     fastest = min(upcoming, key=lambda check: check.longest, default=None)
     return fastest.sentence if fastest else NEVER
+
+
+def _within_allowance(upcoming: NextCheck, user_id: int) -> NextCheck:
+    """Drop the scheduled time if the user's daily allowance is used up, as the check may be later.
+
+    Pages say when a check is possible again where they would otherwise have its button.
+    """
+    per_day = site().pages_per_day
+    if per_day is None or not services().catalogue.read(describe_used_allowance, user_id, per_day):
+        return upcoming
+    return replace(upcoming, at=upcoming.now, is_all_waiting=True)

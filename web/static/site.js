@@ -55,7 +55,7 @@
   const top = (element) => element.getBoundingClientRect().top;
   const isOnScreen = (element) => top(element) < innerHeight && element.getBoundingClientRect().bottom > 0;
   const onScreen = () => [...document.querySelectorAll("[data-keep]")].filter(isOnScreen).map((list) => {
-    const seen = [...list.children].filter((item) => top(item) < innerHeight);
+    const seen = [...list.children].filter((item) => item.offsetHeight && top(item) < innerHeight);
     return [`keep_${list.dataset.keep}`, seen.map((item) => item.dataset.key ?? "").join(" ")];
   });
   document.addEventListener("htmx:config:request", (event) => {
@@ -112,6 +112,7 @@
     if (event.persisted) document.querySelector("form[data-applies]")?.reset();
   });
   document.addEventListener("click", ({ target }) => {
+    if (target.closest("[data-applies]")) return; // On phones, "More filters" unfolds these too.
     for (const menu of document.querySelectorAll(".menu[open]")) menu.open = menu.contains(target);
   });
 

@@ -14,8 +14,7 @@ _FACT_LINE = re.compile(
     r"(?P<at_least>[Aa]t least )?"
     r"(?:(?P<count>\d+|under 1|No) running ads?|No count)(?P<average> on average)?"
     r"(?: (?:on|until) (?P<day>\d+ \w+ \d+))?(?P<outdated>, when we last looked)?"
-    r"(?:(?:, | \()(?P<before>[^;.()]+?)"
-    rf"(?:(?:: | \()daily average from (?P<first>{_DAY}) to (?P<last>{_DAY}))?\)?)?"
+    r"(?:(?:, | \()(?P<before>[^;.()]+?)\)?)?"
     r"(?:; (?P<remark>[^;.(]*?) ?(?P<provisional>\(provisional\)|provisional)?)?"
     r"(?:\. ?(?P<rest>.*))?"
 )
@@ -80,9 +79,6 @@ def check_fact_line(line, arrow, seen, period, *, today, is_over=False):
         assert (said["before"], said["remark"], arrow) == (None, None, 0), line
         return ads
     earlier = period_before(first, last, is_over=is_over)
-    if said["last"]:
-        assert read_day(said["first"], earlier[0]) == earlier[0], line
-        assert read_day(said["last"], today) == earlier[1], line
     _check_arrow(said, arrow, seen, (ads, day), earlier=earlier)
     _check_remark(said, seen, (first, day), earlier[0], today=today)
     for name, before, after in _SHIFT.findall(line.lower()):

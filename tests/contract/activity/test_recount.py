@@ -96,7 +96,16 @@ class Reader:
         assert listed == Counter((ad.format, str(ad.first_day), str(ad.last_day)) for ad in running)
 
     def _read_year(self, page, seen, end):
-        [line] = texts(page, "//*[@id='running']")
+        # The heading has the beginning of the line that "About these numbers" gives in full.
+        [heading] = texts(page, "//*[@id='running']")
+        [line] = texts(page, "//*[@id='comparison']/span") or [heading]
+        heading = re.sub(r" a month or two \w+", "", heading.lower())
+        assert re.sub(r"^no running", "0 running", line.lower()).startswith(heading)
+        for days in re.findall(
+            r"figure is the daily average from (.+?) to (.+?)\.", page.text_content()
+        ):
+            earlier = [end - 59 * DAY, end - 30 * DAY]
+            assert list(map(read_day, days, earlier)) == earlier
         arrow = arrow_in(page.get_element_by_id("running"))
         check_fact_line(line, arrow, seen, (end - 29 * DAY, end), today=self.today)
         last = min(end, seen.checked_on)

@@ -219,7 +219,10 @@ def test_a_page_says_that_replaced_ads_are_still_in_its_count(site):
     check(site, *ads_of(OWNER, range(22), last=2), *ads_of(OWNER, range(30, 52), first=2))
 
     when = day_in_words(archive_day(ago(2)), archive_today())
-    assert texts(site.visitor(), PAGE, "#running b, .caveat") == ["44", f"22 replaced on {when}"]
+    assert texts(site.visitor(), PAGE, "#running, #comparison span") == [
+        "44 running ads",
+        f"44 running ads (about 22 before); 22 replaced on {when}",
+    ]
 
 
 def test_the_newest_event_is_among_the_latest_however_small(site):
@@ -259,10 +262,10 @@ def test_a_new_copy_of_an_old_ad_comes_first_and_its_card_says_why(site, window)
     assert texts(browser, PAGE, ".ad .headline") == ["Sofas", "Beds"]
     began, copied, alone = (day(archive_day(one.first_shown)) for one in (old, copy, other))
     assert texts(browser, PAGE, ".ad > p .dim") == [
-        f"2 versions, since {began}",
+        f"2 versions, latest {copied.rpartition(' ')[0]}",
         f"since {alone}",
     ]
-    assert select(browser, PAGE, ".ad span[title]")[0]["title"] == f"The newest began on {copied}."
+    assert select(browser, PAGE, ".ad span[title]")[0]["title"] == f"The first began on {began}."
     assert texts(browser, f"{PAGE}?shown=running&all=wordings", "tbody th[dir]") == [
         "Beds",
         "Sofas",

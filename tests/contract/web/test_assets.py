@@ -166,7 +166,7 @@ def test_templates_contain_nothing_that_the_policy_blocks_and_escape_everything(
     assert not FORBIDDEN.search(text)
 
 
-def test_only_the_bar_formatting_guides_and_stored_pages_create_markup() -> None:
+def test_only_the_bar_summary_formatting_guides_and_stored_pages_create_markup() -> None:
     writers = {path.name for path in FOLDER.rglob("*.py") if "Markup(" in path.read_text()}
 
     assert writers == {
@@ -174,6 +174,7 @@ def test_only_the_bar_formatting_guides_and_stored_pages_create_markup() -> None
         "ended_bar.py",
         "freshness.py",
         "formatting.py",
+        "largest_advertiser.py",
         "markdown.py",
         "secret_links.py",
     }

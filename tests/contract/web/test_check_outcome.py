@@ -10,6 +10,7 @@ from flask.testing import FlaskClient
 from ppcfetch.archive.ad import TotalRange
 from ppcfetch.catalogue.pages.check import MAX_SCANNED_PER_FORMAT
 from ppcfetch.fetching.refresh.fetch import FetchKind, FetchState
+from tests.contract.web.test_running_ads import select
 from tests.support.site import ADDRESS, NOW, Site, a_fetch, an_ad, send
 
 pytestmark = pytest.mark.proof
@@ -46,10 +47,11 @@ def test_the_bar_links_to_a_check_that_says_the_same(
     new = [an_ad(age) for age in ages]
     site.store(a_fetch(new=len(new), **changes), PREVIOUS, ads=[an_ad(9)], new=new)
 
-    bar = bar_of(site.visitor())
+    # An hour later, a check without a find is only a detail.
+    [link] = select(site.visitor(), ADDRESS, "#progress b a" if new else "#check-note a")
 
-    assert f" ago: {found} since " in bar.text
-    check = site.visitor().get(str(bar.select("b a")[0]["href"]))
+    assert link.text.startswith(f"{found} since ")
+    check = site.visitor().get(str(link["href"]))
     assert f"{found.capitalize()} since the previous check" in check.text
 
 
@@ -112,13 +114,13 @@ def test_a_count_beyond_its_limit_says_at_least(site: Site, new: int, found: str
 def test_a_visitor_hears_of_unread_ads_only_while_a_card_is_blank(site: Site) -> None:
     site.store(a_fetch(), ads=[an_ad(1), an_ad(200)], count=2)
     send(site.signed_in(), f"{ADDRESS}/previews", ADDRESS)
-    assert "still to be read" in bar_of(site.visitor()).text
+    assert "still to be read" in select(site.visitor(), ADDRESS, "#reading")[0].text
 
     site.run("DELETE FROM ad_content WHERE creative_id = :ad", ad=an_ad(1).creative_id)
     site.say(an_ad(1), headline="Tents")
 
     bar = bar_of(site.visitor())
-    assert "read" not in bar.text
+    assert not select(site.visitor(), ADDRESS, "#reading")
     assert not bar.select(".live")
     assert not bar.has_attr("hx-get")
-    assert "still to be read" in bar_of(site.signed_in()).text
+    assert "still to be read" in select(site.signed_in(), ADDRESS, "#reading")[0].text

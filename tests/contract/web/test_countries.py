@@ -25,7 +25,9 @@ def test_a_country_offers_its_look_up_and_then_gives_the_answer(site, there, hea
     assert "Germany: not looked up yet" in before
     assert re.search(r"Look up Germany</button>\s+up to 2 searches", before)
 
-    sent = send(ada, f"{ADDRESS}/placements", ADDRESS, countries="Germany", count="5")
+    sent = send(
+        ada, f"{ADDRESS}/placements", ADDRESS, countries="Germany", count="5", view="country=DE"
+    )
     site.run("DELETE FROM jobs")
     found = {
         (ad.advertiser_id, ad.creative_id): Placements(["DE"] * (number < there), None, ["DE"])

@@ -141,7 +141,7 @@ def test_half_a_domain_is_never_shown_as_a_whole_one(site: Site) -> None:
     assert "From the ads found so far" in page
     assert "2 ads shown in the last 30 days</h2>" in site.visitor().get(ADDRESS + TABLE).text
     assert "3 ads so far</h2>" in site.visitor().get(f"{ADDRESS}?shown=all").text
-    assert "It appears after the first complete check." in page
+    assert "The chart needs a complete check." in page
     assert '<ol class="months' not in page
 
 

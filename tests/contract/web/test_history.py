@@ -195,7 +195,7 @@ def test_history_names_every_event_once_or_links_the_rest_and_a_warning_comes_fi
 
     warning, link, *others = lines(ada, ADDRESS, "#warnings li, #latest :is(li, .head a)")
     assert "Somebody else" in warning
-    assert (len(others), link) == (2, "Whole history (99 more)")
+    assert (len(others), link) == (2, "History")
 
     rows, address = [], f"{ADDRESS}/history"
     while address:

@@ -1,10 +1,11 @@
-"""A domain's page answers a visitor in one sentence, and leads on to ads and to other domains."""
+"""A domain's page answers a visitor in its summary, and leads on to ads and to other domains."""
 
 from datetime import timedelta
 
 import pytest
 
 from ppcfetch.days import archive_day, archive_today
+from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.words import day
 from tests.contract.pages_rig import fetched, lease_of, page, walk
 from tests.contract.web.test_adding_up import (
@@ -19,6 +20,7 @@ from tests.contract.web.test_adding_up import (
     check,
     read,
 )
+from tests.contract.web.test_daily_allowance import look_up
 from tests.contract.web.test_offers import ago, texts
 from tests.contract.web.test_running_ads import select
 from tests.support.site import ADA, PASSWORD, send
@@ -27,9 +29,10 @@ from tests.support.site import ADA, PASSWORD, send
 def summary(site, query=""):
     """Return the opening sentence, which the description and the link preview must repeat."""
     places = "meta[name=description], meta[property='og:description'], #summary"
-    description, preview, sentence = select(site.visitor(), PAGE + query, places)
-    assert description["content"] == preview["content"] == sentence.text
-    return sentence.text
+    description, preview, *on_page = select(site.visitor(), PAGE + query, places)
+    assert description["content"] == preview["content"]
+    assert all(one.text.replace("this domain", SHOP) == preview["content"] for one in on_page)
+    return preview["content"]
 
 
 def days_ago(days):
@@ -38,11 +41,13 @@ def days_ago(days):
 
 def test_the_sentence_counts_all_running_ads_whatever_the_filters(site):
     check(site, *RUNNING, *ENDED)
-    sentence = "2 advertisers run 13 Google ads to oak.example; 20 ads are on record"
+    sentence = "2 advertisers run 13 Google ads to oak.example"
+    largest = "The largest is Oak Ltd."
 
-    assert summary(site) == summary(site, "?format=video&country=DE") == f"{sentence}."
+    assert summary(site) == summary(site, "?format=video&country=DE") == f"{sentence}. {largest}"
+    assert texts(site.visitor(), PAGE, "#on-record")[0].startswith("20 ads are on record")
     assert summary(site.variant(only_country="NL")) == (
-        f"{sentence} (counting only ads that were shown in the Netherlands at some time)."
+        f"{sentence} (counting only ads that were shown in the Netherlands at some time). {largest}"
     )
     assert summary(site.variant(stale_window=timedelta(0))).startswith(f"On {days_ago(0)}, 2 adv")
 
@@ -50,13 +55,13 @@ def test_the_sentence_counts_all_running_ads_whatever_the_filters(site):
 @pytest.mark.parametrize(
     ("ads", "checked", "sentence"),
     [
-        ([0], 0, "1 advertiser runs 1 Google ad to {shop}; 1 ad is on record."),
-        ([6, 6], 6, "On {day}, 1 advertiser ran 2 Google ads to {shop}; 2 ads are on record."),
-        ([50], 0, "The archive shows no running Google ads to {shop}; 1 ad is on record."),
+        ([0], 0, "1 advertiser runs 1 Google ad to {shop}. It is Oak Ltd."),
+        ([6, 6], 6, "On {day}, 1 advertiser ran 2 Google ads to {shop}. It was Oak Ltd."),
+        ([50], 0, "The archive shows no running Google ads to {shop}."),
         (
             [50],
             6,
-            "On {day}, the archive showed no running Google ads to {shop}; 1 ad is on record.",
+            "On {day}, the archive showed no running Google ads to {shop}.",
         ),
         ([], 0, "The archive lists no Google ads to {shop}."),
         ([], 6, "On {day}, the archive listed no Google ads to {shop}."),
@@ -77,8 +82,8 @@ def test_the_sentence_claims_no_more_than_was_read(site):
 
     walk(site.engine, lease_of(site.engine, SHOP), [page(*RUNNING)])
     assert summary(site) == (
-        f"On {days_ago(0)}, at least 2 advertisers ran at least 13 Google ads to oak.example;"
-        " 13 ads are on record so far."
+        f"On {days_ago(0)}, at least 2 advertisers ran at least 13 Google ads to oak.example."
+        " The largest found so far was Oak Ltd."
     )
     assert summary(site, f"?on={archive_day(ago(9))}").startswith("It is not known how many")
 
@@ -86,7 +91,7 @@ def test_the_sentence_claims_no_more_than_was_read(site):
         "UPDATE domains SET early_count = 9, early_count_day = :day, is_early_count_exact = true",
         day=archive_day(ago(5)),
     )
-    assert summary(site).startswith(f"On {days_ago(5)}, 9 Google ads ran to oak.example;")
+    assert summary(site) == f"On {days_ago(5)}, 9 Google ads ran to oak.example."
 
 
 def test_the_sentence_of_a_past_day_is_about_that_day(site):
@@ -94,12 +99,41 @@ def test_the_sentence_of_a_past_day_is_about_that_day(site):
 
     def on(days):
         sentence = summary(site, f"?on={archive_today() - timedelta(days)}")
-        return sentence.removesuffix("; 5 ads are on record today.")
+        return sentence.removesuffix(".")
 
     assert on(100) == f"On {days_ago(100)}, about 5 Google ads ran to {SHOP}"
     assert on(300) == f"No Google ads are known to have run to {SHOP} on {days_ago(300)}"
     assert on(500) == f"It is not known how many Google ads ran to {SHOP} on {days_ago(500)}"
     assert on(2) == f"On {days_ago(6)}, 4 Google ads ran to {SHOP}", "the last check"
+
+
+@pytest.mark.parametrize(
+    ("tied", "sentence"),
+    [
+        (2, "The largest are Dealer 100 and Dealer 101, with 2 ads each."),
+        (3, "The 3 largest have 2 ads each."),
+    ],
+)
+def test_a_tie_has_no_winner(site, tied, sentence):
+    leaders = [ad for n in range(tied) for ad in ads_of(f"AR{100 + n:020}", [n, 10 + n])]
+    check(site, *leaders, *ads_of(OWNER, [50]), *ads_of(OWNER, range(60, 65), last=90))
+
+    assert summary(site).endswith(f"oak.example. {sentence}")
+
+
+def test_the_largest_advertiser_keeps_its_warning_and_a_hidden_name_stays_hidden(site):
+    check(site, *RUNNING[:2], *RUNNING[9:])
+    ada = site.signed_in()
+    send(ada, f"{PAGE}/verdicts", PAGE, advertiser=AGENCY, verdict="other")
+    [warned] = texts(ada, PAGE, "#summary")
+    assert warned.endswith("is Bright Media (marked as somebody else, not the owner).")
+    assert summary(site).endswith("The largest is Bright Media."), "a user's verdict is private"
+
+    site.run("UPDATE advertisers SET name = '<b>{A}&B Inc.' WHERE advertiser_id = :id", id=AGENCY)
+    assert summary(site).endswith("The largest is <b>{A}&B Inc.")
+
+    site.run("UPDATE advertisers SET hidden = true WHERE advertiser_id = :id", id=AGENCY)
+    assert summary(site).endswith("The largest is an unnamed advertiser.")
 
 
 @pytest.mark.parametrize(("advertisers", "rest"), [(8, []), (9, ["1 more advertiser"])])
@@ -109,6 +143,27 @@ def test_who_pays_names_eight_advertisers(site, advertisers, rest):
     names = texts(site.visitor(), PAGE, ".payers li > :first-child")
 
     assert names == [*(f"Dealer {100 + n}" for n in range(8)), *rest]
+
+
+def test_the_history_opens_on_the_year_of_the_chart(site):
+    check(site, *ads_of(OWNER, range(3), first=500), *ads_of(OWNER, range(10, 30), first=300))
+    visitor = site.visitor()
+    [mark] = select(visitor, PAGE, ".levels .pin")
+    [link] = select(visitor, PAGE, "#latest .head a")
+
+    assert mark["href"] in [event["href"] for event in select(visitor, link["href"], ".events a")]
+
+
+def test_a_used_allowance_leaves_one_time_for_the_next_check(site):
+    limited = site.variant(pages_per_day=200)
+    look_up(limited, 2, pages=200, reason=FetchReason.IMPORT)
+    ada = limited.signed_in()
+    send(ada, f"{PAGE}/watch", PAGE, role="rival")
+
+    for address in (PAGE, "/"):
+        assert "The next check is possible" in ada.get(address).text
+        assert "Next check in" not in ada.get(address).text
+    assert select(ada, PAGE, "#next-check a[href^='/help/costs']")
 
 
 def related(browser):

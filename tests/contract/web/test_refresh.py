@@ -74,6 +74,8 @@ def test_the_button_stops_a_fetch_when_nobody_else_requested_it(site: Site) -> N
     pages = [*seen, withdrawn, again, stopped]
     buttons = ["Stop and keep results", "Keep it running"] * 2 + ["Keep it running", "Check now"]
     assert list(map(button, pages)) == buttons
+    hints = ["Unless you keep it running" in page for page in pages]
+    assert hints == [label == "Keep it running" for label in buttons]
     assert [WITHDRAWN in page for page in pages] == [page is withdrawn for page in pages]
     assert "The check was stopped" in stopped
     assert "data-refresh" not in stopped
@@ -104,6 +106,8 @@ def test_operators_stop_a_fetch_for_everyone(site: Site) -> None:
 
     buttons = ["Stop and keep results", "Stop for everyone", "Stop for everyone", "Check now"]
     assert list(map(button, pages)) == buttons
+    hints = ["Unless you keep it running" in page for page in pages]
+    assert hints == [label == "Keep it running" for label in buttons]
     assert [WITHDRAWN in page for page in pages] == [False, True, False, False]
     assert "The check was stopped" in pages[-1]
     assert active(site) == []

@@ -62,7 +62,7 @@ def select(browser, address, selector):
 def test_a_page_opens_with_its_year_and_a_mark_leads_to_its_ads(ada):
     address = f"/domains/{LAUNCHER}"
 
-    assert texts(ada, address, "h2")[0].startswith("53 running ads, up from about 28 (daily")
+    assert texts(ada, address, "h2")[0] == "53 running ads, up from about 28 a month or two ago"
     cells = texts(ada, address, ".as-table td")
     assert (cells[:3], cells[-3:]) == (["53", "28", "25"], ["28", "28", "0"])
     for domain, ads in ((LAUNCHER, "25 ads"), (STOPPED, "28 ads")):
@@ -88,7 +88,7 @@ def test_a_replaced_set_of_ads_is_remarked_on_only_in_its_period(site):
 
 
 def test_a_page_and_a_report_say_that_ads_can_be_hidden(ada):
-    for address, part in ((f"/domains/{STOPPED}", ".year"), (link_of(ada), "#basis")):
+    for address, part in ((f"/domains/{STOPPED}", "#about"), (link_of(ada), "#basis")):
         assert HIDES_ADS in texts(ada, address, part)[0]
 
 
@@ -143,10 +143,7 @@ def test_nothing_is_drawn_from_an_incomplete_first_check(site):
     walk(site.engine, lease_of(site.engine, CLIENT), [page(*batch(CLIENT, range(9), 50))])
 
     assert texts(site.visitor(), f"/domains/{CLIENT}", ".year") == [
-        (
-            f"at least 9 running ads on {day(archive_today())} The chart needs all ads."
-            f" It appears after the first complete check. All countries. {HIDES_ADS}"
-        )
+        f"at least 9 running ads on {day(archive_today())} The chart needs a complete check."
     ]
     assert site.visitor().get(f"/api/v1/domains/{CLIENT}").json["running_ads"] is None
 
@@ -191,8 +188,8 @@ def test_a_period_is_over_once_the_readers_own_date_has_passed_it(ada, site, *, 
 def test_a_page_says_once_what_the_second_number_is(ada):
     first, last = (day(archive_today() - timedelta(days)) for days in (59, 30))
 
-    [count] = texts(ada, f"/domains/{LAUNCHER}", "#running, .basis")
-    assert count.endswith(f"about 28 (daily average from {first.rpartition(' ')[0]} to {last})")
+    [count] = texts(ada, f"/domains/{LAUNCHER}", "#comparison, .basis")
+    assert count.endswith(f"the daily average from {first.rpartition(' ')[0]} to {last}.")
     for address in ("/lists/5", FORM):
         scope = " All countries." if address == "/lists/5" else ""
         assert texts(ada, address, ".basis") == [

@@ -171,7 +171,9 @@ def test_forms_without_the_browsers_own_token_are_refused(site: Site) -> None:
 def test_every_form_that_posts_has_a_token() -> None:
     for template in (Path(web.__file__).parent / "templates").rglob("*.html"):
         text = template.read_text()
-        assert text.count('method="post"') == text.count('name="csrf_token"'), template.name
+        tokens = text.count('name="csrf_token"') + text.count("{{ form_fields(")
+        forms = text.count('method="post"') + text.count("{% macro form_fields(")
+        assert forms == tokens, template.name
 
 
 def test_other_host_names_are_refused(site: Site) -> None:

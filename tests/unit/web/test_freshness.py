@@ -47,11 +47,11 @@ def bar(
 @pytest.mark.parametrize(
     ("fetches", "page", "sentence"),
     [
-        ([], {}, "Never checked."),
+        ([], {}, "Not checked yet."),
         (
             [done(2 * HOUR)],
             {"total": TotalRange(200, 300)},
-            "Checked 2 hours ago. It can be checked again in 22 hours.",
+            "Checked 2 hours ago. This page can be checked again in 22 hours.",
         ),
         (
             [done(12 * DAY)],
@@ -63,10 +63,8 @@ def bar(
             [done(HOUR)],
             {"ads": 0},
             (
-                "The archive lists no ads for this domain. Checked 60 minutes ago."
-                " Political ads are not included."
-                " The public archive hides some ads, such as age-restricted ones."
-                " It can be checked again in 23 hours."
+                "Google’s archive lists no ads for this domain. Checked 60 minutes ago."
+                " This page can be checked again in 23 hours."
             ),
         ),
         (
@@ -75,7 +73,7 @@ def bar(
             (
                 "Checked 60 minutes ago. Almost none of the known ads were returned. This is more"
                 " likely an archive fault than a real change, so we kept what we had. The next"
-                " check reads everything again. It can be checked again in 23 hours."
+                " check reads everything again. This page can be checked again in 23 hours."
             ),
         ),
     ],
@@ -85,7 +83,9 @@ def test_a_page_says_how_old_and_how_complete_it_is(
 ) -> None:
     shown = bar(*fetches, **page)
 
-    assert (shown.spoken, shown.is_live) == (sentence, False)
+    assert f"{shown.spoken} {shown.note.striptags()}".strip() == sentence
+    assert "checked again" not in shown.spoken
+    assert not shown.is_live
 
 
 @pytest.mark.parametrize(
@@ -110,10 +110,7 @@ def test_a_page_says_how_old_and_how_complete_it_is(
             FetchState.CANCELLED,
             200,
             0,
-            (
-                "200 of 2,000–3,000 ads were found. Then the check was stopped."
-                " The most recently shown ads come first."
-            ),
+            "Stopped. 200 of 2,000–3,000 ads were found, the most recently shown first.",
         ),
         (
             FetchState.CANCELLED,
@@ -305,7 +302,7 @@ def test_the_bar_stays_live_while_previews_are_read() -> None:
     shown = bar(done(2 * DAY), previews=PreviewProgress(40, Pool.BULK))
 
     assert shown.is_live
-    assert shown.spoken.endswith("Texts and pictures of the newest ads are still being read.")
+    assert shown.reading == "Texts and pictures of the newest ads are still being read."
 
 
 def test_a_large_domain_waits_until_somebody_wants_the_rest() -> None:

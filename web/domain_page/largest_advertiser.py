@@ -1,0 +1,69 @@
+"""Name the advertiser with the most running ads, for the `summary` of a domain's page."""
+
+from flask import has_request_context, url_for
+from markupsafe import Markup, escape
+
+from ppcfetch.catalogue.payers import PayingAdvertiser
+from ppcfetch.catalogue.views import DomainPage
+from ppcfetch.catalogue.words import count_ads
+from ppcfetch.tracking.news.rows.ranking import WARNING_VERDICT
+from ppcfetch.words import _, number, sanitise_text
+from web.domain_page.bar import EMPTY_HTML, link_tag
+
+_MAX_NAMES = 2
+"""If more advertisers tie for the most ads, none of them is named."""
+
+
+def describe_largest_advertiser(page: DomainPage, *, is_past: bool, is_partial: bool) -> Markup:
+    """Return a sentence such as "The largest is Oak Ltd."; empty if no ad is known to run.
+
+    `is_partial` means that more ads may be running, so that another advertiser may be larger.
+    """
+    ad_counts = page.as_of.running.by_advertiser if page.as_of and page.as_of.running else {}
+    most_ads = max(ad_counts.values(), default=0)
+    leader_count = sum(ads == most_ads for ads in ad_counts.values())
+    names = [
+        _name(advertiser)
+        for advertiser in sorted(page.payers, key=lambda advertiser: advertiser.label)
+        if ad_counts.get(advertiser.advertiser_id) == most_ads
+    ]
+    if not names:
+        return EMPTY_HTML
+    if leader_count > _MAX_NAMES:
+        template = (
+            _("The {count} largest{scope} had {ads} each")
+            if is_past
+            else _("The {count} largest{scope} have {ads} each")
+        )
+    elif leader_count > 1:
+        template = (
+            _("The largest{scope} were {names}, with {ads} each")
+            if is_past
+            else _("The largest{scope} are {names}, with {ads} each")
+        )
+    elif len(ad_counts) > 1 or is_partial:
+        template = (
+            _("The largest{scope} was {names}") if is_past else _("The largest{scope} is {names}")
+        )
+    else:
+        template = _("It was {names}") if is_past else _("It is {names}")
+    sentence = escape(template).format(
+        names=escape(_(" and ")).join(names),
+        count=number(leader_count),
+        ads=count_ads(most_ads),
+        scope=_(" found so far") if is_partial else "",
+    )
+    # A name such as "Oak Inc." brings its own full stop.
+    return sentence if sentence.striptags().endswith(".") else sentence + "."
+
+
+def _name(advertiser: PayingAdvertiser) -> Markup:
+    """Return the linked name, with its warning if the advertiser is marked as somebody else."""
+    label = advertiser.label if sanitise_text(advertiser.name) else _("an unnamed advertiser")
+    name = Markup("<bdi>{}</bdi>").format(label)
+    if has_request_context():  # Other programs can call `summarize` without a site to link to.
+        name = link_tag(url_for("pages.advertiser", advertiser_id=advertiser.advertiser_id), name)
+    if advertiser.verdict is not WARNING_VERDICT:
+        return name
+    warning = _("marked as somebody else, not the owner")
+    return Markup('{} <span class="warn">({})</span>').format(name, warning)
