@@ -52,7 +52,7 @@ def _read_cards(today: date) -> str:
     busiest, version = read(read_busiest_with_version, listed, None, today, most=_MAX_BUSIEST)
     if not busiest:
         return ""
-    cache, key = page_cache().charts, ("start page", request.script_root, *busiest)
+    cache, key = page_cache().inbox_rows, ("start page", request.script_root, *busiest)
     html = cache.get(key, version)
     if html is None:
         html = _render_cards([DomainName(name) for name in busiest], today)
