@@ -12,7 +12,8 @@ from ppcfetch.infrastructure.embedded.installed import postgres_servers
 from tests.e2e.availability.drill import Drill
 from tests.support.servers import postgres_setups as setups
 from tests.support.servers.daemons import find
-from tests.support.servers.sentinels import Sentinels
+from tests.support.servers.sentinels import Sentinels, port_behind
+from tests.support.waiting import wait_until
 
 LEASE = 60
 READABLE = MOVING = 5
@@ -113,6 +114,25 @@ def test_sentinel(prepare, start, judge, database_url, *, way, fault):
     )
 
     judge(figures, fault)
+
+
+@pytest.mark.parametrize("dead_sentinels", [0, 1])
+def test_haproxy_sends_no_connection_to_the_primary_that_sentinel_replaced(prepare, dead_sentinels):
+    redis = Sentinels(prepare, tls=False)
+    url = redis.behind_haproxy()
+    for server in (*redis.sentinels[:dead_sentinels], redis.primary):
+        server.kill()
+    wait_until(redis.is_promoted, describe="the replica is promoted")
+    redis.primary.start_again()
+    reached_ports = set()
+
+    def connect_until_demoted():
+        reached_ports.add(port_behind(url))
+        return "Connecting to MASTER" in redis.primary.log.read_text()
+
+    wait_until(connect_until_demoted, describe="the old primary follows the new one")
+
+    assert reached_ports - {None} == {redis.replica.port}
 
 
 def test_pgbouncer(prepare, start, judge, redis_url):

@@ -1,17 +1,27 @@
 """A Redis with a replica and three sentinels, all with passwords."""
 
+import re
+from contextlib import suppress
 from pathlib import Path
 from urllib.parse import quote
 
-from redis import Redis
+from redis import Redis, RedisError
 
-from tests.support.servers.daemons import haproxy, program
+from tests.support.servers.daemons import program
+from tests.support.source import ROOT
 from tests.support.waiting import wait_until
 
 PASSWORD = "of/redis@tests"
 SENTINEL_PASSWORD = "of-sentinels"
 CERTIFICATE = Path(__file__).with_name("localhost.pem")
 LOGIN = f":{quote(PASSWORD, safe='')}"
+
+
+def port_behind(url: str) -> int | None:
+    """Return the port of the Redis that a new connection reaches, or None if it reaches none."""
+    with suppress(RedisError), Redis.from_url(url, socket_timeout=1) as client:
+        return client.info("server")["tcp_port"]
+    return None
 
 
 class Sentinels:
@@ -58,16 +68,27 @@ class Sentinels:
         return "MASTER MODE enabled" in self.replica.log.read_text()
 
     def behind_haproxy(self):
-        proxy = haproxy(
-            self._prepare,
-            "option tcp-check",
-            rf'tcp-check send "AUTH {PASSWORD}\r\nINFO replication\r\nQUIT\r\n"',
-            "tcp-check expect string role:master",
-            f"server a 127.0.0.1:{self.primary.port} check",
-            f"server b 127.0.0.1:{self.replica.port} check",
-        )
-        wait_until(lambda: "is DOWN" in proxy.log.read_text(), describe="HAProxy knows the replica")
-        return f"redis://{LOGIN}@127.0.0.1:{proxy.port}/0"
+        """Start HAProxy with the manual's configuration, and return its URL."""
+        proxy = self._prepare("haproxy")
+        manual = (ROOT / "docs/availability.md").read_text("utf-8")
+        [lines] = re.findall(r"```haproxy\n([^`]+)", manual)
+        for number, sentinel in enumerate(self.sentinels, 1):
+            lines = lines.replace(f"10.0.0.{number}:26379", f"127.0.0.1:{sentinel.port}")
+        for number, server in enumerate((self.primary, self.replica), 1):
+            host_then_port = rf"10\.0\.0\.{number}(\D+)6379"
+            lines = re.sub(host_then_port, rf"127.0.0.1\g<1>{server.port}", lines)
+        for example, ours in {
+            "bind 127.0.0.1:6380": f"bind 127.0.0.1:{proxy.port}",
+            "redis-password": PASSWORD,
+            "sentinel-password": SENTINEL_PASSWORD,
+            "mymaster": "ads",
+        }.items():
+            lines = lines.replace(example, ours)
+        proxy.start(program("haproxy"), "-n", "200", "-f", proxy.write("conf", lines))
+        url = f"redis://{LOGIN}@127.0.0.1:{proxy.port}/0"
+        first_port = wait_until(lambda: port_behind(url), describe="HAProxy knows the primary")
+        assert first_port == self.primary.port
+        return url
 
     def _info(self, server):
         options = {"ssl": True, "ssl_ca_certs": CERTIFICATE} if self._tls else {}
