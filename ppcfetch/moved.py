@@ -307,7 +307,9 @@ _MOVED_ELSEWHERE: Mapping[str, str | Mapping[str, str | int]] = {
     ),
     "ppcfetch.fetching.refresh.fetch": {"UNTIL_WANTED": "ppcfetch.retired.waiting"},
     "ppcfetch.fetching.refresh.postgres.agreement": {"join_free": "ppcfetch.retired.waiting"},
-    "ppcfetch.fetching.refresh.postgres.promotion": {"stays_in_bulk": "ppcfetch.retired.waiting"},
+    "ppcfetch.fetching.refresh.postgres.promotion": _now_in(
+        "ppcfetch.retired.waiting", "count_as_promoted", "stays_in_bulk"
+    ),
     "ppcfetch.fetching.refresh.postgres.spending": {"LIMITS": "ppcfetch.retired.waiting"},
     "ppcfetch.tracking.events.kinds": {"WORDINGS": "ppcfetch.retired.new_wordings"},
     "ppcfetch.tracking.watches.visits": {"PAUSE": "ppcfetch.retired.following"},

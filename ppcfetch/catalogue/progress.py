@@ -63,7 +63,10 @@ SELECT clock.now, domains.domain, checked_at, attempted_at, complete_fetch_id, t
             AND kind <> 'walk' AND task -> 'person' IS NOT NULL
     ) AS is_looking_up,
     EXISTS (SELECT FROM unlisted_domains WHERE domain = :domain) AS is_unlisted,
-    (SELECT promoted_at FROM fetches WHERE domain = :domain AND state = 'active') AS promoted_at
+    (
+        SELECT promoted_at FROM fetches WHERE domain = :domain AND state = 'active'
+            AND promoted_at >= asked_at  -- else a watcher's schedule has continued it since
+    ) AS promoted_at
 FROM (SELECT clock_timestamp() AS now) clock
 LEFT JOIN domains ON domain = :domain
 """)  # noqa: S608 -- our own text

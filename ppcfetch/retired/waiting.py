@@ -19,6 +19,11 @@ LIMITS = tuple(PAYER_LIMITS.values())
 
 _STOPPED = text(f"SELECT {FETCH_COLUMNS} FROM fetches WHERE job_id = :job AND needs_consent")
 
+_RECORD_PROMOTER = text("""
+UPDATE fetches SET promoted_at = clock_timestamp(), promoted_by = :user, promoted_from = NULL
+WHERE id = :fetch AND promoted_at IS NULL
+""")
+
 
 def describe_waiting(unconfirmed: int, limits: Sequence[str]) -> str:
     """Return `describe_limits` for limits that are given as their sentences or their codes."""
@@ -30,6 +35,11 @@ def stays_in_bulk(connection: Connection, request: RefreshRequest, fetch: Fetch)
     """Return whether a request would start a background check beyond the person's limits."""
     limits = {"at_once": request.limit, "per_day": request.pages_per_day}
     return promotion_refusal(connection, fetch.id, request.asked_by, **limits) is not None
+
+
+def count_as_promoted(connection: Connection, fetch_id: int, user_id: int) -> None:
+    """Count a check towards a user's daily allowance, unless somebody has promoted it before."""
+    connection.execute(_RECORD_PROMOTER, {"fetch": fetch_id, "user": user_id})
 
 
 def join_free(connection: Connection, request: RefreshRequest, job_id: int) -> None:

@@ -89,7 +89,7 @@ class Fetches(Protocol):
 def request_refresh(
     request: RefreshRequest, *, fetches: Fetches, publisher: Publisher
 ) -> RefreshResult:
-    """Return the fetch that will refresh the domain: a new one, or the active one.
+    """Return the domain's new or active fetch, or a stopped one that needs consent to continue.
 
     Once this returns, the request is in the database and cannot be lost: while Redis is unavailable
     no message is published, and the sweeper does it later.

@@ -74,7 +74,10 @@ def requester_of(user_id: int) -> str:
 
 
 def cancel_list(engine: Engine, list_id: int, user_id: int) -> int:
-    """Cancel the checks that the owner requested for a list; return how many."""
+    """Withdraw the owner's request from the checks of a list's domains; return how many ended.
+
+    A check continues if another party has requested it too, and can take it over.
+    """
     with translate_db_errors(), engine.begin() as connection:
         fetch_ids = connection.scalars(_SELECT_LIST_CHECKS, {"list": list_id}).all()
     cancelled = 0

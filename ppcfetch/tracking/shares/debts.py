@@ -1,8 +1,12 @@
 """Throttle scheduled checks of watched domains to their share of the ad archive's rate limit.
 
-The scheduler uses this unless the operator has fixed the watch interval. `share` is the number of
-requests a day for all watches together. `update_stretches` lengthens the intervals of the heaviest
-users until demand fits the share, and `Debts` keeps a backlog from reaching the job queue.
+The scheduler uses this throttle unless the operator has fixed the watch interval, or a provider
+bills the searches. With a provider, `plan_share` takes its place and reuses only
+`SELECT_RECENT_REQUESTS`.
+
+`share` is the number of requests a day for all watches together. `update_stretches` lengthens the
+intervals of the heaviest users until demand fits the share, and `Debts` keeps a backlog from
+reaching the job queue.
 """
 
 from collections import Counter
@@ -31,6 +35,12 @@ _MAX_LARGE_DEBTS = 10
 # A check without ads costs one more request, which verifies that the archive is working.
 _REQUEST_COUNT_SQL = "greatest(pages, 1) + CAST(found = 0 AND state = 'done' AS int)"
 
+# The pages that a check had read for somebody else before the watcher's schedule continued it.
+_OTHERS_PAGES_SQL = """coalesce(
+    CASE WHEN started_at < asked_at AND promoted_by IS DISTINCT FROM asked_by THEN (
+        SELECT CAST(task #>> '{resumed,pages}' AS bigint) FROM jobs WHERE jobs.id = job_id
+    ) END, 0
+)"""
 
 # One row per user: the requests to check all their watches once. A domain's watchers split its
 # cost, and pay nothing if a list or alert already has it checked at least as often.
@@ -51,14 +61,15 @@ GROUP BY user_id
 # what it has used, so that it delays no others.
 SELECT_RECENT_REQUESTS = text(f"""
 WITH spent AS (
-    SELECT asked_by, finished_at AS at, {_REQUEST_COUNT_SQL} AS requests FROM fetches
+    SELECT asked_by, finished_at AS at, {_REQUEST_COUNT_SQL} - {_OTHERS_PAGES_SQL} AS requests
+    FROM fetches
     WHERE state <> 'active' AND finished_at > now() - interval '1 day' AND is_paced
         AND NOT finished_at {IN_THE_FUTURE}
     UNION ALL
     SELECT asked_by, CASE WHEN is_going THEN now() ELSE asked_at END,
         greatest(running.pages, CASE WHEN is_going THEN (
             SELECT previous_requests FROM check_sizes WHERE domain = running.domain
-        ) ELSE 1 END)
+        ) ELSE 1 END) - {_OTHERS_PAGES_SQL}
     FROM fetches running JOIN jobs ON jobs.id = running.job_id, LATERAL (
         SELECT attempts = 0
             AND NOT (due_at > now() AND EXISTS (SELECT FROM quota)) AS is_going

@@ -66,6 +66,12 @@ def test_only_an_unbilled_look_up_counts_with_at_most_a_quarter(
     look_up(site, 2, pages, reason=reason)
     if is_billed:
         site.run(AT_A_PROVIDER)
+        site.run(
+            "INSERT INTO spending (sent_at, user_id, purpose, searches)"
+            " VALUES (now(), :user, 'agreed', :pages)",
+            user=ADA.id,
+            pages=pages,
+        )
     read = site.services.catalogue.read
 
     assert read(pages_read, ADA.id, per_day) == counted

@@ -1,11 +1,12 @@
 """Enforce each user's limits on checks (updates of a domain's ads): daily pages and concurrency.
 
-The daily allowance is the number of ad archive pages that a user may have read, such as 200. Each
-check or other search is a charge, which counts for 24 hours from its request.
+The daily allowance is the number of ad archive pages that a user may have read, such as 200. If a
+provider bills us, a user has used exactly the searches that were billed to them in 24 hours.
 
-A look-up is a check that a user starts and waits for. Unless a provider bills the searches, it is
-charged at most a quarter of the allowance: with 200 pages a day, 251 pages count as 50. A promoted
-check is a background check that was moved to the interactive pool for a user.
+Without a provider, each check or other search is a charge, which counts for 24 hours from its
+request. A look-up, which is a check that a user starts and waits for, is then charged at most a
+quarter of the allowance: with 200 pages a day, 251 pages count as 50. A promoted check is a
+background check that was moved to the interactive pool for a user.
 """
 
 from collections.abc import Iterable
@@ -18,51 +19,91 @@ from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMIT_CODES
 from ppcfetch.fetching.refresh.request import TooManyActive
 from ppcfetch.words import _, format_moment, plural
 
-# The maximum charge for one look-up (`reason = 'person'`). It is null, which `least` ignores, if
-# there is no allowance or if a provider bills us, as a row in `quota` shows.
+# The maximum charge for one look-up. It is null, which `least` ignores, if there is no allowance.
 _LOOK_UP_CAP = """(
-    SELECT greatest(CAST({per_day} AS bigint) / 4, 1)
-    WHERE CAST({per_day} AS bigint) IS NOT NULL AND NOT EXISTS (SELECT FROM quota)
+    SELECT greatest(CAST({per_day} AS bigint) / 4, 1) WHERE CAST({per_day} AS bigint) IS NOT NULL
 )"""
 
-# One row for each charge of a user. The four parts of the union are:
-# 1. the user's checks, including active checks of any age;
-# 2. searches for advertisers by name;
-# 3. searches by country or platform;
-# 4. others' checks that the user promoted: at most 20 pages, as the user cannot stop them.
-# After a withdrawal, the first user pays `handover.pages` (part 1) and the next the rest (part 4).
+# One row for each charge of a user without a provider. `handover.py` explains the keys of `task`.
 # OFFSET 0 keeps the planner from merging a subquery, so that each job is found by its index.
-_CHARGES_SQL = f"""
-SELECT asked_at AS charged_at, state = 'active' AND handover.pages IS NULL AS is_active,
-    least(own.pages, handover.pages, CASE WHEN reason = 'person' THEN {_LOOK_UP_CAP} END) AS pages
+_UNBILLED_CHARGES_SQL = f"""
+-- The user's checks, including active checks of any age.
+SELECT asked_at AS charged_at, state = 'active' AND last_page IS NULL AS is_active,
+    least(
+        least(own.pages, last_page) - coalesce(earlier_pages, 0),
+        CASE WHEN reason = 'person' THEN {_LOOK_UP_CAP} END
+    ) AS pages
 FROM fetches AS own
 LEFT JOIN LATERAL (
-    SELECT CAST(task -> 'handover' ->> 'pages' AS bigint) AS pages
+    SELECT CAST(task -> 'handover' ->> 'pages' AS bigint) AS last_page,
+        CAST(task -> 'resumed' ->> 'pages' AS bigint) AS earlier_pages
     FROM jobs WHERE jobs.id = own.job_id OFFSET 0
-) handover ON true
+) split ON true
 WHERE asked_by = {{person}} AND (state = 'active' OR asked_at > now() - interval '1 day')
 UNION ALL
+-- Searches for advertisers by name.
 SELECT searched.asked_at, false, 1 FROM suggestion_requests AS searched
 WHERE searched.user_id = {{person}} AND charged AND searched.asked_at > now() - interval '1 day'
 UNION ALL
+-- Searches by country or platform.
 SELECT looked.created_at, false, greatest(looked.pages, 1) FROM jobs AS looked
 WHERE looked.kind = 'countries'
     AND looked.task ->> 'person' = CAST(CAST({{person}} AS bigint) AS text)
     AND looked.created_at > now() - interval '1 day'
 UNION ALL
-SELECT promoted.promoted_at, false, least(
-    greatest(coalesce(promoted.pages - handover.pages, least(promoted.pages, 20)), 1),
-    {_LOOK_UP_CAP}
-)
+-- The checks of which the user pays a part.
+SELECT promoted_at, false, CASE
+    -- The user has taken the check over.
+    WHEN task -> 'handover' ->> 'to' = CAST(promoted_by AS text) THEN least(
+        greatest(pages - CAST(task -> 'handover' ->> 'pages' AS bigint), 1), {_LOOK_UP_CAP}
+    )
+    -- The user paid until a watcher's schedule continued the check.
+    WHEN promoted_at < asked_at AND task -> 'resumed' ->> 'charge' IS NOT NULL THEN least(
+        CAST(task -> 'resumed' ->> 'charge' AS bigint),
+        CASE WHEN task -> 'resumed' ->> 'was_look_up' = 'true' THEN {_LOOK_UP_CAP} END
+    )
+    WHEN promoted_by = asked_by THEN 0
+    -- The user has promoted another's check, and cannot stop it.
+    ELSE least(greatest(pages, 1), 20, {_LOOK_UP_CAP})
+END
 FROM fetches AS promoted
-LEFT JOIN LATERAL (
-    SELECT CAST(task -> 'handover' ->> 'pages' AS bigint) AS pages FROM jobs
-    WHERE jobs.id = promoted.job_id
-        AND task -> 'handover' ->> 'to' = CAST(promoted.promoted_by AS text)
-    OFFSET 0
-) handover ON true
-WHERE promoted.promoted_by = {{person}} AND promoted.promoted_at > now() - interval '1 day'
-    AND promoted.asked_by IS DISTINCT FROM promoted.promoted_by
+LEFT JOIN LATERAL (SELECT task FROM jobs WHERE jobs.id = promoted.job_id OFFSET 0) job ON true
+WHERE promoted_by = {{person}} AND promoted_at > now() - interval '1 day'
+"""  # noqa: S608 -- our own text
+
+# One row for each charge of a user with a provider, and for each job that has more to charge.
+_BILLED_CHARGES_SQL = """
+SELECT sent_at AS charged_at, false AS is_active, searches AS pages, false AS reserves_page
+FROM spending
+WHERE spending.user_id = {person} AND sent_at BETWEEN now() - interval '1 day' AND now()
+UNION ALL
+-- An active check counts for the user who requested it, unless somebody has taken it over.
+SELECT asked_at, true, 0, searches = 0
+FROM (
+    SELECT job_id, asked_at, asked_by, promoted_by FROM fetches
+    WHERE asked_by = {person} AND state = 'active'
+    UNION
+    SELECT job_id, asked_at, asked_by, promoted_by FROM fetches
+    WHERE promoted_by = {person} AND state = 'active'
+) checks, LATERAL (SELECT payer, searches FROM jobs WHERE jobs.id = checks.job_id OFFSET 0) job
+WHERE CASE payer WHEN 'command' THEN NULL WHEN CAST(promoted_by AS text) THEN promoted_by
+    ELSE asked_by END = {person}
+UNION ALL
+-- Searches by name, country or platform that have not begun.
+SELECT created_at, false, 0, true FROM jobs
+WHERE pool IN ('interactive', 'bulk') AND state IN ('queued', 'running')
+    AND requester IN (
+        'suggestions:' || CAST({person} AS bigint), 'previews:' || CAST({person} AS bigint)
+    )
+    AND kind IN ('suggestions', 'countries') AND searches = 0
+"""
+
+# A row in `quota` shows that a provider bills us. A charge that `reserves_page` needs at least one
+# page of the allowance, even if it has used none yet.
+_CHARGES_SQL = f"""
+SELECT * FROM ({_BILLED_CHARGES_SQL}) billed WHERE EXISTS (SELECT FROM quota)
+UNION ALL
+SELECT *, is_active FROM ({_UNBILLED_CHARGES_SQL}) unbilled WHERE NOT EXISTS (SELECT FROM quota)
 """  # noqa: S608 -- our own text
 
 _SELECT_CHARGES = text(f"""
@@ -73,12 +114,6 @@ WHERE pages > 0 AND charged_at > now() - interval '1 day'
 _SUM_CHARGES = text(f"""
 SELECT CAST(coalesce(sum(pages), 0) AS bigint) FROM ({_SELECT_CHARGES.text}) today
 """)  # noqa: S608 -- our own text
-
-_SELECT_BILLED_SEARCHES = text("""
-SELECT sent_at, searches FROM spending
-WHERE user_id = :user AND sent_at BETWEEN now() - interval '1 day' AND now()
-    AND EXISTS (SELECT FROM quota)
-""")
 
 # True if a job is blocked by a spending limit of somebody other than :payer. It can be null.
 _WAITS_FOR_OTHER_PAYER = """(
@@ -103,7 +138,8 @@ WITH requested AS (
 )
 SELECT count(*) FROM candidates JOIN fetches USING (id) JOIN jobs ON jobs.id = job_id
 WHERE fetches.state = 'active'
-    AND (asked_by = :user AND reason = 'person' OR promoted_by = :user OR payer = :payer)
+    AND (asked_by = :user AND reason = 'person' OR payer = :payer
+        OR promoted_by = :user AND promoted_at >= asked_at)  -- else a watcher has taken it over
     AND (fetches.id IN (SELECT fetch_id FROM requested) OR pool = 'interactive')
     AND {_WAITS_FOR_OTHER_PAYER} IS NOT true
 """)  # noqa: S608 -- our own text
@@ -131,7 +167,7 @@ def pages_used_sql(person: str, per_day: str = "NULL") -> str:
     """
     return f"""
     SELECT count(*) FILTER (WHERE is_active) AS active,
-        CAST(coalesce(sum(greatest(pages, CAST(is_active AS int))), 0) AS bigint) AS pages
+        CAST(coalesce(sum(greatest(pages, CAST(reserves_page AS int))), 0) AS bigint) AS pages
     FROM ({_CHARGES_SQL.format(person=person, per_day=per_day)}) charges
     """  # noqa: S608 -- our own text
 
@@ -168,17 +204,12 @@ def describe_used_allowance(
 def describe_next_check(connection: Connection, user_id: int | None, per_day: int | None) -> str:
     """Return a sentence on when the allowance permits the next check; "" if it does now.
 
-    With a provider, both the billed searches and the pages must fit the allowance. Checks that are
-    still running can make the time later.
+    Checks that are still running can make the time later.
     """
     if user_id is None or per_day is None:
         return ""
     parameters = {"user": user_id, "per_day": per_day}
-    times = [
-        _used_up_until(connection.execute(statement, parameters), per_day)
-        for statement in (_SELECT_CHARGES, _SELECT_BILLED_SEARCHES)
-    ]
-    until = max(filter(None, times), default=None)
+    until = _used_up_until(connection.execute(_SELECT_CHARGES, parameters), per_day)
     if until is None:
         return ""
     next_minute = until + timedelta(minutes=1)  # `format_moment` drops the seconds.

@@ -12,6 +12,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.fetching.refresh.fetch import REREAD_TOP_AFTER, WALK, Fetch, WalkTask
 from ppcfetch.fetching.refresh.postgres.ends import stop_check
+from ppcfetch.fetching.refresh.postgres.handover import close_charge
 from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMIT_CODES
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import NewJob
@@ -20,13 +21,14 @@ from ppcfetch.queue.postgres.kinds import enqueue_jobs
 # Adding a check takes a shared lock on this row, so none is added until the transaction ends.
 _LOCK_DOMAIN = text("SELECT FROM domains WHERE domain = :domain FOR UPDATE")
 
-# What the new job inherits. `handover` splits the cost between two users. After a stop longer than
+# What the new job inherits. `handover` and `resumed` divide the cost. After a stop longer than
 # :same_top, `leaves_top` is dropped, so that the job rereads the first pages for new ads. An empty
 # `wanted_by` is inherited, or the list or schedule that has withdrawn would count as a party again.
 _SELECT_STOPPED_JOB = text("""
 SELECT jobs.pages, jobs.searches,
     jsonb_strip_nulls(jsonb_build_object(
         'handover', task -> 'handover',
+        'resumed', task -> 'resumed',
         'wanted_by', CASE WHEN task -> 'wanted_by' = '[]' THEN task -> 'wanted_by' END
     )) AS inherited_task,
     CASE WHEN stopped.finished_at > clock_timestamp() - CAST(:same_top AS interval)
@@ -51,12 +53,12 @@ SELECT true FROM jobs
 WHERE id = :job AND state = 'queued' AND wait_reason = ANY(CAST(:limits AS text[])) FOR UPDATE
 """)
 
-# Turns the check into a scheduled check that is charged entirely to :user, without other parties.
+# Turns the check into a scheduled check of :user, without other parties.
 _CHARGE_WATCHER = text("""
 WITH noted AS (
     UPDATE domains SET continued_at = now() WHERE domain = :domain
-), charged_in_full AS (
-    UPDATE jobs SET task = task - 'handover' - 'wanted_by'
+), without_parties AS (
+    UPDATE jobs SET task = task - 'wanted_by'
     WHERE id = (SELECT job_id FROM fetches WHERE id = :fetch)
 ), withdrawn AS (
     DELETE FROM followers WHERE fetch_id = :fetch
@@ -109,7 +111,7 @@ def continue_check(connection: Connection, fetch: Fetch, rest: Continuation) -> 
 def continue_for_watcher(
     connection: Connection, fetch: Fetch, rest: Continuation, user_id: int, *, is_paced: bool
 ) -> bool:
-    """Continue a check as a scheduled check of a user who watches the domain.
+    """Continue a check as a scheduled check of a user who watches the domain, and pays the rest.
 
     Return False unless the check is stopped, or is blocked by the paying user's limit.
     """
@@ -117,6 +119,7 @@ def continue_for_watcher(
     if continue_check(connection, fetch, rest) is None:
         return False
     values = {"fetch": fetch.id, "domain": fetch.domain.name, "user": user_id, "is_paced": is_paced}
+    close_charge(connection, fetch.id, user_id)
     connection.execute(_CHARGE_WATCHER, values)
     return True
 

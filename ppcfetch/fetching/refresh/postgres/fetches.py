@@ -30,10 +30,8 @@ from ppcfetch.fetching.refresh.postgres.agreement import (
 )
 from ppcfetch.fetching.refresh.postgres.budget import limit_reached
 from ppcfetch.fetching.refresh.postgres.ends import cancel_fetch
-from ppcfetch.fetching.refresh.postgres.handover import hand_over, record_allowance
-from ppcfetch.fetching.refresh.postgres.parties import read_parties
+from ppcfetch.fetching.refresh.postgres.handover import charge_rest_to, record_allowance
 from ppcfetch.fetching.refresh.postgres.promotion import (
-    count_as_promoted,
     promote_on_request,
     promote_on_visit,
     require_room_to_promote,
@@ -143,8 +141,10 @@ RETURNING {FETCH_COLUMNS}
 
 
 def store_request(connection: Connection, request: RefreshRequest) -> tuple[Row[Any], bool]:
-    """Return the row of the fetch that will refresh the domain, and whether it existed.
+    """Join, continue or create a check of the domain; return its row, and whether it existed.
 
+    A check that has stopped recently is returned as it is, and will not run, unless the request
+    consents to continuing it.
     Raises: NotAllowedNow if the domain is fresh, or the user has reached a limit.
     """
     if request.limit is not None and request.asked_by is not None:
@@ -235,13 +235,8 @@ def _reuse_stopped_check(connection: Connection, request: RefreshRequest) -> Row
         return None
     add_requester(connection, fetch.id, request.asked_by)
     promote_on_request(connection, request, fetch)
-    if quota is None and request.asked_by and request.asked_by != fetch.asked_by:
-        # Without a provider's billing, nothing else would charge this user for the pages.
-        count_as_promoted(connection, fetch.id, request.asked_by)
     record_allowance(connection, [fetch.id], request.pages_per_day)
-    # If the user who was charged so far has withdrawn, charge a remaining requester instead.
-    for check in read_parties(connection, [fetch.id]):
-        hand_over(connection, check)
+    charge_rest_to(connection, fetch.id, request.asked_by)
     return connection.execute(_SELECT_ACTIVE, parameters).one()
 
 

@@ -1,8 +1,9 @@
 """Promote a check that a user waits for: move it from the bulk to the interactive worker pool.
 
 A check is one update of a domain's ads. It is promoted by an explicit request, or sometimes by a
-mere visit to the domain's page. It then counts towards that user's concurrent checks and daily
-allowance, even if another user (the payer) is charged for its billed searches.
+mere visit to the domain's page. It then counts towards that user's concurrent checks, even if
+another user (the payer) is charged for its billed searches. Without a provider, it also counts
+towards the promoter's daily allowance.
 """
 
 from enum import Enum, auto
@@ -128,11 +129,6 @@ def promote_on_request(connection: Connection, request: RefreshRequest, fetch: F
     if is_promotion:
         connection.execute(_RECORD_PROMOTION, parameters)
     connection.execute(_CLEAR_VISITOR, parameters)
-
-
-def count_as_promoted(connection: Connection, fetch_id: int, user_id: int) -> None:
-    """Count a check towards a user's daily allowance, unless somebody has promoted it before."""
-    connection.execute(_RECORD_PROMOTION, {"fetch": fetch_id, "user": user_id, "earlier": None})
 
 
 def _limit_error(
