@@ -33,6 +33,8 @@ class EndedCheck:
     """Whether the job stopped at its ceiling (its spending limit)."""
     is_read_all: bool = False
     """Whether somebody chose *Read all*, or accepted the check's cost."""
+    is_abandoned: bool = False
+    """Whether it was stopped only so that another watcher can continue it, whatever its size."""
 
     # Its domain, as stored before this ending.
     ads: int = 0

@@ -174,7 +174,8 @@ class Shares:
         # Start at most one agreed first check per user.
         agreed = defaultdict[int, list[DueDomain]](list)
         for check in stopped:
-            if check.may_continue and sizes[check.domain.name].checked_at is None:
+            is_first = sizes[check.domain.name].checked_at is None
+            if check.may_continue and is_first and not check.is_abandoned:
                 agreed[check.user_id].append(check)
         for user in filter(budgets.get, agreed):
             check_budget = CheckBudget(

@@ -73,6 +73,8 @@ class DueDomain:
     """The stopped check that the new one takes the place of."""
     is_newest_page: bool = False
     """Whether the check stops after its first page."""
+    is_abandoned: bool = False
+    """Whether `stopped` has lost its requester (see `lists.cancelling`), and reached no limit."""
 
 
 def total_daily_share(pace: Pace) -> float:

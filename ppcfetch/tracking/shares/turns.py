@@ -118,8 +118,8 @@ class SweepBudget:
 
         promised = max(self._reserved, self._running.searches)
         room = replace(room, available=available, promised=promised)
-        # Without `checked_at` this is a first check, which only `start_first_check` may continue.
-        if size.checked_at is None:
+        # Only `start_first_check` may continue a first check that has stopped at a limit.
+        if size.checked_at is None and not due.is_abandoned:
             due = replace(due, may_continue=False)
         if fitted := fit_check(due, size, reach, room):
             self._reserved += fitted.requests

@@ -7,7 +7,7 @@ from uuid import uuid4
 from ppcfetch.archive.pace import Lane, read_pace
 from ppcfetch.archive.rate_limit.billed import update_quota
 from ppcfetch.content.request import fill_preview_slots
-from ppcfetch.errors import PpcFetchError
+from ppcfetch.errors import LeaseLost, PpcFetchError
 from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.infrastructure.embedded.running import Addresses
 from ppcfetch.infrastructure.redis.connections import connect
@@ -141,6 +141,8 @@ class PacedWorker(StageClock):
             run.lease = lease
             try:
                 list(self.handlers[lease.job.kind](run))
+            except LeaseLost:
+                pass  # The job was cancelled during a request, and has no outcome to write.
             except PpcFetchError as error:
                 outcome = outcome_for_error(error, run.lease.job, max_attempts=8, jitter=0.5)
                 self.jobs.settle([(run.lease, outcome)])

@@ -7,13 +7,16 @@ import pytest
 from ppcfetch.accounts.administration import delete_user
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.postgres.budget import pages_read
+from ppcfetch.fetching.refresh.postgres.budget import checks_left, pages_read
 from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest
 from ppcfetch.fetching.refresh.request import RefreshRequest
+from ppcfetch.tracking.lists.cancelling import cancel_list
+from ppcfetch.tracking.suggestions.request import request_suggestions
 from ppcfetch.tracking.watches.due import read_next_check
 from tests.contract.database_rig import stop_at_ceiling
 from tests.contract.web.test_promotion import SHOPS, call_off_imports, post, queue, visit
 from tests.support.site import ADA, BOB, DOMAIN, OPERATOR
+from tests.support.tiers import first_only
 
 # Ada, an import or a command queues a check at a provider, and Bob or another party joins it.
 # The columns say who pays: once both want it, if only the first withdraws, and if only the second
@@ -108,6 +111,11 @@ def want(site, way, user):
     return lambda: post(site, user, form="stop")
 
 
+def reservations(site):
+    """Return the pages that Ada and Bob have reserved, while nothing has been billed."""
+    return [200 - site.services.catalogue.read(checks_left, user.id, 200) for user in (ADA, BOB)]
+
+
 def who_pays(site):
     active = site.run("""
         SELECT coalesce(payer, CAST(asked_by AS text)) AS payer
@@ -126,12 +134,13 @@ def test_a_check_goes_on_for_whoever_remains(billed, *, queued, joined, together
     for way in joined.split("+"):
         second = want(billed, way, BOB)
     assert who_pays(billed) == together
+    assert reservations(billed) == [int(together == "ada"), int(together == "bob")]
     withdraw, withdraw_last = (first, second) if leaver == "first" else (second, first)
 
     withdraw()
     assert who_pays(billed) == outcome
     if leaver == "first":
-        assert charges_after(billed, 30)[0] == charges_after(billed, 40)[0]
+        assert reservations(billed) == [0, int(outcome == "bob")]
 
     if withdraw_last and outcome != "asks":
         withdraw_last()
@@ -150,7 +159,7 @@ def test_nobody_inherits_a_check_by_listing_or_watching_its_domain(billed, queue
     withdraw()
 
     assert who_pays(billed) == "ended"
-    assert charges_after(billed, 30) == [0, 0]
+    assert reservations(billed) == [0, 0]
 
 
 @pytest.mark.parametrize(("queued", "hours"), [("list", 0), ("watch", 1)])
@@ -334,6 +343,70 @@ def test_pages_after_a_withdrawal_count_for_whoever_remains(
     assert charges_after(site, 300) == at_page_300
 
 
+@pytest.mark.parametrize("queued", first_only(["list", "person", "watch", "import", "command"]))
+@pytest.mark.parametrize(("way", "at_page_300"), [("read_all", 50), ("schedule", 280)])
+def test_whoever_continues_a_check_pays_from_that_page_on(site, queued, way, at_page_300):
+    want(site, queued, ADA)
+
+    continue_by(site, way, BOB)
+
+    first_pages = 0 if queued in {"import", "command"} else 20
+    assert charges_after(site, 50) == [first_pages, 30]
+    assert charges_after(site, 300) == [first_pages, at_page_300]
+
+
+def continue_by(site, way, user):
+    if way == "schedule":
+        continue_for(site, user)
+    else:
+        want(site, way, user)
+
+
+@pytest.mark.parametrize("queued", first_only(["person", "watch"]))
+@pytest.mark.parametrize("way", first_only(["read_all", "schedule"]))
+@pytest.mark.parametrize(("hours", "charge"), [(23, 45), (25, 25)])
+def test_continuing_one_s_own_check_costs_the_rest(site, *, queued, way, hours, charge):
+    want(site, queued, ADA)
+    site.run("UPDATE fetches SET asked_at = asked_at - :age", age=timedelta(hours=hours))
+
+    continue_by(site, way, ADA)
+
+    assert charges_after(site, 45) == [charge, 0]
+
+
+def test_a_check_that_returns_to_its_first_requester_is_charged_once(site):
+    want(site, "person", ADA)
+    want(site, "read_all", BOB)()
+
+    post(site, ADA, read_all="yes")
+
+    assert charges_after(site, 40) == [40, 0]
+
+
+@pytest.mark.parametrize(
+    ("watchers", "is_disabled", "outcome"),
+    [([BOB], False, "asks"), ([BOB], True, "ended"), ([ADA, BOB], False, "ended")],
+)
+def test_a_list_s_check_keeps_its_place_only_for_others(site, watchers, is_disabled, outcome):
+    want(site, "list", ADA)
+    charges_after(site, 5)
+    for watcher in watchers:
+        site.services.watches.add(watcher.id, DOMAIN)
+    if is_disabled:
+        site.run("UPDATE users SET disabled_at = now() WHERE id = :id", id=BOB.id)
+
+    cancel_list(site.engine, site.run("SELECT id FROM lists")[0].id, ADA.id)
+
+    assert who_pays(site) == outcome
+
+
+def test_a_queued_search_by_name_reserves_a_billed_page(billed):
+    with billed.engine.begin() as connection:
+        request_suggestions(connection, "oak", user_id=ADA.id)
+
+    assert reservations(billed) == [1, 0]
+
+
 def test_a_handover_outlasts_a_stop_at_the_ceiling(site):
     withdraw = want(site, "list", ADA)
     charges_after(site, 5)
@@ -487,7 +560,7 @@ def test_reading_all_of_the_check_of_others_keeps_to_a_person_s_limits(site):
     post(limited, BOB, SHOPS[0], form="stop")
     post(limited, BOB, read_all="yes")
     assert request_by_api(limited, BOB, SHOPS[1]) == 409
-    assert site.services.catalogue.read(pages_read, BOB.id) == 20
+    assert charges_after(site, 50) == [0, 30]
 
 
 def test_taking_over_a_check_that_waits_for_another_payer_needs_a_free_place(billed):
