@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.postgres.budget import describe_used_allowance
+from ppcfetch.fetching.refresh.postgres.budget import read_used_up_until
 from ppcfetch.tracking.lists.lists import UserDomainList
 from ppcfetch.tracking.lists.rows import domains_of_list
 from ppcfetch.tracking.shares.outlook import read_waiting_reasons
@@ -39,7 +39,10 @@ def next_check_of_page(page: DomainPage) -> str:
             return f"{reason} {upcoming.slowed}".strip()
     if upcoming is None:
         return NEVER
-    return replace(_within_allowance(upcoming, user_id), out_of_order=0).sentence
+    delayed = _within_allowance(upcoming, user_id)
+    if delayed != upcoming and page.freshness.is_stale(page.now, site().stale_window):
+        delayed = replace(upcoming, at=upcoming.now, is_all_waiting=True)  # The bar has the time.
+    return replace(delayed, out_of_order=0).sentence
 
 
 def next_check_of_list(kept: UserDomainList) -> str:
@@ -63,11 +66,7 @@ def next_check_of_list(kept: UserDomainList) -> str:
 
 
 def _within_allowance(upcoming: NextCheck, user_id: int) -> NextCheck:
-    """Drop the scheduled time if the user's daily allowance is used up, as the check may be later.
-
-    Pages say when a check is possible again where they would otherwise have its button.
-    """
+    """Delay the next check until the user's daily allowance has pages again."""
     per_day = site().pages_per_day
-    if per_day is None or not services().catalogue.read(describe_used_allowance, user_id, per_day):
-        return upcoming
-    return replace(upcoming, at=upcoming.now, is_all_waiting=True)
+    until = services().catalogue.read(read_used_up_until, user_id, per_day) if per_day else None
+    return replace(upcoming, at=max(upcoming.at, until)) if until else upcoming

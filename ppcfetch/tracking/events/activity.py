@@ -36,7 +36,7 @@ MAX_INLINE_ADS = 10_000
 # exception: the user watches the new domain list fill up, with no earlier count to show.
 _SELECT_IS_AWAITED = text("""
 SELECT ads <= :small AND (
-    promoted_at IS NOT NULL OR reason NOT IN ('schedule', 'import')
+    (promoted_at >= asked_at) IS true OR reason NOT IN ('schedule', 'import')
     OR reason = 'import' AND NOT EXISTS (SELECT FROM domain_activity WHERE domain = :domain)
 )
 FROM domains JOIN fetches ON fetches.id = complete_fetch_id WHERE domains.domain = :domain

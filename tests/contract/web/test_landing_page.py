@@ -1,6 +1,6 @@
 """A domain's page answers a visitor in its summary, and leads on to ads and to other domains."""
 
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
@@ -160,10 +160,15 @@ def test_a_used_allowance_leaves_one_time_for_the_next_check(site):
     ada = limited.signed_in()
     send(ada, f"{PAGE}/watch", PAGE, role="rival")
 
-    for address in (PAGE, "/"):
-        assert "The next check is possible" in ada.get(address).text
-        assert "Next check in" not in ada.get(address).text
+    assert "The next check is possible" in ada.get(PAGE).text
+    assert "Next check in" not in ada.get(PAGE).text
     assert select(ada, PAGE, "#next-check a[href^='/help/costs']")
+
+    check(
+        site, *RUNNING, at=datetime.now(UTC) - timedelta(hours=12)
+    )  # The watch is due in 12 to 18 hours.
+    assert "Next check in about 22 hours" in ada.get(PAGE).text
+    assert "The next check is possible" not in ada.get(PAGE).text
 
 
 def related(browser):

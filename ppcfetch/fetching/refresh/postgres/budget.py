@@ -27,7 +27,7 @@ _LOOK_UP_CAP = """(
 # One row for each charge of a user without a provider. `handover.py` explains the keys of `task`.
 # OFFSET 0 keeps the planner from merging a subquery, so that each job is found by its index.
 _UNBILLED_CHARGES_SQL = f"""
--- The user's checks, including active checks of any age.
+-- The user's checks, including those of any age that are still running at the user's cost.
 SELECT asked_at AS charged_at, state = 'active' AND last_page IS NULL AS is_active,
     least(
         least(own.pages, last_page) - coalesce(earlier_pages, 0),
@@ -40,6 +40,7 @@ LEFT JOIN LATERAL (
     FROM jobs WHERE jobs.id = own.job_id OFFSET 0
 ) split ON true
 WHERE asked_by = {{person}} AND (state = 'active' OR asked_at > now() - interval '1 day')
+    AND (last_page IS NULL OR asked_at > now() - interval '1 day')
 UNION ALL
 -- Searches for advertisers by name.
 SELECT searched.asked_at, false, 1 FROM suggestion_requests AS searched
@@ -78,14 +79,17 @@ FROM spending
 WHERE spending.user_id = {person} AND sent_at BETWEEN now() - interval '1 day' AND now()
 UNION ALL
 -- An active check counts for the user who requested it, unless somebody has taken it over.
-SELECT asked_at, true, 0, searches = 0
+SELECT asked_at, true, 0,
+    searches = 0 OR state = 'queued'  -- a continued check inherits its earlier searches
 FROM (
     SELECT job_id, asked_at, asked_by, promoted_by FROM fetches
     WHERE asked_by = {person} AND state = 'active'
     UNION
     SELECT job_id, asked_at, asked_by, promoted_by FROM fetches
     WHERE promoted_by = {person} AND state = 'active'
-) checks, LATERAL (SELECT payer, searches FROM jobs WHERE jobs.id = checks.job_id OFFSET 0) job
+) checks, LATERAL (
+    SELECT payer, searches, state FROM jobs WHERE jobs.id = checks.job_id OFFSET 0
+) job
 WHERE CASE payer WHEN 'command' THEN NULL WHEN CAST(promoted_by AS text) THEN promoted_by
     ELSE asked_by END = {person}
 UNION ALL
@@ -206,18 +210,22 @@ def describe_next_check(connection: Connection, user_id: int | None, per_day: in
 
     Checks that are still running can make the time later.
     """
-    if user_id is None or per_day is None:
-        return ""
-    parameters = {"user": user_id, "per_day": per_day}
-    until = _used_up_until(connection.execute(_SELECT_CHARGES, parameters), per_day)
+    until = read_used_up_until(connection, user_id, per_day)
     if until is None:
         return ""
     next_minute = until + timedelta(minutes=1)  # `format_moment` drops the seconds.
     return _("The next check is possible on {}.").format(format_moment(next_minute))
 
 
-def _used_up_until(charges: Iterable[tuple[datetime, int]], per_day: int) -> datetime | None:
-    """Return when the unexpired charges fall below `per_day`; None if they already have."""
+def read_used_up_until(
+    connection: Connection, user_id: int | None, per_day: int | None
+) -> datetime | None:
+    """Return when a user's unexpired charges fall below `per_day`; None if they already have."""
+    if user_id is None or per_day is None:
+        return None
+    charges: Iterable[tuple[datetime, int]] = connection.execute(
+        _SELECT_CHARGES, {"user": user_id, "per_day": per_day}
+    )
     total = 0
     for charged_at, amount in sorted(charges, reverse=True):
         total += amount

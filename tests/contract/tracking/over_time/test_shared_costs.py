@@ -83,6 +83,19 @@ def test_read_all_costs_the_first_requester_nothing_more(start, source):
     assert shop.used() == [3, shop.requests - 3, 0]
 
 
+@pytest.mark.proof
+@pytest.mark.parametrize("source", SOURCES)
+def test_a_queued_read_all_reserves_a_page_and_revives_no_expired_charge(start, source):
+    shop = SharedShop(start, source, 550, ask_above_pages=3)
+    shop.site.look_up(SHOP)
+    shop.site.worker.passes(DAY + HOUR)
+
+    shop.people[1].post(f"{ADDRESS}/refresh", read_all="yes")
+
+    assert shop.site.checks(SHOP) == [("full", "active")]
+    assert shop.read_for_each(checks_left) == [PER_DAY, PER_DAY - 1, PER_DAY]
+
+
 @pytest.mark.parametrize("source", SOURCES)
 @pytest.mark.parametrize("is_first", first_only([True, False]))
 def test_a_watcher_pays_only_for_the_rest_of_an_abandoned_check(start, source, is_first):
