@@ -47,7 +47,7 @@ def test_a_restored_backup_of_real_ads_waits_for_its_source(
     assert HELD in page
     assert "holds real ads" in page
     assert "Checks are paused" in page
-    assert "Invented data" not in page
+    assert "All data on this site is invented." not in page
     assert READ not in strangers
     assert [one["alarm"] for one in worker.events("alarm.began")] == ["wrong_source"]
     assert (resumed[0], doctor[0]) == (0, 1)
@@ -60,7 +60,7 @@ def test_a_restored_backup_of_real_ads_waits_for_its_source(
     deployment.wait_for_end(WANTED)
     assert_truth(deployment, WANTED)
     wait_until(lambda: HELD not in visitor.get("/").text, describe="the site has followed")
-    assert "Invented data" in visitor.get("/").text
+    assert "All data on this site is invented." in visitor.get("/").text
 
 
 def test_a_worker_with_the_wrong_source_holds_only_itself(deployment: Deployment):

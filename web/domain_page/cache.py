@@ -74,7 +74,7 @@ class PageCache:
         self._catalogue = catalogue
         self._pages = VersionedCache[DomainPage](MAX_CACHED_ADS)
         # Callers fill these themselves: grouped ads, whole pages, charts, the numbers of new ads
-        # found by the latest check (download), and the rows of the inbox or cards of the start page.
+        # found by the latest check (download), and the inbox's rows or the start page's cards.
         self.tables = VersionedCache[tuple[Wordings, Cards]](MAX_CACHED_ADS // 2)
         self.html = VersionedCache[bytes](MAX_CACHED_BYTES)
         self.charts = VersionedCache[tuple[str, str]](MAX_CACHED_BYTES // 4)

@@ -49,7 +49,7 @@ def consent_bar(
     # A short check (`is_refresh`) of a partly downloaded domain adds to the ads already stored.
     ad_count = fetch.found if page.complete or not fetch.is_refresh else page.ads
     headline = _("The newest {} have been found.").format(count_ads(ad_count))
-    when = ""
+    when = _("The check has stopped.")
     if fetch.finished_at and page.now - fetch.finished_at >= JUST_NOW:
         when = _("The check stopped {}.").format(ago(fetch.finished_at, page.now))
     if rest:

@@ -83,7 +83,7 @@ from web.rendering.costs import allowance_left, cost_of_watch
 from web.rendering.facts import show_facts
 from web.rendering.template_globals import is_quiet
 
-_MAX_EXAMPLES = 3
+_MAX_SUGGESTIONS = 3
 """How many other domains a page without ads suggests."""
 WITHDRAWN = _(
     "Your request was withdrawn. There were other requests for this check, so it continued."
@@ -342,7 +342,6 @@ def _render(page: DomainPage, selection: PageSelection, *, is_update: bool = Fal
         is_update=is_update,
         is_empty=is_empty,
         is_unknown_to_demo=_is_unknown_to_demo(page),
-        examples=[DomainName(example) for example in site().examples[:_MAX_EXAMPLES]],
     )
 
 
@@ -370,7 +369,7 @@ def _busiest_domains(page: DomainPage) -> Sequence[object]:
     if not may_browse():
         return ()
     read = services().catalogue.read
-    return read(read_index_rows, read(read_busiest_listed, _MAX_EXAMPLES, archive_day(page.now)))
+    return read(read_index_rows, read(read_busiest_listed, _MAX_SUGGESTIONS, archive_day(page.now)))
 
 
 def _history_url(page: DomainPage, past_day: date | None) -> str:

@@ -74,7 +74,7 @@ class StaticFiles:
 
 def hashed_static_urls() -> Mapping[str, str]:
     """Return the URL path of each static file, by file name."""
-    return {file.name: _static_url(file) for file in sorted(FOLDER.iterdir()) if file.is_file()}
+    return {file.name: _static_url(file) for file in sorted(FOLDER.glob("[!.]*")) if file.is_file()}
 
 
 def _load_file(file: Path) -> StaticFile:

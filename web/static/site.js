@@ -67,6 +67,7 @@
   });
 
   // Whatever grows above it, what is pointed at or at eye level stays where it is.
+  const height = (selector) => document.querySelector(selector)?.offsetHeight ?? 0;
   const landmarks = () => {
     const distance = (one) => (one.matches(":hover, :focus-within") ? -1 : Math.abs(top(one) - innerHeight / 4));
     const selector = (one) => (one.id ? `#${one.id}`
@@ -84,11 +85,14 @@
     const note = document.querySelector("#main > .note:first-child");
     if (note) tasks[0]?.fragment.querySelector("#main")?.prepend(note.cloneNode(true));
     doc.classList.add("filled");
-    doc.style.setProperty("--bar", `${document.querySelector(".fresh")?.offsetHeight ?? 0}px`);
-    doc.style.setProperty("--summary", `${document.getElementById("summary")?.offsetHeight ?? 0}px`);
+    ctx.headHeight = height(".fresh") + height("#summary");
+    doc.style.setProperty("--bar", `${height(".fresh")}px`);
+    doc.style.setProperty("--summary", `${height("#summary")}px`);
     ctx.landmarks = scrollY > 0 ? landmarks() : [];
   });
   document.addEventListener("htmx:after:swap", ({ detail: { ctx } }) => {
+    // The bar keeps its room, except for what a longer summary has taken.
+    if (ctx.headHeight) doc.style.setProperty("--bar", `${ctx.headHeight - height("#summary")}px`);
     const [selector, before] = ctx.landmarks?.find(([one]) => document.querySelector(one)) ?? [];
     const moved = selector ? top(document.querySelector(selector)) - before : 0;
     if (moved) scrollBy(0, moved);

@@ -9,6 +9,7 @@ from tests.support.site import ADA, ADDRESS, ADVERTISER, BOB, OPERATOR, a_fetch,
 
 def test_the_demo_does_not_claim_that_a_real_domain_has_no_ads(site):
     demo, path = site.variant(invented=True), "/domains/boots.com"
+    site.store(a_fetch(id=40), ads=[an_ad(1)], count=1)
     before = demo.visitor().get(path)
     site.store(a_fetch(domain=DomainName("boots.com"), found=0))
 

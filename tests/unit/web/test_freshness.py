@@ -315,7 +315,7 @@ def test_a_large_domain_waits_until_somebody_wants_the_rest() -> None:
     visitor, ada = (bar(fetch, user=user, ads=20_000, waiting=waiting) for user in (None, ADA))
 
     assert ada.spoken == (
-        "The newest 20,000 ads have been found."
+        "The newest 20,000 ads have been found. The check has stopped."
         " The rest takes about 8,800 pages, 3 hours at the current rate."
     )
     assert (ada.action, ada.label, ada.is_live) == (BarAction.CHECK, "Read all", False)
