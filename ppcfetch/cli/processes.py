@@ -22,6 +22,7 @@ from ppcfetch.content.model import (
     installed_engines,
     installed_models,
     ocr_install_advice,
+    rapid_model_files,
 )
 from ppcfetch.content.ocr.install import ensure_engine
 from ppcfetch.errors import ConfigurationError
@@ -114,6 +115,8 @@ def transcribe(
             raise ConfigurationError(_DISABLED_MESSAGE)
         logs.configure()
         os.nice(NICENESS)
+    if rapid_models := settings.rapidocr_models_dir:
+        rapid_model_files(rapid_models)  # Fail now, since RapidOCR may be loaded much later.
     os.environ.setdefault("OMP_THREAD_LIMIT", "1")
     with ExitStack() as stack:
         database_url = find_addresses(settings).database
@@ -127,14 +130,14 @@ def transcribe(
         if sample is not None:
             from ppcfetch.content.screenshots import PictureReader
 
-            read_picture = stack.enter_context(PictureReader()).read
+            read_picture = stack.enter_context(PictureReader(rapid_models=rapid_models)).read
             rows = [asdict(words or Words()) for words in read_sample(engine, read_picture, sample)]
             empty = "There are no pictures of text ads yet."
             print_rows(rows, as_json=as_json, title="Words in pictures", empty=empty)
             return
         stopping = Event()  # Handle signals first, or an early one would orphan the OCR process.
         on_signals((signal.SIGTERM, signal.SIGINT), stopping.set)
-        reader = stack.enter_context(closing(ReaderProcess()))
+        reader = stack.enter_context(closing(ReaderProcess(rapid_models=rapid_models)))
         transcribe_all(
             engine,
             reader.transcribe,

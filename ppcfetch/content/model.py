@@ -7,6 +7,8 @@ from collections.abc import Iterable
 from importlib.util import find_spec
 from pathlib import Path
 
+from ppcfetch.errors import ConfigurationError
+
 TESSERACT = "Tesseract"
 RAPID = "RapidOCR"
 DEFAULT_MODEL = "Latin"
@@ -15,6 +17,7 @@ FOLDER = Path("/usr/share/tesseract-ocr/5/tessdata")
 """Where Debian puts Tesseract's models."""
 RAPID_FOLDER = Path(sys.prefix, "ocr")
 """Where `make run` puts RapidOCR, beside the packages that are in use."""
+_RAPID_FILES = ("PP-OCRv6_det_small.onnx", "PP-OCRv6_rec_small.onnx")
 
 WRITING_SYSTEMS = {
     "Latin": ("Tesseract Latin", RAPID),
@@ -44,6 +47,21 @@ PACKAGES = {
 def model_folder() -> Path:
     """Return the folder of Tesseract's models, which `TESSDATA_PREFIX` can override."""
     return Path(os.environ.get("TESSDATA_PREFIX") or FOLDER)
+
+
+def rapid_model_files(folder: Path) -> list[Path]:
+    """Return RapidOCR's two models in a folder: one that locates text, and one that reads it.
+
+    Raises: ConfigurationError if either is missing or unreadable.
+    """
+    files = [folder / name for name in _RAPID_FILES]
+    missing = [file.name for file in files if not (os.access(file, os.R_OK) and file.is_file())]
+    if missing:
+        raise ConfigurationError(
+            f"{folder} has no readable {' or '.join(missing)}: set PPCFETCH_RAPIDOCR_MODELS_DIR to"
+            " a folder with both of RapidOCR's models"
+        )
+    return files
 
 
 def installed_models() -> list[str]:

@@ -12,6 +12,7 @@ import subprocess
 import sys
 import time
 from contextlib import suppress
+from pathlib import Path
 from typing import IO, Any
 
 from ppcfetch.content.ocr.engine import Transcript
@@ -25,12 +26,15 @@ _IDLE_SECONDS = 20.0
 class ReaderProcess:
     """A proxy for a `PictureReader` in a subprocess. Only one thread may use it."""
 
-    def __init__(self, *, idle_seconds: float = _IDLE_SECONDS) -> None:
+    def __init__(
+        self, *, idle_seconds: float = _IDLE_SECONDS, rapid_models: Path | None = None
+    ) -> None:
         """Start the process, so that a broken engine fails before a picture is blamed for it.
 
         Raises: PpcFetchError.
         """
         self._idle_seconds = idle_seconds
+        self._arguments = [str(rapid_models)] if rapid_models else []
         self._process: subprocess.Popen[bytes] | None = None
         self._used_at = 0.0
         self._exchange(b"")
@@ -57,7 +61,7 @@ class ReaderProcess:
         """Send a picture and return its transcript. An empty `body` is a ping, returning None."""
         if self._process is None or self._process.poll() is not None:
             self.close()
-            command = [sys.executable, "-m", __name__]
+            command = [sys.executable, "-m", __name__, *self._arguments]
             self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         process = self._process
         assert process.stdin and process.stdout  # noqa: S101, PT018 - both are pipes
@@ -77,7 +81,7 @@ def _send(pipe: IO[bytes], value: object) -> None:
     pipe.flush()
 
 
-def _serve() -> None:
+def _serve(rapid_models: Path | None = None) -> None:
     # Ctrl-C and systemd signal both processes. This one goes on until its input ends.
     for signal_number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(signal_number, signal.SIG_IGN)
@@ -87,7 +91,7 @@ def _serve() -> None:
     from ppcfetch.content.screenshots import PictureReader  # noqa: PLC0415 - only in this process
 
     limit_free_memory()
-    with PictureReader() as reader, suppress(EOFError, BrokenPipeError):
+    with PictureReader(rapid_models=rapid_models) as reader, suppress(EOFError, BrokenPipeError):
         while True:
             body = pickle.load(sys.stdin.buffer)  # noqa: S301 - from our own process
             _send(result_pipe, reader.transcribe(body) if body else None)
@@ -95,4 +99,4 @@ def _serve() -> None:
 
 
 if __name__ == "__main__":
-    _serve()
+    _serve(*map(Path, sys.argv[1:]))

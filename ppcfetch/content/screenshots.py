@@ -9,6 +9,7 @@ import re
 from collections.abc import Sequence
 from dataclasses import replace
 from io import BytesIO
+from pathlib import Path
 from types import TracebackType
 from typing import Self
 
@@ -48,10 +49,13 @@ _MIN_ASPECT_RATIO = 4
 class PictureReader:
     """Runs OCR on WebP pictures, one at a time, keeping the models loaded."""
 
-    def __init__(self, engine: str | None = None) -> None:
-        """Use only `engine`, or by default whichever installed engine can read each picture."""
+    def __init__(self, engine: str | None = None, *, rapid_models: Path | None = None) -> None:
+        """Use only `engine`, or by default whichever installed engine can read each picture.
+
+        `rapid_models` is a folder with the models for RapidOCR to use instead of its own.
+        """
         self.name = engine or " with ".join(installed_engines())
-        self._models = Models(engine)
+        self._models = Models(engine, rapid_models=rapid_models)
         self._models.load(self._models.names(LATIN)[0])
 
     def models(self) -> list[str]:

@@ -41,6 +41,7 @@ from ppcfetch.settings.parsing import (
     SettingLine,
     data_folder,
     encoding_of,
+    expand_folder,
     host_names,
     mail_addresses,
     read_lines,
@@ -280,6 +281,7 @@ class Settings(BaseSettings):
     previews_per_second: float | None = Field(default=None, gt=0, le=10_000, examples=[1])
     pictures_mb: int = Field(default=1024, ge=1)
     transcribe: bool | None = Field(default=None, examples=[True])
+    rapidocr_models_dir: Annotated[Path, AfterValidator(expand_folder)] | None = None
     countries: Annotated[str, AfterValidator(_clean_countries)] = ""
     platforms: Annotated[str, AfterValidator(_clean_platforms)] = ""
     # When domains are checked, and each user's limits.

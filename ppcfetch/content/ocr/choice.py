@@ -8,6 +8,7 @@ until one is confident. A row is one line of text, and confidences run from 0 to
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from pathlib import Path
 from statistics import fmean
 from unicodedata import normalize
 
@@ -99,8 +100,9 @@ class OcrAttempt:
 class Models:
     """The installed models, each of which is loaded when it is first needed."""
 
-    def __init__(self, engine: str | None = None) -> None:
-        """Use the models of one engine, or of all."""
+    def __init__(self, engine: str | None = None, *, rapid_models: Path | None = None) -> None:
+        """Use the models of one engine, or of all. `rapid_models` replaces RapidOCR's folder."""
+        self._rapid_models = rapid_models
         self._engine = engine or ""
         self._loaded: dict[str, OcrEngine] = {}
 
@@ -113,7 +115,7 @@ class Models:
     def load(self, name: str) -> OcrEngine:
         """Return the engine for the named model, loading it on first use."""
         if name not in self._loaded:
-            self._loaded[name] = _load_engine(name)
+            self._loaded[name] = _load_engine(name, self._rapid_models)
         return self._loaded[name]
 
     def close(self) -> None:
@@ -248,9 +250,9 @@ def _as_bar_or_letter(word: OcrWord, row: Image.Image) -> OcrWord:
     return replace(word, text="|" if descends(row, word.box[0], word.box[2]) else letter)
 
 
-def _load_engine(name: str) -> OcrEngine:
+def _load_engine(name: str, rapid_models: Path | None) -> OcrEngine:
     if name == RAPID:
-        return Rapid()
+        return Rapid(rapid_models)
     from ppcfetch.content.ocr.tesseract import Tesseract  # noqa: PLC0415 - may not be installed
 
     return Tesseract(DEADLINE_MS, name.split()[1])

@@ -1,4 +1,4 @@
-"""Read the text in ad pictures with RapidOCR, using the models bundled in its wheel.
+"""Read the text in ad pictures with RapidOCR, by default using the models bundled in its wheel.
 
 It needs no system package and no network. RapidOCR recognises phrases (words with no wide gap
 between them), which this adapter splits into words. Boxes are (left, top, right, bottom).
@@ -15,7 +15,7 @@ from statistics import fmean
 
 from PIL import Image
 
-from ppcfetch.content.model import RAPID_FOLDER
+from ppcfetch.content.model import RAPID_FOLDER, rapid_model_files
 from ppcfetch.content.ocr.engine import SKIPPED_TEXT, OcrWord
 from ppcfetch.content.ocr.rows import MARGIN as ROW_MARGIN
 from ppcfetch.content.ocr.rows import has_ink, phrase_spans
@@ -31,24 +31,25 @@ CHARACTER_RADIUS = 0.6
 class Rapid:
     """The `OcrEngine` implementation for RapidOCR."""
 
-    def __init__(self) -> None:
+    def __init__(self, models_dir: Path | None = None) -> None:
         # Unless this is set before it is loaded, ONNX Runtime reports its use to Microsoft.
         os.environ["ORT_DISABLE_TELEMETRY"] = "1"
         if RAPID_FOLDER.is_dir():
             sys.path.append(str(RAPID_FOLDER))
         rapidocr = import_module("rapidocr")
         # A model without a path would be downloaded if its file differs from the expected one.
-        models = Path(str(rapidocr.__file__)).with_name("models")
+        bundled_dir = Path(str(rapidocr.__file__)).with_name("models")
+        detector, recogniser = rapid_model_files(models_dir or bundled_dir)
         self._ocr = rapidocr.RapidOCR(
             params={
                 "Global.use_cls": False,
                 "Global.log_level": "critical",
                 "Global.text_score": 0.0,
                 "Global.return_word_box": True,
-                "Det.model_path": str(models / "PP-OCRv6_det_small.onnx"),
+                "Det.model_path": str(detector),
                 "Det.limit_type": "max",
                 "Det.limit_side_len": 576,  # in pixels, for the step that locates text
-                "Rec.model_path": str(models / "PP-OCRv6_rec_small.onnx"),
+                "Rec.model_path": str(recogniser),
                 "Rec.rec_batch_num": 1,
                 "EngineConfig.onnxruntime.intra_op_num_threads": 1,
                 "EngineConfig.onnxruntime.inter_op_num_threads": 1,
