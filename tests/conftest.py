@@ -2,16 +2,17 @@
 
 One server of each kind runs per test process, started by the first test that asks for it.
 A test may kill, suspend, stop and start it again: address and data stay, and the next test
-that asks for a database or a Redis gets a running server.
+that asks for a database or a Redis gets a running server. `tests.support.servers.chosen` says
+which builds are used.
 
 `make test`, `make proof` and `make suite` take these variables:
 
 - `JOBS=2` sets the number of test processes. The default is one more than the cores (two for
   `make proof` and `make suite`), at most 8.
 - `SOAK=1` runs the larger samples of `make soak`.
-- `BARE=1` runs as if no optional program were installed.
+- `BARE=1` runs as if no optional program were installed, and so on the wheels' servers.
 - `REQUIRE_ALL=1` fails tests whose Debian package is missing.
-- `OWN_POSTGRES=1` uses the machine's PostgreSQL instead of the wheel's. Comparisons with
+- `OWN_POSTGRES=1` uses the machine's PostgreSQL, whatever its version. Comparisons with
   `schema.sql` need version 18.
 - `EXTRA_REDIS=/path/to/server` adds a Redis or Valkey to those of `make proof`.
 
@@ -33,11 +34,17 @@ from hypothesis.internal.conjecture import providers
 from xdist.scheduler import LoadFileScheduling
 
 from ppcfetch.days import archive_day
-from ppcfetch.infrastructure.embedded.installed import postgres_servers
+from ppcfetch.infrastructure.embedded.choice import describe_server
 from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from tests.e2e.fork_server import ForkServer, open_fork_server
 from tests.support.programs import IS_BARE, link_all_but_optional, summary_of_skips
+from tests.support.servers.chosen import (
+    ChosenPostgres,
+    ChosenValkey,
+    postgres_program,
+    stream_program,
+)
 from tests.support.servers.embedded import Databases, flush, heal, short_folder, tune
 from tests.support.templates import share_compiled_templates
 from tests.support.waiting import wait_until
@@ -133,6 +140,12 @@ def pytest_collection() -> Iterator[None]:
         gc.enable()
 
 
+def pytest_report_header() -> str:
+    """Say which servers the tests run on."""
+    programs = (postgres_program("postgres"), stream_program())
+    return f"servers: {', '.join(map(describe_server, programs))}"
+
+
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
     """Print one line for each missing program."""
     for line in summary_of_skips(terminalreporter.stats.get("skipped", [])):
@@ -191,8 +204,7 @@ def postgres_server(
     request: pytest.FixtureRequest, server_folder: Path
 ) -> Iterator[EmbeddedPostgres]:
     """Start the PostgreSQL of this test process."""
-    installed = postgres_servers() if os.environ.get("OWN_POSTGRES") == "1" else ()
-    server = EmbeddedPostgres(server_folder / "postgres", durable=False, installed=installed)
+    server = ChosenPostgres(server_folder / "postgres", durable=False)
     with server:
         if not any(item.get_closest_marker("bench") for item in request.session.items):
             tune(server)
@@ -227,7 +239,7 @@ def empty_database_url(databases: Databases) -> Iterator[str]:
 @pytest.fixture(scope="session")
 def valkey_server(server_folder: Path) -> Iterator[EmbeddedValkey]:
     """Start the Valkey of this test process, which keeps its data after a kill."""
-    server = EmbeddedValkey(server_folder / "valkey")
+    server = ChosenValkey(server_folder / "valkey")
     with server:
         yield server
     server.destroy()

@@ -29,6 +29,7 @@ from ppcfetch.errors import PpcFetchError
 from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.fetching.refresh.request import RefreshRequest, request_refresh
 from ppcfetch.infrastructure.database import migrate
+from ppcfetch.infrastructure.embedded import choice
 from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from ppcfetch.infrastructure.embedded.process import start_child
 from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
@@ -159,14 +160,17 @@ class Rig:
 @contextmanager
 def open_rig(lease: float, print_line: Callable[[str], None]) -> Iterator[Rig]:
     """Start servers and emulator in a temporary folder, and remove everything at the end."""
-    require_local("`ppcfetch incident`")
+    if not (choice.has_postgres() and choice.has_stream_server()):
+        require_local("`ppcfetch incident`")
     with ExitStack() as stack:
         folder = Path(tempfile.mkdtemp(prefix="ppcfetch-incident-"))
         stack.callback(shutil.rmtree, folder, ignore_errors=True)
         folder.chmod(0o711)  # the database's own user must be able to enter
         print_line("Starting a separate PostgreSQL, Valkey and archive emulator …")
-        database = EmbeddedPostgres(folder / "postgres", durable=False)
-        redis = EmbeddedValkey(folder / "valkey")
+        database = EmbeddedPostgres(
+            folder / "postgres", durable=False, installed=choice.postgres_candidates()
+        )
+        redis = EmbeddedValkey(folder / "valkey", installed=choice.stream_candidates())
         for server in (database, redis):
             stack.callback(server.destroy)
             server.start()

@@ -20,13 +20,12 @@ from pathlib import Path
 
 import structlog
 
-from ppcfetch.content.model import ocr_install_advice
+from ppcfetch.content.model import ocr_install_advice, rapid_model_files
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure import logs
 from ppcfetch.infrastructure.database import DB_WAIT_MESSAGE
+from ppcfetch.infrastructure.embedded import choice, running
 from ppcfetch.infrastructure.embedded import folder as files
-from ppcfetch.infrastructure.embedded import running
-from ppcfetch.infrastructure.embedded.installed import postgres_servers, stream_servers
 from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from ppcfetch.infrastructure.embedded.running import Addresses
 from ppcfetch.infrastructure.embedded.server import EmbeddedServer
@@ -98,6 +97,8 @@ class LocalStack:
         _require_embedded_servers(self._settings)
         if self._settings.is_billed:
             source_key(self._settings, find_source(self._settings))  # Fails early without a key.
+        if self._settings.rapidocr_models_dir and may_transcribe(self._settings):
+            rapid_model_files(self._settings.rapidocr_models_dir)  # Fails early without a model.
         self._folder.mkdir(parents=True, exist_ok=True)
         files.lock(self._folder)
         self._logs.mkdir(exist_ok=True)
@@ -217,6 +218,7 @@ class LocalStack:
         self._print_line(f"Starting the {label} …")
         self._stack.callback(server.stop)
         self._start_server(server)
+        self._print_line(f"  {choice.describe_server(server.program)}")
         self._servers.append(server)
         return server.url
 
@@ -254,7 +256,8 @@ def running_database(settings: Settings) -> Iterator[str]:
         running.ignore_libpq_variables(local.database)
         yield local.database
     else:
-        require_local("the embedded database", otherwise=", or set PPCFETCH_DATABASE_URL")
+        if not choice.has_postgres():
+            require_local("the embedded database", otherwise=", or set PPCFETCH_DATABASE_URL")
         with _postgres(settings.data_dir.absolute()) as server:
             yield server.url
 
@@ -276,11 +279,11 @@ def _import_shared_code() -> None:
 
 
 def _postgres(data_dir: Path) -> EmbeddedPostgres:
-    return EmbeddedPostgres(data_dir / "postgres", installed=postgres_servers())
+    return EmbeddedPostgres(data_dir / "postgres", installed=choice.postgres_candidates())
 
 
 def _valkey(data_dir: Path) -> EmbeddedValkey:
-    return EmbeddedValkey(data_dir / "valkey", installed=stream_servers())
+    return EmbeddedValkey(data_dir / "valkey", installed=choice.stream_candidates())
 
 
 def _keep_demo_shops(folder: Path) -> bool:
@@ -296,13 +299,12 @@ def _keep_demo_shops(folder: Path) -> bool:
 
 
 def _require_embedded_servers(settings: Settings) -> None:
-    """Raise ConfigurationError if a server has no URL and the embedded ones are not installed."""
-    urls = {
-        "PPCFETCH_DATABASE_URL": settings.database_url,
-        "PPCFETCH_REDIS_URL": settings.redis_url,
-        "PPCFETCH_ARCHIVE_URL": settings.source_address,
-    }
-    unset = [name for name, url in urls.items() if url is None]
+    """Raise ConfigurationError if a server has no URL, and no build of it is here."""
+    unset = []
+    if settings.database_url is None and not choice.has_postgres():
+        unset.append("PPCFETCH_DATABASE_URL")
+    if settings.redis_url is None and not choice.has_stream_server():
+        unset.append("PPCFETCH_REDIS_URL")
     if unset:
         require_local("`ppcfetch up`", otherwise=f", or set {', '.join(unset)}")
 

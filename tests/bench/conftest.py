@@ -9,11 +9,13 @@ import pytest
 import structlog
 
 from ppcfetch.infrastructure.database.engine import make_engine
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from tests.bench.baseline import GUARDED_RELEASE, run_release, unpack_baseline
 from tests.bench.huge import load
 from tests.bench.kept import FOLDER, KeptDatabases
 from tests.bench.used_site import load_old_site, load_site, upgrade_site
+from tests.support.servers.chosen import (
+    ChosenPostgres,
+)
 from tests.support.servers.embedded import Databases
 
 UPGRADE = "import sys; from tests.bench.used_site import upgrade_site; upgrade_site(sys.argv[1])"
@@ -35,7 +37,7 @@ def _wanted(request):
 def postgres_server(request, server_folder):
     """Start the PostgreSQL that keeps the large databases, or a new one if none is needed."""
     folder = FOLDER if _wanted(request) else server_folder
-    with EmbeddedPostgres(folder / "postgres", durable=False) as server:
+    with ChosenPostgres(folder / "postgres", durable=False) as server:
         kept = KeptDatabases(Databases(server))
         kept.drop_others()
         yield server

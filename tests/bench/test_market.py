@@ -17,12 +17,14 @@ from time import perf_counter
 import structlog
 
 from fixtures.emulator.market.shop_script import Shops
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
-from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from tests.bench.market.agency import open_agency
 from tests.bench.market.score import Score
 from tests.bench.market.serverless import score_without_servers
 from tests.bench.market.shop_score import score_told
+from tests.support.servers.chosen import (
+    ChosenPostgres,
+    ChosenValkey,
+)
 from tests.support.servers.embedded import Databases, short_folder
 
 SEEDS = range(*map(int, os.environ.get("SEEDS", "0:20").split(":")))
@@ -41,8 +43,8 @@ def keep(name, told, folder):
 def score_site(seed, shops):
     with (
         short_folder() as folder,
-        EmbeddedPostgres(folder / "postgres", durable=False) as postgres,
-        EmbeddedValkey(folder / "valkey") as valkey,
+        ChosenPostgres(folder / "postgres", durable=False) as postgres,
+        ChosenValkey(folder / "valkey") as valkey,
         open_agency(Databases(postgres).empty(), valkey.url) as agency,
     ):
         told = agency.follow(seed, shops)

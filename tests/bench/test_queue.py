@@ -11,10 +11,12 @@ from time import monotonic_ns
 
 import pytest
 
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
-from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from tests.bench.baseline import GUARDED_RELEASE, MIN_SPEED, run_release, unpack_baseline
 from tests.bench.queue_rig import Empty, Queues, Raw, empty_workers, raw_loops
+from tests.support.servers.chosen import (
+    ChosenPostgres,
+    ChosenValkey,
+)
 from tests.support.servers.embedded import Databases, short_folder
 from tests.support.waiting import wait_until
 
@@ -32,8 +34,8 @@ def servers():
     """Start servers that write every commit to disk."""
     with (
         short_folder() as folder,
-        EmbeddedPostgres(folder / "postgres", durable=True) as postgres,
-        EmbeddedValkey(folder / "valkey") as valkey,
+        ChosenPostgres(folder / "postgres", durable=True) as postgres,
+        ChosenValkey(folder / "valkey") as valkey,
     ):
         yield Databases(postgres), valkey.url, folder
 

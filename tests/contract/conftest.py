@@ -16,7 +16,7 @@ from tests.contract import database_rig
 from tests.contract.cli.commands_rig import Commands
 from tests.contract.queue.redis.stream_rig import FakeRig, RealRig, Rig
 from tests.support.servers.embedded import Databases, flush, heal
-from tests.support.servers.matrix import REAL, WHEEL, program_of
+from tests.support.servers.matrix import CHOSEN, REAL, program_of
 
 
 @pytest.fixture(scope="session")
@@ -28,7 +28,7 @@ def emptied_redis(
 
         @cache
         def start(name: str) -> EmbeddedValkey:
-            if name == WHEEL:
+            if name == CHOSEN:
                 return valkey_server
             server = EmbeddedValkey(server_folder / name, binary=program_of(name))
             stack.callback(server.destroy)

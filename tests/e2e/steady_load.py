@@ -26,12 +26,14 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import Unavailable
 from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.fetching.refresh.request import RefreshRequest, request_refresh
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
-from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.site import Services, open_site
 from tests.e2e.deployment import SHORT_LEASES, Deployment, Process, assert_truth
 from tests.e2e.loopback import ask
+from tests.support.servers.chosen import (
+    ChosenPostgres,
+    ChosenValkey,
+)
 from tests.support.servers.embedded import Databases
 from tests.support.waiting import wait_until
 
@@ -202,8 +204,8 @@ def _files(pid: int) -> int:
 def play(minutes: float, *, seed: int, folder: Path) -> dict[str, Any]:
     """Start everything, keep it busy, compare all ads with the archive's; return the figures."""
     with ExitStack() as stack:
-        postgres = EmbeddedPostgres(folder / "postgres", durable=False)
-        valkey = EmbeddedValkey(folder / "valkey")
+        postgres = ChosenPostgres(folder / "postgres", durable=False)
+        valkey = ChosenValkey(folder / "valkey")
         for server in (postgres, valkey):
             server.start()
             stack.callback(server.stop)

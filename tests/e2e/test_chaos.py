@@ -11,8 +11,7 @@ from tests.e2e.chaos.books import Figures
 from tests.e2e.chaos.faults import FAULTS, schedule
 from tests.e2e.chaos.lanes import at_once
 from tests.e2e.chaos.many import Outcome, is_late, play_many
-from tests.support.moved_clock import needs_the_real_clock
-from tests.support.servers.clocked import FAKETIME
+from tests.support.moved_clock import COMPILER, needs_the_real_clock
 from tests.support.servers.embedded import require
 
 CANDIDATES = range(1000)
@@ -32,10 +31,10 @@ def covering_seeds() -> list[int]:
 
 @pytest.mark.proof
 @pytest.mark.timeout(1800)
-@needs_the_real_clock("faketime sets the clock of Redis from the real one")
+@needs_the_real_clock("this test sets the clock of Redis from the real one")
 def test_random_faults_on_real_servers_lose_and_double_nothing() -> None:
     """Some workers must also have tried to write too late, or the run would prove nothing."""
-    require("Debian's faketime", found=FAKETIME)
+    require("a C compiler for Linux", found=COMPILER)
     seeds = covering_seeds()
     lanes = at_once(timed=False)
 

@@ -15,11 +15,13 @@ from redis import Redis
 from sqlalchemy import make_url
 
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.infrastructure.embedded import wheels
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.pool import Pool
 from ppcfetch.settings import by_setting, load_settings
 from ppcfetch.wiring.worker import open_worker
+from tests.support.servers.chosen import (
+    postgres_program,
+)
 from tests.support.servers.daemons import daemons, program
 from tests.support.source import ROOT
 from tests.support.waiting import wait_until
@@ -66,7 +68,7 @@ class Installation:
     def run(self, *arguments, code=0):
         environment = {
             "PATH": f"{self.folder}:{os.defpath}",
-            "PSQL": wheels.postgres_programs(wheels.postgres_wheel()) / "psql",
+            "PSQL": postgres_program("psql"),
             "SERVER": self.start,
             "QUERY": self.query,
             "PPCFETCH_DATABASE_URL": f"{self.start}/ppcfetch",

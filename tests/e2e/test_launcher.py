@@ -8,10 +8,12 @@ import psycopg
 import pytest
 
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from ppcfetch.wiring.addresses import ensure_secret_key
 from ppcfetch.wiring.local_stack import _SHARED_CODE, _keep_demo_shops, free_port
 from tests.e2e.test_up import PATIENCE, SETTINGS, up
+from tests.support.servers.chosen import (
+    ChosenPostgres,
+)
 from tests.support.servers.embedded import libpq, short_folder
 from tests.support.waiting import wait_until
 
@@ -44,7 +46,7 @@ def test_only_a_new_data_folder_gets_the_richer_shops_and_keeps_them(tmp_path, i
 
 @pytest.mark.proof
 def test_ctrl_c_ends_an_upgrade_that_takes_long_and_undoes_it(monkeypatch) -> None:
-    with short_folder() as folder, EmbeddedPostgres(folder / "own", durable=False) as server:
+    with short_folder() as folder, ChosenPostgres(folder / "own", durable=False) as server:
         monkeypatch.setitem(SETTINGS, "PPCFETCH_DATABASE_URL", server.url)
         migrate.upgrade(server.url, to="0034")
         with psycopg.connect(libpq(server.url)) as blocker:

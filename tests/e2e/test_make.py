@@ -55,7 +55,7 @@ def running(checkout: Path) -> Iterator[subprocess.Popen[bytes]]:
     """Start `make run` with a stand-in for the command."""
     install_stand_in(checkout, STAND_IN)
     os.mkfifo(checkout / "never")
-    process = subprocess.Popen(["make", "run"], cwd=checkout, start_new_session=True)
+    process = subprocess.Popen(["make", "run", "MICROMAMBA="], cwd=checkout, start_new_session=True)
     yield process
     if process.poll() is None:
         os.killpg(process.pid, signal.SIGKILL)
@@ -92,6 +92,15 @@ def test_only_an_optional_part_may_be_without_a_wheel(checkout: Path, lock, star
     said = make(checkout, "run").stdout
 
     assert ("started" in said, "without the OCR engine Tesseract" in said) == (starts, starts)
+
+
+@pytest.mark.parametrize("command", ["run", "setup", "test", "schema", "bench"])
+def test_with_micromamba_missing_servers_are_fetched_first(checkout, command):
+    install_stand_in(checkout, "")
+
+    first = make(checkout, "--dry-run", command, "MICROMAMBA=yes").stdout.splitlines()[0]
+
+    assert first.endswith("missing_servers" if command in {"run", "setup"} else "servers.chosen")
 
 
 def renamed(checkout):
@@ -171,7 +180,7 @@ def test_sigterm_to_make_stops_the_product_cleanly(
 def make(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
     """Run make with hardly any environment variables."""
     return subprocess.run(
-        ["make", *arguments],
+        ["make", "MICROMAMBA=", *arguments],
         cwd=folder,
         env={"PATH": os.environ["PATH"], "HOME": str(folder)},
         capture_output=True,

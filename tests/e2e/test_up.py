@@ -16,6 +16,7 @@ import psycopg
 import pytest
 
 from ppcfetch.infrastructure.embedded import running
+from ppcfetch.infrastructure.embedded.choice import describe_server
 from ppcfetch.wiring.addresses import DEMO_CLIENT, DEMO_LIST, DEMO_RIVALS
 from ppcfetch.wiring.local_stack import free_port
 from tests.contract.infrastructure.embedded.servers_rig import processes_in
@@ -147,6 +148,8 @@ def test_a_first_and_a_second_start_over_one_folder(folder: Path) -> None:
         )
         assert DEMO_LIST in visitor.get("/").get_text()
         stream = Path(running.program_of(folder / "var", "valkey")).name
+        for server in ("postgres", "valkey"):
+            assert describe_server(Path(running.program_of(folder / "var", server))) in first.text()
         for words in ("worker --pool interactive", stream):
             victim = first.child(words)
             assert victim, f"{words} does not run"

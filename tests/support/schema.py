@@ -7,8 +7,10 @@ import re
 import subprocess
 from pathlib import Path
 
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
-from ppcfetch.infrastructure.embedded.wheels import postgres_programs, postgres_wheel
+from tests.support.servers.chosen import (
+    ChosenPostgres,
+    postgres_program,
+)
 from tests.support.servers.embedded import Databases, libpq, short_folder
 
 FILE = Path(__file__).parents[2] / "migrations" / "schema.sql"
@@ -22,7 +24,7 @@ OPTIONS = ("--schema-only", "--no-owner", "--no-privileges", "--exclude-table=al
 
 def dump(url: str) -> str:
     """Return the statements that create the tables of a database."""
-    program = postgres_programs(postgres_wheel()) / "pg_dump"
+    program = postgres_program("pg_dump")
     printed = subprocess.run(
         [program, *OPTIONS, libpq(url)], check=True, capture_output=True, text=True
     ).stdout
@@ -32,7 +34,7 @@ def dump(url: str) -> str:
 
 def main() -> None:
     """Write the file."""
-    with short_folder() as folder, EmbeddedPostgres(folder / "postgres", durable=False) as server:
+    with short_folder() as folder, ChosenPostgres(folder / "postgres", durable=False) as server:
         FILE.write_text(dump(Databases(server).migrated()), encoding="utf-8")
 
 

@@ -48,16 +48,19 @@ def stream_servers() -> list[Installed]:
     return list(_filter_by_version((Path(program).absolute() for program in paths), OLDEST_REDIS))
 
 
+def version_of(program: Path) -> tuple[int, int] | None:
+    """Return a server's major and minor version, or None if its executable does not run."""
+    output = ""
+    with suppress(OSError, subprocess.SubprocessError):
+        output = subprocess.check_output(
+            [program, "--version"], stderr=subprocess.DEVNULL, text=True, timeout=_TIMEOUT_SECONDS
+        )
+    match = _VERSION_PATTERN.search(output)
+    return (int(match[1]), int(match[2])) if match else None
+
+
 def _filter_by_version(programs: Iterable[Path], minimum: tuple[int, int]) -> Iterator[Installed]:
     for program in dict.fromkeys(programs):
-        output = ""
-        with suppress(OSError, subprocess.SubprocessError):
-            output = subprocess.check_output(
-                [program, "--version"],
-                stderr=subprocess.DEVNULL,
-                text=True,
-                timeout=_TIMEOUT_SECONDS,
-            )
-        match = _VERSION_PATTERN.search(output)
-        if match and (version := (int(match[1]), int(match[2]))) >= minimum:
+        version = version_of(program)
+        if version and version >= minimum:
             yield Installed(program, version)

@@ -103,6 +103,13 @@ class EmbeddedServer(ABC):
         return self._process.pid
 
     @property
+    def program(self) -> Path:
+        """The server's executable."""
+        if self._launch is None:
+            raise ConfigurationError(f"{self.name} in {self.folder} has not been started")
+        return Path(self._launch.command[0])
+
+    @property
     def url(self) -> str:
         """The connection URL, including the password. It stays the same after a restart."""
         if self._socket is None:

@@ -16,7 +16,6 @@ from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.backup import _copy_all, restore
 from ppcfetch.infrastructure.database.engine import maintenance_engine
 from ppcfetch.infrastructure.embedded import running
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from ppcfetch.wiring.local_stack import free_port
 from tests.contract.releases.test_data import assert_every_row_is_stored, tables
 from tests.contract.releases.test_upgrade import ANY_CLOCK, FOLDER
@@ -24,6 +23,9 @@ from tests.e2e.deployment import Deployment
 from tests.e2e.loopback import ask
 from tests.e2e.test_up import up
 from tests.e2e.visitor import Visitor
+from tests.support.servers.chosen import (
+    ChosenPostgres,
+)
 from tests.support.servers.clocked import clocked_postgres
 from tests.support.servers.embedded import libpq, short_folder
 from tests.support.servers.mail import mailbox
@@ -110,7 +112,7 @@ def test_up_opens_a_data_folder_whole():
     """The pools are paused, because today's checks would find none of these ads."""
     port = free_port()
     with short_folder() as folder:
-        with EmbeddedPostgres(folder / "var/postgres") as server:
+        with ChosenPostgres(folder / "var/postgres") as server:
             migrate.upgrade(server.url, to="0042")
             with (
                 maintenance_engine(server.url).begin() as connection,

@@ -10,9 +10,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from queue import SimpleQueue
 
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from tests.e2e.deployment import Deployment
 from tests.e2e.fork_server import ForkServer, open_fork_server
+from tests.support.servers.chosen import (
+    ChosenPostgres,
+)
 from tests.support.servers.embedded import Databases, short_folder, tune
 
 CORES = os.cpu_count() or 1
@@ -46,7 +48,7 @@ def lanes(number: int, *, timed: bool) -> Iterator["SimpleQueue[Lane]"]:
         fork_server = stack.enter_context(open_fork_server())
         archive = _archive(stack, folder, fork_server)
         for lane in range(number):
-            server = EmbeddedPostgres(folder / f"postgres-{lane}", durable=False)
+            server = ChosenPostgres(folder / f"postgres-{lane}", durable=False)
             databases = Databases(stack.enter_context(server))
             tune(server)
             databases.drop(databases.migrated())  # Alembic migrates one database at a time

@@ -1,20 +1,34 @@
 /* Adds SHIFT seconds to the wall clock, also when a file is touched. The monotonic clock stays.
- * Programs that are started with an environment of their own get this LIBRARY too. */
+ * Programs that are started with an environment of their own get this LIBRARY too.
+ * If SET_BACK names a file, the clock is also behind by a millisecond for each byte in that file. */
 
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <spawn.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <time.h>
 #include <unistd.h>
 
+static void move(struct timespec *now) {
+    now->tv_sec += SHIFT;
+#ifdef SET_BACK
+    struct stat file;
+    if (!stat(SET_BACK, &file)) {
+        long long nanoseconds = now->tv_sec * 1000000000LL + now->tv_nsec - file.st_size * 1000000LL;
+        now->tv_sec = nanoseconds / 1000000000;
+        now->tv_nsec = nanoseconds % 1000000000;
+    }
+#endif
+}
+
 /* A system call, because allocators ask for the time before dlsym can work. */
 int clock_gettime(clockid_t clock, struct timespec *now) {
     int failed = syscall(SYS_clock_gettime, clock, now);
     if (!failed && (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE))
-        now->tv_sec += SHIFT;
+        move(now);
     return failed;
 }
 

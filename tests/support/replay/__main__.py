@@ -12,11 +12,13 @@ import structlog
 from werkzeug.serving import make_server
 
 from ppcfetch.days import archive_today
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
-from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from tests.support.replay.files import ReplayError, read_shops
 from tests.support.replay.output import event_lines, mail_text, page_text, totals_line
 from tests.support.replay.player import IDLE_CLIENT, open_player
+from tests.support.servers.chosen import (
+    ChosenPostgres,
+    ChosenValkey,
+)
 from tests.support.servers.embedded import Databases, libpq, short_folder, tune
 
 
@@ -90,8 +92,8 @@ def _servers():
     )
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     with short_folder() as folder, chdir(folder):
-        postgres = EmbeddedPostgres(folder / "postgres", durable=False)
-        valkey = EmbeddedValkey(folder / "valkey")
+        postgres = ChosenPostgres(folder / "postgres", durable=False)
+        valkey = ChosenValkey(folder / "valkey")
         with postgres, valkey:
             tune(postgres)
             yield Databases(postgres).empty(), valkey.url

@@ -1,37 +1,32 @@
 """Servers whose clock can be set, while all others are right."""
 
+import os
 import shlex
 from contextlib import contextmanager
 from dataclasses import replace
 from datetime import datetime
 from pathlib import Path
 
-from ppcfetch.infrastructure.embedded import wheels
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
-from tests.support.moved_clock import COMPILER, moved_to
+from tests.support.moved_clock import COMPILER, compile_clock, moved_to
 from tests.support.programs import require
-
-FAKETIME = next(Path("/usr/lib").glob("*/faketime/libfaketime.so.1"), None)
-"""From Debian's package `faketime`; without it the clock cannot be set."""
+from tests.support.servers.chosen import (
+    ChosenPostgres,
+    stream_program,
+)
 
 
 class ClockedValkey(EmbeddedValkey):
-    """Valkey started by a script that puts `FAKETIME` between it and the clock."""
+    """Valkey started by a script that puts `moved_clock` between it and the clock."""
 
     def __init__(self, folder: Path) -> None:
         """Write the script. It has the name of the program, by which a server is recognized."""
         folder.mkdir(parents=True)
-        program = wheels.valkey_program()
+        program = stream_program()
         self._offset = folder / "clock"
-        self._offset.write_text("+0")
-        clocked = {
-            "LD_PRELOAD": FAKETIME or "",
-            "FAKETIME_TIMESTAMP_FILE": self._offset,
-            "FAKETIME_NO_CACHE": 1,
-            "FAKETIME_DONT_FAKE_MONOTONIC": 1,
-        }
-        variables = " ".join(f"{name}={shlex.quote(str(to))}" for name, to in clocked.items())
+        self._offset.touch()
+        library = compile_clock(folder, 0, f'-DSET_BACK="{self._offset}"') if COMPILER else ""
+        variables = f"LD_PRELOAD={shlex.quote(str(library))}"
         script = folder / program.name
         script.write_text(f'#!/bin/sh\n{variables} exec {shlex.quote(str(program))} "$@"\n')
         script.chmod(0o700)
@@ -39,11 +34,11 @@ class ClockedValkey(EmbeddedValkey):
 
     def set_back(self, seconds: float) -> bool:
         """Set the clock back from the right time; return False if that is not possible here."""
-        self._offset.write_text(f"-{seconds:.3f}")
-        return FAKETIME is not None
+        os.truncate(self._offset, round(seconds * 1000))
+        return COMPILER is not None
 
 
-class _PostgresWithVariables(EmbeddedPostgres):
+class _PostgresWithVariables(ChosenPostgres):
     def __init__(self, folder, variables):
         super().__init__(folder, durable=False)
         self._assignments = [f"{name}={value}" for name, value in variables.items()]

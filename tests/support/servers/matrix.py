@@ -1,7 +1,8 @@
 """The Redis servers that the stream and the rate limit are tested on.
 
-`make test` uses the Valkey of the wheel. `make proof` adds Debian's Redis and the program that
-`EXTRA_REDIS` names. `make servers`, a part of `make soak`, tests the builds from conda-forge.
+`make test` uses the server that `chosen` selects. `make proof` adds Debian's Redis, if that is
+another, and the program that `EXTRA_REDIS` names. `make servers`, a part of `make soak`, tests
+further versions from conda-forge.
 """
 
 import os
@@ -10,29 +11,32 @@ from pathlib import Path
 
 import pytest
 
-from ppcfetch.infrastructure.embedded.wheels import valkey_program
 from tests.support.programs import IS_BARE, require
+from tests.support.servers.chosen import (
+    stream_program,
+)
 from tests.support.source import ROOT
 
-WHEEL = "valkey"
+CHOSEN = "valkey"
+"""The server of the fixture `valkey_server`, which may also be a Redis."""
 SPARE = "spare"
-"""A second server of the wheel, for tests that need two."""
+"""A second server of the same build, for tests that need two."""
 DEBIAN_REDIS = Path("/usr/bin/redis-server")
 CONDA_FORGE = ("redis-server-6.2", "redis-server-8", "valkey-server-9.0")
 EXTRA_REDIS = os.environ.get("EXTRA_REDIS")
 
 _OTHERS = [
-    "debian",
+    *(["debian"] if stream_program().resolve() != DEBIAN_REDIS.resolve() else []),
     *(CONDA_FORGE if os.environ.get("ALL_SERVERS") == "1" else ()),
     *(["extra"] if EXTRA_REDIS else []),
 ]
-REAL = [WHEEL, *(pytest.param(name, marks=pytest.mark.proof) for name in _OTHERS)]
+REAL = [CHOSEN, *(pytest.param(name, marks=pytest.mark.proof) for name in _OTHERS)]
 
 
 def program_of(name: str) -> Path:
     """Return the program of a server; skip the test if it is missing."""
     if name == SPARE:
-        return valkey_program()
+        return stream_program()
     if name == "extra":
         return Path(str(EXTRA_REDIS))
     if name == "debian":

@@ -11,10 +11,13 @@ import psycopg
 import yaml
 from sqlalchemy import make_url
 
-from ppcfetch.infrastructure.embedded import system_user, wheels
+from ppcfetch.infrastructure.embedded import system_user
 from ppcfetch.infrastructure.embedded.installed import postgres_servers
 from ppcfetch.wiring.local_stack import free_port
 from tests.e2e.loopback import ask
+from tests.support.servers.chosen import (
+    postgres_program,
+)
 from tests.support.servers.daemons import find, haproxy, program
 from tests.support.source import ROOT
 from tests.support.waiting import wait_until
@@ -56,11 +59,8 @@ def create_database(port):
 
 
 def start_postgres(primary, standby=None):
-    """Start the wheel's PostgreSQL, with an asynchronous standby if one is given."""
-    wheel, account = wheels.postgres_wheel(), system_user.new_account()
-    folder = wheels.postgres_programs(
-        system_user.programs(wheel, wheels.postgres_parts(wheel), account)
-    )
+    """Start the tests' PostgreSQL, with an asynchronous standby if one is given."""
+    folder = postgres_program("postgres").parent
     primary.write("password", PASSWORD)
     options = "-D data -U postgres -A scram-sha-256 --pwfile password -E UTF8 --locale C --no-sync"
     primary.run(folder / "initdb", *options.split(), "-c", "scram_iterations=1")

@@ -5,7 +5,9 @@ from functools import cache
 
 import pytest
 
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
+from tests.support.servers.chosen import (
+    ChosenPostgres,
+)
 
 
 @pytest.fixture(scope="session")
@@ -14,7 +16,7 @@ def copy_cluster(server_folder):
 
     @cache
     def original():
-        with EmbeddedPostgres(server_folder / "original", durable=False) as server:
+        with ChosenPostgres(server_folder / "original", durable=False) as server:
             return server.folder
 
     def copy(folder):

@@ -13,10 +13,14 @@ import psycopg
 from redis import Redis
 from redis.exceptions import AuthenticationError
 
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from ppcfetch.infrastructure.embedded.server import EmbeddedServer
-from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from ppcfetch.infrastructure.embedded.wheels import postgres_wheel
+from tests.support.servers.chosen import (
+    ChosenPostgres,
+    ChosenValkey,
+    postgres_program,
+    stream_program,
+)
 from tests.support.servers.embedded import libpq, short_folder
 
 ROOT = Path(__file__).parents[4]
@@ -24,10 +28,12 @@ ROOT = Path(__file__).parents[4]
 _OWNER = """
 import sys
 from pathlib import Path
+from ppcfetch.infrastructure.embedded.installed import Installed, version_of
 from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 kind = {"postgres": EmbeddedPostgres, "valkey": EmbeddedValkey}[sys.argv[1]]
-with kind(Path(sys.argv[2])) as server:
+installed = [Installed(program, version_of(program)) for program in map(Path, sys.argv[3:])]
+with kind(Path(sys.argv[2]), installed=installed) as server:
     print(server.pid, server.url, flush=True)
     sys.stdin.read()
 """
@@ -37,9 +43,10 @@ class Postgres:
     """PostgreSQL, as its clients use it."""
 
     name = "postgres"
+    program = postgres_program("postgres")
 
     def make(self, folder: Path) -> EmbeddedServer:
-        return EmbeddedPostgres(folder, durable=False)
+        return ChosenPostgres(folder, durable=False)
 
     def put(self, url: str, value: str) -> None:
         with psycopg.connect(libpq(url)) as connection:
@@ -63,9 +70,10 @@ class Valkey:
     """Valkey, as its clients use it."""
 
     name = "valkey"
+    program = stream_program()
 
     def make(self, folder: Path) -> EmbeddedServer:
-        return EmbeddedValkey(folder)
+        return ChosenValkey(folder)
 
     def put(self, url: str, value: str) -> None:
         with Redis.from_url(url) as client:
@@ -110,13 +118,24 @@ def foreign_owner(
     kind: str,
     folder: Path,
     *,
+    program: Path | None = None,
     user: int | None = None,
     python: Path | None = None,
     packages: Sequence[Path] = (),
 ) -> Iterator[tuple[subprocess.Popen[str], int, str]]:
-    """Start a server from another process; return that process, the server's ID and its address."""
+    """Start a server from another process; return that process, the server's ID and its address.
+
+    Without a `program`, the server is the wheel's.
+    """
     process = subprocess.Popen(
-        [python or sys.executable, "-c", _OWNER, kind, str(folder)],
+        [
+            python or sys.executable,
+            "-c",
+            _OWNER,
+            kind,
+            str(folder),
+            *([program] if program else []),
+        ],
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         text=True,

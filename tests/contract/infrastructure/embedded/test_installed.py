@@ -12,6 +12,9 @@ from ppcfetch.infrastructure.embedded.installed import Installed, postgres_serve
 from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from ppcfetch.infrastructure.embedded.running import program_of
 from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
+from tests.contract.infrastructure.embedded.servers_rig import Postgres, Valkey
+from tests.support.servers import matrix
+from tests.support.servers.chosen import ChosenPostgres
 from tests.support.servers.embedded import libpq, require, short_folder
 
 
@@ -23,6 +26,28 @@ def folder():
 
 def postgres(folder, installed):
     return EmbeddedPostgres(folder / "postgres", durable=False, installed=installed)
+
+
+@pytest.mark.proof
+@pytest.mark.parametrize("order", [1, -1], ids=["from the wheel", "to the wheel"])
+def test_data_opens_when_another_build_takes_over(folder, order):
+    first, second = (EmbeddedPostgres, ChosenPostgres)[::order]
+    with first(folder / "postgres", durable=False) as server:
+        Postgres().put(server.url, "kept")
+
+    with second(folder / "postgres", durable=False) as server:
+        assert Postgres().get(server.url) == "kept"
+
+
+@pytest.mark.proof
+def test_a_stream_starts_empty_if_the_next_server_cannot_load_it(folder):
+    debian = matrix.program_of("debian")
+    with EmbeddedValkey(folder) as server:
+        Valkey().put(server.url, "lost")
+    (folder / "program").write_text(str(folder / "gone"))
+
+    with EmbeddedValkey(folder, installed=[Installed(debian, (7, 0))]) as server:
+        assert "starts empty" in server.loss
 
 
 def test_only_recent_servers_are_found(tmp_path, monkeypatch):
@@ -61,6 +86,7 @@ def test_the_wheel_steps_in_for_a_broken_server_and_keeps_the_folder(folder):
             assert str(opened.info.server_version // 10_000) == wheels.POSTGRES_MAJOR
 
 
+@pytest.mark.proof
 def test_a_stream_stays_with_its_server_until_that_is_gone(folder):
     own = folder / "redis-server"
     own.symlink_to(wheels.valkey_program())
@@ -76,6 +102,6 @@ def test_a_stream_stays_with_its_server_until_that_is_gone(folder):
     assert start(own) == (own, 1)
     assert start(wheels.valkey_program(), own) == (own, 2)
     own.unlink()
-    assert start() == (wheels.valkey_program(), 1)
+    assert start() == (wheels.valkey_program(), 3)
     (folder / "valkey" / "program").unlink()  # as version 0.2 left it
-    assert start(own) == (wheels.valkey_program(), 2)
+    assert start(own) == (wheels.valkey_program(), 4)

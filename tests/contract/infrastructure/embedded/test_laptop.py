@@ -11,13 +11,15 @@ import psutil
 import pytest
 
 from ppcfetch.errors import ConfigurationError
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from tests.contract.infrastructure.embedded.servers_rig import Postgres, playground, processes_in
+from tests.support.servers.chosen import (
+    ChosenPostgres,
+)
 from tests.support.waiting import wait_until
 
 
 def without_proc(folder):
-    return EmbeddedPostgres(folder, durable=False, process_table=folder / "no proc")
+    return ChosenPostgres(folder, durable=False, process_table=folder / "no proc")
 
 
 @pytest.fixture

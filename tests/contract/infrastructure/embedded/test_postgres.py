@@ -25,6 +25,9 @@ from tests.contract.infrastructure.embedded.servers_rig import (
     playground,
     processes_in,
 )
+from tests.support.servers.chosen import (
+    ChosenPostgres,
+)
 from tests.support.servers.embedded import libpq, require, short_folder
 from tests.support.waiting import wait_until
 
@@ -49,7 +52,7 @@ def closed(parent: Path) -> Path:
 @pytest.fixture
 def server(parent: Path, copy_cluster) -> Iterator[EmbeddedPostgres]:
     copy_cluster(parent / "database")
-    made = EmbeddedPostgres(parent / "database", durable=False)
+    made = ChosenPostgres(parent / "database", durable=False)
     with made:
         yield made
     made.destroy()
@@ -88,7 +91,7 @@ def test_it_is_set_up_to_keep_what_it_confirms(
 
 @pytest.fixture(scope="module")
 def module_server() -> Iterator[EmbeddedPostgres]:
-    with short_folder() as made, EmbeddedPostgres(made / "database") as running:
+    with short_folder() as made, ChosenPostgres(made / "database") as running:
         yield running
 
 
@@ -115,11 +118,11 @@ def test_a_private_parent_folder_works_and_stays_private(
 ) -> None:
     before = _modes(closed, closed.parent)
     folder = closed / "deeper" / "data base"
-    server = EmbeddedPostgres(folder, durable=False)
+    server = ChosenPostgres(folder, durable=False)
     with server:
         Postgres().put(server.url, "kept")
 
-    with EmbeddedPostgres(folder, durable=False) as again:
+    with ChosenPostgres(folder, durable=False) as again:
         assert Postgres().get(again.url) == "kept"
         place = Path(psutil.Process(again.pid).cwd())
     again.destroy()
@@ -171,14 +174,14 @@ def test_an_ordinary_user_needs_no_rights(closed: Path) -> None:
 @pytest.mark.skipif(not _AS_ROOT, reason="only root puts data outside its folder")
 @pytest.mark.proof
 def test_a_moved_folder_finds_its_data_and_a_copied_one_is_refused(closed: Path) -> None:
-    with EmbeddedPostgres(closed / "one", durable=False) as server:
+    with ChosenPostgres(closed / "one", durable=False) as server:
         Postgres().put(server.url, "kept")
     shutil.copytree(closed / "one", closed / "copy")
 
     with pytest.raises(ConfigurationError, match="is a copy of"):
-        EmbeddedPostgres(closed / "copy").start()
+        ChosenPostgres(closed / "copy").start()
     (closed / "one").rename(closed / "two")
-    moved = EmbeddedPostgres(closed / "two", durable=False)
+    moved = ChosenPostgres(closed / "two", durable=False)
     with moved:
         assert Postgres().get(moved.url) == "kept"
     moved.destroy()
@@ -241,7 +244,7 @@ def test_an_interrupted_set_up_is_repeated(parent: Path) -> None:
     (folder / "data.new").mkdir(parents=True)
     (folder / "data.new" / "half").write_text("made")
 
-    with EmbeddedPostgres(folder, durable=False) as server:
+    with ChosenPostgres(folder, durable=False) as server:
         assert _setting(server, "server_encoding") == "UTF8"
     assert not {"data.new", "secret"} & {path.name for path in folder.iterdir()}
 

@@ -174,7 +174,7 @@ def test_a_stopped_server_does_not_disturb_the_next_one(
 
 
 def test_a_server_ends_with_its_owner(kind: Kind, folder: Path) -> None:
-    with foreign_owner(kind.name, folder) as (owner, server, _):
+    with foreign_owner(kind.name, folder, program=kind.program) as (owner, server, _):
         assert server in processes_in(folder)
 
         owner.kill()
@@ -183,7 +183,7 @@ def test_a_server_ends_with_its_owner(kind: Kind, folder: Path) -> None:
 
 
 def test_a_server_left_behind_is_stopped_before_the_next_start(kind: Kind, folder: Path) -> None:
-    with foreign_owner(kind.name, folder) as (owner, orphan, url):
+    with foreign_owner(kind.name, folder, program=kind.program) as (owner, orphan, url):
         kind.put(url, "kept")
         os.kill(orphan, signal.SIGSTOP)  # so that the owner's death does not reach it
         owner.kill()

@@ -8,8 +8,16 @@ import pytest
 from redis import Redis
 
 from ppcfetch.errors import ConfigurationError
+from ppcfetch.infrastructure.embedded.installed import version_of
 from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
+from tests.support.moved_clock import COMPILER
+from tests.support.programs import require
+from tests.support.servers.chosen import (
+    ChosenValkey,
+)
+from tests.support.servers.clocked import ClockedValkey
 from tests.support.servers.embedded import short_folder
+from tests.support.waiting import wait_until
 
 
 @pytest.fixture
@@ -45,8 +53,10 @@ def test_it_is_set_up_to_keep_its_data(
     ids=["end of the log", "base", "manifest"],
 )
 def test_it_starts_empty_if_its_data_is_damaged(folder: Path, files: str, damage) -> None:
-    with EmbeddedValkey(folder) as server, Redis.from_url(server.url) as client:
+    with ChosenValkey(folder) as server, Redis.from_url(server.url) as client:
         client.set("kept", "yes")
+    if version_of(server.program) < (7, 0):
+        pytest.skip("Redis 6 keeps its data in a single file")
     [part] = (folder / "data" / "appendonlydir").glob(files)
     part.write_bytes(damage(part.read_bytes()))
 
@@ -58,7 +68,7 @@ def test_it_starts_empty_if_its_data_is_damaged(folder: Path, files: str, damage
 
 
 def test_data_is_kept_if_the_server_fails_for_another_reason(folder: Path) -> None:
-    with EmbeddedValkey(folder) as server, Redis.from_url(server.url) as client:
+    with ChosenValkey(folder) as server, Redis.from_url(server.url) as client:
         client.set("kept", "yes")
 
     with pytest.raises(ConfigurationError, match=r"did not start: .*server\.log"):
@@ -66,3 +76,13 @@ def test_data_is_kept_if_the_server_fails_for_another_reason(folder: Path) -> No
 
     with server, Redis.from_url(server.url) as client:
         assert client.get("kept") == b"yes"
+
+
+@pytest.mark.proof
+def test_the_chaos_tests_can_set_its_clock_back(folder: Path) -> None:
+    require("a C compiler for Linux", found=COMPILER)
+    with ClockedValkey(folder) as server, Redis.from_url(server.url) as client:
+        before = client.time()
+        server.set_back(3600.5)
+
+        wait_until(lambda: client.time() < before, describe="the server has read the clock again")

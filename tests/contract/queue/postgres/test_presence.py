@@ -13,7 +13,6 @@ from sqlalchemy import text
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.fetching.refresh.fetch import WALK
 from ppcfetch.infrastructure.database.engine import make_engine
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import LeaseHolder
 from ppcfetch.queue.ports import LeaseRequest
@@ -21,6 +20,9 @@ from ppcfetch.queue.postgres.jobs import PostgresJobs
 from ppcfetch.queue.postgres.presence import PostgresPresence, hold_presence_lock, process_lock_key
 from ppcfetch.wiring.kinds import KINDS
 from tests.contract.database_rig import ANNA, BERT, LEASE, LIMITS, RealRig
+from tests.support.servers.chosen import (
+    ChosenPostgres,
+)
 from tests.support.servers.daemons import daemons
 from tests.support.servers.embedded import Databases, libpq, short_folder
 from tests.support.servers.postgres_setups import pgbouncer
@@ -209,7 +211,7 @@ def test_a_process_that_dies_during_a_long_statement_is_absent_before_it_ends(po
 @pytest.mark.proof
 @pytest.mark.parametrize("fault", ["restart", "crash of a session"])
 def test_a_restart_is_no_evidence_until_the_worker_has_been_back(start, fault):
-    with short_folder() as folder, EmbeddedPostgres(folder / "postgres", durable=True) as server:
+    with short_folder() as folder, ChosenPostgres(folder / "postgres", durable=True) as server:
         rig = RealRig(Databases(server).migrated())
         anna, job = start(rig=rig), rig.queued()
         lease = anna.lease(job)
