@@ -61,6 +61,9 @@ class NaiveQueue:
         if not entries:
             response = self._redis.xreadgroup(GROUP, consumer, {self._stream: ">"}, 1, BLOCK_MS)
             entries = response[0][1] if response else []
+        if not entries:
+            # Replays wait for idle workers to be listed. Before Redis 7.2, a read does not do that.
+            self._redis.xgroup_createconsumer(self._stream, GROUP, consumer)
         return (entries[0][0], entries[0][1][b"domain"].decode()) if entries else None
 
     def note(self, event: str, consumer: str, domain: str) -> None:
