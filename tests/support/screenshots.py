@@ -27,7 +27,7 @@ from tests.support.waiting import PATIENCE, wait_until
 
 READING_SECONDS = 900
 QUALITY = 70
-WIDTH, MARGIN = 1100, 20
+WIDTH, MARGIN = 1200, 20
 _IDLE = f"""
 SELECT NOT EXISTS (
     {steps.BUSY} UNION ALL SELECT FROM ad_content WHERE to_transcribe AND picture IS NOT NULL
