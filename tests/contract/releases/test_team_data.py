@@ -23,9 +23,7 @@ from tests.e2e.deployment import Deployment
 from tests.e2e.loopback import ask
 from tests.e2e.test_up import up
 from tests.e2e.visitor import Visitor
-from tests.support.servers.chosen import (
-    ChosenPostgres,
-)
+from tests.support.servers.chosen import ChosenPostgres
 from tests.support.servers.clocked import clocked_postgres
 from tests.support.servers.embedded import libpq, short_folder
 from tests.support.servers.mail import mailbox
@@ -126,6 +124,13 @@ def test_up_opens_a_data_folder_whole():
 
         with up(folder, port) as started:
             started.wait_until_ready()
+            # So old a link has no stored page, and needs figures that a worker must first derive.
+            link = f"http://127.0.0.1:{port}/reports/{ROWS['reports'][1]['secret']}"
+            wait_until(
+                lambda: "from £39 to £29" in ask(link).text,
+                describe="the link has its cut",
+                rest=2.5,
+            )
 
             assert_the_team_and_its_clients_see_everything(f"http://127.0.0.1:{port}")
             with psycopg.connect(libpq(running.find(folder / "var").database)) as connection:
