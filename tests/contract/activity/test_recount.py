@@ -99,7 +99,7 @@ class Reader:
         # The heading has the beginning of the line that "About these numbers" gives in full.
         [heading] = texts(page, "//*[@id='running']")
         [line] = texts(page, "//*[@id='comparison']/span") or [heading]
-        heading = re.sub(r" a month or two \w+", "", heading.lower())
+        heading = re.sub(r" \(a month or two \w+\)", "", heading.lower())
         assert re.sub(r"^no running", "0 running", line.lower()).startswith(heading)
         for days in re.findall(
             r"figure is the daily average from (.+?) to (.+?)\.", page.text_content()

@@ -262,7 +262,7 @@ def test_a_new_copy_of_an_old_ad_comes_first_and_its_card_says_why(site, window)
     assert texts(browser, PAGE, ".ad .headline") == ["Sofas", "Beds"]
     began, copied, alone = (day(archive_day(one.first_shown)) for one in (old, copy, other))
     assert texts(browser, PAGE, ".ad > p .dim") == [
-        f"2 versions, latest {copied.rpartition(' ')[0]}",
+        f"2 versions, latest began {copied.rpartition(' ')[0]}",
         f"since {alone}",
     ]
     assert select(browser, PAGE, ".ad span[title]")[0]["title"] == f"The first began on {began}."

@@ -62,7 +62,7 @@ def select(browser, address, selector):
 def test_a_page_opens_with_its_year_and_a_mark_leads_to_its_ads(ada):
     address = f"/domains/{LAUNCHER}"
 
-    assert texts(ada, address, "h2")[0] == "53 running ads, up from about 28 a month or two ago"
+    assert texts(ada, address, "h2")[0] == "53 running ads, up from about 28 (a month or two ago)"
     cells = texts(ada, address, ".as-table td")
     assert (cells[:3], cells[-3:]) == (["53", "28", "25"], ["28", "28", "0"])
     for domain, ads in ((LAUNCHER, "25 ads"), (STOPPED, "28 ads")):

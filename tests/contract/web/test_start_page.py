@@ -85,7 +85,7 @@ def test_a_card_has_one_count_its_change_a_chart_in_words_and_two_ads_with_their
     page = site.visitor().get("/")
 
     assert words(page, ".running") == "15 running ads"
-    assert words(page, ".remark") == "up from about 6 a month or two ago"
+    assert words(page, ".remark") == "up from about 6 (a month or two ago)"
     assert f"{archive_today() - timedelta(90):%b %Y}: 6." in words(page, "svg[role=img] title")
     assert words(page, ".samples") == f"Stoves {OWNER} Tents {OWNER}"
 
