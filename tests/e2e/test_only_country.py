@@ -136,7 +136,7 @@ def test_verify_blames_no_change_of_the_archive_on_the_country(deployment, contr
 
 
 @pytest.mark.proof
-@pytest.mark.parametrize(("chosen", "note"), [("GB", NOTE), (None, "All countries")])
+@pytest.mark.parametrize(("chosen", "note"), [("GB", NOTE), (None, "All countries.")])
 def test_readers_are_told_once_what_is_counted(deployment, chosen, note):
     deployment.settings["PPCFETCH_ONLY_COUNTRY"] = chosen or ""
     add_ads(deployment, "GB", 2)

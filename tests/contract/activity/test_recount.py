@@ -100,7 +100,8 @@ class Reader:
         [heading] = texts(page, "//*[@id='running']")
         [line] = texts(page, "//*[@id='comparison']/span") or [heading]
         heading = re.sub(r" \(a month or two \w+\)", "", heading.lower())
-        assert re.sub(r"^no running", "0 running", line.lower()).startswith(heading)
+        short_line = re.sub(r" \([^()]* before\)", "", line.lower())  # Those have no arrow.
+        assert re.sub(r"^no running", "0 running", short_line).startswith(heading)
         for days in re.findall(
             r"figure is the daily average from (.+?) to (.+?)\.", page.text_content()
         ):
