@@ -84,8 +84,10 @@ def read_countries(
 ) -> Iterator[None]:
     """Search each placement, yielding after each page, then store where the ads are shown.
 
-    A job requested by a user specifies its placements and number of ads. An automatic job searches
-    for up to `window` active ads in `countries`, which may also include platforms.
+    The task always has the key `domain`. If a user has requested the job, it also has `person` (the
+    user's ID), `placements` (where to search) and `ads` (how many of the newest ads to look for).
+    An automatic job searches for up to `window` active ads in `countries`, which may also include
+    platforms. `_initial_checkpoint` explains the keys of the checkpoint.
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.
     """
     task, checkpoint = run.lease.job.task, run.lease.job.checkpoint

@@ -63,8 +63,10 @@ def read_details(
 ) -> Iterator[None]:
     """Fetch and store the details of one ad.
 
+    The task's keys `advertiser` and `creative` hold the two IDs of the ad.
+
     If our data provider returns no details, the job still succeeds, so that operators see no
-    failure. The error is saved in the job's checkpoint, for the ad's web page to show.
+    failure. The error is saved in the checkpoint's key `failure`, for the ad's web page to show.
 
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.
     """
@@ -83,6 +85,9 @@ def read_many_details(
     run: JobRun, *, ad_pages: AdPages, access: ArchiveAccess, database: Engine, steps: JobStepStore
 ) -> Iterator[None]:
     """Fetch and store the missing details of the job's ads, saving progress after each ad.
+
+    The task has the keys `domain` (the advertiser's ID), `creatives` (the ads' IDs) and `person`
+    (the requesting user's ID). The checkpoint's key `skipped` lists the IDs of the skipped ads.
 
     An ad whose request fails permanently is skipped. Such failures fail the job only if the archive
     or provider rejects or garbles all of the ads.

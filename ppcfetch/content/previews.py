@@ -77,6 +77,9 @@ def read_previews(
 ) -> Iterator[None]:
     """Download a domain's previews until none is left or other work is more urgent.
 
+    The task's only key is `domain`. The checkpoint's only key is `previews`, the number of ads for
+    which the job has stored a result.
+
     `window` limits the ads that are read automatically. A long wait for the rate limit postpones
     the job, so that it occupies no thread.
     Raises: LeaseLost, NotYet.

@@ -21,6 +21,8 @@ _TOUCH_PROFILE = text("UPDATE advertisers SET profile_at = now() WHERE advertise
 def read_profile(run: JobRun, *, access: ArchiveAccess, steps: JobStepStore) -> Iterator[None]:
     """Fetch and store an advertiser's profile; keep the old one if the archive has none.
 
+    The task's only key is `advertiser`, the advertiser's ID. The checkpoint stays empty.
+
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.
     """
     advertiser_id = run.lease.job.task["advertiser"]

@@ -2,6 +2,17 @@
 
 The queue never interprets a job's task or checkpoint. Each kind of job supplies a handler that does
 (see `worker_ports`), and may add hooks that run when a job ends (see `postgres.kinds`).
+
+The keys of `jobs.task` and `jobs.checkpoint` are documented for each kind, where they are read:
+
+- `walk`: `fetching.refresh.fetch.WalkTask` and `fetching.walk.checkpoint.Checkpoint`
+- `previews`: `content.previews.read_previews`
+- `countries`: `content.countries.read_countries`, or `content.details.read_many_details` if the
+  task has the key `creatives`
+- `details`: `content.details.read_details`
+- `profile`: `content.profile.read_profile`
+- `suggestions`: `tracking.suggestions.job.fetch_suggestions`
+- `message`: `reporting.messages.delivery.send_message`
 """
 
 from collections.abc import Mapping

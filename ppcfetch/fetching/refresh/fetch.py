@@ -58,7 +58,25 @@ _CLOCK_TOLERANCE = timedelta(minutes=5)
 
 @dataclass(frozen=True, slots=True)
 class WalkTask:
-    """The payload of a check's job: which domain to read, and any page limit."""
+    """The payload of a check's job: which domain to read, and any page limit.
+
+    In `jobs.task`, the fields below have the keys `fetch`, `domain`, `unconfirmed`, `max_pages` and
+    `newest_page`. SQL statements add these further keys, which say who wants the check and who pays
+    for it. `refresh.parties` explains parties and accounts.
+
+    - `wanted_by` lists the parties other than users that want the check, such as `lists:7`. If the
+      key is absent, the party that queued the check is implied.
+    - `confirmed_by` lists the accounts that have chosen *Read all* or accepted the check's cost,
+      the latest last. The key stays when all of them have withdrawn.
+    - `withdrawn_at` maps each account that has withdrawn from such a check to the time of that.
+    - `was_newest_page` replaces `newest_page` when a user takes over the cost, so that the limit of
+      one page can be restored if the user withdraws.
+    - `pages_per_day` is the daily allowance of pages of the parties that have joined the check. It
+      is not written if a provider bills the requests.
+    - `handover` and `resumed` divide the pages between two users; see `postgres.handover`.
+    - `abandoned` is present if a user has given up the check while somebody else watches the
+      domain. That watcher's schedule may continue the check.
+    """
 
     fetch_id: int
     domain: DomainName

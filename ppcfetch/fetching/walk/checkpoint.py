@@ -46,7 +46,7 @@ _TIME_FIELDS = frozenset({"oldest", "newest", "until"})
 
 @dataclass(frozen=True, slots=True)
 class Checkpoint:
-    """Where a walk resumes. The job queue stores it as opaque JSON."""
+    """Where a walk resumes. Each field is a key of `jobs.checkpoint`, unless it has its default."""
 
     # The position in the current pass.
     cursor: str | None = None
@@ -60,6 +60,7 @@ class Checkpoint:
     until: datetime | None = None
     """The pass ends at the first ad last shown before this time; if None, at the listing's end."""
     lap: int = 0
+    """The number of the current pass, from 0."""
     lap_pages: int = 0
     """The number of pages stored in this pass."""
     # What has happened so far.
@@ -70,7 +71,9 @@ class Checkpoint:
     restarted: bool = False
     """Whether a pass had to restart because its cursor was unusable."""
     ended: bool = False
+    """Whether the walk has finished."""
     restarts: int = 0
+    """How often the walk has restarted a pass because its cursor was rejected."""
     rejected_after: int = 0
     """How many pages this pass had when its cursor was last rejected."""
     # How to send the next requests.

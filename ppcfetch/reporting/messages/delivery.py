@@ -130,6 +130,11 @@ def send_message(
 ) -> Iterator[None]:
     """Prepare and save a notification, yield to the worker, then send it.
 
+    The task has the keys `subscription` (its ID) and `test` (whether the user asked for a test
+    notification). Between preparing and sending, the checkpoint has `notice` (the content), `until`
+    (the time up to which it covers the news), `held` (the IDs of the events that are deferred to a
+    later notification) and `id` (the message ID, which every retry reuses).
+
     The job ends early if there is nothing to report, or the subscription is paused or deleted.
 
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.

@@ -44,6 +44,8 @@ def fetch_suggestions(
 ) -> Iterator[None]:
     """Refresh the cached suggestions, unless the search has been deleted or has a newer job.
 
+    The task's only key is `id`, the search's ID in `suggestions`. The checkpoint stays empty.
+
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.
     """
     row_id = run.lease.job.task["id"]
