@@ -105,59 +105,83 @@ CREATE TABLE ad_content (
     CONSTRAINT ad_content_state_check CHECK ((state = ANY (ARRAY['waiting'::text, 'read'::text, 'failed'::text, 'gone'::text, 'none'::text])))
 );
 
-COMMENT ON TABLE ad_content IS 'what an ad says and looks like; kept for good';
+COMMENT ON TABLE ad_content IS 'One row holds the text, picture and known countries of one ad, under the same key as in the table ads. Not every ad has a row, because ppcfetch downloads the content of only some ads, mainly recent ones.';
 
-COMMENT ON COLUMN ad_content.state IS 'of its preview; none: the archive shows nothing';
+COMMENT ON COLUMN ad_content.domain IS 'The domain, or the advertiser''s ID, under which the ad is stored (ads.domain). If the ad is stored under several, triggers copy its content to each of them.';
 
-COMMENT ON COLUMN ad_content.problem IS 'why the preview could not be read, for people';
+COMMENT ON COLUMN ad_content.advertiser_id IS 'The advertiser that pays for the ad (advertisers.advertiser_id).';
 
-COMMENT ON COLUMN ad_content.tries IS 'failures in a row, of the preview at read_from';
+COMMENT ON COLUMN ad_content.creative_id IS 'Google''s ID of the ad (ads.creative_id).';
 
-COMMENT ON COLUMN ad_content.read_at IS 'when the preview was last tried';
+COMMENT ON COLUMN ad_content.state IS 'The result of the last attempt to download the ad''s preview: "waiting" (not tried yet), "read" (downloaded), "failed", "gone" (Google no longer serves it) or "none" (there is nothing to read). Text from an earlier download is kept after a failure.';
 
-COMMENT ON COLUMN ad_content.read_from IS 'which preview was last tried: its address, or what stays the same in it';
+COMMENT ON COLUMN ad_content.problem IS 'The message that tells users why the last download of the ad''s preview failed. Null if it succeeded or has not been tried.';
 
-COMMENT ON COLUMN ad_content.source IS 'script: exact words; picture: words read from a picture';
+COMMENT ON COLUMN ad_content.tries IS 'How many downloads of the ad''s current preview have failed in a row. A successful download resets it to 0.';
 
-COMMENT ON COLUMN ad_content.picture IS 'null without one, or when it was deleted to make room: then look is known';
+COMMENT ON COLUMN ad_content.read_at IS 'When ppcfetch last tried to download the ad''s preview, successfully or not. Null if it has not tried yet.';
 
-COMMENT ON COLUMN ad_content.look IS 'difference hash of the picture, to find similar ones';
+COMMENT ON COLUMN ad_content.read_from IS 'The URL of the preview that ppcfetch last tried to download, kept to notice when the ad gets a new preview. For a script, whose URL keeps changing, only the IDs of the ad and its version are kept. Null if there is no preview, or it has yet to be downloaded.';
 
-COMMENT ON COLUMN ad_content.to_transcribe IS 'whether its words are still to be read from the picture';
+COMMENT ON COLUMN ad_content.source IS 'Where the headline and the other text fields came from: "script" for exact text from Google''s preview, or "picture" for text read from a screenshot by OCR, which may have errors. Null if no such fields have been read.';
 
-COMMENT ON COLUMN ad_content.wording IS 'equal for ads that say the same';
+COMMENT ON COLUMN ad_content.headline IS 'The ad''s headline. Null if the ad has none, or its text has not been read.';
 
-COMMENT ON COLUMN ad_content.search IS 'its words, folded as searches are';
+COMMENT ON COLUMN ad_content.description IS 'The ad''s body text, which appears below the headline. Null if the ad has none, or its text has not been read.';
 
-COMMENT ON COLUMN ad_content.countries IS 'ISO codes of countries where it is known to have been shown; null: unknown';
+COMMENT ON COLUMN ad_content.display_url IS 'The URL that the ad displays, such as shop.example/jackets. Null if the ad has none, or its text has not been read.';
 
-COMMENT ON COLUMN ad_content.earlier IS 'what it said before: list of headline, description and until';
+COMMENT ON COLUMN ad_content.business IS 'The business name that the ad displays. Null if the ad has none, its text has not been read, or an operator has hidden the advertiser''s name.';
 
-COMMENT ON COLUMN ad_content.asked_at IS 'when somebody opened it; null once its preview was tried';
+COMMENT ON COLUMN ad_content.call_to_action IS 'The text of the ad''s button, such as "Shop now". Null if the ad has none, or its text has not been read.';
 
-COMMENT ON COLUMN ad_content.priority IS 'in which order pictures are transcribed; 0 comes first';
+COMMENT ON COLUMN ad_content.sitelinks IS 'The titles of the extra links below the ad. The array is empty if the ad has none, or its text has not been read.';
 
-COMMENT ON COLUMN ad_content.picture_text IS 'words in a picture without the layout of a text ad; null: not transcribed';
+COMMENT ON COLUMN ad_content.landing_url IS 'The URL that a click on the ad leads to. Null if no downloaded preview of the ad has revealed it.';
 
-COMMENT ON COLUMN ad_content.transcribe_at IS 'when a transcription that was interrupted is repeated';
+COMMENT ON COLUMN ad_content.language IS 'The language tag given in the ad''s preview, such as pt-BR. Null if it is unknown.';
 
-COMMENT ON COLUMN ad_content.named_domain IS 'the domain that the ad itself names; it counts only in a check of an advertiser';
+COMMENT ON COLUMN ad_content.video_id IS 'The YouTube ID of the ad''s video. Null if the ad has no video, or the ID is unknown.';
 
-COMMENT ON COLUMN ad_content.captured_at IS 'when its words and picture were read, if a later try brought none; otherwise see read_at';
+COMMENT ON COLUMN ad_content.picture IS 'The ad''s stored picture (pictures.hash). Null if none has been downloaded, or if it was deleted, for example to free disk space.';
 
-COMMENT ON COLUMN ad_content.platforms IS 'where it is known to have been shown, such as search; null: unknown';
+COMMENT ON COLUMN ad_content.look IS 'A 64-bit perceptual hash (dHash) of the ad''s picture: similar pictures differ in few bits. It is kept when the picture is deleted to free disk space. Null if no picture has been hashed.';
 
-COMMENT ON COLUMN ad_content.looked_up IS 'countries and platforms of which it is known whether it was shown there; * for all countries';
+COMMENT ON COLUMN ad_content.to_transcribe IS 'True while the ad''s picture is waiting for OCR to read its text.';
 
-COMMENT ON COLUMN ad_content.read_by IS 'the OCR model that read its words, a slash, and the version of the reader';
+COMMENT ON COLUMN ad_content.wording IS 'A key for grouping ads that have the same headline and description. It ignores case, spaces, the values of numbers, and differences between letters that OCR confuses. Null if neither text is known.';
 
-COMMENT ON COLUMN ad_content.unread IS 'why its picture gave no words: unclear, unsupported, or the writing system whose model is missing';
+COMMENT ON COLUMN ad_content.search IS 'The ad''s words, normalised for the site''s full-text search. Null or empty if no text is known.';
 
-COMMENT ON COLUMN ad_content.tried_version IS 'of the reader that last tried its picture; a later one tries again';
+COMMENT ON COLUMN ad_content.countries IS 'The ISO codes of the countries in which the ad is known to have been shown. The list may be incomplete, because often only some countries are looked up. Null if nothing is known.';
 
-COMMENT ON COLUMN ad_content.tried_models IS 'the OCR models that were installed for those tries';
+COMMENT ON COLUMN ad_content.earlier IS 'The ad''s previous texts, as a JSON array with the oldest first. Each entry has text fields such as "headline" and "description", and in "until" the time when ppcfetch found the text replaced.';
 
-COMMENT ON COLUMN ad_content.looked_up_at IS 'when each of looked_up was last looked up; releases before 0.11.0 kept no time';
+COMMENT ON COLUMN ad_content.asked_at IS 'When a user opened the ad while its preview still had to be downloaded, which moves that download to the front of the queue. Null if no such request is waiting.';
+
+COMMENT ON COLUMN ad_content.priority IS 'The priority of the ad''s picture in the OCR queue. Lower numbers go first, and 0 is for ads that a user has opened.';
+
+COMMENT ON COLUMN ad_content.picture_text IS 'The text that OCR found in a picture that is not laid out as a text ad, such as a banner. It is empty if OCR found no text. Null if OCR has not run, or if the text is in headline and description instead.';
+
+COMMENT ON COLUMN ad_content.transcribe_at IS 'When another process may retry OCR on the ad''s picture, in case the process that has reserved the picture dies. Null if the picture is not reserved.';
+
+COMMENT ON COLUMN ad_content.named_domain IS 'The domain in the ad''s display URL or landing URL. It shows where an ad leads if the ad was found by looking up its advertiser. Null if neither URL gives a domain.';
+
+COMMENT ON COLUMN ad_content.captured_at IS 'When the stored text and picture were downloaded, if a later download has failed or was empty. Otherwise it is null, and read_at has the time of any successful download.';
+
+COMMENT ON COLUMN ad_content.platforms IS 'The Google platforms on which the ad is known to have been shown, such as "search" or "youtube". The list may be incomplete. Null if nothing is known.';
+
+COMMENT ON COLUMN ad_content.looked_up IS 'The countries and platforms for which ppcfetch has looked up whether the ad was shown there, with a definite yes or no. The entry "*" stands for all countries. Those with a yes are also in the columns countries and platforms.';
+
+COMMENT ON COLUMN ad_content.read_by IS 'The OCR model that read the ad''s text, followed by a slash and the version of ppcfetch''s OCR code, as in "Tesseract Latin/1". Null if OCR has read no text, or the model was not recorded.';
+
+COMMENT ON COLUMN ad_content.unread IS 'Why OCR got no text from the ad''s picture: "unclear" (nothing legible), "unsupported" (ppcfetch cannot read its writing system), or the name of a writing system whose model is not installed, such as "Thai". Null if OCR succeeded or has not run.';
+
+COMMENT ON COLUMN ad_content.tried_version IS 'The version of ppcfetch''s OCR code that last processed the ad''s picture. A newer version processes the picture again. Null if no attempt is recorded.';
+
+COMMENT ON COLUMN ad_content.tried_models IS 'The OCR models that were installed when the ad''s picture was processed. If OCR did not recognise a text ad, it tries again once a further model is installed. Null if no attempt is recorded.';
+
+COMMENT ON COLUMN ad_content.looked_up_at IS 'A JSON object that maps each country or platform to the time when ppcfetch last looked up whether the ad was shown there. Look-ups made before release 0.11.0 have no entry.';
 
 CREATE FUNCTION copy_content(said ad_content, target text) RETURNS void
     LANGUAGE plpgsql
@@ -621,7 +645,7 @@ CREATE FUNCTION name_key(name text) RETURNS text
     )), 100)
 $$;
 
-COMMENT ON FUNCTION name_key(name text) IS 'equal for names that a reader would take for the same';
+COMMENT ON FUNCTION name_key(name text) IS 'Returns a key for comparing advertisers'' names. It ignores case, spaces, full stops, commas and invisible characters, so "Oak, Inc." and "oak inc" get the same key.';
 
 CREATE FUNCTION next_position() RETURNS bigint
     LANGUAGE plpgsql
@@ -909,7 +933,7 @@ CREATE FUNCTION shortened(word text) RETURNS text[]
     FROM generate_series(1, length(word) + 1) AS place
 $$;
 
-COMMENT ON FUNCTION shortened(word text) IS 'the word, whole and without each letter; words that differ by one wrong letter have one of these in common';
+COMMENT ON FUNCTION shortened(word text) IS 'Returns the word itself and each form of it with one letter removed: "oak" gives ak, ok, oa and oak. Words that differ by one letter share one of these forms, which is used to find mistyped domains.';
 
 CREATE FUNCTION united(one text[], other text[]) RETURNS text[]
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
@@ -971,15 +995,17 @@ CREATE TABLE account_mail (
     CONSTRAINT account_mail_has_one_purpose CHECK ((num_nonnulls(email, change_id) = 1))
 );
 
-COMMENT ON TABLE account_mail IS 'who waits for a password link; the link itself is never stored';
+COMMENT ON TABLE account_mail IS 'One row is an e-mail about an account that is waiting to be sent: a password reset, a registration, an invitation or a change of address. Any link in it is created only when it is sent.';
 
-COMMENT ON COLUMN account_mail.is_new IS 'whether an account is created if there is none';
+COMMENT ON COLUMN account_mail.email IS 'The address to which a link for setting a password is sent. Null if the e-mail is about a change of address (see change_id).';
 
-COMMENT ON COLUMN account_mail.error IS 'how our own mail server failed at the last attempt';
+COMMENT ON COLUMN account_mail.is_new IS 'True if the e-mail is for a registration. If the address has no account yet, one is created when the e-mail is sent.';
 
-COMMENT ON COLUMN account_mail.change_id IS 'in place of email: the change of address to confirm or report';
+COMMENT ON COLUMN account_mail.error IS 'The error from the last attempt to send the e-mail, if the site''s own mail server was at fault. Null if no attempt has failed, or the problem lay with the recipient.';
 
-COMMENT ON COLUMN account_mail.return_path IS 'the page of this site that opens once the password is set';
+COMMENT ON COLUMN account_mail.change_id IS 'The change of address that the e-mail confirms or announces (address_changes.id). Null for an e-mail with a link for setting a password.';
+
+COMMENT ON COLUMN account_mail.return_path IS 'The path of the page on this site that opens after the user has set a password. Null means the default page.';
 
 ALTER TABLE account_mail ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -992,15 +1018,17 @@ CREATE TABLE ad_days (
     ended bigint DEFAULT 0 NOT NULL
 );
 
-COMMENT ON TABLE ad_days IS 'a domain''s ads by advertiser, format and day';
+COMMENT ON TABLE ad_days IS 'One row counts the ads of one domain, advertiser and format that were first shown or last shown on one day. Rows with an empty advertiser_id hold the totals of all advertisers, so do not add them to the other rows.';
 
-COMMENT ON COLUMN ad_days.advertiser_id IS 'empty in rows that count the ads of all advertisers';
+COMMENT ON COLUMN ad_days.advertiser_id IS 'The advertiser whose ads are counted. It is the empty string in rows that hold the totals of all advertisers.';
 
-COMMENT ON COLUMN ad_days.day IS 'in Pacific time; -infinity for ads whose date is unknown';
+COMMENT ON COLUMN ad_days.format IS 'The format of the counted ads: 1 is text, 2 is image, 3 is video, and 0 is unknown.';
 
-COMMENT ON COLUMN ad_days.started IS 'ads that were first shown on this day';
+COMMENT ON COLUMN ad_days.day IS 'The day for which ads are counted, in US Pacific time. Ads whose date is unknown are counted under -infinity.';
 
-COMMENT ON COLUMN ad_days.ended IS 'ads that were last shown on this day, as far as is known';
+COMMENT ON COLUMN ad_days.started IS 'The number of ads that were first shown on this day.';
+
+COMMENT ON COLUMN ad_days.ended IS 'The number of ads whose latest known showing was on this day. This includes ads that are still running, which move to a later day when they are seen again.';
 
 CREATE TABLE ad_details (
     advertiser_id text NOT NULL COLLATE "C",
@@ -1010,9 +1038,13 @@ CREATE TABLE ad_details (
     summary jsonb
 );
 
-COMMENT ON TABLE ad_details IS 'what the archive''s own page of an ad says: countries, variants, audience';
+COMMENT ON TABLE ad_details IS 'One row holds the data from one ad''s detail page in Google''s ad archive, such as its countries, variants and audience. Only ads whose details were requested have a row.';
 
-COMMENT ON COLUMN ad_details.summary IS 'what exports give of the details';
+COMMENT ON COLUMN ad_details.read_at IS 'When the ad''s detail page was last downloaded.';
+
+COMMENT ON COLUMN ad_details.details IS 'The contents of the ad''s detail page, as JSON. AdDetails in ppcfetch/archive/details.py explains the keys.';
+
+COMMENT ON COLUMN ad_details.summary IS 'The part of the ad''s details that exports and the API provide, as JSON: its topic, its audience targeting and its impressions by country. Null if no summary has been stored.';
 
 CREATE TABLE ad_pauses (
     domain text NOT NULL COLLATE "C",
@@ -1022,7 +1054,11 @@ CREATE TABLE ad_pauses (
     last_day date NOT NULL
 );
 
-COMMENT ON TABLE ad_pauses IS 'pauses of a week or more that checks have seen; the archive forgets a pause when the ad resumes';
+COMMENT ON TABLE ad_pauses IS 'One row is a period of about a week or more in which an ad was not shown, after which it resumed. ppcfetch records the pauses that it observes, because Google''s ad archive does not list them.';
+
+COMMENT ON COLUMN ad_pauses.first_day IS 'The first day on which the ad was not shown, in US Pacific time.';
+
+COMMENT ON COLUMN ad_pauses.last_day IS 'The estimated last day of the ad''s pause, in US Pacific time.';
 
 CREATE TABLE ad_versions (
     id bigint NOT NULL,
@@ -1047,23 +1083,35 @@ CREATE TABLE ad_versions (
     CONSTRAINT ad_versions_pending_check CHECK ((pending = ANY (ARRAY['news'::text, 'inherited'::text, 'first'::text, 'past'::text, 'corrected'::text])))
 );
 
-COMMENT ON TABLE ad_versions IS 'the phrases that each preview of an ad showed; kept for good';
+COMMENT ON TABLE ad_versions IS 'One row is one version of an ad''s text, stored as a list of phrases. An ad gets a further row each time its text is edited. Versions are compared to detect new offers and price changes.';
 
-COMMENT ON COLUMN ad_versions.edited_on IS 'the day of the check that saw it; null for the first';
+COMMENT ON COLUMN ad_versions.fetch_id IS 'The check of the domain''s ads to which this version of the text is attributed (fetches.id).';
 
-COMMENT ON COLUMN ad_versions.ad_stopped_on IS 'with ad_began_on, a copy for offers of stopped ads';
+COMMENT ON COLUMN ad_versions.edited_on IS 'The day on which ppcfetch saw that the ad had been edited to this text. Null for the ad''s first known text.';
 
-COMMENT ON COLUMN ad_versions.pending IS 'how its moves are to be told, see ppcfetch/events/moves.py';
+COMMENT ON COLUMN ad_versions.replaced_on IS 'The day on which ppcfetch saw that a newer text had replaced this one. Null for the ad''s current text.';
 
-COMMENT ON COLUMN ad_versions.picture IS 'what the words were read from; null for exact words';
+COMMENT ON COLUMN ad_versions.ad_began_on IS 'The day on which the ad was first shown, copied from the table ads. It is normally null until the ad stops or its text is replaced.';
 
-COMMENT ON COLUMN ad_versions.named_ids IS 'its offers as they are quoted, with the whole headline';
+COMMENT ON COLUMN ad_versions.ad_stopped_on IS 'The day on which the ad was last shown, copied from the table ads once the ad has not been shown for more than 7 days. Null until then.';
 
-COMMENT ON COLUMN ad_versions.shown_until IS 'its last day; null while it runs, or until it is judged';
+COMMENT ON COLUMN ad_versions.pending IS 'Null once this text has been analysed for new offers and price changes. Until then, it says how to report what is found: for example, "news" notifies users, and "past" only adds to the history. ppcfetch/tracking/phrases/postgres/pending.py explains all values.';
 
-COMMENT ON COLUMN ad_versions.review_on IS 'when to look whether its phrases have ended or returned';
+COMMENT ON COLUMN ad_versions.picture IS 'The hash of the picture from which OCR read this text, or a placeholder if that picture is no longer known. Null if the text is exact and needed no OCR.';
 
-COMMENT ON COLUMN ad_versions.longest_pause IS 'the most days for which checks saw its ad pause';
+COMMENT ON COLUMN ad_versions.phrase_ids IS 'The phrases that make up this version of the ad''s text (phrases.id, within the same domain).';
+
+COMMENT ON COLUMN ad_versions.offer_topics IS 'The offers that this text makes, such as a price or a discount. Each is given as the ID that all wordings of the offer share (phrases.topic).';
+
+COMMENT ON COLUMN ad_versions.offer_phrase_ids IS 'For each offer in offer_topics, in the same order, the phrase that states the offer in this text (phrases.id).';
+
+COMMENT ON COLUMN ad_versions.named_ids IS 'The offers of this text in the form in which news quotes them, together with the ad''s whole headline (phrases.id). The array is empty until the text has been analysed.';
+
+COMMENT ON COLUMN ad_versions.shown_until IS 'The last day on which the ad showed this text. Null while the text is still being shown, or has not been analysed yet.';
+
+COMMENT ON COLUMN ad_versions.review_on IS 'The day on which a worker should next examine whether the phrases of this text have ended or come back. Null if no such review is planned.';
+
+COMMENT ON COLUMN ad_versions.longest_pause IS 'The longest pause that ppcfetch has observed in the showing of this text, in days. It is 0 if none was observed.';
 
 ALTER TABLE ad_versions ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY;
 
@@ -1077,9 +1125,11 @@ CREATE TABLE address_changes (
     is_done boolean DEFAULT false NOT NULL
 );
 
-COMMENT ON TABLE address_changes IS 'kept while their link works or their mail waits';
+COMMENT ON TABLE address_changes IS 'One row is a requested or completed change of a user''s e-mail address. It is kept while its confirmation link is valid, or an e-mail about it is waiting to be sent.';
 
-COMMENT ON COLUMN address_changes.token_hash IS 'SHA-256 of the token in the confirmation link';
+COMMENT ON COLUMN address_changes.token_hash IS 'The SHA-256 hash of the token in the link that confirms the new address. Null until that e-mail is prepared, and for a completed change.';
+
+COMMENT ON COLUMN address_changes.is_done IS 'True if the address has been changed, and only the notice to the old address remains to be sent. False while the new address awaits confirmation.';
 
 ALTER TABLE address_changes ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -1101,17 +1151,37 @@ CREATE TABLE ads (
     resumed_after timestamp with time zone
 );
 
-COMMENT ON COLUMN ads.format IS '0 unknown, 1 text, 2 image, 3 video';
+COMMENT ON TABLE ads IS 'One row is an ad that Google''s ad archive has listed for a domain, with its format and dates. Its text is in ad_content. An ad has a row for each domain or advertiser under which it was found, so count distinct ads when you query several domains.';
 
-COMMENT ON COLUMN ads.preview_kind IS '0 none, 1 image, 2 script, 3 page';
+COMMENT ON COLUMN ads.domain IS 'The domain whose look-up found the ad (domains.domain). If the ad was found by looking up its advertiser, this is the advertiser''s ID, which begins with AR.';
 
-COMMENT ON COLUMN ads.first_fetch_id IS 'the fetch that first saw it';
+COMMENT ON COLUMN ads.advertiser_id IS 'The advertiser that pays for the ad (advertisers.advertiser_id).';
 
-COMMENT ON COLUMN ads.last_fetch_id IS 'the fetch that last saw it';
+COMMENT ON COLUMN ads.creative_id IS 'Google''s ID of the ad, which is CR followed by digits. Together with advertiser_id, it identifies the ad across domains.';
 
-COMMENT ON COLUMN ads.changed_fetch_id IS 'the fetch that last saw it changed';
+COMMENT ON COLUMN ads.format IS 'The ad''s format: 1 is text, 2 is image, 3 is video, and 0 is unknown.';
 
-COMMENT ON COLUMN ads.resumed_after IS 'the end of the last check at which it had stopped, once it has been shown again';
+COMMENT ON COLUMN ads.first_shown IS 'When Google first showed the ad. Convert it to the time zone America/Los_Angeles to get the day that the site displays. Null if Google gave no date.';
+
+COMMENT ON COLUMN ads.last_shown IS 'When Google last showed the ad, as of the last check that found it. Convert it to the time zone America/Los_Angeles to get the day that the site displays. Null if Google gave no date.';
+
+COMMENT ON COLUMN ads.days_shown IS 'The number of days on which Google showed the ad. The days need not be consecutive. Null if Google gave no number.';
+
+COMMENT ON COLUMN ads.preview_kind IS 'The form in which Google publishes the ad''s preview: 1 is a picture, 2 is a script that draws the ad, 3 is a web page, and 0 means that there is no preview.';
+
+COMMENT ON COLUMN ads.preview_url IS 'The URL of the ad''s preview: the picture, script or web page that shows what the ad looks like. Null if there is no preview.';
+
+COMMENT ON COLUMN ads.preview_width IS 'The width of the ad''s preview, in CSS pixels. Null if Google gave no size, as for previews that are scripts.';
+
+COMMENT ON COLUMN ads.preview_height IS 'The height of the ad''s preview, in CSS pixels. Null if Google gave no size, as for previews that are scripts.';
+
+COMMENT ON COLUMN ads.first_fetch_id IS 'The check that first found the ad under this domain (fetches.id). If that check has been deleted, fetch_times still has its end time.';
+
+COMMENT ON COLUMN ads.last_fetch_id IS 'The check that last found the ad under this domain (fetches.id). If that check has been deleted, fetch_times still has its end time.';
+
+COMMENT ON COLUMN ads.changed_fetch_id IS 'The last check (fetches.id) that found a change in the ad''s format, first-shown time, kind of preview or preview picture. Null if no check has found such a change.';
+
+COMMENT ON COLUMN ads.resumed_after IS 'For an ad that stopped and was later shown again, the end time of the last complete check at which it was still stopped. Null if the ad has never been seen to resume.';
 
 CREATE TABLE advertisers (
     advertiser_id text NOT NULL COLLATE "C",
@@ -1125,17 +1195,25 @@ CREATE TABLE advertisers (
     profile_at timestamp with time zone
 );
 
-COMMENT ON COLUMN advertisers.name IS 'as the archive last gave it; null when it never did';
+COMMENT ON TABLE advertisers IS 'One row is an advertiser: a Google account that pays for ads. An advertiser has one row, however many domains it advertises.';
 
-COMMENT ON COLUMN advertisers.hidden IS 'a person who does not want to be named: the name stays null';
+COMMENT ON COLUMN advertisers.advertiser_id IS 'Google''s ID of the advertiser, which is AR followed by digits.';
 
-COMMENT ON COLUMN advertisers.country IS 'ISO code of where it is based';
+COMMENT ON COLUMN advertisers.name IS 'The advertiser''s name as Google''s ad archive last gave it. Null if the archive never gave a name, or if an operator has hidden it.';
 
-COMMENT ON COLUMN advertisers.verified IS 'whether the archive marks it as verified; null: unknown';
+COMMENT ON COLUMN advertisers.first_seen_at IS 'When ppcfetch first stored the advertiser. This is not when the advertiser began to advertise.';
 
-COMMENT ON COLUMN advertisers.political IS 'whether the archive counts it as a political advertiser';
+COMMENT ON COLUMN advertisers.hidden IS 'True if an operator has hidden the advertiser''s name, for example at a private person''s request. Triggers then keep name and legal_name null, and remove the name from stored ad texts.';
 
-COMMENT ON COLUMN advertisers.profile_at IS 'when the archive was last asked for these columns';
+COMMENT ON COLUMN advertisers.legal_name IS 'The legal name in the advertiser''s profile at Google. Null if it is unknown, or if an operator has hidden the advertiser''s name.';
+
+COMMENT ON COLUMN advertisers.country IS 'The two-letter ISO code of the country where the advertiser is based. Null if it is unknown.';
+
+COMMENT ON COLUMN advertisers.verified IS 'True if Google marks the advertiser''s identity as verified. Null if that is unknown.';
+
+COMMENT ON COLUMN advertisers.political IS 'True if Google lists the account as a political advertiser. False if it does not, or if that is unknown.';
+
+COMMENT ON COLUMN advertisers.profile_at IS 'When ppcfetch last asked for the advertiser''s profile (legal name, country and verification) and got a response. Null if it never has.';
 
 CREATE TABLE alarms (
     name text NOT NULL,
@@ -1146,13 +1224,15 @@ CREATE TABLE alarms (
     posted_at timestamp with time zone
 );
 
-COMMENT ON COLUMN alarms.since IS 'when the problem was first seen';
+COMMENT ON TABLE alarms IS 'One row is an operational problem that ppcfetch has detected, such as a full disk. If the problem outlasts a grace period, it becomes an alarm and operators are notified.';
 
-COMMENT ON COLUMN alarms.began_at IS 'when it had lasted long enough; null: it may still pass';
+COMMENT ON COLUMN alarms.since IS 'When the problem began, as far as ppcfetch can tell.';
 
-COMMENT ON COLUMN alarms.ended_at IS 'when the problem was gone; the row stays until that is posted';
+COMMENT ON COLUMN alarms.began_at IS 'When the problem outlasted its grace period and became an alarm. Null during the grace period.';
 
-COMMENT ON COLUMN alarms.posted_at IS 'when its beginning was posted';
+COMMENT ON COLUMN alarms.ended_at IS 'When the problem was found to be over. The row is deleted once operators have been told. Null while the problem lasts.';
+
+COMMENT ON COLUMN alarms.posted_at IS 'When operators were notified of the alarm. Null if they have not been notified yet.';
 
 CREATE TABLE api_keys (
     id bigint NOT NULL,
@@ -1165,11 +1245,13 @@ CREATE TABLE api_keys (
     used_at timestamp with time zone
 );
 
-COMMENT ON COLUMN api_keys.prefix IS 'its first characters, to tell keys apart';
+COMMENT ON TABLE api_keys IS 'One row is a key with which a user''s programs can call the API.';
 
-COMMENT ON COLUMN api_keys.key_hash IS 'SHA-256 of the key';
+COMMENT ON COLUMN api_keys.prefix IS 'The first characters of the API key, which are displayed so that the user can tell their keys apart.';
 
-COMMENT ON COLUMN api_keys.may_request IS 'whether it may request checks and change lists, not only read';
+COMMENT ON COLUMN api_keys.key_hash IS 'The SHA-256 hash of the API key. The key itself is not stored.';
+
+COMMENT ON COLUMN api_keys.may_request IS 'True if the API key may also make changes, such as requesting checks and editing lists. False if it may only read.';
 
 ALTER TABLE api_keys ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -1182,9 +1264,13 @@ CREATE TABLE audit (
     reason text
 );
 
-COMMENT ON COLUMN audit.who IS 'user of the operating system, or e-mail address';
+COMMENT ON TABLE audit IS 'One row is an entry in the audit log, such as an operator''s action, a sign-in or a change to an account.';
 
-COMMENT ON COLUMN audit.target IS 'such as: job 12, pool bulk, consumer host.bulk.1';
+COMMENT ON COLUMN audit.who IS 'Who performed the action: an e-mail address, a label such as "user 7", or the operating system''s user name for a command.';
+
+COMMENT ON COLUMN audit.target IS 'What the action was applied to, such as "job 12", "user 7" or "pool bulk".';
+
+COMMENT ON COLUMN audit.reason IS 'The reason given for the action, or further details about it. Null if there are none.';
 
 ALTER TABLE audit ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -1198,13 +1284,19 @@ CREATE TABLE blocks (
     reason text NOT NULL
 );
 
-COMMENT ON TABLE blocks IS 'the latest block of each egress, for searches and for previews';
+COMMENT ON TABLE blocks IS 'One row is the latest block, such as a captcha, that Google has imposed on one of our network routes (a proxy or the direct connection). Searches for ads and downloads of previews have separate rows.';
 
-COMMENT ON COLUMN blocks.strikes IS 'blocks in a row, without a good day in between';
+COMMENT ON COLUMN blocks.egress IS 'The name of the network route that Google blocked: a proxy, or "direct" for the direct connection.';
 
-COMMENT ON COLUMN blocks.tried_at IS 'when one request was allowed to find out whether it is over';
+COMMENT ON COLUMN blocks.of_previews IS 'True if Google blocked downloads of ad previews, and false if it blocked searches for ads.';
 
-COMMENT ON COLUMN blocks.lifted_at IS 'when such a request was answered';
+COMMENT ON COLUMN blocks.strikes IS 'How many times in a row Google has blocked this network route. Repeated blocks lengthen the cooldown. The count restarts if the route has worked for a day before the next block.';
+
+COMMENT ON COLUMN blocks.rest_until IS 'The end of the cooldown, during which no such requests are sent over the blocked network route.';
+
+COMMENT ON COLUMN blocks.tried_at IS 'When a single trial request was last allowed after the cooldown, to test whether the block is over. Null if there has been no trial yet.';
+
+COMMENT ON COLUMN blocks.lifted_at IS 'When a trial request succeeded, which ended the block. Null while the block lasts.';
 
 CREATE TABLE brand_ads (
     alert_id bigint NOT NULL,
@@ -1218,11 +1310,15 @@ CREATE TABLE brand_ads (
     "position" bigint
 );
 
-COMMENT ON COLUMN brand_ads.quote IS 'the text with the brand word, even if the ad is reworded later';
+COMMENT ON TABLE brand_ads IS 'One row is an ad in whose text a brand alert has found one of its brand words.';
 
-COMMENT ON COLUMN brand_ads.is_new IS 'false if it said this before the alert had its words';
+COMMENT ON COLUMN brand_ads.quote IS 'The passage of the ad that contains the brand word. It is kept even if the ad''s text is edited later.';
 
-COMMENT ON COLUMN brand_ads."position" IS 'of found_at, among the events';
+COMMENT ON COLUMN brand_ads.from_picture IS 'True if the passage with the brand word was read from a picture by OCR, and so may have errors.';
+
+COMMENT ON COLUMN brand_ads.is_new IS 'True if the match is reported as news, mainly because the ad has recently started, resumed or been edited. False for an older ad, such as one that used the brand word long before the alert was set up.';
+
+COMMENT ON COLUMN brand_ads."position" IS 'The match''s serial number in the news, from the same sequence as events.position. It is assigned at commit, and again if the ad resumes after a long gap.';
 
 CREATE TABLE brand_alerts (
     id bigint NOT NULL,
@@ -1238,17 +1334,25 @@ CREATE TABLE brand_alerts (
     created_at timestamp with time zone DEFAULT now()
 );
 
-COMMENT ON COLUMN brand_alerts.searches IS 'the texts of its suggestions';
+COMMENT ON TABLE brand_alerts IS 'One row is a user''s brand alert: a continuing search for other advertisers and domains that use the user''s brand in their names or ads.';
 
-COMMENT ON COLUMN brand_alerts.changed_at IS 'when it got these words';
+COMMENT ON COLUMN brand_alerts.domain IS 'The brand''s own domain.';
 
-COMMENT ON COLUMN brand_alerts.scan_after IS 'key of the last stored ad that was searched; null: all were';
+COMMENT ON COLUMN brand_alerts.words IS 'The brand words to look for, such as the company''s name.';
 
-COMMENT ON COLUMN brand_alerts.planned_at IS 'when its suggestions were last taken in';
+COMMENT ON COLUMN brand_alerts.searches IS 'The spellings of the brand words that are sent to Google''s search for advertiser and domain names (suggestions.text).';
 
-COMMENT ON COLUMN brand_alerts.news_at IS 'when it last found something that a message may report';
+COMMENT ON COLUMN brand_alerts.changed_at IS 'When the alert was created, or its brand words were last changed.';
 
-COMMENT ON COLUMN brand_alerts.created_at IS 'null: before this was stored';
+COMMENT ON COLUMN brand_alerts.scan_after IS 'How far the search of already stored ads for the brand words has come: the domain, advertiser ID and creative ID of the last ad searched. It starts as three empty strings, and is null once all ads have been searched.';
+
+COMMENT ON COLUMN brand_alerts.scanned IS 'The number of already stored ads that have been searched since the alert''s brand words were last changed.';
+
+COMMENT ON COLUMN brand_alerts.planned_at IS 'When a worker last updated the alert''s findings from Google''s search by name, and chose which of them to check regularly. Null if that has not been done for the current brand words.';
+
+COMMENT ON COLUMN brand_alerts.news_at IS 'When the alert last found something that a notification may report. Null if it has found nothing of the kind.';
+
+COMMENT ON COLUMN brand_alerts.created_at IS 'When the alert was created. Null if that was before ppcfetch recorded this time.';
 
 ALTER TABLE brand_alerts ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -1265,19 +1369,21 @@ CREATE TABLE brand_findings (
     CONSTRAINT brand_findings_review_check CHECK ((review = ANY (ARRAY['own'::text, 'partner'::text, 'other'::text, 'unrelated'::text])))
 );
 
-COMMENT ON COLUMN brand_findings.target IS 'a domain, or the ID of an advertiser';
+COMMENT ON TABLE brand_findings IS 'One row is an advertiser or a domain that a brand alert has found, because it uses a brand word in its name or in its ads.';
 
-COMMENT ON COLUMN brand_findings.name IS 'of an advertiser, as the archive suggested it';
+COMMENT ON COLUMN brand_findings.target IS 'The domain, or the ID of the advertiser, that uses the brand word.';
 
-COMMENT ON COLUMN brand_findings.named IS 'the brand word in the name that the archive suggested';
+COMMENT ON COLUMN brand_findings.name IS 'The advertiser''s name as returned by Google''s search by name. Null for a domain, for an advertiser that was found only through its ads, and for a hidden name.';
 
-COMMENT ON COLUMN brand_findings.said_at IS 'when its first ad with a brand word was found';
+COMMENT ON COLUMN brand_findings.named IS 'The brand word that occurs in the name of the advertiser or domain. Null if the finding is not based on its name.';
 
-COMMENT ON COLUMN brand_findings.review IS 'of an advertiser only unrelated; the others are verdicts';
+COMMENT ON COLUMN brand_findings.said_at IS 'When the first of the advertiser''s ads with a brand word was found. It is set to 1970-01-01 to suppress a notification if the match came only from reading an old picture again. Null if there is no such ad.';
 
-COMMENT ON COLUMN brand_findings.check_every IS 'null: the schedule does not check it';
+COMMENT ON COLUMN brand_findings.review IS 'The user''s decision on the finding: "own", "partner", "other" (somebody else) or "unrelated" (the name matches by coincidence). For an advertiser, only "unrelated" is stored here, and the other decisions are in the table verdicts. Null if no decision is stored here.';
 
-COMMENT ON COLUMN brand_findings."position" IS 'of found_at, among the events';
+COMMENT ON COLUMN brand_findings.check_every IS 'How often the alert has the ads of this advertiser or domain fetched automatically: every day or every 7 days. Null if the alert does not have them fetched.';
+
+COMMENT ON COLUMN brand_findings."position" IS 'The finding''s serial number in the news, from the same sequence as events.position. It is assigned at commit, and shows whether a user has already been told of the finding.';
 
 CREATE TABLE brand_queue (
     id bigint NOT NULL,
@@ -1287,9 +1393,9 @@ CREATE TABLE brand_queue (
     is_quiet boolean DEFAULT false NOT NULL
 );
 
-COMMENT ON TABLE brand_queue IS 'ads with new words, until a sweep has compared them with all alerts';
+COMMENT ON TABLE brand_queue IS 'One row is an ad that a worker has yet to search for the words of all brand alerts. Triggers add an ad when it gets new text, or resumes after a long gap.';
 
-COMMENT ON COLUMN brand_queue.is_quiet IS 'the ad has not changed, only our reading of it: findings are corrected and not announced';
+COMMENT ON COLUMN brand_queue.is_quiet IS 'True if the ad itself is unchanged, and OCR has only read its picture again. Matches are then corrected without notifying anybody.';
 
 ALTER TABLE brand_queue ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -1332,39 +1438,75 @@ CREATE TABLE fetches (
     CONSTRAINT fetches_state_check CHECK ((state = ANY (ARRAY['active'::text, 'done'::text, 'partial'::text, 'failed'::text, 'cancelled'::text])))
 );
 
-COMMENT ON COLUMN fetches.asked_by IS 'users.id of the person whose budget pays; null for commands';
+COMMENT ON TABLE fetches IS 'One row is a check, which the code calls a fetch: one update of a domain''s or an advertiser''s ads from Google''s ad archive. It records who requested the check, its progress and its result. A domain has at most one active check.';
 
-COMMENT ON COLUMN fetches.unseen IS 'held ads not seen by this fetch; known at its end';
+COMMENT ON COLUMN fetches.id IS 'The ID of the check. Checks that were created later have higher IDs.';
 
-COMMENT ON COLUMN fetches.until IS 'a refresh may stop at ads last shown before; null: never';
+COMMENT ON COLUMN fetches.domain IS 'The domain whose ads are fetched, or the advertiser''s ID if an advertiser was looked up directly (domains.domain).';
 
-COMMENT ON COLUMN fetches.start_mark IS 'newest last shown time on its first page';
+COMMENT ON COLUMN fetches.state IS 'The status of the check: "active" (queued or running), "done" (complete), "partial" (ended early, for example at its spending limit), "failed" (ended with an error and no result) or "cancelled".';
 
-COMMENT ON COLUMN fetches.in_order IS 'false once a page was not newest last shown first';
+COMMENT ON COLUMN fetches.reason IS 'What requested the check: "person" (a user), "command" (the command line), "import" (a bulk import or a list of domains) or "schedule" (the scheduler of automatic checks).';
 
-COMMENT ON COLUMN fetches.shrunk IS 'it found next to none of 20 or more ads, and is not believed';
+COMMENT ON COLUMN fetches.asked_by IS 'The user (users.id) who requested the check, or for whom the scheduler runs it. Null if there is no such user, as for checks from the command line.';
 
-COMMENT ON COLUMN fetches.also_wanted IS 'an import or the schedule wants it as well as the person who requested it';
+COMMENT ON COLUMN fetches.asked_at IS 'When the check was requested. It is reset if the scheduler later resumes the unfinished check for a user who watches the domain.';
 
-COMMENT ON COLUMN fetches.barren IS 'pages since the last one that brought an ad new to this fetch';
+COMMENT ON COLUMN fetches.started_at IS 'When a worker began to work on the check. It is written together with the first page of results, and is null until then.';
 
-COMMENT ON COLUMN fetches.is_paced IS 'it counts against the share of the pace that watches get';
+COMMENT ON COLUMN fetches.finished_at IS 'When the check ended, whatever its result. Null while it is queued or running.';
 
-COMMENT ON COLUMN fetches.lost IS 'ads that the archive no longer lists, if it is believed that next to none are left';
+COMMENT ON COLUMN fetches.total_lower IS 'The lower bound of the number of ads that Google''s ad archive reported during this check. The archive gives large counts as a range, such as 200 to 300. Null if it reported no count.';
 
-COMMENT ON COLUMN fetches.postpones_full IS 'a full check was due, but did not fit into the share of the plan';
+COMMENT ON COLUMN fetches.total_upper IS 'The upper bound of the number of ads that Google''s ad archive reported during this check. The archive gives large counts as a range, such as 200 to 300. Null if it reported no count.';
 
-COMMENT ON COLUMN fetches.is_doubted IS 'it missed ads, and the next check decides on a takedown';
+COMMENT ON COLUMN fetches.pages IS 'The number of result pages that the check has stored, each with up to 100 ads. A page that was read twice counts twice.';
 
-COMMENT ON COLUMN fetches.needs_consent IS 'it has ended as partial at its ceiling';
+COMMENT ON COLUMN fetches.found IS 'The number of distinct ads that the check has found, whether or not they were already stored.';
 
-COMMENT ON COLUMN fetches.broke_off IS 'its list ended far below its total; the check is partial until that has lasted';
+COMMENT ON COLUMN fetches.new IS 'The number of ads found by the check that were not yet stored for the domain. These ads need not have started recently.';
 
-COMMENT ON COLUMN fetches.promoted_at IS 'when a person or a command moved it out of the bulk pool';
+COMMENT ON COLUMN fetches.changed IS 'The number of already stored ads for which the check found a different format, first-shown time, kind of preview or preview picture.';
 
-COMMENT ON COLUMN fetches.promoted_by IS 'users.id of the person towards whose limits that counts; null for a command';
+COMMENT ON COLUMN fetches.unseen IS 'The number of the domain''s stored ads that this check did not find in Google''s ad archive. Null unless the check has finished and is certain to have seen the archive''s whole list.';
 
-COMMENT ON COLUMN fetches.promoted_from IS 'while only a visit has promoted it: the earlier requester of its job, who can still cancel it';
+COMMENT ON COLUMN fetches.warnings IS 'The number of warnings from parsing the check''s result pages, for example about a row that had to be dropped or repaired.';
+
+COMMENT ON COLUMN fetches.error IS 'The message that says why the check failed or ended early. Null if the check is active, complete or cancelled.';
+
+COMMENT ON COLUMN fetches.kind IS 'How much the check reads: "full" for the domain''s whole list of ads, or "refresh" for only the recently shown ads. A refresh becomes "full" if it turns out to read the whole list.';
+
+COMMENT ON COLUMN fetches.until IS 'The cut-off for a check of only the recent ads: it may stop when it reaches ads that were last shown before this time. Null if the check is meant to read all ads.';
+
+COMMENT ON COLUMN fetches.start_mark IS 'The newest last-shown time on the check''s first page of ads, capped at the time of the request. The next check uses it to decide how far back to read. Null if no first page with dated ads has been stored.';
+
+COMMENT ON COLUMN fetches.in_order IS 'True as long as Google has returned the check''s ads in the expected order, most recently shown first. If false, the check cannot stop early and has to read the whole list.';
+
+COMMENT ON COLUMN fetches.shrunk IS 'True if the check expected at least 20 ads, found fewer than 5% of that number, and could not yet confirm the loss. Because this may be a fault of Google''s ad archive, the check creates no events, and a later check must confirm that the ads are gone.';
+
+COMMENT ON COLUMN fetches.job_id IS 'The job that performs the check (jobs.id). A check gets a new job when it is continued after reaching its spending limit. The job of an old check may have been deleted.';
+
+COMMENT ON COLUMN fetches.also_wanted IS 'True if a command, an import, a list or the scheduler asked for the same domain later, and joined this check instead of starting another.';
+
+COMMENT ON COLUMN fetches.barren IS 'The number of consecutive result pages, up to the latest one, that contained no ad that this check had not already found.';
+
+COMMENT ON COLUMN fetches.is_paced IS 'True if the check counts against the part of the site''s request budget that is set aside for automatic checks.';
+
+COMMENT ON COLUMN fetches.lost IS 'The number of ads that have disappeared, if this check confirmed that almost all of the domain''s running ads were removed from Google''s ad archive. Otherwise it is 0.';
+
+COMMENT ON COLUMN fetches.postpones_full IS 'True if the domain was due for a check of all its ads, but the scheduler requested only the recent ads to save on the budget for automatic checks.';
+
+COMMENT ON COLUMN fetches.is_doubted IS 'True if the check found none or almost none of the ads that it expected, and left it to a later check to confirm that they were removed from Google''s ad archive.';
+
+COMMENT ON COLUMN fetches.needs_consent IS 'True if the check stopped with ads still unread, normally at its spending limit. If it is the domain''s latest check, it can continue once somebody agrees to the cost.';
+
+COMMENT ON COLUMN fetches.broke_off IS 'True if Google''s list of ads ended with fewer than three quarters of the total that Google itself reported, and appears to be cut short. Such checks end as "partial" until the list has stayed that short for 14 days.';
+
+COMMENT ON COLUMN fetches.promoted_at IS 'When the check was moved from the background queue to the interactive queue because somebody was waiting for it. If two users split the check''s cost instead, it is when the user in promoted_by was charged. Null if neither happened.';
+
+COMMENT ON COLUMN fetches.promoted_by IS 'The user (users.id) who moved the check from the background queue to the interactive queue, or who splits its cost with the user in asked_by. The check counts towards this user''s limits. Null if there is no such user.';
+
+COMMENT ON COLUMN fetches.promoted_from IS 'If the check was moved to the interactive queue only because a user opened the domain''s page, this is its original requester (jobs.requester), who can still cancel it. Otherwise it is null.';
 
 CREATE VIEW complete_checks AS
  SELECT id,
@@ -1376,7 +1518,7 @@ CREATE VIEW complete_checks AS
    FROM fetches
   WHERE ((state = 'done'::text) AND (NOT shrunk));
 
-COMMENT ON VIEW complete_checks IS 'the checks that reached their end and are believed';
+COMMENT ON VIEW complete_checks IS 'One row is a check of a domain''s ads (a row of fetches) that ran to its end. Checks that found suspiciously few ads (fetches.shrunk) are left out.';
 
 CREATE TABLE domains (
     domain text NOT NULL COLLATE "C",
@@ -1405,37 +1547,55 @@ CREATE TABLE domains (
     is_early_count_exact boolean DEFAULT false NOT NULL
 );
 
-COMMENT ON COLUMN domains.domain IS 'registrable domain as A-label, or the ID of an advertiser that is checked as a whole';
+COMMENT ON TABLE domains IS 'One row is a domain whose ads somebody has asked ppcfetch to fetch, with its totals and the times of its latest checks. A check is one update of its ads from Google''s ad archive. An advertiser that is looked up directly also has a row here, under its ID.';
 
-COMMENT ON COLUMN domains.checked_at IS 'end of the last complete fetch';
+COMMENT ON COLUMN domains.domain IS 'The registrable domain in ASCII (Punycode), such as example.com. For an advertiser that is looked up directly, this is the advertiser''s ID, which begins with AR.';
 
-COMMENT ON COLUMN domains.attempted_at IS 'end of the last fetch of any outcome';
+COMMENT ON COLUMN domains.created_at IS 'When the domain was added to this table, which is when its ads were first requested.';
 
-COMMENT ON COLUMN domains.complete_fetch_id IS 'last fetch that read the domain to its end';
+COMMENT ON COLUMN domains.checked_at IS 'When the last complete check of the domain''s ads ended. Null if no check has been completed yet.';
 
-COMMENT ON COLUMN domains.total_lower IS 'the archive''s own range, as last told';
+COMMENT ON COLUMN domains.attempted_at IS 'When the last check of the domain''s ads ended, even if it failed or was cancelled. Null if no check has ended yet.';
 
-COMMENT ON COLUMN domains.mark IS 'every ad last shown before was stored; null: walk it all';
+COMMENT ON COLUMN domains.complete_fetch_id IS 'The latest complete check of the domain''s ads (fetches.id). Null if no check has been completed yet.';
 
-COMMENT ON COLUMN domains.walked_at IS 'end of the last complete full walk';
+COMMENT ON COLUMN domains.total_lower IS 'The lower bound of the number of ads that Google''s ad archive last reported for the domain. The archive gives large counts as a range, such as 200 to 300. Null if it has reported no count.';
 
-COMMENT ON COLUMN domains.walked_ads IS 'ads that the last complete full walk found';
+COMMENT ON COLUMN domains.total_upper IS 'The upper bound of the number of ads that Google''s ad archive last reported for the domain. The archive gives large counts as a range, such as 200 to 300. Null if it has reported no count.';
 
-COMMENT ON COLUMN domains.title IS 'the domain as people write it, if that differs, such as bücher.example';
+COMMENT ON COLUMN domains.ads IS 'The number of ads stored for the domain, including ads that are no longer shown.';
 
-COMMENT ON COLUMN domains.walked_in IS 'the last full walk that was not doubted; ads that nothing has found since are not expected';
+COMMENT ON COLUMN domains.text_ads IS 'The number of text ads stored for the domain, including ads that are no longer shown.';
 
-COMMENT ON COLUMN domains.agreed_ads IS 'the most ads that one check has read to its end';
+COMMENT ON COLUMN domains.image_ads IS 'The number of image ads stored for the domain, including ads that are no longer shown.';
 
-COMMENT ON COLUMN domains.continued_at IS 'when the schedule last continued a check, or a person took back Read all';
+COMMENT ON COLUMN domains.video_ads IS 'The number of video ads stored for the domain, including ads that are no longer shown.';
 
-COMMENT ON COLUMN domains.doubted_from IS 'while a takedown is in doubt: the ads last shown since then raised the doubt';
+COMMENT ON COLUMN domains.advertisers IS 'The number of advertisers with stored ads for the domain, including those that have stopped advertising.';
 
-COMMENT ON COLUMN domains.partly_read_at IS 'until a check is complete: when one last stopped with only the newest ads';
+COMMENT ON COLUMN domains.mark IS 'The high-water mark: all of the domain''s ads that were last shown before this time are already stored, so the next check can skip most older ads. Null if there is no such time, in which case all ads need to be read.';
 
-COMMENT ON COLUMN domains.early_count IS 'running ads that an incomplete check has found; meaningless once checked_at is set';
+COMMENT ON COLUMN domains.walked_at IS 'When a check last finished reading the domain''s whole list of ads, not only the recent ones. Checks with fetches.shrunk set do not count. Null if there has been no such check.';
 
-COMMENT ON COLUMN domains.is_early_count_exact IS 'false: early_count is a lower bound';
+COMMENT ON COLUMN domains.walked_ads IS 'The number of ads found by the last check that read the domain''s whole list of ads. A check that found an unconfirmed loss of ads (fetches.is_doubted) does not count. Null if none is recorded.';
+
+COMMENT ON COLUMN domains.title IS 'The Unicode spelling of an internationalised domain, such as bücher.example. Null if it would be the same as the column domain.';
+
+COMMENT ON COLUMN domains.walked_in IS 'The last check (fetches.id) that read the domain''s whole list of ads, not counting one that found an unconfirmed loss of ads. Later checks expect to find only the ads seen in or since this check. Null if none is recorded.';
+
+COMMENT ON COLUMN domains.agreed_ads IS 'The largest number of ads that one complete check of the domain has found. A later check may read this many ads without asking a user to agree to the cost.';
+
+COMMENT ON COLUMN domains.continued_at IS 'When the scheduler last resumed an unfinished check of the domain, or a user last withdrew their request to read all its ads. It keeps the scheduler from resuming the check again at once. Null if neither has happened.';
+
+COMMENT ON COLUMN domains.doubted_from IS 'While ppcfetch suspects that the domain''s running ads were removed from Google''s ad archive, this is the cut-off time for those ads: the next check looks again for the ads last shown since then. Null if no removal is suspected.';
+
+COMMENT ON COLUMN domains.partly_read_at IS 'For a domain that has never been checked completely, when a check last stopped at its spending limit with only the newest ads stored. Null for all other domains.';
+
+COMMENT ON COLUMN domains.early_count IS 'A provisional number of running ads, counted by an incomplete check of a domain that has never been checked completely. Ignore it once checked_at is set. Null if no such count was made.';
+
+COMMENT ON COLUMN domains.early_count_day IS 'The day, in US Pacific time, for which the provisional number of running ads in early_count was counted. Null if no such count was made.';
+
+COMMENT ON COLUMN domains.is_early_count_exact IS 'True if the provisional count in early_count includes all running ads of the domain. False if it is only a lower bound, or if there is no count.';
 
 CREATE VIEW check_sizes AS
  SELECT domains.domain,
@@ -1482,7 +1642,23 @@ CREATE VIEW check_sizes AS
                 END)
          OFFSET 0) previous ON (true));
 
-COMMENT ON VIEW check_sizes IS 'what the price of a domain''s next check depends on';
+COMMENT ON VIEW check_sizes IS 'One row holds the figures from which ppcfetch estimates how many requests the next check of a domain''s ads will need.';
+
+COMMENT ON COLUMN check_sizes.mark IS 'A copy of domains.mark: all of the domain''s ads that were last shown before this time are already stored. Null if there is no such time.';
+
+COMMENT ON COLUMN check_sizes.walked_at IS 'A copy of domains.walked_at: when a check last finished reading the domain''s whole list of ads. Null if none has.';
+
+COMMENT ON COLUMN check_sizes.ads IS 'The number of ads that a check of the domain''s whole list is expected to find.';
+
+COMMENT ON COLUMN check_sizes.agreed_ads IS 'The number of ads that a check of the domain may read without asking a user to agree to the cost.';
+
+COMMENT ON COLUMN check_sizes.previous_requests IS 'The approximate number of requests that the domain''s last complete check needed, or 1 if there has been none.';
+
+COMMENT ON COLUMN check_sizes.short_requests IS 'The estimated number of requests for a check that reads only the domain''s recently shown ads.';
+
+COMMENT ON COLUMN check_sizes.doubted_from IS 'A copy of domains.doubted_from. It is null unless ppcfetch suspects that the ads last shown since this time were removed from Google''s ad archive.';
+
+COMMENT ON COLUMN check_sizes.running_ads IS 'The number of ads last shown at most 4 days before the domain''s last complete check. It serves only to estimate costs; the site displays domain_activity.running_ads.';
 
 CREATE TABLE domain_activity (
     domain text NOT NULL COLLATE "C",
@@ -1496,13 +1672,23 @@ CREATE TABLE domain_activity (
     rules smallint DEFAULT 0 NOT NULL
 );
 
-COMMENT ON TABLE domain_activity IS 'a domain''s running ads, as of its last complete check that is not in doubt';
+COMMENT ON TABLE domain_activity IS 'One row holds a domain''s number of running ads and a year of daily counts for its charts. It is recalculated after each complete check of the domain, unless that check found an unconfirmed loss of ads.';
 
-COMMENT ON COLUMN domain_activity.series IS 'counts, levels and starts of the year before checked_on; see ppcfetch/activity/levels.py';
+COMMENT ON COLUMN domain_activity.fetch_id IS 'The check after which the domain''s ads were counted (fetches.id).';
 
-COMMENT ON COLUMN domain_activity.running IS 'the running ads by advertiser and format, and what selects them; see ppcfetch/activity/running.py';
+COMMENT ON COLUMN domain_activity.running_ads IS 'The number of the domain''s ads that were running on the day checked_on. An ad counts as running until 3 days after it was last shown, unless it has been removed from Google''s ad archive.';
 
-COMMENT ON COLUMN domain_activity.rules IS 'the version of the rules behind the count and the acts; see ppcfetch/tracking/events/activity.py';
+COMMENT ON COLUMN domain_activity.checked_on IS 'The day of the check after which the domain''s ads were counted, in US Pacific time.';
+
+COMMENT ON COLUMN domain_activity.tracked_from IS 'The day of the domain''s first complete check. The counts for earlier days are reconstructed from the ads'' dates.';
+
+COMMENT ON COLUMN domain_activity.last_shown_on IS 'The last day on which any of the counted ads was shown, in US Pacific time. Null if none was shown in the counted year.';
+
+COMMENT ON COLUMN domain_activity.series IS 'The daily numbers of running, started and ended ads for the year up to checked_on, as JSON. Activity in ppcfetch/activity/levels.py explains the series.';
+
+COMMENT ON COLUMN domain_activity.running IS 'The number of running ads for each advertiser and format, and the filter that selects those ads, as JSON. RunningAds in ppcfetch/activity/running.py explains the keys. Null if an older release made the count.';
+
+COMMENT ON COLUMN domain_activity.rules IS 'The version of the counting code that produced this row (COUNTING_RULES in ppcfetch/tracking/events/activity.py). Workers recalculate rows that have an older version.';
 
 CREATE TABLE domain_advertisers (
     domain text NOT NULL COLLATE "C",
@@ -1519,19 +1705,31 @@ CREATE TABLE domain_advertisers (
     came_later boolean DEFAULT false NOT NULL
 );
 
-COMMENT ON COLUMN domain_advertisers.arrived_in IS 'no longer written or read: see events';
+COMMENT ON TABLE domain_advertisers IS 'One row is an advertiser that has had ads for a domain, with the number and the date range of those ads. The row stays after the advertiser stops advertising.';
 
-COMMENT ON COLUMN domain_advertisers.away_since IS 'when it was last shown before its last pause; null: it had none';
+COMMENT ON COLUMN domain_advertisers.domain IS 'The advertised domain (domains.domain). If the advertiser was looked up directly, it has a further row with its own ID here.';
 
-COMMENT ON COLUMN domain_advertisers.is_removed IS 'the archive has dropped all its ads';
+COMMENT ON COLUMN domain_advertisers.advertiser_id IS 'The advertiser that pays for the ads (advertisers.advertiser_id).';
 
-COMMENT ON COLUMN domain_advertisers.state IS 'active, quiet or removed at the last complete check; null: not known then';
+COMMENT ON COLUMN domain_advertisers.ads IS 'The number of the advertiser''s ads stored for this domain, including ads that are no longer shown.';
 
-COMMENT ON COLUMN domain_advertisers.seen_in IS 'the last fetch that found one of its ads; null: long ago';
+COMMENT ON COLUMN domain_advertisers.first_shown IS 'When Google first showed any of the advertiser''s stored ads for this domain. Null if none of the ads has that date.';
 
-COMMENT ON COLUMN domain_advertisers.ads_left IS 'how many of its ads a lasting takedown has left; null: it has lost none';
+COMMENT ON COLUMN domain_advertisers.last_shown IS 'When Google last showed any of the advertiser''s stored ads for this domain. Null if none of the ads has that date.';
 
-COMMENT ON COLUMN domain_advertisers.came_later IS 'the domain''s first check did not find it';
+COMMENT ON COLUMN domain_advertisers.arrived_in IS 'No longer used. The arrival of a new advertiser is now recorded in the table events.';
+
+COMMENT ON COLUMN domain_advertisers.away_since IS 'When the advertiser''s ads for this domain were last shown before its latest absence. An absence is 30 days without ads, or the removal of its ads from Google''s ad archive. The value stays if the advertiser returns, and is null if no absence has been seen.';
+
+COMMENT ON COLUMN domain_advertisers.is_removed IS 'True if almost all of the domain''s running ads were removed from Google''s ad archive, and none of this advertiser''s ads was left. It becomes false when one of its ads is found again.';
+
+COMMENT ON COLUMN domain_advertisers.state IS 'The advertiser''s status at the domain''s last complete check: "active" (it had an ad shown in the 30 days before), "quiet" (it had none) or "removed" (its ads have left Google''s ad archive). Null if no status has been determined yet.';
+
+COMMENT ON COLUMN domain_advertisers.seen_in IS 'The last check (fetches.id) that found one of the advertiser''s ads for this domain. Null if that check ran before this column was added.';
+
+COMMENT ON COLUMN domain_advertisers.ads_left IS 'How many of the advertiser''s ads remained when almost all of the domain''s running ads were removed from Google''s ad archive. Null if the advertiser lost no ads, or if the domain''s ads have come back.';
+
+COMMENT ON COLUMN domain_advertisers.came_later IS 'True if the advertiser was first found after the domain''s first complete check.';
 
 CREATE TABLE domain_days (
     domain text NOT NULL COLLATE "C",
@@ -1539,7 +1737,9 @@ CREATE TABLE domain_days (
     delta bigint NOT NULL
 );
 
-COMMENT ON COLUMN domain_days.delta IS 'windows that begin minus that ended';
+COMMENT ON TABLE domain_days IS 'No longer used; ad_days has replaced this table. One row was the change in a domain''s number of ads on one day.';
+
+COMMENT ON COLUMN domain_days.delta IS 'No longer used. It was the number of the domain''s ads that began on this day, minus the number that had just ended.';
 
 CREATE TABLE domain_summaries (
     domain text NOT NULL COLLATE "C",
@@ -1557,27 +1757,27 @@ CREATE TABLE domain_summaries (
     quiet bigint
 );
 
-COMMENT ON TABLE domain_summaries IS 'what lists show of a domain, so that long ones open quickly';
+COMMENT ON TABLE domain_summaries IS 'One row caches the figures that lists show for one domain, as of the last complete check of its ads, so that long lists open quickly.';
 
-COMMENT ON COLUMN domain_summaries.fetch_id IS 'the complete fetch that it is about; a later one makes it outdated';
+COMMENT ON COLUMN domain_summaries.fetch_id IS 'The complete check of the domain that these figures describe (fetches.id).';
 
-COMMENT ON COLUMN domain_summaries.active IS 'ads shown in the 30 days before that';
+COMMENT ON COLUMN domain_summaries.active IS 'The number of the domain''s ads that were shown in the 30 days before its last complete check.';
 
-COMMENT ON COLUMN domain_summaries.payers IS 'advertisers of these ads';
+COMMENT ON COLUMN domain_summaries.payers IS 'The number of advertisers with ads shown in the 30 days before the domain''s last complete check.';
 
-COMMENT ON COLUMN domain_summaries.advertiser_id IS 'the one with the most ads, active ones first';
+COMMENT ON COLUMN domain_summaries.advertiser_id IS 'The domain''s main advertiser: the one with the most ads shown in the 30 days before the last complete check. Ties go to the advertiser with the most ads overall. Null if the domain has no ads.';
 
-COMMENT ON COLUMN domain_summaries.own IS 'whether it is named like the domain';
+COMMENT ON COLUMN domain_summaries.own IS 'True if ppcfetch recognises the domain''s main advertiser (advertiser_id) as the account of the domain''s owner. Users'' own decisions about the advertiser are not applied here.';
 
-COMMENT ON COLUMN domain_summaries.attempted_at IS 'as in domains while the summary is up to date';
+COMMENT ON COLUMN domain_summaries.attempted_at IS 'A copy of domains.attempted_at from when this summary was calculated. If the two differ, another check has ended since, and the summary is out of date.';
 
-COMMENT ON COLUMN domain_summaries.new IS 'ads first shown in the 7 days before the complete fetch';
+COMMENT ON COLUMN domain_summaries.new IS 'The number of the domain''s ads that were first shown in the 7 days before its last complete check.';
 
-COMMENT ON COLUMN domain_summaries.namesakes IS 'active advertisers that the evidence shows to be own accounts';
+COMMENT ON COLUMN domain_summaries.namesakes IS 'The IDs of the advertisers that ppcfetch recognises as accounts of the domain''s owner, among those with ads shown in the 30 days before the last complete check.';
 
-COMMENT ON COLUMN domain_summaries.strangers IS 'all other active advertisers, the newest first';
+COMMENT ON COLUMN domain_summaries.strangers IS 'The IDs of the advertisers that ppcfetch does not recognise as accounts of the domain''s owner, among those with ads shown in the 30 days before the last complete check. The newest advertiser comes first.';
 
-COMMENT ON COLUMN domain_summaries.quiet IS 'ads that went quiet in the 7 days before the complete fetch; null: not counted';
+COMMENT ON COLUMN domain_summaries.quiet IS 'The number of ads that have recently become inactive: they were last shown 30 to 37 days before the domain''s last complete check. Null if an older release wrote the row.';
 
 CREATE TABLE earlier_pictures (
     advertiser_id text NOT NULL COLLATE "C",
@@ -1587,7 +1787,11 @@ CREATE TABLE earlier_pictures (
     replaced_at timestamp with time zone NOT NULL
 );
 
-COMMENT ON TABLE earlier_pictures IS 'pictures that an ad showed before its present one';
+COMMENT ON TABLE earlier_pictures IS 'One row is a picture that an ad used to show before the picture was replaced.';
+
+COMMENT ON COLUMN earlier_pictures.captured_at IS 'When ppcfetch downloaded this picture for the ad. Null if that is unknown.';
+
+COMMENT ON COLUMN earlier_pictures.replaced_at IS 'When ppcfetch found that the ad no longer showed this picture.';
 
 CREATE TABLE event_queue (
     domain text NOT NULL COLLATE "C",
@@ -1599,11 +1803,13 @@ CREATE TABLE event_queue (
     retry_at timestamp with time zone
 );
 
-COMMENT ON TABLE event_queue IS 'days whose events a sweep has yet to derive';
+COMMENT ON TABLE event_queue IS 'One row is a background analysis that is waiting to be run for a domain, with the range of days that it has to cover. Most of these analyses create events.';
 
-COMMENT ON COLUMN event_queue.task IS 'past: ads and advertisers; endings: the moves of phrases; activity: levels and acts; summary: what follows a short check of a large domain';
+COMMENT ON COLUMN event_queue.task IS 'The analysis to run: "past" reconstructs earlier events from the ads'' dates, "endings" detects all changes in ad text, "activity" counts running ads and detects launches and stops, and "summary" does the follow-up work after a large domain''s check.';
 
-COMMENT ON COLUMN event_queue.news_from IS 'events of this day or later are news; null: none are';
+COMMENT ON COLUMN event_queue.news_from IS 'Users are notified of resulting events from this day on, and earlier events only go into the history. Null if this row asks for no notifications.';
+
+COMMENT ON COLUMN event_queue.retry_at IS 'When a worker may next try to run this analysis. Null means as soon as possible.';
 
 CREATE TABLE events (
     id bigint NOT NULL,
@@ -1630,31 +1836,51 @@ CREATE TABLE events (
     only_warns boolean DEFAULT false NOT NULL
 );
 
-COMMENT ON TABLE events IS 'what checks and readings have found; see ppcfetch/events/kinds.py';
+COMMENT ON TABLE events IS 'One row is something that happened to a domain''s ads, such as a new advertiser, a launch of ads or a price cut. The inbox, notifications and reports are built from these rows. Leave out the rows with is_superseded when you query a domain''s history.';
 
-COMMENT ON COLUMN events."position" IS 'in the order of commits, not unique; null if it is no news';
+COMMENT ON COLUMN events.id IS 'The ID of the event. IDs follow the order in which events were stored, not the order in which they happened.';
 
-COMMENT ON COLUMN events.fetch_id IS 'the complete fetch that it belongs to, which may be deleted';
+COMMENT ON COLUMN events."position" IS 'The event''s serial number in the news, normally assigned in commit order. It is used to track how far each user has read or been notified. Several events can share a number. Null if the event is only history (is_news is false).';
 
-COMMENT ON COLUMN events.known_at IS 'when we learnt it';
+COMMENT ON COLUMN events.fetch_id IS 'The check of the domain''s ads to which the event is attributed (fetches.id). An old check may have been deleted.';
 
-COMMENT ON COLUMN events.day IS 'when it happened';
+COMMENT ON COLUMN events.known_at IS 'When ppcfetch learnt of the event. This can be long after the day on which it happened.';
 
-COMMENT ON COLUMN events.is_news IS 'false if it was filled in afterwards';
+COMMENT ON COLUMN events.ads IS 'The number of ads that the event is about, such as the ads that started, were removed or show a new price. Kind in ppcfetch/news_kinds.py gives the meaning for each kind of event.';
 
-COMMENT ON COLUMN events.is_offer IS 'the words make an offer';
+COMMENT ON COLUMN events.day IS 'The day on which the event happened, in US Pacific time.';
 
-COMMENT ON COLUMN events.move IS 'what happened to a phrase; see ppcfetch/phrases/moves.py';
+COMMENT ON COLUMN events.away_since IS 'For an advertiser that went quiet or returned, or a phrase that ended, the last day on which it was shown before the absence. For the kinds "ads_back" and "ads_moved", the day on which the domain''s ads had been removed. Null for other events.';
 
-COMMENT ON COLUMN events.is_superseded IS 'in no period: it is withdrawn, or about a whole headline';
+COMMENT ON COLUMN events.read_ads IS 'For a change in ad text that was detected from only some of the domain''s recent ads, the number of ads whose text had been read. Null if all had been read, and for other kinds of event.';
 
-COMMENT ON COLUMN events.is_withdrawn IS 'later rules do not support it, so no reader gets it';
+COMMENT ON COLUMN events.is_news IS 'True if the event may be announced to users in the inbox and in notifications. False if it only appears in the history, for example because it was reconstructed later from the ads'' dates.';
 
-COMMENT ON COLUMN events.is_undone IS 'of a takedown: the archive lists most of its ads again';
+COMMENT ON COLUMN events.is_doubted IS 'True if the event is a change in ad text that relies on OCR of a single picture, so that a price or other number may have been misread.';
 
-COMMENT ON COLUMN events.act IS 'the numbers of a launch, cutback, stop, return or new format; see ppcfetch/activity/acts.py';
+COMMENT ON COLUMN events.domain IS 'The domain whose ads the event is about, or the advertiser''s ID if an advertiser was looked up directly (domains.domain).';
 
-COMMENT ON COLUMN events.only_warns IS 'its ads are old, so it is news only to those for whom its advertiser is somebody else';
+COMMENT ON COLUMN events.kind IS 'The type of event, such as "new_ads", "advertiser_active", "ads_launched" or "wording_changed". Kind in ppcfetch/news_kinds.py explains all values.';
+
+COMMENT ON COLUMN events.advertiser_id IS 'The advertiser that the event is about, or whose ads serve as its examples (advertisers.advertiser_id). Null if the event concerns only the domain as a whole.';
+
+COMMENT ON COLUMN events.creative_ids IS 'The IDs of up to 24 of the ads that the event is about (ads.creative_id). The array is empty if the event names no ads.';
+
+COMMENT ON COLUMN events.old_creative_id IS 'For a change in ad text, the ID of an ad that showed the old text (ads.creative_id). Null if the event makes no comparison with an older text.';
+
+COMMENT ON COLUMN events.is_offer IS 'True if the event is about ad text that contains an amount or an offer, such as a price, a discount or free delivery.';
+
+COMMENT ON COLUMN events.move IS 'The details of a change in ad text, as JSON: its kind, such as "price_cut", and the IDs of the new and old text in the table phrases. Move in ppcfetch/tracking/phrases/moves.py explains the keys. Null for other events, and for text changes stored by early releases.';
+
+COMMENT ON COLUMN events.is_superseded IS 'True if the event is left out of the domain''s history. Either it was withdrawn as wrong, or it is a text change that an early release stored in a form that has since been replaced.';
+
+COMMENT ON COLUMN events.is_withdrawn IS 'True if ppcfetch has retracted the event, because newer data or improved detection rules no longer support it.';
+
+COMMENT ON COLUMN events.is_undone IS 'True if the event reported the removal of a domain''s ads from Google''s ad archive (kind "taken_down"), and most of those ads have since reappeared.';
+
+COMMENT ON COLUMN events.act IS 'The figures of a launch, cutback, stop, return or new ad format, as JSON, such as the number of running ads before and after. Act in ppcfetch/activity/acts.py explains the keys. Null for other events.';
+
+COMMENT ON COLUMN events.only_warns IS 'True if the event is about newly found ads that started too long ago to count as new. It is announced only as a warning, to users for whom the advertiser is marked as neither the domain''s owner nor a partner.';
 
 ALTER TABLE events ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY;
 
@@ -1663,7 +1889,7 @@ CREATE TABLE facts (
     value text NOT NULL
 );
 
-COMMENT ON TABLE facts IS 'single values of the installation; migrations/facts.md explains each name';
+COMMENT ON TABLE facts IS 'One row is a named value that applies to the whole installation, such as the time of the last backup. migrations/facts.md explains each name.';
 
 CREATE TABLE failed_chores (
     chore text NOT NULL,
@@ -1671,7 +1897,9 @@ CREATE TABLE failed_chores (
     since timestamp with time zone DEFAULT now() NOT NULL
 );
 
-COMMENT ON COLUMN failed_chores.since IS 'first failure after the last success';
+COMMENT ON TABLE failed_chores IS 'One row is a periodic maintenance task of the workers that failed on its latest run. The row is deleted when the task succeeds again.';
+
+COMMENT ON COLUMN failed_chores.since IS 'When the maintenance task first failed after its last success.';
 
 CREATE TABLE failing_hosts (
     host text NOT NULL,
@@ -1680,14 +1908,16 @@ CREATE TABLE failing_hosts (
     last_failed_at timestamp with time zone DEFAULT now() NOT NULL
 );
 
-COMMENT ON TABLE failing_hosts IS 'hosts of previews whose requests have all failed since their last response';
+COMMENT ON TABLE failing_hosts IS 'One row is a host that serves ad previews, and to which all recent requests have failed. The row is deleted when the host responds again.';
+
+COMMENT ON COLUMN failing_hosts.failures IS 'The number of consecutive failed requests to the host.';
 
 CREATE TABLE fetch_times (
     fetch_id bigint NOT NULL,
     finished_at timestamp with time zone NOT NULL
 );
 
-COMMENT ON TABLE fetch_times IS 'what stays of a deleted fetch that found ads, which still name it';
+COMMENT ON TABLE fetch_times IS 'One row keeps the end time of an old check that found ads and has been deleted from fetches, because rows of ads may still refer to that check.';
 
 ALTER TABLE fetches ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -1697,15 +1927,17 @@ CREATE TABLE followers (
     joined_at timestamp with time zone DEFAULT now() NOT NULL
 );
 
+COMMENT ON TABLE followers IS 'One row is a user who has requested a check of a domain''s ads, or has joined one that was under way. Several users can share a check. The row is deleted if the user withdraws the request.';
+
 CREATE TABLE hidden_names (
     advertiser_id text NOT NULL COLLATE "C",
     name text NOT NULL,
     is_removed boolean DEFAULT false NOT NULL
 );
 
-COMMENT ON TABLE hidden_names IS 'what hidden advertisers are called, to recognise it in their ads; no page can read it';
+COMMENT ON TABLE hidden_names IS 'One row is a name of an advertiser whose name an operator has hidden. The name is kept here so that it can be recognised and removed from ad texts and reports.';
 
-COMMENT ON COLUMN hidden_names.is_removed IS 'whether it has been removed from what was stored before';
+COMMENT ON COLUMN hidden_names.is_removed IS 'True once the name has been removed from the ads and reports that were already stored.';
 
 CREATE SEQUENCE incarnations
     START WITH 1
@@ -1713,6 +1945,8 @@ CREATE SEQUENCE incarnations
     NO MINVALUE
     NO MAXVALUE
     CACHE 1;
+
+COMMENT ON SEQUENCE incarnations IS 'No longer used. Early releases took numbers from it to tell apart worker processes with the same name.';
 
 CREATE VIEW incomplete_checks AS
  SELECT id,
@@ -1722,7 +1956,7 @@ CREATE VIEW incomplete_checks AS
    FROM fetches
   WHERE (((state = ANY (ARRAY['partial'::text, 'failed'::text])) AND (NOT needs_consent)) OR shrunk);
 
-COMMENT ON VIEW incomplete_checks IS 'the checks that failed or are not believed';
+COMMENT ON VIEW incomplete_checks IS 'One row is a check of a domain''s ads (a row of fetches) that failed, ended early with an error, or found suspiciously few ads. Checks that were cancelled or stopped at their spending limit are left out.';
 
 CREATE TABLE jobs (
     id bigint NOT NULL,
@@ -1777,53 +2011,103 @@ CREATE TABLE jobs (
     CONSTRAINT jobs_state_check CHECK ((state = ANY (ARRAY['queued'::text, 'running'::text, 'done'::text, 'dead'::text, 'cancelled'::text])))
 );
 
-COMMENT ON COLUMN jobs.format IS 'null means every format';
+COMMENT ON TABLE jobs IS 'One row is a job in the workers'' queue, such as fetching a domain''s ads or sending a notification. A worker runs a job under a lease, which expires unless the worker sends heartbeats. By default, finished jobs are kept for 30 days.';
 
-COMMENT ON COLUMN jobs.holder IS 'consumer name of the last lease';
+COMMENT ON COLUMN jobs.id IS 'The ID of the job, as shown in logs and commands.';
 
-COMMENT ON COLUMN jobs.request IS 'id of the take that made this lease';
+COMMENT ON COLUMN jobs.fetch_id IS 'The check that the job performs (fetches.id), or null for other kinds of job. A trigger fills it in for the sake of early releases; current code uses fetches.job_id.';
 
-COMMENT ON COLUMN jobs.taken_at IS 'when the last lease began';
+COMMENT ON COLUMN jobs.kind IS 'The type of work: "walk" (fetch a domain''s list of ads), "previews" (download ad texts and pictures), "countries" (find where ads are shown), "details" (fetch one ad''s details), "profile" (fetch an advertiser''s profile), "suggestions" (search by name) or "message" (send a notification).';
 
-COMMENT ON COLUMN jobs.discarded_at IS 'when an operator put the dead job aside';
+COMMENT ON COLUMN jobs.pool IS 'The queue that the job is in: "interactive" for work that somebody is waiting for, or "bulk" for background work.';
 
-COMMENT ON COLUMN jobs.until IS 'ends at ads last shown before; null: at the end of the query';
+COMMENT ON COLUMN jobs.domain IS 'A copy of the column subject, which a trigger fills in for the sake of early releases. Despite its name, it is not always a domain.';
 
-COMMENT ON COLUMN jobs.newest IS 'newest last shown time on its first page';
+COMMENT ON COLUMN jobs.format IS 'No longer used. Early releases could limit a job to ads of one format, and stored that format here.';
 
-COMMENT ON COLUMN jobs.fresh IS 'ads that its fetch had not seen before';
+COMMENT ON COLUMN jobs.first_day IS 'No longer used. Early releases could limit a job to a range of days, and stored its first day here.';
 
-COMMENT ON COLUMN jobs.parent_id IS 'the job that was split into this one and others';
+COMMENT ON COLUMN jobs.last_day IS 'No longer used. Early releases could limit a job to a range of days, and stored its last day here.';
 
-COMMENT ON COLUMN jobs.asker IS 'whose turn it takes: users.id, 0 for commands, -1 imports, -2 schedule';
+COMMENT ON COLUMN jobs.state IS 'The status of the job: "queued", "running", "done", "cancelled" or "dead". A dead job has failed permanently, and runs again only if an operator retries it.';
 
-COMMENT ON COLUMN jobs.admitted IS 'false while it waits for its turn to have a message';
+COMMENT ON COLUMN jobs.created_at IS 'When the job was added to the queue.';
 
-COMMENT ON COLUMN jobs.checkpoint IS 'how far it has come; only its kind of work reads it';
+COMMENT ON COLUMN jobs.due_at IS 'The earliest time at which the queued job may run. It is moved into the future to delay a retry.';
 
-COMMENT ON COLUMN jobs.subject IS 'what it is about, for lists and logs, such as a domain';
+COMMENT ON COLUMN jobs.fence IS 'A counter that increases each time a worker takes the job, and when the job is cancelled. It tells one lease of the job from the next.';
 
-COMMENT ON COLUMN jobs.task IS 'what to do; only its kind reads it';
+COMMENT ON COLUMN jobs.holder IS 'The name of the worker that last took the job, such as bulk.1. Null if no worker has taken it yet.';
 
-COMMENT ON COLUMN jobs.requester IS 'whose turn it takes, such as user:7';
+COMMENT ON COLUMN jobs.incarnation IS 'No longer used. Early releases stored a number here to tell apart worker processes with the same name.';
 
-COMMENT ON COLUMN jobs.turn IS 'waiting jobs are admitted in this order; see next_turn';
+COMMENT ON COLUMN jobs.request IS 'The random ID of the job''s latest lease. A worker''s writes must match it, so a worker that has lost the job cannot overwrite its successor''s work. Null before the first lease and after a cancellation.';
 
-COMMENT ON COLUMN jobs.needs_permit IS 'it waits in line for the rate limit of searches';
+COMMENT ON COLUMN jobs.starts IS 'How often the job has been started since it last saved progress, not counting runs that returned it to the queue normally. Crashes and hangs therefore add up here, and too many make the job fail permanently.';
 
-COMMENT ON COLUMN jobs.needs_consent IS 'it has ended at its ceiling, and another job may read the rest';
+COMMENT ON COLUMN jobs.start_given_back IS 'True if the job''s latest run returned it to the queue normally, and has been subtracted from the crash counter in starts. The flag prevents subtracting the same run twice.';
 
-COMMENT ON COLUMN jobs.searches IS 'sent to a provider so far, and perhaps billed';
+COMMENT ON COLUMN jobs.attempts IS 'How many runs of the job have failed with an error since it last saved progress. Too many make the job fail permanently.';
 
-COMMENT ON COLUMN jobs.max_searches IS 'its ceiling; null for that of an ordinary look-up';
+COMMENT ON COLUMN jobs.pages IS 'How many times the job has saved progress. For a job that fetches a domain''s list of ads, this is the number of result pages stored.';
 
-COMMENT ON COLUMN jobs.payer IS 'who has taken its cost over from the requester: the ID of a user, or "command"';
+COMMENT ON COLUMN jobs.cursor IS 'No longer used. The cursor of the next result page is now kept in the column checkpoint.';
 
-COMMENT ON COLUMN jobs.wait_reason IS 'the code of its error, if programs act on that error';
+COMMENT ON COLUMN jobs.mark IS 'No longer used. It held an earlier page cursor for detecting loops, which is now kept in the column checkpoint.';
 
-COMMENT ON COLUMN jobs.process_key IS 'advisory lock of the sessions of the process that took lease number process_fence';
+COMMENT ON COLUMN jobs.oldest IS 'No longer used. It held the oldest last-shown time among the ads that the job had read, which is now kept in the column checkpoint.';
 
-COMMENT ON COLUMN jobs.server_started_at IS 'of the server on which that process held the lock; null if it held none';
+COMMENT ON COLUMN jobs.beat_at IS 'The time of the last heartbeat from the job''s worker. Once it is older than the lease period, another worker may take over; it is backdated to speed that up if the worker has died. Null if the job has never run.';
+
+COMMENT ON COLUMN jobs.progressed_at IS 'When the job last saved progress. Null if it has saved none yet.';
+
+COMMENT ON COLUMN jobs.finished_at IS 'When the job was completed, was cancelled or failed permanently. Null while it is queued or running.';
+
+COMMENT ON COLUMN jobs.error IS 'The message that says why the job last failed, stopped or had to wait. Null if that has not happened since it last saved progress.';
+
+COMMENT ON COLUMN jobs.taken_at IS 'When a worker last started to run the job. Null if the job has never run.';
+
+COMMENT ON COLUMN jobs.discarded_at IS 'When an operator dismissed the permanently failed job instead of retrying it. Null if it has not been dismissed.';
+
+COMMENT ON COLUMN jobs.until IS 'No longer used. It held the time back to which the job had to read ads, which is now kept in the column checkpoint.';
+
+COMMENT ON COLUMN jobs.newest IS 'No longer used. It held the newest last-shown time on the job''s first page of ads, which is now kept in the column checkpoint.';
+
+COMMENT ON COLUMN jobs.fresh IS 'No longer used. Early releases counted here the ads that the job was the first to find within its check.';
+
+COMMENT ON COLUMN jobs.parent_id IS 'No longer used. Early releases split a large job into smaller ones, and stored the ID of the original job here.';
+
+COMMENT ON COLUMN jobs.asker IS 'No longer used. It identified who had requested the job, which is now kept in the column requester.';
+
+COMMENT ON COLUMN jobs.admitted IS 'True once the job has been released to the workers through Redis, and false while it waits for its turn. Only a few jobs are released at a time, so that one user''s many jobs cannot hold up everybody else''s.';
+
+COMMENT ON COLUMN jobs.checkpoint IS 'The job''s saved progress as a JSON object, from which its next run resumes. The keys depend on the kind of job; see ppcfetch/queue/job.py.';
+
+COMMENT ON COLUMN jobs.subject IS 'A label for lists and logs that says what the job is about, such as a domain or an ad''s ID.';
+
+COMMENT ON COLUMN jobs.task IS 'The job''s parameters as a JSON object, such as the domain to fetch. The keys depend on the kind of job; see ppcfetch/queue/job.py.';
+
+COMMENT ON COLUMN jobs.requester IS 'On whose behalf the job is queued, such as "user:7" for user 7, or "schedule:7" for that user''s automatic checks. The queue serves requesters round-robin.';
+
+COMMENT ON COLUMN jobs.turn IS 'The job''s position in its queue; lower numbers go first. Each requester''s jobs are numbered consecutively, so that the jobs of different requesters alternate.';
+
+COMMENT ON COLUMN jobs.needs_permit IS 'True if the job is waiting for the rate limit on requests to Google''s ad archive. The rate limiter then decides when it runs again. The value means nothing once the job has ended.';
+
+COMMENT ON COLUMN jobs.needs_consent IS 'True if the job stopped with ads still unread, normally at its spending limit. A new job can read the rest once somebody agrees to the cost.';
+
+COMMENT ON COLUMN jobs.searches IS 'The number of billable searches that the job has used at a paid data provider such as SerpApi, including those of earlier jobs that it continues. An operator''s retry resets it to 0.';
+
+COMMENT ON COLUMN jobs.max_searches IS 'The most billable searches that the job may use at a paid data provider. If it is null or below the site''s default limit per job, that default applies.';
+
+COMMENT ON COLUMN jobs.payer IS 'Who pays for the job''s billable searches, if that was set explicitly, for example because a user agreed to the cost. It is a user''s ID as text, or "command" for the command line. Null means that the original requester pays.';
+
+COMMENT ON COLUMN jobs.wait_reason IS 'A machine-readable code for why the job last had to wait, such as "rate_limit" or "daily_allowance". WaitReason in ppcfetch/errors.py lists the codes. Null if none applies.';
+
+COMMENT ON COLUMN jobs.process_key IS 'The key of the PostgreSQL advisory lock that the job''s worker process holds while it is alive. If the lock disappears, other workers can take over the job early. Null if no worker has recorded a key.';
+
+COMMENT ON COLUMN jobs.process_fence IS 'The value of the lease counter (fence) when a worker wrote process_key. If the counter has changed since, process_key belongs to an earlier lease and is ignored. Null if no worker has recorded a key.';
+
+COMMENT ON COLUMN jobs.server_started_at IS 'The start time of the PostgreSQL server when a worker last took the job. A restart releases the advisory lock that shows a worker to be alive, so this tells a restart from the worker''s death. Null if no worker held such a lock.';
 
 ALTER TABLE jobs ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -1832,7 +2116,7 @@ CREATE TABLE list_alerts (
     alert_id bigint NOT NULL
 );
 
-COMMENT ON TABLE list_alerts IS 'brand alerts that their authors show to the editors of a list';
+COMMENT ON TABLE list_alerts IS 'One row attaches a user''s brand alert to a list of domains, so that the list''s editors can see what the alert finds.';
 
 CREATE TABLE list_domains (
     list_id bigint NOT NULL,
@@ -1841,7 +2125,11 @@ CREATE TABLE list_domains (
     is_rival boolean DEFAULT false NOT NULL
 );
 
-COMMENT ON COLUMN list_domains.is_rival IS 'false: a client, whose advertisers are to decide';
+COMMENT ON TABLE list_domains IS 'One row is a domain on a user''s list, either as a client or as a competitor.';
+
+COMMENT ON COLUMN list_domains.added_at IS 'When the domain was added to the list. Null if that was before ppcfetch recorded this time.';
+
+COMMENT ON COLUMN list_domains.is_rival IS 'True if the domain is on the list as a competitor. False if it is a client, whose advertisers the user is asked to review.';
 
 CREATE TABLE list_watches (
     user_id bigint NOT NULL,
@@ -1849,7 +2137,7 @@ CREATE TABLE list_watches (
     created_at timestamp with time zone DEFAULT now()
 );
 
-COMMENT ON TABLE list_watches IS 'people who watch every domain of a list';
+COMMENT ON TABLE list_watches IS 'One row says that a user watches a whole list, so that all its domains are checked regularly and their news appears in the user''s inbox.';
 
 CREATE TABLE lists (
     id bigint NOT NULL,
@@ -1863,15 +2151,19 @@ CREATE TABLE lists (
     shows_mentions boolean DEFAULT true NOT NULL
 );
 
-COMMENT ON COLUMN lists.user_id IS 'whose list it is';
+COMMENT ON TABLE lists IS 'One row is a named list of domains that a user has created, such as a client and its competitors. The domains are in list_domains.';
 
-COMMENT ON COLUMN lists.shared IS 'whether everyone who can sign in sees it';
+COMMENT ON COLUMN lists.user_id IS 'The user who owns the list (users.id).';
 
-COMMENT ON COLUMN lists.refresh_every IS 'null: only when somebody asks';
+COMMENT ON COLUMN lists.shared IS 'True if every signed-in user can see the list.';
 
-COMMENT ON COLUMN lists.for_team IS 'the whole team may edit it; its owner is one of them';
+COMMENT ON COLUMN lists.refresh_every IS 'How often the ads of the list''s domains are checked automatically. Null if the list has no schedule of its own.';
 
-COMMENT ON COLUMN lists.scheduled_at IS 'when refresh_every was last changed';
+COMMENT ON COLUMN lists.for_team IS 'True if everybody in the site''s team (its operators and colleagues) may edit the list.';
+
+COMMENT ON COLUMN lists.scheduled_at IS 'When the list''s interval for automatic checks (refresh_every) was last changed. Null if no change has been recorded.';
+
+COMMENT ON COLUMN lists.shows_mentions IS 'True if the list''s editors are shown ads in which a competitor on the list names one of the list''s clients.';
 
 ALTER TABLE lists ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -1882,11 +2174,11 @@ CREATE TABLE logos (
     uploaded_at timestamp with time zone DEFAULT now() NOT NULL
 );
 
-COMMENT ON TABLE logos IS 'the picture on all client reports of a person';
+COMMENT ON TABLE logos IS 'One row is the logo that a user has uploaded to appear on all their client reports.';
 
-COMMENT ON COLUMN logos.secret IS 'in its address; a new logo gets a new one';
+COMMENT ON COLUMN logos.secret IS 'The secret token in the logo''s URL. Uploading a new logo creates a new token.';
 
-COMMENT ON COLUMN logos.body IS 'WebP that we have encoded, never the uploaded file';
+COMMENT ON COLUMN logos.body IS 'The logo as a WebP file. ppcfetch encodes this file itself, and never stores the original upload.';
 
 CREATE TABLE mention_queue (
     id bigint NOT NULL,
@@ -1895,7 +2187,11 @@ CREATE TABLE mention_queue (
     scan_after text[] DEFAULT '{"",""}'::text[] NOT NULL
 );
 
-COMMENT ON TABLE mention_queue IS 'rivals whose stored ads are to be searched for their clients';
+COMMENT ON TABLE mention_queue IS 'One row is a competitor''s domain whose stored ads a worker has yet to search for the names of the clients on the same lists.';
+
+COMMENT ON COLUMN mention_queue.is_quiet IS 'True if the mentions that this search finds are stored without notifying anybody.';
+
+COMMENT ON COLUMN mention_queue.scan_after IS 'The advertiser ID and creative ID of the last ad searched, after which the search continues. It starts as two empty strings.';
 
 ALTER TABLE mention_queue ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -1911,11 +2207,19 @@ CREATE TABLE mentions (
     "position" bigint
 );
 
-COMMENT ON TABLE mentions IS 'ads of a listed rival that had the name of a client of the same list';
+COMMENT ON TABLE mentions IS 'One row is a phrase in a competitor''s ad that names a client, such as "Cheaper Than Oak". The competitor and the client are domains on the same user''s list.';
 
-COMMENT ON COLUMN mentions.checksum IS 'of the phrase with the name; its words stay in ad_content';
+COMMENT ON COLUMN mentions.client IS 'The domain of the client that the ad names.';
 
-COMMENT ON COLUMN mentions."position" IS 'among the events; null if it is no news';
+COMMENT ON COLUMN mentions.rival IS 'The domain of the competitor whose ad names the client.';
+
+COMMENT ON COLUMN mentions.checksum IS 'The CRC-32 checksum of the phrase that names the client, ignoring case and punctuation. It identifies ads that repeat the same phrase. The text itself is in ad_content.';
+
+COMMENT ON COLUMN mentions.word IS 'The spelling of the client''s name that was found in the ad.';
+
+COMMENT ON COLUMN mentions.is_news IS 'True if users are told of this mention. That requires an ad shown in the last 30 days, with a phrase not already known from the advertiser''s other recent ads.';
+
+COMMENT ON COLUMN mentions."position" IS 'The mention''s serial number in the news, from the same sequence as events.position. Null if users are not told of the mention.';
 
 CREATE TABLE new_wordings (
     domain text NOT NULL COLLATE "C",
@@ -1926,13 +2230,13 @@ CREATE TABLE new_wordings (
     read_ads integer
 );
 
-COMMENT ON TABLE new_wordings IS 'no longer written or read: see events; rows go with their fetches';
+COMMENT ON TABLE new_wordings IS 'No longer used; the table events has replaced this table. One row was an ad whose text was new for its domain. Remaining rows are deleted together with their checks in fetches.';
 
-COMMENT ON COLUMN new_wordings.fetch_id IS 'the complete fetch in which the ad was new';
+COMMENT ON COLUMN new_wordings.fetch_id IS 'No longer used. It was the complete check in which the ad counted as new (fetches.id).';
 
-COMMENT ON COLUMN new_wordings.known_at IS 'when the wording became news';
+COMMENT ON COLUMN new_wordings.known_at IS 'No longer used. It was the time at which the ad''s text was recognised as new.';
 
-COMMENT ON COLUMN new_wordings.read_ads IS 'how many active ads were read, if the domain had more';
+COMMENT ON COLUMN new_wordings.read_ads IS 'No longer used. It was the number of the domain''s recent ads whose text had been read, or null if all had been read.';
 
 CREATE TABLE offer_ads (
     topic integer NOT NULL,
@@ -1946,15 +2250,19 @@ CREATE TABLE offer_ads (
     creative_id text NOT NULL COLLATE "C"
 );
 
-COMMENT ON TABLE offer_ads IS 'when each ad showed each offer; see ppcfetch/events/offer_store.py';
+COMMENT ON TABLE offer_ads IS 'One row is a period in which one ad showed one offer, such as "20% off". If the offer returns to the ad''s text after more than a week, it gets a new row.';
 
-COMMENT ON COLUMN offer_ads.phrase_id IS 'the latest words of the offer in these days';
+COMMENT ON COLUMN offer_ads.topic IS 'The offer, given as the ID that all its wordings within the domain share (phrases.topic).';
 
-COMMENT ON COLUMN offer_ads.first_day IS '-infinity if the archive gives none';
+COMMENT ON COLUMN offer_ads.phrase_id IS 'The ad''s latest wording of the offer in this period (phrases.id, within the same domain).';
 
-COMMENT ON COLUMN offer_ads.last_day IS 'infinity while the ad shows the offer';
+COMMENT ON COLUMN offer_ads.first_day IS 'The first day of the period in which the ad showed the offer. It is -infinity if the ad''s start date is unknown.';
 
-COMMENT ON COLUMN offer_ads.previous_day IS 'the last_day of the row before, of this ad and offer';
+COMMENT ON COLUMN offer_ads.last_day IS 'The last day of the period in which the ad showed the offer. It is infinity while the ad still shows the offer.';
+
+COMMENT ON COLUMN offer_ads.previous_day IS 'The last day of the previous period in which the same ad showed the same offer. Null if this is the first period.';
+
+COMMENT ON COLUMN offer_ads.longest_pause IS 'The longest known gap within this period in which the ad did not show the offer, in days.';
 
 CREATE TABLE offer_links (
     list_id bigint NOT NULL,
@@ -1963,9 +2271,11 @@ CREATE TABLE offer_links (
     created_at timestamp with time zone DEFAULT clock_timestamp()
 );
 
-COMMENT ON TABLE offer_links IS 'secret addresses of the offers of a list, as CSV';
+COMMENT ON TABLE offer_links IS 'One row is a user''s secret link from which the offers in the ads of a list''s domains can be downloaded as CSV, without signing in.';
 
-COMMENT ON COLUMN offer_links.created_at IS 'null if release 0.5.0 made it';
+COMMENT ON COLUMN offer_links.secret IS 'The secret token in the link''s URL.';
+
+COMMENT ON COLUMN offer_links.created_at IS 'When the link was created. Null for links from release 0.5.0, which did not record the time.';
 
 CREATE TABLE offer_queue (
     domain text NOT NULL COLLATE "C",
@@ -1973,7 +2283,7 @@ CREATE TABLE offer_queue (
     creative_id text NOT NULL COLLATE "C"
 );
 
-COMMENT ON TABLE offer_queue IS 'the ads whose offers have to be stored again';
+COMMENT ON TABLE offer_queue IS 'One row is an ad whose offers a worker has to recalculate in offer_ads and offer_runs, for example because the ad''s text or dates have changed.';
 
 CREATE TABLE offer_runs (
     topic integer NOT NULL,
@@ -1999,11 +2309,45 @@ CREATE TABLE offer_runs (
     ending jsonb
 );
 
-COMMENT ON TABLE offer_runs IS 'each run of an offer; see ppcfetch/events/offer_runs.py';
+COMMENT ON TABLE offer_runs IS 'One row is a period in which an advertiser showed one offer, such as "20% off", in any of its ads for a domain. It merges the periods of the single ads in offer_ads.';
 
-COMMENT ON COLUMN offer_runs.steady_from IS 'since when this is the only run of its topic, with the same ads and no further move';
+COMMENT ON COLUMN offer_runs.topic IS 'The offer, given as the ID that all its wordings within the domain share (phrases.topic).';
 
-COMMENT ON COLUMN offer_runs.cost IS 'a price, or minus a discount or trial: the lowest is the best';
+COMMENT ON COLUMN offer_runs.first_day IS 'The first day of the period in which the offer was shown. It is -infinity if the start is unknown.';
+
+COMMENT ON COLUMN offer_runs.last_day IS 'The last day of the period in which the offer was shown. It is infinity while an ad still shows the offer.';
+
+COMMENT ON COLUMN offer_runs.ends_on IS 'The first day on which the offer counts as ended: 7 to 30 days after it was last shown, or sooner if a new amount replaced it. It is infinity while an ad still shows the offer.';
+
+COMMENT ON COLUMN offer_runs.changed_on IS 'The day on which a new amount replaced this offer, if that is so recent that ads with the old amount still count as running. Otherwise it is null.';
+
+COMMENT ON COLUMN offer_runs.steady_from IS 'The day since which this running offer has had the same ads and no change, which lets queries skip its history. It is infinity if the offer has ended, is being replaced, or is also run by another advertiser of the domain.';
+
+COMMENT ON COLUMN offer_runs.last_ads IS 'The number of ads that still show the offer.';
+
+COMMENT ON COLUMN offer_runs.cost IS 'A value for ranking offers with the same unit, where lower is better for the buyer. It is the price, or the negative of the discount or of the trial''s length in days. Null if the offer has no single amount.';
+
+COMMENT ON COLUMN offer_runs.is_replaced IS 'True if the offer ended because a different amount replaced it, as in a price cut.';
+
+COMMENT ON COLUMN offer_runs.is_doubted IS 'True if the offer''s amount was read by OCR from a single picture, and may have been misread.';
+
+COMMENT ON COLUMN offer_runs.is_offer IS 'True if the text really offers the buyer something. False if it only contains an amount of unclear meaning, such as "5% Deposit".';
+
+COMMENT ON COLUMN offer_runs.benefit IS 'The type of offer: "price", "discount", "trial" or "perk" (such as free delivery). Null for a sale without an amount, or an amount of unclear meaning.';
+
+COMMENT ON COLUMN offer_runs.unit IS 'The unit of the offer''s amount, such as "$", "$/month" or "days". For a perk such as free delivery, it identifies the perk instead. It is empty if neither applies.';
+
+COMMENT ON COLUMN offer_runs.days IS 'The days on which ads began or ceased to show the offer, in ascending order. The arrays started and stopped have one entry for each of these days.';
+
+COMMENT ON COLUMN offer_runs.started IS 'For each date in the array days, the cumulative number of ads that had begun to show the offer.';
+
+COMMENT ON COLUMN offer_runs.stopped IS 'For each date in the array days, the cumulative number of ads that had ceased to show the offer.';
+
+COMMENT ON COLUMN offer_runs.move_days IS 'The days of the events that introduced this offer, such as its launch or a price cut to this amount. The array moves has the matching events.';
+
+COMMENT ON COLUMN offer_runs.moves IS 'The events that introduced this offer, such as its launch or a price cut to this amount, as a JSON array. Each entry has the event''s ID and a score for ranking.';
+
+COMMENT ON COLUMN offer_runs.ending IS 'The event that reported the end of this offer, as JSON with the event''s ID and a score for ranking. Null if there is no such event.';
 
 CREATE TABLE outages (
     lane text NOT NULL,
@@ -2011,7 +2355,13 @@ CREATE TABLE outages (
     expires_at timestamp with time zone NOT NULL
 );
 
-COMMENT ON TABLE outages IS 'kinds of request that fail over every egress, for pages to say so';
+COMMENT ON TABLE outages IS 'One row is a kind of request to Google''s ad archive that is failing over every network route. The site uses it to tell users why their work is waiting.';
+
+COMMENT ON COLUMN outages.lane IS 'The kind of request that is failing: "searches" for lists of ads, or "pictures" or "scripts" for the two kinds of ad preview.';
+
+COMMENT ON COLUMN outages.cause IS 'Why the requests fail: "unanswered" (no usable response), "proxy" (our proxies fail) or "refused" (we are blocked or throttled).';
+
+COMMENT ON COLUMN outages.expires_at IS 'When the outage is assumed to be over, unless another failure extends it.';
 
 CREATE TABLE verdicts (
     domain text NOT NULL COLLATE "C",
@@ -2024,13 +2374,15 @@ CREATE TABLE verdicts (
     CONSTRAINT verdicts_verdict_check CHECK ((verdict = ANY (ARRAY['own'::text, 'partner'::text, 'other'::text])))
 );
 
-COMMENT ON TABLE verdicts IS 'whose account an advertiser is, as a person said';
+COMMENT ON TABLE verdicts IS 'One row is a user''s decision on who is behind an advertiser of a domain: the domain''s owner, a partner or somebody else. Users can disagree, so each has their own row.';
 
-COMMENT ON COLUMN verdicts.set_by IS 'users.id, or 0 for what the team keeps of a former member';
+COMMENT ON COLUMN verdicts.verdict IS 'Who the user says is behind the advertiser: "own" (the domain''s owner), "partner" (for example an agency) or "other" (somebody else).';
 
-COMMENT ON COLUMN verdicts.by_operator IS 'whether its author was an operator at the time';
+COMMENT ON COLUMN verdicts.set_by IS 'The user who made the decision (users.id). The value 0 marks a copy that the site''s team keeps of a former member''s decision.';
 
-COMMENT ON COLUMN verdicts.by_team IS 'it was given before its author left the team';
+COMMENT ON COLUMN verdicts.by_operator IS 'True if the user was an operator when they made the decision. An operator''s decision is the default for users who have made none.';
+
+COMMENT ON COLUMN verdicts.by_team IS 'True if the decision is shared with the site''s team (its operators and colleagues), because the user was a member when making it, or joined later.';
 
 CREATE VIEW owner_accounts AS
  SELECT domain,
@@ -2043,7 +2395,7 @@ CREATE VIEW owner_accounts AS
           ORDER BY verdicts.domain, verdicts.advertiser_id, verdicts.set_at DESC) latest
   WHERE (verdict = 'own'::text);
 
-COMMENT ON VIEW owner_accounts IS 'the advertisers that an operator or a colleague has marked as a domain''s own';
+COMMENT ON VIEW owner_accounts IS 'One row is an advertiser that is the account of a domain''s owner, according to the latest decision by an operator or a member of the site''s team.';
 
 CREATE TABLE page_log (
     job_id bigint NOT NULL,
@@ -2059,7 +2411,25 @@ CREATE TABLE page_log (
     written_at timestamp with time zone DEFAULT now() NOT NULL
 );
 
-COMMENT ON COLUMN page_log.page IS '1 for the first page of the job';
+COMMENT ON TABLE page_log IS 'One row is a page of ads that a job has fetched and stored. Rows are kept for 14 days.';
+
+COMMENT ON COLUMN page_log.page IS 'The number of the page among those that the job has stored, starting at 1. A job that continues an earlier job also continues its numbering.';
+
+COMMENT ON COLUMN page_log.fence IS 'The job''s lease counter (jobs.fence) when the page was stored. It shows which run of the job stored the page.';
+
+COMMENT ON COLUMN page_log.holder IS 'The name of the worker that stored the page, such as bulk.1.';
+
+COMMENT ON COLUMN page_log.incarnation IS 'No longer used. Early releases stored a number here to tell apart worker processes with the same name.';
+
+COMMENT ON COLUMN page_log.cursor_in IS 'The pagination cursor that the job had saved before this page. Null if the job was at the start of the list.';
+
+COMMENT ON COLUMN page_log.cursor_out IS 'The pagination cursor that the job saved for its next request. Null if the list ended, or the job returns to the start of the list.';
+
+COMMENT ON COLUMN page_log.ads IS 'The number of ads on the page.';
+
+COMMENT ON COLUMN page_log.new IS 'The number of ads on the page that were not yet stored for the domain.';
+
+COMMENT ON COLUMN page_log.changed IS 'The number of already stored ads on the page whose format, first-shown time, kind of preview or preview picture had changed.';
 
 CREATE TABLE password_links (
     token_hash bytea NOT NULL,
@@ -2067,9 +2437,9 @@ CREATE TABLE password_links (
     expires_at timestamp with time zone NOT NULL
 );
 
-COMMENT ON TABLE password_links IS 'links that let a person set a new password once';
+COMMENT ON TABLE password_links IS 'One row is a single-use link with which a user can set a password, after an invitation, a registration or a password reset.';
 
-COMMENT ON COLUMN password_links.token_hash IS 'SHA-256 of the token in the link';
+COMMENT ON COLUMN password_links.token_hash IS 'The SHA-256 hash of the secret token in the link. The token itself is not stored.';
 
 CREATE TABLE pauses (
     pool text NOT NULL,
@@ -2080,7 +2450,9 @@ CREATE TABLE pauses (
     CONSTRAINT pauses_pool_check CHECK ((pool = ANY (ARRAY['interactive'::text, 'bulk'::text])))
 );
 
-COMMENT ON COLUMN pauses.ends_at IS 'null if the pause lasts until somebody resumes the pool';
+COMMENT ON TABLE pauses IS 'One row is a job queue ("interactive" or "bulk") that has been paused, so that workers take no jobs from it.';
+
+COMMENT ON COLUMN pauses.ends_at IS 'When the queue resumes automatically. Null if the pause lasts until somebody resumes the queue.';
 
 CREATE TABLE pending_ads (
     domain text NOT NULL COLLATE "C",
@@ -2092,9 +2464,9 @@ CREATE TABLE pending_ads (
 
 ALTER TABLE ONLY pending_ads REPLICA IDENTITY FULL;
 
-COMMENT ON TABLE pending_ads IS 'recently started ads that were found since the last complete check';
+COMMENT ON TABLE pending_ads IS 'One row is a newly found ad that is waiting to be reported. When a check of its domain completes, these rows are turned into "new_ads" events and deleted.';
 
-COMMENT ON COLUMN pending_ads.may_warn IS 'it runs, and a person has marked its advertiser as somebody else';
+COMMENT ON COLUMN pending_ads.may_warn IS 'True if the ad is running, and a user has marked its advertiser as neither the domain''s owner nor a partner. Such an ad can cause a warning even if it started long ago.';
 
 CREATE TABLE phrase_keys (
     key integer NOT NULL,
@@ -2102,7 +2474,9 @@ CREATE TABLE phrase_keys (
     domain text NOT NULL COLLATE "C"
 );
 
-COMMENT ON TABLE phrase_keys IS 'checksums of search keys; see ppcfetch/phrases/phrase.py';
+COMMENT ON TABLE phrase_keys IS 'One row is a search key of a phrase from an ad. Keys are simplified forms of the text, which find the stored phrase even if a new ad shows it misread, truncated or reworded.';
+
+COMMENT ON COLUMN phrase_keys.key IS 'The CRC-32 checksum of a simplified form of the phrase, shifted into the range of a signed integer.';
 
 CREATE TABLE phrase_rules (
     domain text NOT NULL COLLATE "C",
@@ -2115,21 +2489,21 @@ CREATE TABLE phrase_rules (
     all_read_on date
 );
 
-COMMENT ON TABLE phrase_rules IS 'which rules have read the phrases of a domain';
+COMMENT ON TABLE phrase_rules IS 'One row records how far a domain''s ad texts have been analysed for offers and price changes, and by which version of the parsing rules. When the rules change, the texts are parsed again.';
 
-COMMENT ON COLUMN phrase_rules.rules IS 'their version; see ppcfetch/events/rules_upgrade.py';
+COMMENT ON COLUMN phrase_rules.rules IS 'A checksum that identifies the version of the rules used to parse the domain''s ad texts. If it differs from the running code''s checksum, workers parse the texts again.';
 
-COMMENT ON COLUMN phrase_rules.first_phrase_id IS 'phrases below it were read by earlier rules';
+COMMENT ON COLUMN phrase_rules.first_phrase_id IS 'The first of the domain''s phrase IDs (phrases.id) that belongs to the current parsing rules. Phrases with lower IDs are left over from earlier rules.';
 
-COMMENT ON COLUMN phrase_rules.next_version_id IS 'versions from it on still have those phrases';
+COMMENT ON COLUMN phrase_rules.next_version_id IS 'While the domain''s ad texts are being parsed again with new rules, the ID in ad_versions at which that work continues. Null if no texts are left to parse again.';
 
-COMMENT ON COLUMN phrase_rules.is_upgrading IS 'some events still have those phrases';
+COMMENT ON COLUMN phrase_rules.is_upgrading IS 'True while the domain''s ad texts and their events are being reprocessed, or are waiting for that, after a change of the parsing rules.';
 
-COMMENT ON COLUMN phrase_rules.first_day IS 'the first day of any judged version';
+COMMENT ON COLUMN phrase_rules.first_day IS 'The earliest day on which any of the domain''s analysed ad texts was shown. Null if none has been analysed yet.';
 
-COMMENT ON COLUMN phrase_rules.dated_at IS 'the check as of which versions have their shown_until';
+COMMENT ON COLUMN phrase_rules.dated_at IS 'The end time of the last check whose results were used to update the last-shown days of the domain''s ad texts (ad_versions.shown_until). Null if that has not been done yet.';
 
-COMMENT ON COLUMN phrase_rules.all_read_on IS 'the last day of a check whose ads were all read';
+COMMENT ON COLUMN phrase_rules.all_read_on IS 'The day of the latest check after which none of the domain''s recent ads was still waiting to have its text read. An offer counts as ended only if it was over by this day. Null if there has been no such check.';
 
 CREATE TABLE phrases (
     domain text NOT NULL COLLATE "C",
@@ -2146,15 +2520,25 @@ CREATE TABLE phrases (
     former_topics integer[] DEFAULT '{}'::integer[] NOT NULL
 );
 
-COMMENT ON TABLE phrases IS 'parts of headlines, sentences and further titles';
+COMMENT ON TABLE phrases IS 'One row is a phrase from the text of a domain''s ads, such as a headline, a part of a headline or a sentence. Ads of one advertiser share the row. Phrases are compared over time to detect new offers and price changes.';
 
-COMMENT ON COLUMN phrases.topic IS 'the first phrase that said the same, or made the same offer';
+COMMENT ON COLUMN phrases.id IS 'The ID of the phrase. It is unique only within the domain.';
 
-COMMENT ON COLUMN phrases.terms IS 'what the phrase offers; see ppcfetch/prices/terms.py';
+COMMENT ON COLUMN phrases.topic IS 'A group ID shared by the domain''s phrases that say the same thing or make the same offer, such as "Only $80" and "Tents $80". It is the ID of the group''s first phrase.';
 
-COMMENT ON COLUMN phrases.name_id IS 'what is quoted before an offer, such as the whole headline';
+COMMENT ON COLUMN phrases.is_exact IS 'True if the phrase is exact text from Google''s preview of an ad. False if OCR read it from a picture.';
 
-COMMENT ON COLUMN phrases.former_topics IS 'under earlier rules; they name unticked rows';
+COMMENT ON COLUMN phrases.is_variant IS 'True if the phrase makes an already known offer in different words.';
+
+COMMENT ON COLUMN phrases.place IS 'The part of the ad in which the phrase appears: "headline", "description" or "further title" (such as a sitelink).';
+
+COMMENT ON COLUMN phrases.terms IS 'What the phrase offers, such as a price of $80, as JSON. Terms in ppcfetch/text/prices/terms.py explains the keys. Null if the phrase contains no offer or amount.';
+
+COMMENT ON COLUMN phrases.name_id IS 'Another phrase of the domain (phrases.id) that is quoted with this one to give it context, usually the ad''s whole headline. Null if the phrase is quoted alone.';
+
+COMMENT ON COLUMN phrases.language IS 'The language code of the first ad that showed the phrase. It is empty if the language is unknown.';
+
+COMMENT ON COLUMN phrases.former_topics IS 'The group IDs (see the column topic) that this text had before an upgrade parsed the domain''s ads again. Saved report settings still refer to offers and news by those IDs.';
 
 CREATE TABLE picture_addresses (
     address bytea NOT NULL,
@@ -2162,9 +2546,11 @@ CREATE TABLE picture_addresses (
     look bigint NOT NULL
 );
 
-COMMENT ON TABLE picture_addresses IS 'where stored pictures came from, so that none is requested twice';
+COMMENT ON TABLE picture_addresses IS 'One row maps a URL to the stored picture that was downloaded from it, so that the URL need not be requested again.';
 
-COMMENT ON COLUMN picture_addresses.address IS 'SHA-256 of the URL';
+COMMENT ON COLUMN picture_addresses.address IS 'The SHA-256 hash of the URL from which the picture was downloaded.';
+
+COMMENT ON COLUMN picture_addresses.look IS 'A 64-bit perceptual hash (dHash) of the picture: similar pictures differ in few bits.';
 
 CREATE TABLE pictures (
     hash bytea NOT NULL,
@@ -2175,9 +2561,15 @@ CREATE TABLE pictures (
 );
 ALTER TABLE ONLY pictures ALTER COLUMN body SET STORAGE EXTERNAL;
 
-COMMENT ON COLUMN pictures.hash IS 'SHA-256 of the body';
+COMMENT ON TABLE pictures IS 'One row is a picture of an ad, such as a banner or a screenshot. Ads with an identical picture share the row. Old pictures are deleted when their limit of disk space is reached.';
 
-COMMENT ON COLUMN pictures.body IS 'WebP';
+COMMENT ON COLUMN pictures.hash IS 'The SHA-256 hash of the picture file in body. Other tables refer to the picture by this hash.';
+
+COMMENT ON COLUMN pictures.body IS 'The picture file, in WebP format.';
+
+COMMENT ON COLUMN pictures.width IS 'The width of the stored picture, in pixels.';
+
+COMMENT ON COLUMN pictures.height IS 'The height of the stored picture, in pixels.';
 
 CREATE SEQUENCE positions
     START WITH 1
@@ -2185,6 +2577,8 @@ CREATE SEQUENCE positions
     NO MINVALUE
     NO MAXVALUE
     CACHE 1;
+
+COMMENT ON SEQUENCE positions IS 'Provides the serial numbers of news, such as events.position. Call next_position() to get one: it takes a lock, so that the numbers follow the order of commits.';
 
 CREATE TABLE preview_backlog (
     domain text NOT NULL COLLATE "C",
@@ -2195,15 +2589,17 @@ CREATE TABLE preview_backlog (
     due_at timestamp with time zone DEFAULT now() NOT NULL
 );
 
-COMMENT ON TABLE preview_backlog IS 'domains with previews that are still to be read';
+COMMENT ON TABLE preview_backlog IS 'One row is a domain whose ad previews (the ads'' texts and pictures) are waiting to be downloaded. Only a few of these domains get a background job at a time.';
 
-COMMENT ON COLUMN preview_backlog.ads IS '0 while only a retry is waited for';
+COMMENT ON COLUMN preview_backlog.ads IS 'The number of the domain''s ads whose previews are due for download. It is 0 if the domain is only waiting to retry failed downloads later.';
 
-COMMENT ON COLUMN preview_backlog.pictures IS 'requests that these ads need, as is scripts';
+COMMENT ON COLUMN preview_backlog.pictures IS 'The number of distinct previews that remain to be downloaded for the domain and are pictures or web pages.';
 
-COMMENT ON COLUMN preview_backlog.priority IS 'of its most urgent ad; 0 comes first';
+COMMENT ON COLUMN preview_backlog.scripts IS 'The number of distinct previews that remain to be downloaded for the domain and are scripts that draw an ad.';
 
-COMMENT ON COLUMN preview_backlog.due_at IS 'from when it may get a job';
+COMMENT ON COLUMN preview_backlog.priority IS 'The download priority of the domain''s most urgent ad, from 0 (a user has opened the ad) to 4. Lower numbers go first.';
+
+COMMENT ON COLUMN preview_backlog.due_at IS 'The earliest time at which a background job may be created to download the domain''s previews.';
 
 CREATE TABLE preview_claims (
     advertiser_id text NOT NULL COLLATE "C",
@@ -2212,9 +2608,9 @@ CREATE TABLE preview_claims (
     fence bigint NOT NULL
 );
 
-COMMENT ON TABLE preview_claims IS 'ads under several targets whose preview a job has requested and not stored yet';
+COMMENT ON TABLE preview_claims IS 'One row is a job''s reservation of an ad whose preview it is downloading. An ad can be stored under several domains, and the reservation keeps their jobs from downloading it twice.';
 
-COMMENT ON COLUMN preview_claims.fence IS 'a claim ends with this lease of its job';
+COMMENT ON COLUMN preview_claims.fence IS 'The job''s lease counter (jobs.fence) when it reserved the ad. The reservation is valid only while the job is still running under that lease.';
 
 CREATE TABLE quota (
     only_row boolean DEFAULT true NOT NULL,
@@ -2239,19 +2635,45 @@ CREATE TABLE quota (
     CONSTRAINT quota_only_row CHECK (only_row)
 );
 
-COMMENT ON TABLE quota IS 'the searches in the plan of a provider; empty with any other source';
+COMMENT ON TABLE quota IS 'The only row tracks how many searches are left in the site''s plan at a paid data provider, such as SerpApi. The table is empty if no provider is used.';
 
-COMMENT ON COLUMN quota.searches_left IS 'as last reported, less the searches since';
+COMMENT ON COLUMN quota.only_row IS 'Always true. As the primary key, it limits the table to one row.';
 
-COMMENT ON COLUMN quota.began_at IS 'the start of the period over which searches are spread';
+COMMENT ON COLUMN quota.source IS 'The name of the paid data provider, such as "serpapi".';
 
-COMMENT ON COLUMN quota.automatic IS 'searches of that period for watches, lists and alerts';
+COMMENT ON COLUMN quota.searches_left IS 'Our running count of the searches left in the plan: the provider''s last figure, minus the searches that we have sent since.';
 
-COMMENT ON COLUMN quota.was_automatic IS 'whether the last search was one of those';
+COMMENT ON COLUMN quota.reported_left IS 'The number of searches left in the plan, as the provider last reported it.';
 
-COMMENT ON COLUMN quota.asked_at IS 'the last attempt to read the account; read_at is the last success';
+COMMENT ON COLUMN quota.per_month IS 'The number of searches that the plan includes each month. Null if the provider has not reported one.';
 
-COMMENT ON COLUMN quota.refusal IS 'why the provider refused the last request';
+COMMENT ON COLUMN quota.per_hour IS 'The most searches that the provider allows in an hour. Null if it has reported no limit.';
+
+COMMENT ON COLUMN quota.renews_on IS 'The day on which the plan renews. Null if the provider has reported no plausible date.';
+
+COMMENT ON COLUMN quota.began_at IS 'The start of the current budget period, over which ppcfetch spreads the plan''s searches. A new period begins when the plan renews or grows. Null until the provider has first reported the balance.';
+
+COMMENT ON COLUMN quota.ends_at IS 'The end of the current budget period: the end of the day on which the plan renews, or 30 days after the period began if that day is unknown. Null until the provider has first reported the balance.';
+
+COMMENT ON COLUMN quota.left_at_start IS 'The number of searches that were left in the plan when the current budget period began.';
+
+COMMENT ON COLUMN quota.automatic IS 'The number of searches used in the current budget period by automatic work, such as the scheduled checks for watches, lists and brand alerts.';
+
+COMMENT ON COLUMN quota.was_automatic IS 'No longer used. It said whether the latest search belonged to an automatic check.';
+
+COMMENT ON COLUMN quota.read_at IS 'When the provider last reported the account''s balance. Null if it never has.';
+
+COMMENT ON COLUMN quota.asked_at IS 'When a worker last tried to get the account''s balance from the provider, successfully or not. Null before the first attempt.';
+
+COMMENT ON COLUMN quota.searched_at IS 'When a search was last deducted from the plan or refunded. Null before the first search.';
+
+COMMENT ON COLUMN quota.refusal IS 'Why the provider last refused a request: "key" (it rejects our API key) or "hourly" (its hourly limit was reached, which applies until refused_until). Null if there has been no refusal, or the key works again.';
+
+COMMENT ON COLUMN quota.refused_until IS 'When searches may resume after the provider''s hourly limit was reached. Null if the latest refusal had another cause, or there has been none.';
+
+COMMENT ON COLUMN quota.key_hash IS 'The first 16 hexadecimal digits of the SHA-256 hash of the provider''s API key. A different key means a different account, and resets this row. Null if no key has been recorded.';
+
+COMMENT ON COLUMN quota.renews_early IS 'True if the provider automatically sells another month as soon as the plan''s searches are used up.';
 
 CREATE TABLE recoveries (
     job_id bigint NOT NULL,
@@ -2261,7 +2683,11 @@ CREATE TABLE recoveries (
     recovered_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL
 );
 
-COMMENT ON TABLE recoveries IS 'leases that replaced an expired one; a row outlives its job, since a metric counts all rows';
+COMMENT ON TABLE recoveries IS 'One row records that a worker took over a job whose previous worker had let its lease expire, for example by crashing. Rows are never deleted, because a metric counts them.';
+
+COMMENT ON COLUMN recoveries.request IS 'The random ID of the new lease under which the job was taken over (jobs.request).';
+
+COMMENT ON COLUMN recoveries.last_holder IS 'The name of the worker that lost the job, such as bulk.1.';
 
 CREATE VIEW removals AS
  SELECT id,
@@ -2273,7 +2699,7 @@ CREATE VIEW removals AS
            FROM events
           WHERE ((events.domain = down.domain) AND (events.kind = 'taken_down'::text) AND (events.advertiser_id IS NULL) AND (NOT events.is_undone) AND (events.fetch_id > down.fetch_id))))));
 
-COMMENT ON VIEW removals IS 'the latest takedown of each domain whose ads are still gone, also if new ads have ended its warning; only ads shown after its day count';
+COMMENT ON VIEW removals IS 'One row is a domain''s latest mass removal of ads from Google''s ad archive, as long as most of the removed ads are still missing. Unlike in the view takedowns, the row stays when the domain starts new ads.';
 
 CREATE TABLE report_choices (
     user_id bigint NOT NULL,
@@ -2290,15 +2716,15 @@ CREATE TABLE report_choices (
     submissions text[] DEFAULT '{}'::text[] NOT NULL
 );
 
-COMMENT ON TABLE report_choices IS 'what a person last chose for the report to a client';
+COMMENT ON TABLE report_choices IS 'One row holds a user''s latest settings for the reports to one client on a list, such as the title and the competitors. They are used to prefill the report form.';
 
-COMMENT ON COLUMN report_choices.unticked IS 'findings, and the IDs of saved ads';
+COMMENT ON COLUMN report_choices.unticked IS 'The keys of the items that the user has excluded from this client''s reports, such as pieces of news, uses of the brand and saved ads.';
 
-COMMENT ON COLUMN report_choices.draft IS 'no longer used: see report_drafts';
+COMMENT ON COLUMN report_choices.draft IS 'No longer used. Drafts of reports are now stored in the table report_drafts.';
 
-COMMENT ON COLUMN report_choices.replaced IS 'texts that an older form has overwritten, until the author discards them';
+COMMENT ON COLUMN report_choices.replaced IS 'Texts that were overwritten when the user submitted an outdated copy of the report form, as a JSON array. They are kept so that the user can recover them.';
 
-COMMENT ON COLUMN report_choices.submissions IS 'hashes of the latest saved forms, so that reloading saves none again';
+COMMENT ON COLUMN report_choices.submissions IS 'The IDs of the last 100 submissions of the report form. A submission that the browser repeats, for example on a reload, is recognised by its ID and ignored.';
 
 CREATE TABLE report_drafts (
     user_id bigint NOT NULL,
@@ -2310,7 +2736,9 @@ CREATE TABLE report_drafts (
     edited_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL
 );
 
-COMMENT ON TABLE report_drafts IS 'what a person wrote and chose for one period of the report to a client';
+COMMENT ON TABLE report_drafts IS 'One row is a user''s draft of the report to one client for one period.';
+
+COMMENT ON COLUMN report_drafts.draft IS 'What the user has written and chosen for this period''s report, such as the comment and reworded sentences, as JSON.';
 
 CREATE TABLE report_pages (
     report_id bigint NOT NULL,
@@ -2320,9 +2748,15 @@ CREATE TABLE report_pages (
     moves jsonb NOT NULL
 );
 
-COMMENT ON TABLE report_pages IS 'what the author of a link saw; see ppcfetch/reporting/reports/stored_page.py; links of earlier releases have none';
+COMMENT ON TABLE report_pages IS 'One row is the HTML snapshot of a shared report, as its author saw it when creating the link. Links from early releases have no snapshot, and their reports are rebuilt on each visit.';
 
-COMMENT ON COLUMN report_pages.moves IS 'the kind of each confirmed move that the page tells, by the ID of its event';
+COMMENT ON COLUMN report_pages.style IS 'The stylesheet with which the snapshot is displayed (report_styles.hash).';
+
+COMMENT ON COLUMN report_pages.markup IS 'The HTML body of the report, with numbered placeholders such as {7} in place of its texts. ppcfetch/reporting/reports/stored_page.py explains the format.';
+
+COMMENT ON COLUMN report_pages.texts IS 'The texts for the numbered placeholders in markup, beginning with the page''s title. They are stored separately so that a hidden advertiser name can be erased without touching the HTML.';
+
+COMMENT ON COLUMN report_pages.moves IS 'A JSON object that maps the event ID of each confirmed text change in the report to its kind at the time, such as "price_cut". It is used to notice later that the report needs a correction.';
 
 CREATE TABLE report_pictures (
     report_id bigint NOT NULL,
@@ -2331,9 +2765,9 @@ CREATE TABLE report_pictures (
     user_id bigint NOT NULL
 );
 
-COMMENT ON TABLE report_pictures IS 'the pictures of a stored report, which retention keeps';
+COMMENT ON TABLE report_pictures IS 'One row is an ad''s picture that appears in a shared report. Up to a limit, such pictures are kept when old pictures are deleted to free disk space.';
 
-COMMENT ON COLUMN report_pictures.user_id IS 'the author, since workers may not read links';
+COMMENT ON COLUMN report_pictures.user_id IS 'The report''s author (users.id). It is repeated here because the workers'' database role may not read the table reports.';
 
 CREATE TABLE report_presets (
     list_id bigint NOT NULL,
@@ -2342,14 +2776,20 @@ CREATE TABLE report_presets (
     pins text[] DEFAULT '{}'::text[] NOT NULL COLLATE "C"
 );
 
-COMMENT ON TABLE report_presets IS 'what the reports of a list call a domain, and its pinned offers';
+COMMENT ON TABLE report_presets IS 'One row holds the display name and the pinned offers of one domain, for all reports made from a list. The list''s editors share these settings.';
+
+COMMENT ON COLUMN report_presets.name IS 'The name by which reports call the domain''s company. If it is empty, ppcfetch chooses the name.';
+
+COMMENT ON COLUMN report_presets.pins IS 'The keys of the domain''s offers that users have pinned to the top of the report''s table of offers.';
 
 CREATE TABLE report_styles (
     hash bytea NOT NULL,
     css text NOT NULL
 );
 
-COMMENT ON TABLE report_styles IS 'the stylesheets of stored reports, one for each look that the report has had';
+COMMENT ON TABLE report_styles IS 'One row is a stylesheet of shared reports. Each design is kept, so that a shared report looks the same after an upgrade.';
+
+COMMENT ON COLUMN report_styles.hash IS 'The SHA-256 hash of the stylesheet.';
 
 CREATE TABLE reports (
     id bigint NOT NULL,
@@ -2374,23 +2814,31 @@ CREATE TABLE reports (
     edits jsonb
 );
 
-COMMENT ON TABLE reports IS 'secret links to client reports; a revoked one is deleted';
+COMMENT ON TABLE reports IS 'One row is a secret link with which a user shares a report on competitors'' ads with a client. It holds the report''s settings, and report_pages holds its content. Revoking the link deletes the row.';
 
-COMMENT ON COLUMN reports.created_at IS 'domains that joined the list later are not shown';
+COMMENT ON COLUMN reports.client IS 'The domain of the client for whom the report was made.';
 
-COMMENT ON COLUMN reports.rivals IS 'null stands for all domains of the list';
+COMMENT ON COLUMN reports.secret IS 'The secret token in the link''s URL. Anybody who has it can read the report.';
 
-COMMENT ON COLUMN reports.with_changes IS 'whether it lists events; earlier links keep their sections';
+COMMENT ON COLUMN reports.created_at IS 'When the link was created. Domains that were added to the list later do not appear in the report.';
 
-COMMENT ON COLUMN reports.notes IS 'the IDs of the ticked saved ads, each with its note of that time';
+COMMENT ON COLUMN reports.rivals IS 'The domains of the competitors that the report covers. In links from early releases, null means all other domains of the list.';
 
-COMMENT ON COLUMN reports.findings IS 'the ticked advertisers and domains that used the brand';
+COMMENT ON COLUMN reports.sender IS 'The name of the person or agency that the report shows as its author. It is empty if none was given.';
 
-COMMENT ON COLUMN reports.unticked IS 'rows about rivals that the author has left out';
+COMMENT ON COLUMN reports.with_changes IS 'True if the report lists changes in the competitors'' ads. False for links created before that feature, which keep their original sections.';
 
-COMMENT ON COLUMN reports.with_acts IS 'whether it lists launches, stops and the like; the authors of earlier links have not seen those';
+COMMENT ON COLUMN reports.notes IS 'The saved ads that the author included in the report, as a JSON object. It maps each ID in saved_ads to the ad''s note as it was when the link was created.';
 
-COMMENT ON COLUMN reports.edits IS 'see ppcfetch/reports/edits.py; null in links of earlier releases';
+COMMENT ON COLUMN reports.findings IS 'The advertisers and domains that the author chose to list in the report as using the client''s brand (brand_findings.target).';
+
+COMMENT ON COLUMN reports.unticked IS 'The keys of the items that the author has excluded from the report, such as "elm.example/event12" for a piece of news about a competitor.';
+
+COMMENT ON COLUMN reports.ticked IS 'The keys of the items that are left out by default but that the author has included, such as unconfirmed price changes. Null in links from early releases, which include all unconfirmed changes.';
+
+COMMENT ON COLUMN reports.with_acts IS 'True if the report lists launches, stops and similar changes in the number of a competitor''s ads. False for links created before that feature.';
+
+COMMENT ON COLUMN reports.edits IS 'The author''s edits to the report, as JSON: display names for competitors, pinned offers, the opening item and reworded sentences. Null in links from early releases, which use an older layout.';
 
 ALTER TABLE reports ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -2401,7 +2849,9 @@ CREATE TABLE request_count (
     CONSTRAINT request_count_only_row CHECK (only_row)
 );
 
-COMMENT ON TABLE request_count IS 'requests of the latest day in UTC, for the daily budget';
+COMMENT ON TABLE request_count IS 'The only row counts the requests sent to Google''s ad archive on one day (UTC), to enforce the daily request budget. The count restarts with the first request of a new day.';
+
+COMMENT ON COLUMN request_count.only_row IS 'Always true. As the primary key, it limits the table to one row.';
 
 CREATE TABLE resumed_ads (
     domain text NOT NULL COLLATE "C",
@@ -2411,11 +2861,13 @@ CREATE TABLE resumed_ads (
     found_at timestamp with time zone NOT NULL
 );
 
-COMMENT ON TABLE resumed_ads IS 'each time that an ad which had gone quiet was active again';
+COMMENT ON TABLE resumed_ads IS 'One row records that an ad was shown again after at least 30 days without being shown.';
 
-COMMENT ON COLUMN resumed_ads.domain IS 'whose fetch noticed it first';
+COMMENT ON COLUMN resumed_ads.domain IS 'The domain, or the advertiser''s ID, whose check first noticed that the ad had resumed.';
 
-COMMENT ON COLUMN resumed_ads.shown_at IS 'when it was last shown, as that fetch found it';
+COMMENT ON COLUMN resumed_ads.shown_at IS 'The ad''s new last-shown time, as reported when ppcfetch noticed that the ad had resumed.';
+
+COMMENT ON COLUMN resumed_ads.found_at IS 'When ppcfetch noticed that the ad had resumed.';
 
 CREATE TABLE revised_claims (
     domain text NOT NULL COLLATE "C",
@@ -2423,20 +2875,20 @@ CREATE TABLE revised_claims (
     revised_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL
 );
 
-COMMENT ON TABLE revised_claims IS 'when a claim was last withdrawn or judged differently, which dates the corrections of secret links';
+COMMENT ON TABLE revised_claims IS 'One row records when ppcfetch last withdrew or changed a statement about a domain, such as a price cut that proved to be misread. Reports that were shared earlier use it to date their corrections.';
 
-COMMENT ON COLUMN revised_claims.claim IS 'event:<ID>, day:<ID of a move that began over a week earlier>, ad:<ID of an ad whose picture was misread>, or use:<ID of an advertiser that had not used the brand>';
+COMMENT ON COLUMN revised_claims.claim IS 'What was revised: "event:<event ID>" for a withdrawn or reclassified event, "day:<event ID>" for an event that was backdated by over a week, "ad:<creative ID>" for an ad that OCR had misread, or "use:<advertiser ID>" for an advertiser that proved not to have used a brand.';
 
 CREATE TABLE revisions (
     domain text NOT NULL COLLATE "C",
     mark text NOT NULL COLLATE "C"
 );
 
-COMMENT ON TABLE revisions IS 'the rows of a domain change with what its ads say; usually there is one';
+COMMENT ON TABLE revisions IS 'One row is a version stamp for a domain''s cached pages. Triggers replace it when the domain''s ad content, counts or events change, which invalidates the cache. A domain usually has one row.';
 
-COMMENT ON COLUMN revisions.domain IS 'empty for changes of advertisers, which concern any domain';
+COMMENT ON COLUMN revisions.domain IS 'The domain whose data changed. The empty string stands for a change to an advertiser, which can affect the pages of any domain.';
 
-COMMENT ON COLUMN revisions.mark IS 'names the transaction';
+COMMENT ON COLUMN revisions.mark IS 'The ID and start time of the transaction that changed the data. It serves only as a unique version stamp.';
 
 CREATE TABLE saved_ads (
     id bigint NOT NULL,
@@ -2449,9 +2901,9 @@ CREATE TABLE saved_ads (
     saved_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL
 );
 
-COMMENT ON TABLE saved_ads IS 'ads that the editors of a list have saved; their pictures are kept';
+COMMENT ON TABLE saved_ads IS 'One row is an ad that a user has saved to a list, with an optional note, for example to include it in a report.';
 
-COMMENT ON COLUMN saved_ads.user_id IS 'who saved it or last changed its note';
+COMMENT ON COLUMN saved_ads.user_id IS 'The user who saved the ad or last changed its note (users.id). Null if that account has been deleted.';
 
 ALTER TABLE saved_ads ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -2465,13 +2917,17 @@ CREATE TABLE second_factors (
     created_at timestamp with time zone DEFAULT now() NOT NULL
 );
 
-COMMENT ON COLUMN second_factors.secret IS 'TOTP key in base 32';
+COMMENT ON TABLE second_factors IS 'One row holds the two-factor authentication data of a user who has set up an authenticator app.';
 
-COMMENT ON COLUMN second_factors.last_step IS 'time step of the last accepted code';
+COMMENT ON COLUMN second_factors.secret IS 'The secret key shared with the user''s authenticator app (TOTP), in Base32.';
 
-COMMENT ON COLUMN second_factors.recovery_hashes IS 'SHA-256 of each unused recovery code';
+COMMENT ON COLUMN second_factors.last_step IS 'The number of the 30-second time step of the last accepted authenticator code. Only codes of later steps are accepted, so that no code works twice.';
 
-COMMENT ON COLUMN second_factors.failures IS 'wrong codes since the last right one';
+COMMENT ON COLUMN second_factors.recovery_hashes IS 'The SHA-256 hashes of the user''s unused recovery codes.';
+
+COMMENT ON COLUMN second_factors.failures IS 'The number of wrong codes that were entered since the last correct one.';
+
+COMMENT ON COLUMN second_factors.locked_until IS 'The time until which authenticator codes are refused after too many wrong ones. Recovery codes still work. It is null or in the past if the user is not locked out.';
 
 CREATE TABLE sessions (
     token_hash bytea NOT NULL,
@@ -2481,9 +2937,11 @@ CREATE TABLE sessions (
     with_code boolean DEFAULT false NOT NULL
 );
 
-COMMENT ON COLUMN sessions.token_hash IS 'SHA-256 of the cookie''s token';
+COMMENT ON TABLE sessions IS 'One row is a user''s sign-in session in one browser.';
 
-COMMENT ON COLUMN sessions.with_code IS 'whether the second factor was given';
+COMMENT ON COLUMN sessions.token_hash IS 'The SHA-256 hash of the token in the session cookie. The token itself is not stored.';
+
+COMMENT ON COLUMN sessions.with_code IS 'True if the user has passed two-factor authentication in this session, with an authenticator code or a recovery code.';
 
 CREATE TABLE sightings (
     version_id bigint NOT NULL,
@@ -2493,9 +2951,11 @@ CREATE TABLE sightings (
     advertiser_id text NOT NULL COLLATE "C"
 );
 
-COMMENT ON TABLE sightings IS 'the topics of each judged version, to find the latest ads of a topic';
+COMMENT ON TABLE sightings IS 'One row says that a version of an ad''s text (ad_versions) contains a certain phrase or offer. The table serves as an index for finding the latest ads that said the same thing.';
 
-COMMENT ON COLUMN sightings.topic IS 'if negative, a key of ppcfetch/phrases/offer_keys.py';
+COMMENT ON COLUMN sightings.topic IS 'If positive, the ID of a group of equivalent phrases (phrases.topic). If negative, a hash for finding comparable offers, such as the same words with any price.';
+
+COMMENT ON COLUMN sightings.shown_until IS 'The last day on which the ad showed this text, copied from ad_versions.shown_until. Null while the text is still being shown.';
 
 CREATE TABLE spending (
     id bigint NOT NULL,
@@ -2507,7 +2967,15 @@ CREATE TABLE spending (
     CONSTRAINT spending_purpose_check CHECK ((purpose = ANY (ARRAY['ordinary'::text, 'agreed'::text, 'automatic'::text])))
 );
 
-COMMENT ON TABLE spending IS 'each request that was sent to a provider and may have been billed';
+COMMENT ON TABLE spending IS 'One row is a request that was sent to a paid data provider, such as SerpApi, and may have been billed. Users'' allowances are calculated from these rows, which are kept for 100 days.';
+
+COMMENT ON COLUMN spending.user_id IS 'The user who is charged for the request (users.id). Null if no user is charged, as for the command line, or if the user has been deleted.';
+
+COMMENT ON COLUMN spending.domain IS 'The domain, or the advertiser''s ID, that the request was about. Null for a search by name.';
+
+COMMENT ON COLUMN spending.purpose IS 'The type of spending: "automatic" for scheduled work, "ordinary" for other requests within the default limit per job, and "agreed" for requests beyond that limit, whose cost somebody has accepted.';
+
+COMMENT ON COLUMN spending.searches IS 'The number of the plan''s billable searches that this request counts as.';
 
 ALTER TABLE spending ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY;
 
@@ -2517,7 +2985,11 @@ CREATE TABLE standstills (
     ended_at timestamp with time zone NOT NULL
 );
 
-COMMENT ON TABLE standstills IS 'the last time that each cause stopped all automatic checks; the cause none is the last time that they ran';
+COMMENT ON TABLE standstills IS 'One row is a recent period in which one cause kept all automatic checks from running. It is used to tell users why their checks are late. The row with the cause "none" is instead the latest period of normal operation.';
+
+COMMENT ON COLUMN standstills.cause IS 'Why no automatic checks ran: "off" (ppcfetch was not running), "paused", "no worker" or "refused" (the data source allowed none). The value "none" marks normal operation.';
+
+COMMENT ON COLUMN standstills.ended_at IS 'When this state was last observed. It keeps advancing while the state lasts.';
 
 CREATE VIEW stopped_checks AS
  SELECT id,
@@ -2529,7 +3001,7 @@ CREATE VIEW stopped_checks AS
            FROM fetches newer
           WHERE ((newer.domain = fetches.domain) AND (newer.id > fetches.id))))));
 
-COMMENT ON VIEW stopped_checks IS 'the latest checks that have ended at their ceiling, and can be continued';
+COMMENT ON VIEW stopped_checks IS 'One row is a check of a domain''s ads (a row of fetches) that stopped with ads still unread, normally at its spending limit. Only a domain''s latest check is listed, because only that one can be continued.';
 
 CREATE TABLE subscriptions (
     id bigint NOT NULL,
@@ -2560,35 +3032,47 @@ CREATE TABLE subscriptions (
     CONSTRAINT subscriptions_rhythm_check CHECK ((rhythm = ANY (ARRAY['at once'::text, 'daily'::text, 'weekly'::text])))
 );
 
-COMMENT ON COLUMN subscriptions.list_id IS 'null: everything that the person watches';
+COMMENT ON TABLE subscriptions IS 'One row is a user''s subscription to notifications by e-mail or webhook. It says which news is sent and how often, and how far the news has been sent.';
 
-COMMENT ON COLUMN subscriptions.address IS 'of a webhook; mail goes to the person''s own address';
+COMMENT ON COLUMN subscriptions.list_id IS 'The list of domains whose news is sent (lists.id). Null means everything that the user follows.';
 
-COMMENT ON COLUMN subscriptions.weekday IS '1 for Monday to 7 for Sunday, if weekly';
+COMMENT ON COLUMN subscriptions.address IS 'The URL of the webhook. It is not used for e-mail, which always goes to the address of the user''s account.';
 
-COMMENT ON COLUMN subscriptions.hour IS 'in the person''s time zone';
+COMMENT ON COLUMN subscriptions.secret IS 'The key with which requests to the webhook are signed. Null for e-mail.';
 
-COMMENT ON COLUMN subscriptions.told_until IS 'what was found before has been sent';
+COMMENT ON COLUMN subscriptions.rhythm IS 'How often notifications are sent: "daily", "weekly", or "at once" when there is news.';
 
-COMMENT ON COLUMN subscriptions.next_at IS 'null: stopped';
+COMMENT ON COLUMN subscriptions.weekday IS 'The day on which a weekly notification is sent, from 1 for Monday to 7 for Sunday.';
 
-COMMENT ON COLUMN subscriptions.sent_at IS 'when the last message was accepted';
+COMMENT ON COLUMN subscriptions.hour IS 'The hour at which a daily or weekly notification is sent, from 0 to 23 in the user''s time zone.';
 
-COMMENT ON COLUMN subscriptions.problem IS 'why the last message could not be sent';
+COMMENT ON COLUMN subscriptions.even_if_nothing IS 'True if a scheduled notification is sent even when there is no news.';
 
-COMMENT ON COLUMN subscriptions.chosen_at IS 'when its list or the watchlist was chosen; the next message tells what stands';
+COMMENT ON COLUMN subscriptions.stop_token IS 'The secret token in the unsubscribe link.';
 
-COMMENT ON COLUMN subscriptions.told_position IS 'the last event that it was told';
+COMMENT ON COLUMN subscriptions.told_until IS 'The time up to which this subscription''s news has been dealt with: it was either sent, or there was nothing to send.';
 
-COMMENT ON COLUMN subscriptions.waiting_since IS 'when it last began to wait for checks under way';
+COMMENT ON COLUMN subscriptions.next_at IS 'The earliest time at which the next notification may be sent. Null while the subscription is paused.';
 
-COMMENT ON COLUMN subscriptions.skipped_domains IS 'an upgrade added these; their news until skipped_until is not sent';
+COMMENT ON COLUMN subscriptions.sent_at IS 'When the mail server or webhook last accepted a notification. Null if none has been sent.';
 
-COMMENT ON COLUMN subscriptions.mail_failing_since IS 'when the site''s mail server first failed to take the notification that is owed';
+COMMENT ON COLUMN subscriptions.problem IS 'Why the last notification could not be delivered. Null if there was no failure, or the user has resumed the subscription since.';
 
-COMMENT ON COLUMN subscriptions.told_notice IS 'the position of the last of watch_notices that it was sent';
+COMMENT ON COLUMN subscriptions.chosen_at IS 'When the user created the subscription, or last changed which list it covers. The next notification after that treats all its domains as newly followed. Null if the time is unknown.';
 
-COMMENT ON COLUMN subscriptions.held_events IS 'events before told_position that wait for a launch or a stop';
+COMMENT ON COLUMN subscriptions.told_position IS 'The serial number (events.position) up to which news has been processed for this subscription. The next notification continues after it.';
+
+COMMENT ON COLUMN subscriptions.waiting_since IS 'When a due notification last began to wait for running checks to finish, so that it could include their results. Null if none has ever waited.';
+
+COMMENT ON COLUMN subscriptions.skipped_domains IS 'Domains that a software upgrade added to this subscription. Their news from before the upgrade (skipped_until) is not sent. The array is normally empty.';
+
+COMMENT ON COLUMN subscriptions.skipped_until IS 'When a software upgrade added the domains in skipped_domains to this subscription. Their news from before this time is not sent. Null if no domains were added.';
+
+COMMENT ON COLUMN subscriptions.mail_failing_since IS 'When the site''s own mail server first failed to accept the notification that is still waiting to be sent. Null if there is no such failure.';
+
+COMMENT ON COLUMN subscriptions.told_notice IS 'The serial number (watch_notices.position) of the last status notice that was sent, such as a notice that checks are late. It is 0 if none has been sent.';
+
+COMMENT ON COLUMN subscriptions.held_events IS 'The events (events.id) that were held back for a later notification. For example, a new slogan waits a few days so that it can be reported together with the launch of its ads.';
 
 ALTER TABLE subscriptions ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -2600,7 +3084,9 @@ CREATE TABLE suggestion_requests (
     charged boolean NOT NULL
 );
 
-COMMENT ON COLUMN suggestion_requests.charged IS 'it caused a job: one page of the daily budget';
+COMMENT ON TABLE suggestion_requests IS 'One row records that a user searched Google''s ad archive for a company name. Rows are kept for 30 days.';
+
+COMMENT ON COLUMN suggestion_requests.charged IS 'True if the search needed a new request to Google''s ad archive, which counts against the user''s daily allowance. False if it reused an earlier or ongoing search.';
 
 ALTER TABLE suggestion_requests ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -2615,11 +3101,15 @@ CREATE TABLE suggestions (
     truncated boolean DEFAULT false NOT NULL
 );
 
-COMMENT ON TABLE suggestions IS 'the advertisers and domains that the archive last gave for a text';
+COMMENT ON TABLE suggestions IS 'One row caches the result of a search by name: the advertisers and domains that Google''s ad archive suggested for one search text. All users share the cache.';
 
-COMMENT ON COLUMN suggestions.job_id IS 'the latest job, which may have been deleted';
+COMMENT ON COLUMN suggestions.wanted_at IS 'When a user or a brand alert last asked for this search.';
 
-COMMENT ON COLUMN suggestions.read_at IS 'null until the first answer';
+COMMENT ON COLUMN suggestions.job_id IS 'The latest job that was queued to run this search (jobs.id). The job may have been deleted since. Null if none has been queued.';
+
+COMMENT ON COLUMN suggestions.read_at IS 'When the result of the search was last received. Null until the first result arrives.';
+
+COMMENT ON COLUMN suggestions.truncated IS 'True if Google returned as many advertisers or domains as were requested, so that there may be more matches.';
 
 ALTER TABLE suggestions ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -2636,7 +3126,9 @@ CREATE VIEW takedowns AS
            FROM events
           WHERE ((events.domain = down.domain) AND (events.kind = ANY (ARRAY['taken_down'::text, 'ads_back'::text, 'ads_moved'::text])) AND (events.advertiser_id IS NULL) AND (events.fetch_id > down.fetch_id))))));
 
-COMMENT ON VIEW takedowns IS 'the event of each domain whose ads were taken down and are not back';
+COMMENT ON VIEW takedowns IS 'One row is an ongoing takedown: almost all running ads of a domain were removed from Google''s ad archive, and its advertising has neither come back nor moved to another account. The columns are those of the "taken_down" event.';
+
+COMMENT ON COLUMN takedowns.ads IS 'The number of ads that were removed from Google''s ad archive.';
 
 CREATE VIEW team_domains AS
  SELECT list_domains.domain
@@ -2644,7 +3136,7 @@ CREATE VIEW team_domains AS
      JOIN lists ON ((lists.id = list_domains.list_id)))
   WHERE lists.for_team;
 
-COMMENT ON VIEW team_domains IS 'for these, the latest verdict of the team counts for the team';
+COMMENT ON VIEW team_domains IS 'One row is a domain on a list that the site''s team edits together; a domain on several such lists appears several times. For these domains, the team''s members share their decisions on who is behind an advertiser.';
 
 CREATE TABLE turns (
     name text NOT NULL,
@@ -2654,9 +3146,15 @@ CREATE TABLE turns (
     process text
 );
 
-COMMENT ON COLUMN turns.holder IS 'consumer name';
+COMMENT ON TABLE turns IS 'One row is a named lock with an expiry time. It ensures that only one process at a time does a task, such as the periodic maintenance.';
 
-COMMENT ON COLUMN turns.process IS 'tells apart processes of one consumer name';
+COMMENT ON COLUMN turns.name IS 'The name of the lock, such as "sweeper" for the periodic maintenance.';
+
+COMMENT ON COLUMN turns.holder IS 'The name of the process that last acquired the lock, such as the worker bulk.1.';
+
+COMMENT ON COLUMN turns.incarnation IS 'No longer used. Early releases stored a number here to tell apart worker processes with the same name.';
+
+COMMENT ON COLUMN turns.process IS 'The unique ID of the process that last acquired the lock, which tells apart processes with the same name. Null if an early release wrote the row.';
 
 CREATE VIEW undecided_jobs AS
  SELECT id,
@@ -2678,13 +3176,13 @@ CREATE VIEW undecided_jobs AS
             ELSE true
         END);
 
-COMMENT ON VIEW undecided_jobs IS 'dead jobs that are neither discarded nor superseded, so that an operator can retry them';
+COMMENT ON VIEW undecided_jobs IS 'One row is a permanently failed job that an operator still has to retry or discard. Jobs that a later check or notification has made unnecessary are left out.';
 
 CREATE TABLE unlisted_domains (
     domain text NOT NULL COLLATE "C"
 );
 
-COMMENT ON TABLE unlisted_domains IS 'kept off the start page, the index and the sitemap; a domain need not be stored';
+COMMENT ON TABLE unlisted_domains IS 'One row is a domain that an operator keeps off the start page, the index of domains and the sitemap. Its own page can still be opened. The domain need not be in the table domains.';
 
 CREATE TABLE users (
     id bigint NOT NULL,
@@ -2699,15 +3197,23 @@ CREATE TABLE users (
     invited_by bigint
 );
 
-COMMENT ON COLUMN users.email IS 'lower case';
+COMMENT ON TABLE users IS 'One row is a user''s account on the site.';
 
-COMMENT ON COLUMN users.time_zone IS 'IANA name, for the times of messages';
+COMMENT ON COLUMN users.email IS 'The e-mail address with which the user signs in, in lower case.';
 
-COMMENT ON COLUMN users.colleague IS 'colleagues and operators are the team';
+COMMENT ON COLUMN users.password_hash IS 'The hash of the user''s password. Until the user sets a password, it is the marker "unconfirmed" after a registration, or "invited" after an invitation.';
 
-COMMENT ON COLUMN users.invitation_error IS 'why the last invitation could not be mailed';
+COMMENT ON COLUMN users.operator IS 'True if the user is an operator, that is, an administrator of the site.';
 
-COMMENT ON COLUMN users.invited_by IS 'the operator who sent the latest invitation';
+COMMENT ON COLUMN users.disabled_at IS 'When the account was disabled. Null if it is enabled.';
+
+COMMENT ON COLUMN users.time_zone IS 'The user''s time zone as an IANA name, such as Europe/London. Daily and weekly notifications are scheduled in this zone.';
+
+COMMENT ON COLUMN users.colleague IS 'True if the user has been added to the site''s team, and so may edit the team''s lists of domains. Operators belong to the team even without this flag.';
+
+COMMENT ON COLUMN users.invitation_error IS 'Why the latest invitation could not be e-mailed to the user. Null if it was sent, or if there was none.';
+
+COMMENT ON COLUMN users.invited_by IS 'The operator who sent the user''s latest invitation (users.id). Null if no sender was recorded, or the sender''s account has been deleted.';
 
 ALTER TABLE users ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -2720,13 +3226,17 @@ CREATE TABLE visits (
     seen_position bigint
 );
 
-COMMENT ON TABLE visits IS 'when each person last looked at what is new';
+COMMENT ON TABLE visits IS 'One row records how far a user has read the news in their inbox, and holds the secret of their news feed.';
 
-COMMENT ON COLUMN visits.before IS 'end of the visit before this one; null: this is the first';
+COMMENT ON COLUMN visits.began_at IS 'When the user first opened the inbox.';
 
-COMMENT ON COLUMN visits.feed IS 'the secret in the address of their feed';
+COMMENT ON COLUMN visits.last_at IS 'When the user last opened the inbox.';
 
-COMMENT ON COLUMN visits.seen_position IS 'the last event that the person has seen; null: none';
+COMMENT ON COLUMN visits.before IS 'When the user last marked the news in the inbox as read. If they never have, it is a week before their first visit. Null only in rows from early releases.';
+
+COMMENT ON COLUMN visits.feed IS 'The secret token in the URL of the user''s news feed.';
+
+COMMENT ON COLUMN visits.seen_position IS 'The serial number (events.position) up to which the user has marked the news as read. Null if they never have.';
 
 CREATE TABLE watch_agreements (
     user_id bigint NOT NULL,
@@ -2738,15 +3248,15 @@ CREATE TABLE watch_agreements (
     counted_searches bigint DEFAULT 0 NOT NULL
 );
 
-COMMENT ON TABLE watch_agreements IS 'the first check of the domain may use the share of this watcher';
+COMMENT ON TABLE watch_agreements IS 'One row is a user''s agreement to pay for the first complete check of a large domain that they watch. The cost comes out of the user''s budget for automatic checks.';
 
-COMMENT ON COLUMN watch_agreements.goes_first IS 'the check may delay the other watches of this watcher; releases before 0.12.0 promised that it would not';
+COMMENT ON COLUMN watch_agreements.goes_first IS 'True if the user accepted that this check may delay the checks of their other watched domains. False for agreements made before release 0.12.0, which promised no such delay.';
 
-COMMENT ON COLUMN watch_agreements.searches_left IS 'of the agreed maximum; null until the check starts, if no maximum was shown';
+COMMENT ON COLUMN watch_agreements.searches_left IS 'How many billable searches remain of the maximum that the user agreed to. If the user was shown no maximum, as through the API, it is null until the check starts.';
 
-COMMENT ON COLUMN watch_agreements.fetch_id IS 'the check that was last continued under this agreement, which may have been pruned';
+COMMENT ON COLUMN watch_agreements.fetch_id IS 'The check that last ran under this agreement (fetches.id), which may have been deleted since. Null if none has started yet.';
 
-COMMENT ON COLUMN watch_agreements.counted_searches IS 'jobs.searches of that check when searches_left was last updated';
+COMMENT ON COLUMN watch_agreements.counted_searches IS 'The check''s count of billable searches (jobs.searches) when searches_left was last updated. Only searches beyond this count still have to be deducted.';
 
 CREATE TABLE watch_notices (
     user_id bigint NOT NULL,
@@ -2762,21 +3272,23 @@ CREATE TABLE watch_notices (
     CONSTRAINT watch_notices_kind_check CHECK ((kind = ANY (ARRAY['stopped'::text, 'slowed'::text, 'postponed'::text, 'cost'::text, 'asking'::text, 'resumed'::text])))
 );
 
-COMMENT ON TABLE watch_notices IS 'what a person is told once about a watch; a row lasts as long as its cause';
+COMMENT ON TABLE watch_notices IS 'One row is a notice to a user about the checks of a domain that they watch, for example that the checks are late or have become more expensive. It is stored so that notifications report it only once.';
 
-COMMENT ON COLUMN watch_notices.payer IS 'whose share the checks use: the person, or the owner of their list';
+COMMENT ON COLUMN watch_notices.kind IS 'What the notice says: "stopped" (checks are overdue), "resumed" (they run again), "slowed" (the budget allows fewer checks), "asking" (the first check needs the user''s agreement), "postponed" (the first check waits for budget) or "cost" (tracks whether checks have become more expensive).';
 
-COMMENT ON COLUMN watch_notices.since IS 'the last check or the start of the watch; cost: when it had risen';
+COMMENT ON COLUMN watch_notices.payer IS 'The user whose budget pays for the domain''s automatic checks (users.id). This is the notified user, or the owner of a list that they follow.';
 
-COMMENT ON COLUMN watch_notices.running_ads IS 'cost: when the watch began';
+COMMENT ON COLUMN watch_notices.since IS 'For a notice about delayed checks, the time of the last check before the delay, or the start of the watch if that is later. For the kinds "asking" and "cost", when the notice was raised. Null for a "cost" row while the cost has not risen.';
 
-COMMENT ON COLUMN watch_notices."position" IS 'in the order of commits; null while there is nothing to tell';
+COMMENT ON COLUMN watch_notices.running_ads IS 'For the kind "cost", the domain''s number of running ads when the watch began, or at its first complete check if that came later. Growth is measured against this baseline. Null for other kinds.';
 
-COMMENT ON COLUMN watch_notices.reason IS 'stopped, resumed: why the watch was late when that was noticed; asking: why the last agreement ended';
+COMMENT ON COLUMN watch_notices."position" IS 'The notice''s serial number, by which notifications track whether they have reported it (subscriptions.told_notice). Null while there is nothing to report.';
 
-COMMENT ON COLUMN watch_notices.ended_at IS 'resumed: the check that ended the stoppage';
+COMMENT ON COLUMN watch_notices.reason IS 'An explanation for the user. For the kinds "stopped" and "resumed", it says why the checks were late. For "asking", it says why the user''s previous agreement to the cost ended. Null if there is no explanation.';
 
-COMMENT ON COLUMN watch_notices.chosen_interval IS 'slowed: the interval that the share stretches';
+COMMENT ON COLUMN watch_notices.ended_at IS 'For the kind "resumed", when the domain was checked again after the gap. Null for other kinds.';
+
+COMMENT ON COLUMN watch_notices.chosen_interval IS 'The configured time between checks of the domain, before it was lengthened to fit the budget. Only notices of the kind "slowed" use it, and it may be null in others.';
 
 CREATE TABLE watches (
     user_id bigint NOT NULL,
@@ -2785,7 +3297,9 @@ CREATE TABLE watches (
     is_rival boolean DEFAULT false NOT NULL
 );
 
-COMMENT ON COLUMN watches.is_rival IS 'its advertisers are news, and not to decide';
+COMMENT ON TABLE watches IS 'One row says that a user watches a domain or an advertiser, so that its ads are checked regularly and its news appears in the user''s inbox.';
+
+COMMENT ON COLUMN watches.is_rival IS 'True if the user watches the domain as a competitor. Its new advertisers are then reported as news, but the user is not asked to review them.';
 
 CREATE VIEW watched_domains AS
  SELECT watches.user_id,
@@ -2798,7 +3312,7 @@ UNION
      JOIN lists ON (((lists.id = list_watches.list_id) AND (lists.shared OR (lists.user_id = list_watches.user_id)))))
      JOIN list_domains ON ((list_domains.list_id = lists.id)));
 
-COMMENT ON VIEW watched_domains IS 'each domain that a person watches, alone or in a list';
+COMMENT ON VIEW watched_domains IS 'One row is a user and a domain that the user watches, either directly or through a watched list.';
 
 CREATE TABLE wording_queue (
     id bigint NOT NULL,
@@ -2811,13 +3325,13 @@ CREATE TABLE wording_queue (
     is_past boolean DEFAULT false NOT NULL
 );
 
-COMMENT ON TABLE wording_queue IS 'ads with new words, until these are stored as phrases';
+COMMENT ON TABLE wording_queue IS 'One row is an ad with new or changed text that a worker has yet to split into phrases and store in ad_versions. A trigger on ad_content adds the rows.';
 
-COMMENT ON COLUMN wording_queue.retry_at IS 'null: no sweep has taken it yet';
+COMMENT ON COLUMN wording_queue.retry_at IS 'When a worker may next try to process this ad. Null means as soon as possible.';
 
-COMMENT ON COLUMN wording_queue.is_inherited IS 'an earlier release may have told its wording with its fetch';
+COMMENT ON COLUMN wording_queue.is_inherited IS 'True if an upgrade queued the ad, and the earlier release may already have reported its text. Resulting events are backdated, so that users are not notified twice.';
 
-COMMENT ON COLUMN wording_queue.is_past IS 'no news: the words were read again, or before an upgrade';
+COMMENT ON COLUMN wording_queue.is_past IS 'True if the ad''s text must not be announced as news, for example because OCR has only read the same picture again.';
 
 ALTER TABLE wording_queue ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY;
 
@@ -2828,9 +3342,11 @@ CREATE TABLE worker_runs (
     died_at timestamp with time zone
 );
 
-COMMENT ON TABLE worker_runs IS 'worker processes that have started and have not stopped cleanly';
+COMMENT ON TABLE worker_runs IS 'One row is a worker process that is still running or has crashed. A worker deletes its row when it stops cleanly, so the remaining rows reveal crashes.';
 
-COMMENT ON COLUMN worker_runs.died_at IS 'at the latest; set by the next worker that starts';
+COMMENT ON COLUMN worker_runs.process IS 'The unique ID of the worker process, made of its host, process ID, release and a UUID.';
+
+COMMENT ON COLUMN worker_runs.died_at IS 'The time by which the worker process had died. It is filled in by the next worker that starts, and is null until the death is noticed.';
 
 CREATE TABLE workers (
     consumer text NOT NULL,
@@ -2843,13 +3359,23 @@ CREATE TABLE workers (
     seen_at timestamp with time zone
 );
 
-COMMENT ON COLUMN workers.consumer IS 'such as bulk.1; names are used again, so there are few';
+COMMENT ON TABLE workers IS 'One row is the registration of a worker process, which the worker renews regularly to show that it is alive.';
 
-COMMENT ON COLUMN workers.expires_at IS 'renewed in each round of its sweeper';
+COMMENT ON COLUMN workers.consumer IS 'The worker''s name, which consists of its queue and a number, such as bulk.1. A new process reuses the name of one that has ended.';
 
-COMMENT ON COLUMN workers.process_key IS 'advisory lock of its sessions; valid if it is the key of process';
+COMMENT ON COLUMN workers.process IS 'The unique ID of the worker process, made of its host, process ID, release and a UUID.';
 
-COMMENT ON COLUMN workers.server_started_at IS 'of the server on which it held that lock; null if it held none';
+COMMENT ON COLUMN workers.expires_at IS 'When the worker stops counting as alive, unless it renews its registration first.';
+
+COMMENT ON COLUMN workers.threads IS 'The number of threads with which the worker runs jobs. Null if it has not reported the number.';
+
+COMMENT ON COLUMN workers.lease IS 'How long the worker''s lease on a job stays valid without a heartbeat. Null if it has not reported this setting.';
+
+COMMENT ON COLUMN workers.process_key IS 'The key of the PostgreSQL advisory lock that the worker''s connections hold to show that it is alive. Older releases do not write it, so it may be null or left over from an earlier process.';
+
+COMMENT ON COLUMN workers.server_started_at IS 'The start time of the PostgreSQL server when the worker last renewed its registration. A restart releases the advisory lock that shows a worker to be alive, so this tells a restart from the worker''s death. Null if the worker held no such lock.';
+
+COMMENT ON COLUMN workers.seen_at IS 'When the worker last renewed its registration. Null if an older release wrote the row.';
 
 ALTER TABLE ONLY account_mail
     ADD CONSTRAINT account_mail_change_id_key UNIQUE (change_id);
@@ -3242,7 +3768,7 @@ CREATE INDEX events_by_day ON events USING btree (domain, day);
 
 CREATE INDEX events_by_old_topic ON events USING btree (((domain || ''::text)), (((move ->> 'old_topic'::text))::integer), day) WHERE ((move ->> 'old_topic'::text) IS NOT NULL);
 
-COMMENT ON INDEX events_by_old_topic IS 'see events_by_topic';
+COMMENT ON INDEX events_by_old_topic IS 'Finds a domain''s events in which a given phrase or offer is the old text of a change. To use this index, filter on the expression domain || '''' instead of on domain. That keeps the planner from choosing a slower index on the plain column.';
 
 CREATE INDEX events_by_position ON events USING btree (domain, "position") WHERE ("position" IS NOT NULL);
 
@@ -3250,7 +3776,7 @@ CREATE INDEX events_by_time ON events USING btree (domain, known_at) WHERE is_ne
 
 CREATE INDEX events_by_topic ON events USING btree (((domain || ''::text)), (((move ->> 'topic'::text))::integer), day, id) WHERE ((move ->> 'topic'::text) IS NOT NULL);
 
-COMMENT ON INDEX events_by_topic IS 'search with domain || '''', so that no other index can be chosen';
+COMMENT ON INDEX events_by_topic IS 'Finds a domain''s events about a given phrase or offer. To use this index, filter on the expression domain || '''' instead of on domain. That keeps the planner from choosing a slower index on the plain column.';
 
 CREATE INDEX events_by_wording ON events USING btree ((((move ->> 'wording'::text))::bigint), ((domain || ''::text)), day) WHERE ((move ->> 'wording'::text) <> '0'::text);
 

@@ -21,6 +21,8 @@ BEGIN
             lpad(part::text, 2, '0'), part
         );
     END LOOP;
+    -- LIKE copies the comments of the columns, but not that of the table.
+    EXECUTE format('COMMENT ON TABLE ads_parted IS %L', obj_description('ads'::regclass, 'pg_class'));
     BEGIN
         GRANT SELECT ON ads_parted TO ppcfetch_reader;
     EXCEPTION WHEN undefined_object THEN NULL; -- the reader role is optional

@@ -55,7 +55,7 @@ def stored(engine: Engine) -> list[object]:
 
 
 def described(engine: Engine) -> list[object]:
-    """Return the columns, the key, the indexes and the triggers of the table."""
+    """Return the comment, the columns, the key, the indexes and the triggers of the table."""
     inspector = inspect(engine)
     columns = [{**column, "type": str(column["type"])} for column in inspector.get_columns("ads")]
     indexes = rows(
@@ -67,7 +67,8 @@ def described(engine: Engine) -> list[object]:
         engine,
         "SELECT pg_get_triggerdef(oid) FROM pg_trigger WHERE tgrelid = 'ads'::regclass ORDER BY 1",
     )
-    return [columns, inspector.get_pk_constraint("ads"), indexes, triggers]
+    comment = inspector.get_table_comment("ads")
+    return [comment, columns, inspector.get_pk_constraint("ads"), indexes, triggers]
 
 
 @pytest.mark.proof

@@ -57,6 +57,28 @@ def test_the_schema_file_shows_the_newest_tables(database_url: str) -> None:
     assert migrate.revision(database_url) == migrate.head()
 
 
+SELECT_UNCOMMENTED = """
+SELECT CAST(relname AS text) FROM pg_class
+WHERE relnamespace = 'public'::regnamespace AND relname <> 'alembic_version'
+    AND relkind IN ('r', 'p', 'v', 'm')  -- tables and views
+    AND obj_description(oid, 'pg_class') IS NULL
+UNION ALL
+SELECT format('%s.%s', attrelid::regclass, attname) FROM pg_attribute
+WHERE attrelid = ANY(CAST(
+        '{domains,advertisers,domain_advertisers,ads,ad_content,fetches,jobs,events}' AS regclass[]
+    ))
+    AND attnum > 0 AND NOT attisdropped AND col_description(attrelid, attnum) IS NULL
+"""
+
+
+@pytest.mark.quick
+def test_tables_views_and_the_columns_of_the_main_tables_have_comments(database_url: str) -> None:
+    with psycopg.connect(libpq(database_url)) as connection:
+        uncommented = connection.execute(SELECT_UNCOMMENTED).fetchall()
+
+    assert uncommented == [], "add COMMENT ON statements to the migration"
+
+
 @pytest.mark.quick
 def test_every_table_can_be_changed_while_it_is_published(database_url):
     refused = []
