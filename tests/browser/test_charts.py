@@ -71,6 +71,7 @@ def crowded_chart(random):
     return ActivityChart(axis, axis.first, levels, last, events=marks)
 
 
+@pytest.mark.proof
 def test_no_label_overlaps_or_is_cut_off_at_any_width(window, site):
     random, page = Random(1), window()
     with site.app.test_request_context():

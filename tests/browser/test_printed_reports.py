@@ -2,6 +2,7 @@
 
 from io import BytesIO
 
+import pytest
 from pypdf import PdfReader
 
 from tests.browser.test_site_in_a_browser import sign_in
@@ -35,6 +36,7 @@ def filled_part(sheet):
     return (top - min(height for height in heights if height > _MARGIN)) / (top - _MARGIN)
 
 
+@pytest.mark.proof
 def test_no_page_but_the_last_is_half_empty_and_no_name_breaks(window, site, address):
     store_agency(site)
     for place, shop in enumerate(_SHOPS, 7):

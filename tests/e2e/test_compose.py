@@ -134,6 +134,7 @@ def test_no_backup_is_written_into_the_checkout(compose):
     assert "choose a place outside" in compose.run("backup", ROOT / "docs/copy", code=1)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("damaged", [None, "*.incr.aof", "*.base.rdb", "*.manifest"])
 def test_redis_starts_after_a_power_cut_and_keeps_sound_data(damaged):
     shell, option, script = SERVICES["redis"]["command"]

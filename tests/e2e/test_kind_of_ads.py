@@ -15,6 +15,8 @@ from tests.support.archives.sources import environment_for
 from tests.support.servers.embedded import Databases
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 READ, WANTED = "ads-30.example", "ads-40.example"
 HELD = "Nothing is checked or sent."
 
@@ -23,7 +25,6 @@ def as_google(deployment: Deployment) -> dict[str, str]:
     return {"PPCFETCH_SOURCE": "google", "PPCFETCH_SOURCE_URL": deployment.archive}
 
 
-@pytest.mark.proof
 def test_a_restored_backup_of_real_ads_waits_for_its_source(
     deployment: Deployment, databases: Databases
 ):
@@ -77,7 +78,6 @@ def test_a_worker_with_the_wrong_source_holds_only_itself(deployment: Deployment
     assert deployment.requests()["total"] == 1
 
 
-@pytest.mark.proof
 def test_a_start_with_the_emulator_leaves_the_plan_of_other_workers_alone(deployment: Deployment):
     deployment.start_worker(**environment_for("serpapi", deployment.archive))
     pace = "SELECT value FROM facts WHERE name = 'pace'"
@@ -93,7 +93,6 @@ def test_a_start_with_the_emulator_leaves_the_plan_of_other_workers_alone(deploy
     deployment.wait_for_end(READ)
 
 
-@pytest.mark.proof
 def test_no_notification_is_sent_until_the_kind_is_changed_and_then_the_plan_counts(
     deployment: Deployment,
 ):

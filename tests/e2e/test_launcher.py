@@ -18,6 +18,7 @@ from tests.support.servers.embedded import libpq, short_folder
 from tests.support.waiting import wait_until
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("modules", "unwanted"),
     [

@@ -13,6 +13,8 @@ from tests.e2e.rolling_deploy.sources import check_out
 from tests.support.archives.sources import environment_for
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 OAK = "oak.example"
 NOTE = "Only ads that were shown in the United Kingdom at some time; their dates are worldwide."
 STORY = "SELECT kind, day FROM events ORDER BY id"
@@ -51,7 +53,6 @@ def test_a_running_worker_and_site_follow_the_country_that_another_worker_choose
     wait_until(lambda: NOTE in visitor.get(f"/domains/{OAK}").text, describe="the site follows")
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(("chosen", "name"), [("GB", "the United Kingdom"), ("", "all countries")])
 def test_a_restore_with_a_changed_or_forgotten_setting_makes_no_news(
     deployment, databases, chosen, name
@@ -91,7 +92,6 @@ def test_a_restore_with_a_changed_or_forgotten_setting_makes_no_news(
     assert ("[2826]" in exchange["request"]["parameters"]["f.req"]) == bool(chosen)
 
 
-@pytest.mark.proof
 def test_a_source_that_answers_nothing_for_the_country_makes_no_news(deployment):
     add_ads(deployment, "GB", 25)
     deployment.settings |= environment_for("serpapi", deployment.archive)
@@ -109,7 +109,6 @@ def test_a_source_that_answers_nothing_for_the_country_makes_no_news(deployment)
     assert deployment.query("SELECT * FROM blocks") == []
 
 
-@pytest.mark.proof
 def test_old_ads_that_enter_the_country_late_are_no_launch_of_that_day(deployment):
     deployment.settings["PPCFETCH_ONLY_COUNTRY"] = "GB"
     add_ads(deployment, "GB", 5, days_ago=200)
@@ -123,7 +122,6 @@ def test_old_ads_that_enter_the_country_late_are_no_launch_of_that_day(deploymen
     assert recent == [{"kind": "tracking_began"}]
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(("control", "code"), [("google.com", 0), ("plum-socks.example", 1)])
 def test_verify_blames_no_change_of_the_archive_on_the_country(deployment, control, code):
     deployment.settings["PPCFETCH_ONLY_COUNTRY"] = "GB"
@@ -135,7 +133,6 @@ def test_verify_blames_no_change_of_the_archive_on_the_country(deployment, contr
     assert "update ppcfetch" not in output
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(("chosen", "note"), [("GB", NOTE), (None, "All countries.")])
 def test_readers_are_told_once_what_is_counted(deployment, chosen, note):
     deployment.settings["PPCFETCH_ONLY_COUNTRY"] = chosen or ""
@@ -162,7 +159,6 @@ def test_readers_are_told_once_what_is_counted(deployment, chosen, note):
     assert no_ads in visitor.get("/domains/elm.example").text
 
 
-@pytest.mark.proof
 def test_a_running_worker_of_a_release_without_countries_stores_nothing(deployment, tmp_path):
     british = add_ads(deployment, "GB", 2)
     add_ads(deployment, "US", 3)
@@ -184,7 +180,6 @@ def test_a_running_worker_of_a_release_without_countries_stores_nothing(deployme
     assert set(deployment.stored(OAK)) == british
 
 
-@pytest.mark.proof
 def test_a_mistyped_country_stops_only_the_first_check(deployment):
     file = deployment.folder / ".env"
     unit = {"INVOCATION_ID": "1", "PPCFETCH_SETTINGS_FILE": str(deployment.folder / "workers")}

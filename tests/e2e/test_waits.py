@@ -9,12 +9,13 @@ from redis import Redis
 from ppcfetch.wiring.local_stack import free_port
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 DOMAINS = [f"ads-{number}.example" for number in range(1, 8)]
 RATE = "PPCFETCH_ARCHIVE_REQUESTS_PER_SECOND"
 PROMISE = re.compile(r"in a moment|in about|(Done|start) within|again in")
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(
     ("broken", "cause"),
     [

@@ -158,6 +158,7 @@ def test_every_fault_of_the_emulator_has_its_end_here() -> None:
     assert ATTACKED.keys() == ATTACKS.keys()
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("fault", "kind"), ENDS.items())
 def test_each_fault_causes_the_right_error_and_the_client_still_works(
     emulator: EmulatorServer, fault: str, kind: type[PpcFetchError]
@@ -196,6 +197,7 @@ def test_other_faults_cost_only_what_they_spoil(
         assert PreviewKind.IMAGE not in {ad.preview.kind for ad in odd.ads}
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("attack", "effect"), ATTACKED.items())
 def test_attacks_on_previews_cost_only_the_preview(
     emulator: EmulatorServer, archive: ArchiveClient, attack: str, effect: tuple[str, str]

@@ -75,6 +75,7 @@ SLOW = {
 """What is sent at once, and what follows one byte at a time."""
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("at_once", "slowly"), SLOW.values(), ids=SLOW)
 def test_one_deadline_ends_the_exchange_however_the_answer_is_delayed(
     at_once: bytes, slowly: bytes

@@ -47,6 +47,7 @@ def walk(client, target, region=None):
     return [ad for page in pages for ad in page.ads]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("advertiser", "region"), [(RESELLER, None), (RESELLER, "US")])
 def test_an_advertiser_has_the_same_ads_as_under_its_domains(server, client, advertiser, region):
     domains = [one.domain for one, _ in server.calls.archive.directory.accounts(advertiser)]
@@ -167,6 +168,7 @@ def test_suggestions_find_the_namesake_and_the_look_alike(client):
     assert not found.truncated
 
 
+@pytest.mark.proof
 def test_suggestions_say_when_they_reach_the_limit(server, client):
     for number in range(SUGGESTION_LIMIT + 1):
         server.calls.archive.add(NewAd(domain=BRAND, advertiser=f"Wren {number}", headline="Hats"))

@@ -99,7 +99,6 @@ def test_a_block_of_a_day_costs_at_most_ten_requests_and_loses_nothing(worker, p
         (Lane.SCRIPTS, Pool.BULK, 1.025, 2.5),
     ],
 )
-@pytest.mark.quick
 def test_the_default_pace_after_a_quiet_hour(worker, lane, pool, *, burst, seconds):
     turn(worker, lane, pool)
     worker.sleep(3600)

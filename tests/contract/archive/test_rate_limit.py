@@ -86,6 +86,7 @@ def test_a_long_pause_fills_the_bucket(rig: FakeRig, pools: list[Pool], calls: l
     assert [len(used(limiter, pool)) for pool in pools] == calls
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("pool", Pool)
 def test_either_pool_alone_gets_the_whole_rate(rig: FakeRig, pool: Pool) -> None:
     limiter = rig.worker(SLOW)

@@ -107,6 +107,7 @@ def some_ads(today: datetime) -> Sequence[Ad]:
     ]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("on", [None, 1, 9, 35])
 def test_counters_agree_with_the_ads_on_every_day(
     engine: Engine, catalogue: Catalogue, on: int | None
@@ -138,6 +139,7 @@ def test_counters_agree_with_the_ads_on_every_day(
         assert {kind: figures.of(kind) for kind in Shown if figures.of(kind)} == counted
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     "chosen",
     [

@@ -61,6 +61,7 @@ def read(catalogue: Catalogue) -> dict[str, ListedDomain]:
     return {row.domain.name.removesuffix(".example"): row for row in found}
 
 
+@pytest.mark.proof
 @pytest.mark.usefixtures("_stored")
 def test_the_end_of_a_check_stores_what_lists_show(engine: Engine, catalogue: Catalogue) -> None:
     stored = read(catalogue)
@@ -117,6 +118,7 @@ def test_a_check_that_waits_for_consent_is_not_running(
     assert (found["quiet"].is_running, found["quiet"].is_asking) == (True, False)
 
 
+@pytest.mark.proof
 @pytest.mark.usefixtures("_stored")
 def test_a_long_list_takes_as_many_statements_as_a_short_one(
     engine: Engine, catalogue: Catalogue

@@ -94,6 +94,7 @@ def test_a_misspelled_domain_is_recognized(
     assert found == ([meant] if meant else [])
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("typed", "meant"),
     [

@@ -92,6 +92,7 @@ def finds(connection, typed, headline, description=None):
     return find_ads(connection, SearchWords.parse(typed), 1).count == 1
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("cases", "expected"), [(SAME, True), (OTHER, False)], ids=["same", "other"]
 )

@@ -43,6 +43,7 @@ def test_a_list_that_is_cut_says_how_to_continue(commands: Commands, command: li
     assert ("a.example" in cut.stdout, whole.stderr) == (False, "")
 
 
+@pytest.mark.proof
 def test_superseded_jobs_need_no_decision(commands: Commands) -> None:
     rig, domains = commands.database, [f"{name}.example" for name in "abcdefg"]
     *superseded, last = dead_jobs(commands, *domains)
@@ -112,6 +113,7 @@ def test_without_redis_the_row_changes_all_the_same(
     assert commands.database.row(job_id).state is state
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("chosen", "retried"),
     [
@@ -161,6 +163,7 @@ def test_a_job_that_is_not_dead_is_not_shown(commands: Commands) -> None:
     assert "is not dead but queued" in str(result.exception)
 
 
+@pytest.mark.proof
 def test_jobs_can_be_filtered_by_state_pool_and_domain(commands: Commands) -> None:
     (dead,) = dead_jobs(commands)
     queued = commands.database.queued("other.example")

@@ -146,6 +146,7 @@ def test_a_checked_domain_says_how_many_of_its_ads_are_still_to_be_read(commands
     assert listed.lower().split().count("error") == 1  # the name of the column
 
 
+@pytest.mark.proof
 def test_doctor_warns_when_nothing_reads_the_words_in_pictures(commands):
     content = Content(commands.database)
     content.walked(text_ad(1, image(1)))
@@ -156,6 +157,7 @@ def test_doctor_warns_when_nothing_reads_the_words_in_pictures(commands):
     assert found["found"] == "nothing reads them, so most text ads get no words; ads waiting: 1"
 
 
+@pytest.mark.proof
 def test_doctor_says_how_many_pictures_wait_for_which_model(commands):
     content = Content(commands.database)
     content.walked(text_ad(1, image(1)), text_ad(2, image(1)), text_ad(3, image(2)))

@@ -50,6 +50,7 @@ def test_each_outdated_domain_is_requested_once_in_bulk(commands: Commands, list
     assert jobs(commands) == [("bluebird.example", "bulk"), ("shop.example", "bulk")]
 
 
+@pytest.mark.proof
 def test_a_repeated_import_skips_active_and_fresh_domains(commands: Commands, listed: str) -> None:
     first = commands.run("import", listed)
     rig = commands.database
@@ -128,6 +129,7 @@ def test_standard_input_is_utf_8_whatever_the_terminal_says(commands: Commands) 
     ]
 
 
+@pytest.mark.proof
 def test_after_an_interruption_it_says_what_was_done_and_where_to_continue(
     commands: Commands,
 ) -> None:
@@ -179,6 +181,7 @@ def test_too_many_for_a_list_are_refused_before_anything_is_stored(commands, opt
     assert jobs(commands) == []
 
 
+@pytest.mark.proof
 def test_it_names_the_column_and_offers_the_others(commands):
     book = xlsx(Sheet=[["Site", "Main rival"], ["fir.example", "oak.example"]])
 

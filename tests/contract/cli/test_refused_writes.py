@@ -92,6 +92,7 @@ def test_our_limits_hold_on_a_server_that_resets_them_at_login(commands: Command
         assert "connection settings" not in commands.findings()
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("setting", "value"),
     [

@@ -97,6 +97,7 @@ def test_a_script_sets_everything_up_without_a_billed_search(folder, provider, s
     assert folder.file.stat().st_mode & 0o777 == 0o600
 
 
+@pytest.mark.proof
 def test_each_wrong_answer_gets_its_cause_and_another_try(folder):
     with mail.mailbox(auth=True) as box:
         server = f"127.0.0.1:{box.port}"
@@ -121,6 +122,7 @@ def test_each_wrong_answer_gets_its_cause_and_another_try(folder):
     assert not [secret for secret in (KEY, PASSWORD, mail.PASSWORD) if secret in done.output]
 
 
+@pytest.mark.proof
 def test_a_second_run_changes_one_answer_and_keeps_the_rest(folder, provider):
     with mail.mailbox() as box:
         folder.script(**SCRIPT, mail_url=f"smtp://127.0.0.1:{box.port}")
@@ -137,6 +139,7 @@ def test_a_second_run_changes_one_answer_and_keeps_the_rest(folder, provider):
     assert "MAIL" not in folder.file.read_text()
 
 
+@pytest.mark.proof
 def test_a_second_run_mends_a_mistyped_address_also_for_alarms(folder):
     with mail.mailbox() as box:
         folder.script(**SCRIPT, mail_url=f"smtp://127.0.0.1:{box.port}")
@@ -147,6 +150,7 @@ def test_a_second_run_mends_a_mistyped_address_also_for_alarms(folder):
     assert f"Alarms go to {MENDED}" in done.output
 
 
+@pytest.mark.proof
 def test_a_second_operator_is_added_only_with_a_word_about_the_first(folder):
     folder.script(**SCRIPT)
 
@@ -157,6 +161,7 @@ def test_a_second_operator_is_added_only_with_a_word_about_the_first(folder):
     assert all(f"{OWN} stays an operator" in one.output for one in (typed, scripted))
 
 
+@pytest.mark.proof
 def test_a_provider_that_is_down_blocks_only_a_change_of_the_source(folder):
     with running_emulator() as soon_gone:
         folder.script(**SCRIPT, source_url=soon_gone.url)
@@ -167,6 +172,7 @@ def test_a_provider_that_is_down_blocks_only_a_change_of_the_source(folder):
     assert isinstance(changed.exception, ArchiveUnavailable)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("wrong", "error", "cause"),
     [
@@ -194,6 +200,7 @@ def test_a_data_folder_that_cannot_be_made_is_named_before_any_question(folder):
     assert f"{folder.file} is no folder" in str(refused)
 
 
+@pytest.mark.proof
 def test_the_key_of_one_provider_is_not_sent_to_another(folder):
     folder.script(**SCRIPT)
 
@@ -215,6 +222,7 @@ def test_invented_ads_are_not_mixed_with_real_ones(folder):
     assert "holds the demo's invented ads" in str(folder.script(**SCRIPT).exception)
 
 
+@pytest.mark.proof
 def test_a_new_address_takes_the_demo_account_over(folder):
     folder.commands.run("user", "add", DEMO_EMAIL, "--operator", "--link")
 
@@ -242,6 +250,7 @@ def stored_country(folder):
     return facts.get("only country"), oldest, load_settings().only_country
 
 
+@pytest.mark.proof
 def test_the_country_can_be_changed_until_the_first_check(folder):
     folder.commands.database.run(
         "INSERT INTO facts VALUES ('oldest release', :release) ON CONFLICT DO NOTHING",
@@ -263,6 +272,7 @@ def test_the_country_can_be_changed_until_the_first_check(folder):
     assert stored_country(folder) == ("GB", "0.11.0", "GB")
 
 
+@pytest.mark.proof
 def test_a_script_at_a_terminal_is_not_asked_for_a_country(folder):
     environment = {f"PPCFETCH_{name.upper()}": answer for name, answer in SCRIPT.items()}
     done = CliRunner(env=environment).invoke(at_a_terminal, ["--no-mail"])

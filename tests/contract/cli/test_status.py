@@ -3,6 +3,8 @@
 from datetime import timedelta
 from typing import Any
 
+import pytest
+
 from ppcfetch.infrastructure import counts
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.infrastructure.redis.keys import Keys
@@ -39,6 +41,7 @@ def test_rows_and_messages_that_match_have_no_difference(commands: Commands) -> 
     assert "agree" in commands.run("status", "--ledger").stdout
 
 
+@pytest.mark.proof
 def test_a_line_that_is_counted_in_part_says_so_although_few_are_due(commands: Commands) -> None:
     add_jobs = """
         INSERT INTO jobs (kind, pool, subject, admitted, due_at)
@@ -54,6 +57,7 @@ def test_a_line_that_is_counted_in_part_says_so_although_few_are_due(commands: C
     assert "7 or more" in commands.run("status").stdout
 
 
+@pytest.mark.proof
 def test_jobs_without_a_message_and_messages_without_a_job_are_named(commands: Commands) -> None:
     missing = commands.database.queued("a.example")
     elsewhere = commands.database.queued("b.example")
@@ -122,6 +126,7 @@ def test_lists_keep_a_domain_whole_in_a_narrow_terminal(commands):
         assert [len(line) <= 80 for line in shown.splitlines()] == [True] * 3, shown
 
 
+@pytest.mark.proof
 def test_the_last_page_is_told_after_its_job_has_ended(commands: Commands) -> None:
     before = interactive(commands)["last_page_seconds_ago"]
     lease = commands.database.lease(commands.database.queued())
@@ -169,6 +174,7 @@ def test_an_alarm_is_the_first_line_and_the_exit_code(commands: Commands) -> Non
     assert "ALARM" in commands.run("status", "--json").stderr
 
 
+@pytest.mark.proof
 def test_a_failing_chore_is_shown_by_three_commands(commands: Commands) -> None:
     job_id = commands.database.queued()
     commands.database.due.note_errors({"published": "disk full"})
@@ -204,6 +210,7 @@ def test_doctor_names_settings_on_which_site_and_workers_disagree(commands: Comm
     )
 
 
+@pytest.mark.proof
 def test_doctor_does_not_need_the_source_of_the_site(commands: Commands) -> None:
     theirs = load_settings(source="serpapi").shared
     record_shared_settings(commands.database.engine, "the site", theirs)
@@ -230,6 +237,7 @@ def test_a_worker_tells_with_which_settings_it_started(commands: Commands) -> No
     assert found == "PPCFETCH_STALE_HOURS is 48.0 for workers, 24.0 for this command"
 
 
+@pytest.mark.proof
 def test_doctor_notices_a_proxy_that_the_settings_do_not_mention(commands: Commands) -> None:
     counts.take()
     counts.count_metric(counts.UNKNOWN_PROXY_METRIC)

@@ -48,6 +48,7 @@ def test_doctor_gives_the_age_of_the_last_backup_that_was_completed(commands, tm
     assert found["verdict"] != "good"
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("trouble", ["failed", "overdue"])
 def test_after_a_first_backup_a_failed_or_overdue_one_is_an_alarm(commands, tmp_path, trouble):
     good, bad = str(tmp_path / "file"), str(tmp_path / "missing" / "file")
@@ -111,6 +112,7 @@ def test_the_command_of_the_backup_service_writes_the_file_of_its_weekday(comman
     assert commands.run("restore", "--check", str(file)).exit_code == 0
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("setting", "value", "is_blocked"),
     [
@@ -134,6 +136,7 @@ def test_doctor_names_the_line_of_a_servers_settings_that_is_not_read(commands, 
     assert f"{file}, line 2: PPCFETCH_WINDOW is not read" in commands.run("doctor").stdout
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("hosts", ["", "localhost"])
 def test_doctor_warns_of_a_site_that_answers_to_any_host_name(commands, hosts):
     commands.settings |= {"PPCFETCH_HOST": "::", "PPCFETCH_TRUSTED_HOSTS": hosts}

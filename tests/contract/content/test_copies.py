@@ -140,6 +140,7 @@ def test_a_later_column_is_shared_whoever_writes_it(content):
         assert connection.scalars(moods).all() == ["loud", "loud"]
 
 
+@pytest.mark.proof
 @ORDERS
 def test_the_preview_that_was_seen_last_counts_for_both(content, first, second):
     content.archive.answers[asked(1, version=2)] = AdContent(Words(headline="Other offer"))
@@ -174,6 +175,7 @@ def test_a_picture_is_transcribed_once_and_corrected_by_the_domain(content, firs
     assert (row["display_url"], row["named_domain"]) == (f"{DOMAIN}/tents", DOMAIN)
 
 
+@pytest.mark.proof
 def test_two_jobs_at_once_divide_the_ads_between_them(content):
     ads = [text_ad(number) for number in range(1, 2 * SAVE_BATCH_SIZE + 1)]
     for target in (DOMAIN, ADVERTISER):

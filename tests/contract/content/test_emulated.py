@@ -57,6 +57,7 @@ def headlines(postgres, domain):
     return [(row.headline, truth[row.creative_id]) for row in rows]
 
 
+@pytest.mark.proof
 def test_no_address_is_requested_twice_not_even_that_of_a_picture_in_scripts(postgres):
     ads = [ad for ad in listed(DEMO) if ad.preview.kind is PreviewKind.SCRIPT][:10]
     edited = [

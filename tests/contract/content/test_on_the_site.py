@@ -49,6 +49,7 @@ def test_an_ad_that_is_opened_is_read_and_so_is_its_deleted_picture(site, postgr
         postgres.run("DELETE FROM pictures")
 
 
+@pytest.mark.proof
 def test_every_ad_page_shows_what_it_showed_after_newer_ads_have_replaced_all(site, postgres):
     content = Content(postgres, window=3)
     old = [text_ad(2000), text_ad(2001, image(1)), text_ad(2002, image(2), format=AdFormat.IMAGE)]
@@ -88,6 +89,7 @@ def test_status_and_about_say_what_is_left_and_whether_pictures_are_read(site, c
         assert "RapidOCR, is reading their words" in visitor.get("/about/data").text
 
 
+@pytest.mark.proof
 def test_pages_say_why_a_picture_has_no_words_and_which_model_is_missing(site, content):
     ads = [text_ad(number, image(number)) for number in (1, 2, 3, 4)]
     content.walked(*ads, banner := text_ad(5, image(5), format=AdFormat.IMAGE))

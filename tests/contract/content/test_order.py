@@ -57,6 +57,7 @@ def test_a_new_advertiser_comes_first_even_with_the_name_of_the_owner(content):
     assert order(content) == [9, 1, 2]
 
 
+@pytest.mark.proof
 def test_new_ads_of_a_large_domain_are_read_even_if_others_were_shown_later(postgres):
     content = Content(postgres, window=SCREEN_ADS + 4)
     content.walked(*ads(1, SCREEN_ADS + 9), *ads(99, 1, last_shown=NOON - timedelta(days=9)))
@@ -79,6 +80,7 @@ def test_every_domain_gets_a_first_screen_before_any_gets_more(content):
     assert is_first == [True] * 4 * SCREEN_ADS + [False] * 52
 
 
+@pytest.mark.proof
 def test_half_a_screen_more_does_not_wait_behind_a_large_domain(postgres):
     content = Content(postgres)
     content.walked(*ads(100, 60), domain="large.example")
@@ -90,6 +92,7 @@ def test_half_a_screen_more_does_not_wait_behind_a_large_domain(postgres):
     assert not content.backlog()
 
 
+@pytest.mark.proof
 def test_an_earlier_ad_is_only_read_when_it_is_opened(content):
     [old] = ads(99, 1, last_shown=LONG_AGO)
     content.walked(*ads(1, SCREEN_ADS), old)

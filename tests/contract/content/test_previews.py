@@ -121,6 +121,7 @@ def test_a_preview_that_fails_is_noted_and_the_others_are_read(
     assert content.queued() == []
 
 
+@pytest.mark.proof
 def test_a_failed_preview_is_tried_again_later_and_given_up_in_the_end(content: Content) -> None:
     content.archive.answers[asked(1)] = PreviewGone("gone")
     content.walked(text_ad(1))

@@ -58,6 +58,7 @@ def test_pictures_that_made_room_for_others_are_read_again_for_a_person(content:
     assert content.stored()["1"]["picture"] is not None
 
 
+@pytest.mark.proof
 def test_a_person_may_have_a_limited_number_of_requests(content: Content) -> None:
     for number in range(MAX_JOBS_PER_USER + 1):
         content.postgres.ask(f"{number}.example")

@@ -15,6 +15,7 @@ ROOT = Path(__file__).parents[3]
 COMMAND = (sys.executable, "-m", "fixtures.emulator", "--port")
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
 def test_the_process_says_where_it_listens_and_stops_cleanly(number: int) -> None:
     with subprocess.Popen([*COMMAND, "0"], cwd=ROOT, stdout=subprocess.PIPE, text=True) as process:

@@ -62,6 +62,7 @@ def test_mail_arrives_as_written_and_encrypted_if_possible(way: dict[str, Any]) 
     assert [text.get_content().strip(), html.get_content().strip()] == [WORDS, NEWS.html]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("refusal", "error"),
     [
@@ -129,6 +130,7 @@ def test_only_a_final_refusal_is_final(refusal: str, error: type[Exception]) -> 
     assert raised.type is error
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("refusal", "advice"),
     [
@@ -151,6 +153,7 @@ def test_a_refusal_of_the_big_providers_names_the_way_that_works(refusal, advice
             send(server_at(box.port), NEWS)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("wrong", "right"), [("smtp", "smtps"), ("smtps", "smtp")])
 def test_the_wrong_scheme_is_named_with_the_right_one(wrong, right):
     advice = f"use {right}://, not {wrong}://"
@@ -184,6 +187,7 @@ def test_a_wrong_password_and_a_strange_certificate_can_be_repaired() -> None:
     assert "canary" not in str(refused.value) + repr(right)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("host", ["localhost", "127.0.0.1"])
 @pytest.mark.parametrize("scheme", ["smtp", "smtps"])
 def test_a_local_server_without_a_password_may_sign_its_own_certificate(scheme, host):

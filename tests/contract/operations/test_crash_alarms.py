@@ -61,6 +61,7 @@ def test_jobs_that_shared_a_dying_worker_are_all_listed_and_none_is_blamed(comma
     assert crash_loop(commands) is None
 
 
+@pytest.mark.proof
 def test_a_job_that_outlives_three_workers_is_listed_with_a_whole_workers_jobs(commands):
     """No worker has started again here, so only the recoveries show the loop."""
     rig = commands.database
@@ -77,6 +78,7 @@ def test_a_job_that_outlives_three_workers_is_listed_with_a_whole_workers_jobs(c
     assert (message.count(" times"), "and 1 more;" in message) == (11, True)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("life", "calm"), [(MOMENT, 20 * LEASE), (40 * MINUTE, 60 * MINUTE)])
 def test_a_worker_that_keeps_dying_under_small_checks_is_told_until_it_stops(commands, life, calm):
     rig = commands.database
@@ -108,6 +110,7 @@ def test_the_alarm_lasts_while_kubernetes_waits_five_minutes_before_each_start(c
     assert told == [False, False, True, True]
 
 
+@pytest.mark.proof
 def test_doctor_suggests_more_workers_only_if_the_present_ones_run_jobs(commands):
     rig, worker = commands.database, commands.start_worker()
     first, _second = queue(rig, 2)
@@ -184,6 +187,7 @@ def metrics(commands):
     return Metrics(engine, commands.redis.rest, Keys(), LEASE, (DIRECT,), alarms, facts).text()
 
 
+@pytest.mark.proof
 def test_suspects_that_take_turns_are_not_stranded(commands, suspects):
     assert problems(commands) == {}
     assert b'messages_overdue{pool="interactive"} 0.0' in metrics(commands)
@@ -193,6 +197,7 @@ def test_suspects_that_take_turns_are_not_stranded(commands, suspects):
         assert "takes over" not in explained
 
 
+@pytest.mark.proof
 def test_a_suspect_that_is_passed_over_and_other_deliveries_are_stranded(commands, suspects):
     hold(commands, suspects.consumer, 8, 13 * LEASE)
     hold(commands, "interactive.9", 7, 2 * LEASE)
@@ -202,6 +207,7 @@ def test_a_suspect_that_is_passed_over_and_other_deliveries_are_stranded(command
     assert "a free worker takes over" in commands.run("explain", "7").stdout
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("is_alive", [True, False])
 def test_suspects_are_stranded_once_their_worker_gives_no_more_turns(commands, suspects, is_alive):
     if is_alive:

@@ -103,6 +103,7 @@ def test_a_wrong_source_is_an_alarm_on_an_idle_site(ports, postgres):
     assert postgres.run("SELECT name FROM alarms") == [("wrong_source",)]
 
 
+@pytest.mark.proof
 def test_the_first_round_after_idle_ones_publishes_a_job_and_refills_redis(ports, commands):
     one_round(ports)
     commands.database.queued()

@@ -53,6 +53,7 @@ def test_it_stays_dead_when_another_has_taken_its_job(commands, worker):
     assert state(commands) == ("gone", False, 0)
 
 
+@pytest.mark.proof
 def test_a_worker_with_a_sign_of_life_is_only_cut_off(commands, worker, signs):
     worker.lease(commands.database.queued())
     worker.die()
@@ -64,6 +65,7 @@ def test_a_worker_with_a_sign_of_life_is_only_cut_off(commands, worker, signs):
         assert "cut off from the database" in commands.run(*command).stdout
 
 
+@pytest.mark.proof
 def test_a_worker_that_is_cut_off_for_longer_than_its_leases_lives_by_its_heartbeat(
     commands, worker
 ):
@@ -78,6 +80,7 @@ def test_a_worker_that_is_cut_off_for_longer_than_its_leases_lives_by_its_heartb
     assert (before, state(commands)) == (("busy", True, 1), ("gone", False, 0))
 
 
+@pytest.mark.proof
 def test_an_idle_worker_without_sessions_is_dead_once_it_has_missed_its_poll(commands, worker):
     worker.die()
     before = state(commands)

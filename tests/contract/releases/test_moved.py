@@ -99,6 +99,7 @@ def test_what_never_existed_is_not_found(name):
     assert not hasattr(import_module(package), last)
 
 
+@pytest.mark.proof
 def test_the_product_and_its_tests_import_no_old_name():
     old = {name for name in MOVED if not has_file(name)}
     for name, row in MOVED.items():

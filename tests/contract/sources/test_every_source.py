@@ -74,6 +74,7 @@ def test_paging_finds_every_ad_once_and_in_order(client, server, target):
             assert timedelta(0) <= early < timedelta(seconds=1)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     "query",
     [
@@ -94,6 +95,7 @@ def test_a_page_has_the_ads_previews_and_total_that_google_gives(client, google,
     assert (page.total, page.next_cursor) == (expected.total, expected.next_cursor)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("ads", [99, 100, 101, 627, 950, 1000, 2350])
 def test_the_range_of_a_total_holds_the_true_number(client, ads):
     total = client.page(Query(DomainName(f"ads-{ads}.example")), None).total
@@ -108,6 +110,7 @@ def test_no_ads_is_believed_while_other_domains_have_some(client, had_ads):
     assert (page.ads, page.next_cursor, page.total) == ((), None, TotalRange(0, 0))
 
 
+@pytest.mark.proof
 def test_no_ads_is_not_believed_when_no_domain_has_any(client, server):
     client.page(Query(DomainName("google.com")), None)
     behave(server, fault="empty_object")
@@ -130,6 +133,7 @@ def test_a_damaged_cursor_is_rejected(client):
         client.page(Query(SHOP), "not-a-cursor")
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("fault", "error"),
     [
@@ -152,6 +156,7 @@ def test_a_damaged_response_is_an_error(source, server, fault, error):
         client.page(Query(SHOP), None)
 
 
+@pytest.mark.proof
 def test_a_response_that_drips_ends_at_the_deadline(source, server):
     server.calls.behave(
         "providers" if source.is_billed else "searches", Behaviour(fault="slow_drip")

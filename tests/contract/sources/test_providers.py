@@ -108,6 +108,7 @@ def test_the_hour_and_the_month_pass(client, server):
     assert client.page(SHOP, None).ads
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("fault", sorted(PROVIDER_FAULTS.keys() - {"slow_drip", "huge_json"}))
 def test_no_fault_is_a_block_or_no_ads_or_shows_the_key(client, server, fault, caplog):
     caplog.set_level(logging.DEBUG)
@@ -167,6 +168,7 @@ def test_a_profile_is_counted_as_it_is_billed(client, server, extras):
     ]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("fault", ["empty_object", "renamed_ads"])
 def test_billed_nonsense_for_every_domain_is_left_alone_longer_each_time(provider, server, fault):
     (behave if fault == "empty_object" else behave_as_provider)(server, fault=fault)

@@ -24,6 +24,7 @@ def two_domains(site: Site) -> None:
     site.say(an_ad(1), headline="Tents for two", search="'tents':1")
 
 
+@pytest.mark.proof
 @pytest.mark.usefixtures("two_domains")
 def test_strangers_do_not_learn_which_domains_were_looked_up(site: Site) -> None:
     limited = site.variant(public=False)

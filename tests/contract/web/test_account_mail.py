@@ -175,6 +175,7 @@ def test_a_link_that_an_operator_hands_over_in_an_outage_outlasts_the_retries(si
     assert site.services.links.owner(token).id == ADA.id
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("form", "wanted", "reached"),
     [

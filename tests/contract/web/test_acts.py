@@ -102,7 +102,6 @@ def test_a_stop_reaches_every_reader_but_no_link_of_an_earlier_release(site, ada
 
 
 @pytest.mark.usefixtures("ada")
-@pytest.mark.quick
 def test_only_a_program_is_told_that_a_stopped_rival_has_gone_quiet(site, rival):
     rival.runs(8, days(-500, -31), by=OAK)
     rival.checked(-10)
@@ -150,7 +149,6 @@ def test_a_new_payer_and_its_launch_share_one_row(site, ada, rival):
 
 
 @pytest.mark.parametrize(("first_ads", "is_told_again"), [(13, False), (12, True)])
-@pytest.mark.quick
 def test_a_launch_is_not_mailed_after_the_arrival_of_its_payer_with_most_of_its_ads(
     site, ada, rival, *, first_ads, is_told_again
 ):
@@ -250,7 +248,6 @@ def test_a_stop_is_told_after_weeks_without_a_check(site, ada, rival, *, last_sh
     assert ("appears to have stopped" in texts(ada, "/lists/5/report", ".report")[0]) == is_told
 
 
-@pytest.mark.quick
 def test_only_a_new_link_has_the_launch_of_an_agency_and_its_mark(site, ada, rival):
     rival.runs(8, days(-500), by=OAK)
     rival.runs(25, days(-5), **AGENCY)

@@ -93,7 +93,6 @@ def test_each_number_opens_exactly_its_ads(site, ada, window):
         assert len(browser.get(f"/api/v1{PAGE}/ads{query}").json["ads"]) == len(ads)
 
 
-@pytest.mark.quick
 def test_only_the_bare_page_starts_with_the_running_ads(ada):
     chosen = ".filters [selected]"
 

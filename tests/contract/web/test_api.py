@@ -130,6 +130,7 @@ def test_many_domains_are_looked_up_in_their_order(site: Site) -> None:
     assert "is an IP address" in found[1]["problem"]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("request_line", "question", "status", "words"),
     [
@@ -178,6 +179,7 @@ def test_only_a_key_that_may_request_checks_does_and_cookies_never_do(site: Site
     assert site.run("SELECT id FROM fetches") == before
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("sent", ["Bearer", "Bearer made-up", "Basic YTpi", "x"])
 def test_a_wrong_key_is_refused_even_where_none_is_needed(site: Site, sent: str) -> None:
     answer = site.visitor().get(API + ADDRESS, headers={"Authorization": sent})

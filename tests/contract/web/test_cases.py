@@ -135,7 +135,6 @@ def test_a_look_alike_and_its_payer_are_one_case(site, worker):
     assert site.run("SELECT FROM verdicts WHERE domain = 'wrenfield.example'") == []
 
 
-@pytest.mark.quick
 def test_the_payer_of_a_marked_look_alike_is_somebody_else_on_every_page(site, worker):
     payer = advertises(site, worker, "Quay Trading", LOOK_ALIKE, saying=["Parkas"])
     site.run("UPDATE ad_content SET display_url = NULL, business = NULL")

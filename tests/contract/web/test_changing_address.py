@@ -80,6 +80,7 @@ def test_the_requester_cannot_tell_whether_an_address_has_an_account(mailing, ma
     assert [mail.to for mail in mails] == [NEW]
 
 
+@pytest.mark.proof
 def test_a_link_works_only_for_its_requester_and_only_while_it_should(mailing, mails):
     ada = mailing.signed_in()
 

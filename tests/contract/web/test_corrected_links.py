@@ -191,7 +191,6 @@ def test_each_claim_is_withdrawn_alone_whatever_the_words(site, is_translated):
         assert [false in words for words in corrections(site, link)] == [True]
 
 
-@pytest.mark.quick
 def test_a_move_keeps_its_payer_when_its_end_is_withdrawn(site):
     ada = store_rival(site, ("Oak Furniture", 3, 400, 0), (SALE, 2, 25, 18))
     site.run("UPDATE advertisers SET name = 'Kite Media'")
@@ -241,7 +240,6 @@ def test_a_launch_loses_only_its_withdrawn_offer(site, false, true):
     assert corrections(site, link) == [correction.format("[…]", false)]
 
 
-@pytest.mark.quick
 def test_a_cut_in_several_wordings_loses_only_the_withdrawn_one(site):
     campaigns = [
         (f"{things} From £{price}", 2, *days)

@@ -57,6 +57,7 @@ def test_a_country_in_an_address_is_understood_or_refused_by_name(site):
     assert 'name="platform" value="search"' in refused.text
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("query", "looked_up", "then", "words"),
     [

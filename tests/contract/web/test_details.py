@@ -90,6 +90,7 @@ def test_verification_is_only_mentioned_once_the_archive_was_asked(site, address
     assert "GmbH · Based in: Germany · Not marked as verified" in words(site, address)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("ads", [[], [AD], [an_ad(90)]])
 def test_a_political_advertiser_is_never_said_to_have_no_ads(site, ads):
     site.store(a_fetch(domain=DomainName(ADVERTISER), found=len(ads)), ads=ads)
@@ -165,6 +166,7 @@ def test_the_api_and_all_files_give_the_same_details(site, is_known):
     assert objects[-1]["link"] == f"http://localhost{PAGE}"
 
 
+@pytest.mark.proof
 def test_details_of_an_earlier_release_get_their_summary(empty_database_url):
     stored = {
         "countries": {"DE": {"impressions": {"lower": None, "upper": 1000}}},

@@ -90,6 +90,7 @@ def test_the_sitemap_is_split_beyond_fifty_thousand_domains(site):
     assert len(addresses_in(browser, "/sitemap.xml")) == 50_000
 
 
+@pytest.mark.proof
 def test_an_unlisted_domain_keeps_its_page_and_can_be_listed_again(site):
     site.store(a_fetch(), ads=[an_ad(1)], count=1)
     site.say(an_ad(1), headline="Tents for two")

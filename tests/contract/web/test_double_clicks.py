@@ -84,7 +84,6 @@ def test_copies_that_arrive_together_all_show_the_codes_that_work(site):
     assert is_signed_in(with_code(site, codes[0]))
 
 
-@pytest.mark.quick
 def test_only_the_same_form_from_the_same_browser_gets_the_answer(site):
     give_factor(site)
     ada, thief = after_password(site), after_password(site)

@@ -15,6 +15,7 @@ def test_nothing_measures_a_download_before_it_is_sent(site, who):
     assert not {"ETag", "Content-Length"} & set(response.headers.keys())
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("change", "is_partial"),
     [
@@ -34,6 +35,7 @@ def test_files_and_the_api_say_when_only_the_newest_ads_were_read(site, change, 
         assert browser.get(f"/api/v1{ADDRESS}{path}").json["is_partial"] is is_partial
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("file_format", ["csv", "jsonl"])
 def test_a_download_whose_query_fails_is_an_error_page(site, file_format):
     site.store(a_fetch(), ads=[an_ad(0)])

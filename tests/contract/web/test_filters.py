@@ -139,6 +139,7 @@ def test_a_page_that_has_room_for_the_ads_of_a_period_shows_them_all(stored):
     assert numbers(one.ad.creative_id for one in choice.ads) == sorted(CASES[1][1])
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("platform", "known"), [("search", 6), ("youtube", 5), ("shopping", 0)])
 def test_a_platform_says_for_how_many_ads_it_is_known(site, platform, known):
     browser, query = site.visitor(), f"platform={platform}&shown=all"

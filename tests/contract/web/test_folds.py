@@ -71,6 +71,7 @@ def test_an_ads_ids_source_and_citation_are_folded(ada):
         assert words not in seen
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("verdict", "words"), [("own", "Own account"), ("other", "Somebody else")])
 def test_who_pays_is_in_sight_and_its_other_figures_are_one_click_away(ada, verdict, words):
     table = page_of(ada, ADDRESS).select_one(".further")["href"]

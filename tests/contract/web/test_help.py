@@ -29,6 +29,7 @@ def test_a_visitor_of_a_closed_site_can_read_every_guide(site):
         assert not page.xpath("//@style | //article//img"), name
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("prefix", ["", "/ppc"])
 def test_every_link_in_the_guides_leads_to_a_page_and_section_of_the_site(site, prefix):
     visitor, user = site.variant(address=f"http://localhost{prefix}").visitor(), site.signed_in()

@@ -257,6 +257,7 @@ def test_words_that_are_being_stored_while_the_name_is_hidden_are_not_missed(sit
     assert tables_that_name_her(site) == {"hidden_names"}
 
 
+@pytest.mark.proof
 def test_a_name_that_an_earlier_release_has_hidden_leaves_the_ads_too(empty_database_url):
     words = "SELECT headline, business, search @@ 'tents & !quist' FROM ad_content"
     migrate.upgrade(empty_database_url, to="0022")

@@ -105,7 +105,6 @@ def test_a_takedown_is_the_headline_everywhere_until_ads_return(site, worker):
         assert news[0].startswith("Ads are back: 1 ad")
 
 
-@pytest.mark.quick
 def test_a_takedown_leaves_the_figure_of_last_week_alone(site, worker):
     for days_ago in (20, 12, 3):
         advertise(worker, GONE, "Tents", days_ago)

@@ -23,6 +23,7 @@ def ada(site):
     return site.signed_in()
 
 
+@pytest.mark.proof
 def test_unchanged_rows_are_read_once(ada):
     sent = []
 
@@ -50,6 +51,7 @@ def test_the_rows_follow_new_words_and_a_new_count(site, ada):
     assert texts(ada, "/", ".tally b")[0] != "53"
 
 
+@pytest.mark.proof
 def test_a_verdict_changes_the_rows_of_its_author_only(site, ada):
     bob = site.signed_in(BOB)
     site.services.watches.add(BOB.id, DomainName(LAUNCHER))

@@ -58,6 +58,7 @@ def test_every_form_returns_to_the_same_place(site, path, tab):
     assert "stop" in submit_every_form(stale.signed_in(OPERATOR), address)
 
 
+@pytest.mark.proof
 def test_the_page_for_one_verdict_returns_to_the_same_place(site):
     check(site, *RUNNING)
     ada, address = site.signed_in(), f"{PAGE}?{FILTERS}&all=wordings"
@@ -89,6 +90,7 @@ def test_the_address_to_return_to_stays_on_the_page(site):
         assert place_of(response.location)[:2] == ("", PAGE)
 
 
+@pytest.mark.proof
 def test_only_a_valid_page_that_was_just_opened_starts_a_check(site):
     check(site, *RUNNING)
     ada = site.variant(stale_window=timedelta(0)).signed_in()

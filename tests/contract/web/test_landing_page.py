@@ -52,6 +52,7 @@ def test_the_sentence_counts_all_running_ads_whatever_the_filters(site):
     assert summary(site.variant(stale_window=timedelta(0))).startswith(f"On {days_ago(0)}, 2 adv")
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("ads", "checked", "sentence"),
     [
@@ -94,6 +95,7 @@ def test_the_sentence_claims_no_more_than_was_read(site):
     assert summary(site) == f"On {days_ago(5)}, 9 Google ads ran to oak.example."
 
 
+@pytest.mark.proof
 def test_the_sentence_of_a_past_day_is_about_that_day(site):
     check(site, *ads_of(OWNER, range(4), last=6), *ads_of(AGENCY, [9], last=50), at=ago(6))
 
@@ -107,6 +109,7 @@ def test_the_sentence_of_a_past_day_is_about_that_day(site):
     assert on(2) == f"On {days_ago(6)}, 4 Google ads ran to {SHOP}", "the last check"
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("tied", "sentence"),
     [
@@ -121,6 +124,7 @@ def test_a_tie_has_no_winner(site, tied, sentence):
     assert summary(site).endswith(f"oak.example. {sentence}")
 
 
+@pytest.mark.proof
 def test_the_largest_advertiser_keeps_its_warning_and_a_hidden_name_stays_hidden(site):
     check(site, *RUNNING[:2], *RUNNING[9:])
     ada = site.signed_in()
@@ -136,6 +140,7 @@ def test_the_largest_advertiser_keeps_its_warning_and_a_hidden_name_stays_hidden
     assert summary(site).endswith("The largest is an unnamed advertiser.")
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("advertisers", "rest"), [(8, []), (9, ["1 more advertiser"])])
 def test_who_pays_names_eight_advertisers(site, advertisers, rest):
     check(site, *(ads_of(f"AR{100 + n:020}", [n])[0] for n in range(advertisers)))
@@ -154,6 +159,7 @@ def test_the_history_opens_on_the_year_of_the_chart(site):
     assert mark["href"] in [event["href"] for event in select(visitor, link["href"], ".events a")]
 
 
+@pytest.mark.proof
 def test_a_used_allowance_leaves_one_time_for_the_next_check(site):
     limited = site.variant(pages_per_day=200)
     look_up(limited, 2, pages=200, reason=FetchReason.IMPORT)
@@ -175,6 +181,7 @@ def related(browser):
     return texts(browser, PAGE, "#related a")
 
 
+@pytest.mark.proof
 def test_other_domains_are_linked_unless_they_must_stay_out_of_sight(site):
     check(site, *RUNNING, *ENDED)
     for number, (advertiser, name) in enumerate(
@@ -200,6 +207,7 @@ def test_other_domains_are_linked_unless_they_must_stay_out_of_sight(site):
     assert "Bright Media" not in visitor.get(PAGE).text
 
 
+@pytest.mark.proof
 def test_an_unlisted_domain_is_counted_but_neither_named_nor_suggested(site):
     check(site, *RUNNING, *ENDED)
     fetched(site.engine, *ads_of(RESELLER, [100]), domain="summit-resale.example")
@@ -215,6 +223,7 @@ def test_an_unlisted_domain_is_counted_but_neither_named_nor_suggested(site):
     assert "pays for 1 other domain here" in ada.get(table).text.lower()
 
 
+@pytest.mark.proof
 def test_a_ninth_other_domain_is_mentioned(site):
     check(site, *RUNNING)
     ada = site.signed_in()
@@ -228,6 +237,7 @@ def test_a_ninth_other_domain_is_mentioned(site):
     assert texts(ada, PAGE, "#related p") == ["There are more on the pages of the advertisers."]
 
 
+@pytest.mark.proof
 def test_a_warning_without_recent_news_is_above_the_chart(site):
     check(site, *RUNNING)
     ada = site.signed_in()
@@ -251,6 +261,7 @@ def test_a_visitor_signs_in_to_watch_and_returns(site):
     assert texts(visitor, PAGE, "#watch, #sign-in-to-watch") == ["Watch as a rival"]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("address", [PAGE, f"{PAGE}/ads", f"/advertisers/{OWNER}"])
 def test_blank_cards_are_explained_first_and_lead_to_the_archive(site, address):
     check(site, *RUNNING[:2])
@@ -267,6 +278,7 @@ def test_blank_cards_are_explained_first_and_lead_to_the_archive(site, address):
     assert not select(visitor, address, ".unread, .ad a[href^='https://archive.example/']")
 
 
+@pytest.mark.proof
 def test_visitors_are_offered_only_countries_and_platforms_with_ads(site):
     check(site, *RUNNING[:1])
     visitor, ada = site.visitor(), site.signed_in()

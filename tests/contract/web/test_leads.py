@@ -51,7 +51,6 @@ def subjects_after_checks(site, rival, first, *later):
     [((-29, -10), ["", "listed", "leads"]), ((-28, -10), ["", "leads", "listed"])],
     ids=["tracked", "before tracking"],
 )
-@pytest.mark.quick
 def test_a_cutback_leads_one_period_and_is_not_in_that_of_its_last_ads(
     ada, rival, checks, expected
 ):

@@ -95,6 +95,7 @@ def test_pasted_domains_are_shown_first_and_then_checked_in_bulk(site: Site) -> 
     assert [tuple(job) for job in jobs] == [("new.example", "bulk", f"lists:{ADA.id}")]
 
 
+@pytest.mark.proof
 def test_a_file_larger_than_other_forms_can_be_uploaded(site: Site) -> None:
     ada = site.signed_in()
     table = "Firma;Website\r\n" + "".join(
@@ -142,6 +143,7 @@ def test_the_table_says_who_advertises_and_its_tabs_add_up(site: Site) -> None:
     assert "2 of 4 checked domains had running ads when they were last checked." in outdated
 
 
+@pytest.mark.proof
 @pytest.mark.usefixtures("listed")
 def test_rows_can_be_sorted_and_filtered_by_links(site: Site) -> None:
     site.run(
@@ -207,6 +209,7 @@ def test_nobody_finds_out_whether_somebody_else_has_a_list(site: Site) -> None:
     assert len(site.run("SELECT FROM list_domains")) == 7
 
 
+@pytest.mark.proof
 @pytest.mark.usefixtures("listed")
 def test_the_owner_tries_failed_domains_again_and_cancels_the_rest(site: Site) -> None:
     ada = site.signed_in()

@@ -128,7 +128,6 @@ def test_the_clients_first_check_adds_its_spelling(site, ada):
     assert quoted(site) == [("Better Than Fern Hill", 1)]
 
 
-@pytest.mark.quick
 def test_a_name_that_rivals_keep_writing_in_lower_case_is_only_offered(site, ada):
     fetched(site.engine, shown(9, FERN), domain=CLIENT)
     say(site, 0, "Solid oak tables. " * 10 + "Walk up the fern hill today")
@@ -225,7 +224,6 @@ def test_an_upgrade_finds_all_stored_mentions_and_announces_none(empty_database_
     assert tuple(found) == (201, 0)
 
 
-@pytest.mark.quick
 def test_a_report_has_only_the_ticked_words_and_opens_with_them(site, ada):
     say(site, 0)
     say(site, 1, "Fernhill Road Showroom")

@@ -75,6 +75,7 @@ def test_search_offers_the_archive_and_each_suggestion_can_be_checked(site, work
     assert ada.get(PAGE).text.count(" ads stored") == 2
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("name", ["Halfmoon Boots", "HALFMOON Boots Ltd.", "Half Moon"])
 def test_the_name_of_a_company_leads_to_its_domain(site, worker, name):
     ada = site.signed_in()
@@ -91,6 +92,7 @@ def test_the_name_of_a_company_leads_to_its_domain(site, worker, name):
     assert "Ask again" not in page
 
 
+@pytest.mark.proof
 def test_an_answer_is_shared_but_shown_only_to_those_who_asked(site, worker):
     bob = site.signed_in(BOB)
     ask(site.signed_in())
@@ -190,6 +192,7 @@ def test_a_text_that_is_no_name_is_refused(site):
         assert (answer.status_code, "2 to 100 characters" in answer.text) == (400, True)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("fault", "sentence"),
     [
@@ -220,6 +223,7 @@ def test_a_failure_is_shown_beside_the_older_answer(site, worker, fault, sentenc
     assert sentence not in ada.get(PAGE).text
 
 
+@pytest.mark.proof
 def test_names_stay_text_and_a_cut_list_says_so(site, worker):
     for number in range(SUGGESTION_LIMIT + 1):
         new = NewAd(domain="x.example", advertiser=f'"><img src=wren{number}>', headline="Hats")

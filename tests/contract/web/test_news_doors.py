@@ -324,7 +324,6 @@ def attach_alert_to_team_list(site):
     site.services.lists.set_attached(1, ADA.id, DOMAIN, is_attached=True)
 
 
-@pytest.mark.quick
 def test_an_attached_alert_is_in_a_colleagues_inbox_and_feed_until_they_leave(site):
     attach_alert_to_team_list(site)
     bob, feed = site.signed_in(BOB), f"/watch/{site.services.visits.note(BOB.id).feed}.json"

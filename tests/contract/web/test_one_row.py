@@ -275,7 +275,6 @@ def test_a_client_with_rivals_is_not_mailed_its_own_moves(site, ada, rival):
     assert "cut a price" in next_notice(site).subject
 
 
-@pytest.mark.quick
 def test_an_offer_that_began_too_small_for_a_mail_is_mailed_when_it_spreads(site, ada, rival):
     ads = ("20% Off Boots", -4, 0, 1), ("20% Off Boots", -1, 0, 15)
     play(rival, *ads, among=60, checks=(-7, -3, 0))

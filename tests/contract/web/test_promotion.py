@@ -92,6 +92,7 @@ def test_a_visit_keeps_payer_task_ceiling_and_backoff(site):
     assert (pools(site), site.run(TERMS)) == (["interactive"], before)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     "change",
     [
@@ -152,6 +153,7 @@ def test_the_pages_of_a_person_s_own_list_count_once_if_they_promote_its_check(s
     assert site.services.catalogue.read(pages_read, ADA.id) == 3
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("press", [visit, post])
 @pytest.mark.parametrize("limit", ["fetches_at_once", "pages_per_day"])
 def test_beyond_a_limit_a_check_stays_in_bulk_and_its_page_says_why(site, limit, press):
@@ -202,6 +204,7 @@ def test_calling_off_a_repeated_import_spares_what_others_want(site):
     assert submits(site, domain=unwanted)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("found", [0, 100])
 def test_a_check_that_is_called_off_keeps_the_ads_and_is_no_stop(site, found):
     site.store(a_fetch(finished_at=NOW - timedelta(days=2)), ads=[an_ad(3)], count=1)

@@ -21,6 +21,7 @@ def test_the_demo_does_not_claim_that_a_real_domain_has_no_ads(site):
     assert "archive lists no ads" in site.visitor().get(path).text
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("path", [ADDRESS, f"{ADDRESS}?all=payers", f"/advertisers/{ADVERTISER}"])
 def test_only_those_who_can_review_read_that_nobody_has(site, path):
     reseller = an_ad(1, advertiser_name="Summit Resale")

@@ -74,7 +74,6 @@ def test_choosing_a_period_shows_its_draft_and_changes_no_other(site, ada):
     assert site.run(STORED) == before
 
 
-@pytest.mark.quick
 def test_new_dates_get_what_was_typed_with_them_and_nothing_else(ada):
     days = {"from": str(archive_today() - 9 * DAY), "to": str(archive_today() - 2 * DAY)}
     page = write(ada, comment="Recent")

@@ -117,7 +117,6 @@ def test_edits_wait_while_their_rival_is_unticked_and_reach_no_link(site, ada):
     assert WORDS in select(press(ada, page, "Show report", rival=RIVAL), ".lead")[0].text
 
 
-@pytest.mark.quick
 def test_two_editors_together_cannot_pin_too_much(site, ada):
     page, pins = ada.get(FORM), [f"{RIVAL}/running{900 + n}" for n in range(MAX_PINS)]
     site.run("INSERT INTO report_presets VALUES (5, :rival, '', :pins)", rival=RIVAL, pins=pins)
@@ -197,7 +196,6 @@ def test_edits_and_unticked_rows_outlast_new_rules(site, ada):
     assert "January Sale" not in client.get(link).text
 
 
-@pytest.mark.quick
 def test_unticked_rows_stay_out_when_they_move_up_or_change_their_kind(site, ada):
     page, client, further = ada.get(FORM), site.visitor(), f"{RIVAL}/further"
     assert "Wide Feet" in select(page, ".changes > details")[0].text

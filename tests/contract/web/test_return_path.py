@@ -27,6 +27,7 @@ def submit(page: TestResponse, browser: FlaskClient, email: str, password: str) 
     return browser.post(page.request.path, data={**hidden, "email": email, "password": password})
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     "path",
     [

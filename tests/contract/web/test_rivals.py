@@ -50,7 +50,6 @@ def test_the_form_takes_clients_and_rivals_and_asks_only_about_clients(site, ada
     assert [one["href"].rpartition("=")[2] for one in table] == [CLIENT]
 
 
-@pytest.mark.quick
 def test_adding_a_rival_again_keeps_its_role_until_it_is_changed(site, ada):
     store_list(site, CLIENT)
 

@@ -112,6 +112,7 @@ def test_the_other_routes_change_nothing_and_answer_only_those_who_may(site: Sit
         assert_as_its_row_says(site, ROUTES[name])
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("name", [name for name in WRITING if not ROUTES[name].is_private])
 def test_the_answer_to_a_visitors_form_is_stored_nowhere(site: Site, name: str) -> None:
     answer = use(site.visitor(), ROUTES[name])

@@ -95,7 +95,6 @@ def test_under_a_path_the_other_site_decides_whether_its_host_needs_https(site: 
             assert ("Strict-Transport-Security" in headers) == (not prefix)
 
 
-@pytest.mark.quick
 def test_public_pages_set_no_cookie_and_look_up_no_session(site: Site, disconnected: Site) -> None:
     """The second site cannot look up sessions, and still serves visitors."""
     services = replace(site.services, sessions=disconnected.services.sessions)

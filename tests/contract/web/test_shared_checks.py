@@ -147,6 +147,7 @@ def test_a_check_goes_on_for_whoever_remains(billed, *, queued, joined, together
         assert who_pays(billed) == "ended"
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("queued", ["person", "list", "watch"])
 @pytest.mark.parametrize("has_joined", [False, True])
 def test_nobody_inherits_a_check_by_listing_or_watching_its_domain(billed, queued, has_joined):
@@ -319,6 +320,7 @@ def charges_after(site, pages):
     return [site.services.catalogue.read(pages_read, user.id, 200) for user in (ADA, BOB)]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("queued", "joined", "stopped_at", "at_page_40", "at_page_300"),
     [
@@ -418,6 +420,7 @@ def test_a_handover_outlasts_a_stop_at_the_ceiling(site):
     assert charges_after(site, 40) == [5, 35]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("queued", ["person", "list"])
 @pytest.mark.parametrize(("used", "outcome"), [(199, "bob"), (200, "ended")])
 def test_a_check_goes_on_only_for_a_person_with_pages_left(site, queued, used, outcome):

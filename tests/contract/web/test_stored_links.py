@@ -402,7 +402,6 @@ def test_an_unticked_ad_stays_out_when_it_is_repeated(site, with_charts, content
     assert len(texts(with_charts, FORM, usual)) == 1, "only the repeat's box was sent as ticked"
 
 
-@pytest.mark.quick
 def test_the_ads_of_an_unticked_launch_stay_out_when_they_are_repeated(site, with_charts):
     link_of(with_charts, without={row_key(with_charts.get(FORM), "launched")})
 

@@ -261,7 +261,6 @@ def addresses_for(site, user, query=""):
     return page.select("[aria-labelledby=addresses] li")
 
 
-@pytest.mark.quick
 def test_only_the_owner_sees_who_made_secret_addresses_and_revokes_them(team):
     post(team, BOB, "/lists/5/report/links", **PERIOD)
     post(team, BOB, "/lists/5/offers/address")

@@ -108,7 +108,6 @@ def account_for(site, user):
     return next(one["account"] for one in advertisers if one["advertiser_id"] == SUMMIT)
 
 
-@pytest.mark.quick
 def test_of_two_operators_the_one_who_spoke_last_counts(site, ada):
     site.run("UPDATE users SET operator = true WHERE id = :id", id=BOB.id)
     seen = []

@@ -111,6 +111,7 @@ def test_nothing_that_cannot_be_seen_is_kept() -> None:
     assert {"exif", "icc_profile", "xmp"}.isdisjoint(opened(picture.body).info)
 
 
+@pytest.mark.proof
 def test_similar_pictures_look_similar() -> None:
     one, other = photo(), photo(seed=2)
     copy = packed(one.resize((300, 200)), "JPEG", quality=60)
@@ -189,6 +190,7 @@ def test_hostile_files_are_refused(make: Callable[[], bytes], says: str) -> None
         reencode_picture(make(), has_text=True)
 
 
+@pytest.mark.proof
 def test_only_the_first_of_many_frames_is_read() -> None:
     frames = [Image.new("RGB", (90, 90), (shade % 256, 0, 0)) for shade in range(500)]
     body = packed(frames[0], "GIF", save_all=True, append_images=frames[1:])

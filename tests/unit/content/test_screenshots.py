@@ -80,6 +80,7 @@ def noise() -> Image.Image:
     return Image.frombytes("L", (400, 400), seeded.randbytes(400 * 400)).convert("RGB")
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     "picture",
     [

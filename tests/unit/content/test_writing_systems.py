@@ -74,7 +74,8 @@ def install(tmp_path, monkeypatch):
     return add
 
 
-@pytest.mark.parametrize("look", first_only([0, 3]))
+@pytest.mark.proof
+@pytest.mark.parametrize("look", [0, 3])
 @pytest.mark.parametrize("wording", ENGLISH, ids=["rating", "place", "promotion"])
 def test_the_layouts_of_real_ads(reader, wording, look):
     words = reader.read(picture_of(wording, look))
@@ -95,6 +96,7 @@ def test_each_writing_system_is_read_by_its_model(tesseract, language):
     assert read.found.display_url == f"www.{true.display_url}"
 
 
+@pytest.mark.proof
 def test_an_ad_that_is_read_from_the_right_has_its_business_and_links_in_order(tesseract):
     words = tesseract.read(picture_of(ADS["he"]))
 
@@ -136,6 +138,7 @@ def test_with_both_engines_each_picture_gets_the_better_one(install):
     assert models == ["Tesseract Latin", RAPID, "Tesseract Hangul"]
 
 
+@pytest.mark.proof
 def test_one_word_in_another_writing_system_is_not_dropped_or_made_up(reader):
     mixed = replace(ENGLISH[0], headline="Paper Lanterns Светильники Sale")
 
@@ -144,6 +147,7 @@ def test_one_word_in_another_writing_system_is_not_dropped_or_made_up(reader):
     assert words is None or words.headline == mixed.headline
 
 
+@pytest.mark.proof
 def test_a_writing_system_without_a_model_gives_no_words(reader):
     tamil = Path("/usr/share/fonts/truetype/noto/NotoSansTamil-Regular.ttf")
     require("fonts-noto-core", found=tamil.is_file() and has_font("hi"))

@@ -54,6 +54,7 @@ def test_the_form_for_people_is_never_one_that_could_deceive(name: str, shown: s
     assert domain.unicode == shown
 
 
+@pytest.mark.proof
 @given(st.from_regex(r"\A([a-zA-Z0-9-]{1,6}\.){1,3}[a-zA-Z0-9-]{2,5}\Z"))
 @example("ab--c.com")
 @example("xn--a.com")

@@ -228,6 +228,7 @@ def test_a_workbook_gives_its_likeliest_sheet_and_offers_the_others(write):
     assert Read(book, "Rivals!Website").domains == ["elm.example"]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     "cover",
     [
@@ -253,6 +254,7 @@ LINKED = [
 ]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("write", [xlsx, ods, flat_ods, excel_xml])
 def test_a_cell_that_shows_no_domain_gives_its_link(write):
     read = Read(write(Cover=[["Spring"]], Clients=LINKED))

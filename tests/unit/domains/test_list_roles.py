@@ -262,6 +262,7 @@ def merged_xml():
     return excel_xml(Sheet=ROWS).replace(rival, b'ss:MergeDown="1"' + rival)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("write", [merged_xlsx, merged_ods, merged_xml])
 def test_a_merged_cell_counts_for_each_of_its_rows(write):
     assert read(write()) == (RIVALS, [COUNT])

@@ -123,6 +123,7 @@ def test_an_ad_keeps_its_id_words_and_first_day_as_the_days_pass(domain):
         assert all(one in ads for one, facts in known.items() if day_of(facts[2]) >= recent)
 
 
+@pytest.mark.proof
 def test_no_computed_company_ends_in_a_fall():
     archive = Archive(SEED, TODAY, is_demo=True)
 

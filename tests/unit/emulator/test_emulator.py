@@ -83,6 +83,7 @@ def test_each_day_a_few_ads_are_new_and_all_others_stay() -> None:
     assert not any(today.find(before[one].advertiser, one) for one in gone)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("size", [40, 100])
 @pytest.mark.parametrize("ads", [0, 1, 39, 40, 41, 80, 100, 101, 200, 2350])
 def test_a_walk_returns_every_ad_once_without_an_empty_last_page(ads: int, size: int) -> None:

@@ -72,6 +72,7 @@ def test_moving_shops_are_the_quiet_ones_and_each_makes_a_move(seed):
     assert {move.rival for move in moving.moves if move.direction} == set(moving.rivals)
 
 
+@pytest.mark.proof
 def test_twenty_seeds_have_every_layout_in_english_and_thresholds_in_every_language():
     shops = [one for seed in range(20) for one in play(seed, Shops.QUIET).histories[1:]]
     kinds = [one.company.about.split(", ") for one in shops]

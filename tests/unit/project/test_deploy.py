@@ -124,6 +124,7 @@ def install(tmp_path):
     return partial(says, DEPLOY / "install", PATH=f"{tmp_path}:{os.defpath}", **places)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("options", "installs"), [([[], []], 2), ([["--no-ocr"], []], 0)], ids=["with", "without"]
 )
@@ -138,6 +139,7 @@ def test_the_installer_leaves_out_ocr_when_asked_and_remembers_that(
     assert settings.count("\nPPCFETCH_TRANSCRIBE=false\n") == (not installs)
 
 
+@pytest.mark.proof
 def test_a_release_is_installed_again_only_if_it_no_longer_runs(tmp_path, install):
     install("one")
     install("one")
@@ -147,6 +149,7 @@ def test_a_release_is_installed_again_only_if_it_no_longer_runs(tmp_path, instal
     assert (tmp_path / "installed").read_text().count("requirements.lock") == 2
 
 
+@pytest.mark.proof
 def test_an_update_names_once_the_lines_that_systemd_had_dropped(tmp_path, install):
     install("old")
     (tmp_path / "etc/systemd/system/ppcfetch-web.service").write_text(

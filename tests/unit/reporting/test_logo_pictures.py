@@ -30,6 +30,7 @@ def shown(file):
         return image.convert("RGB")
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("background", [(0, 0, 0, 0), "white"])
 @pytest.mark.parametrize("kind", ["PNG", "GIF"])
 def test_empty_margins_are_cut(background, kind):
@@ -57,6 +58,7 @@ def test_sixteen_bits_of_grey_stay_dark():
     assert shown(saved(Image.new("I;16", (9, 9), 50 * 257))).getpixel((4, 4)) == (50, 50, 50)
 
 
+@pytest.mark.proof
 def test_the_largest_picture_is_scaled():
     assert shown(saved(Image.new("1", (5000, 5000)))).size == (800, 800)
 
@@ -67,6 +69,7 @@ def test_a_larger_one_is_refused(size, kind):
         make_logo(saved(Image.new("L", size), kind, method=0))
 
 
+@pytest.mark.proof
 def test_only_white_that_vanishes_gets_advice():
     disc = Image.new("RGBA", (1000, 1000))
     ImageDraw.Draw(disc).ellipse((0, 0, 999, 999), "white")

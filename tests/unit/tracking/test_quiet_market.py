@@ -11,7 +11,8 @@ import pytest
 from fixtures.emulator.market.shop_script import Shops
 from tests.bench.market.score import Score
 from tests.bench.market.serverless import score_without_servers
-from tests.support.tiers import first_only
+
+pytestmark = pytest.mark.proof
 
 SEEDS = range(*map(int, os.environ.get("SEEDS", "0:8").split(":")))
 
@@ -24,14 +25,13 @@ def total_of(shops, seeds=SEEDS):
     return total
 
 
-@pytest.mark.parametrize("seed", first_only(SEEDS))
+@pytest.mark.parametrize("seed", SEEDS)
 def test_no_direction_is_claimed_where_no_price_moves(seed):
     total = total_of(Shops.QUIET, [seed])
 
     assert total.is_honest, str(total)
 
 
-@pytest.mark.proof
 def test_true_moves_are_found_and_none_is_invented():
     total = total_of(Shops.MOVING)
 

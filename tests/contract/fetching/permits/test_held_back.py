@@ -7,6 +7,8 @@ import pytest
 from ppcfetch.pool import Pool
 from tests.contract.fetching.permits.mix import HUGE, Ask, Mix
 
+pytestmark = pytest.mark.proof
+
 _UNTIL_DUE = "SELECT due_at - now() FROM jobs WHERE pool = 'interactive' AND state = 'queued'"
 
 
@@ -24,7 +26,6 @@ def test_one_message_that_is_lost_does_not_stop_its_pool(open_site):
     assert len(site.sent) - before >= 5
 
 
-@pytest.mark.proof
 def test_a_long_check_that_somebody_joins_rests_once_its_budget_is_spent(open_site):
     huge, other = (Ask(0, person, "list", f"of-{person}.example", HUGE) for person in (2, 4))
     site = open_site(Mix([huge, other]), requests_per_day=20, interactive_pages=5).start()

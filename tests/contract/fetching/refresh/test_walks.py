@@ -232,6 +232,7 @@ def test_the_ad_of_a_stranger_does_not_hide_a_takedown(postgres: Rig) -> None:
     assert [read_whole(postgres, stranger).lost for _ in range(3)] == [0, 2, 0]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("overlap_hours", [72, 200])
 @pytest.mark.parametrize("is_full_first", [False, True], ids=["short first", "full first"])
 def test_a_takedown_is_confirmed_against_the_ads_that_raised_the_doubt(

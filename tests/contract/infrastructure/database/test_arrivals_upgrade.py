@@ -2,6 +2,7 @@
 
 from datetime import timedelta
 
+import pytest
 from sqlalchemy import text
 
 from ppcfetch.domains.domain_name import DomainName
@@ -35,6 +36,7 @@ SELECT setval(pg_get_serial_sequence('fetches', 'id'), 2)
 """
 
 
+@pytest.mark.proof
 def test_only_those_advertisers_are_news_that_were_before(empty_database_url):
     migrate.upgrade(empty_database_url, to="0022")
     postgres = RealRig(empty_database_url)

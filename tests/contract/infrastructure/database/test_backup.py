@@ -62,6 +62,7 @@ INSERT INTO advertisers (advertiser_id, name) VALUES ('AR1', 'Shop');
 """
 
 
+@pytest.mark.proof
 def test_what_others_have_added_is_left_out_and_named(database_url, empty_database_url) -> None:
     with psycopg.connect(libpq(database_url)) as connection:
         connection.execute(OF_OTHERS)

@@ -233,6 +233,7 @@ def test_each_host_of_a_list_is_named_with_its_failure(make, tmp_path):
         engine.connect()
 
 
+@pytest.mark.proof
 def test_a_busy_pool_names_the_server_that_it_waits_for(postgres, make):
     engine = make(pool_size=1, lease=timedelta(seconds=4))
     with (

@@ -1,6 +1,7 @@
 """An upgrade finds the checks that earlier releases had postponed until somebody wants the rest."""
 
 import psycopg
+import pytest
 
 from ppcfetch.infrastructure.database import migrate
 from tests.support.servers.embedded import libpq
@@ -15,6 +16,7 @@ INSERT INTO fetches (domain, reason, job_id) SELECT subject, 'person', id FROM j
 """
 
 
+@pytest.mark.proof
 def test_postponed_checks_still_wait_and_other_first_checks_will_ask(empty_database_url):
     migrate.upgrade(empty_database_url, to="0034")
     with psycopg.connect(libpq(empty_database_url), autocommit=True) as connection:

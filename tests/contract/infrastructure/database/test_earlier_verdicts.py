@@ -1,6 +1,7 @@
 """Verdicts and report links of an earlier release keep their meaning."""
 
 import psycopg
+import pytest
 
 from ppcfetch.infrastructure.database import migrate
 from tests.support.servers.embedded import libpq
@@ -20,6 +21,7 @@ VALUES (1, 1, 'a.example', '2026-01-01', '2026-01-31');
 """
 
 
+@pytest.mark.proof
 def test_an_upgrade_keeps_verdicts_and_links_and_weighs_the_evidence_again(empty_database_url):
     migrate.upgrade(empty_database_url, to="0022")
     with psycopg.connect(libpq(empty_database_url), autocommit=True) as connection:

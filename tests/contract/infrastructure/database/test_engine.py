@@ -151,6 +151,7 @@ def test_an_error_does_not_show_the_values_of_its_statement(make: Make) -> None:
     assert "opensesame" not in str(caught.value)
 
 
+@pytest.mark.proof
 def test_nobody_waits_for_a_free_connection_as_long_as_a_lease(make: Make) -> None:
     engine = make(lease=timedelta(seconds=4))
 
@@ -158,6 +159,7 @@ def test_nobody_waits_for_a_free_connection_as_long_as_a_lease(make: Make) -> No
         run(engine, "SELECT 1")
 
 
+@pytest.mark.proof
 def test_a_worker_gives_up_a_lock_before_its_statement_ends(make: Make, postgres: RealRig) -> None:
     postgres.queued()
     engine = make(lease=timedelta(seconds=4))
@@ -168,6 +170,7 @@ def test_a_worker_gives_up_a_lock_before_its_statement_ends(make: Make, postgres
             run(engine, "UPDATE jobs SET error = 'waits'")
 
 
+@pytest.mark.proof
 def test_a_process_that_sleeps_inside_a_transaction_loses_it_before_its_lease(
     make: Make, postgres: RealRig
 ) -> None:

@@ -73,6 +73,7 @@ def test_an_upgrade_repairs_rights_that_are_missing_or_too_wide(owner, database_
         assert set(owner.execute(HELD)) == right, damage
 
 
+@pytest.mark.proof
 def test_what_an_administrator_set_up_is_left_alone(owner, database_url):
     owner.execute("CREATE TABLE orders (id int); GRANT ALL ON orders TO test_workers")
     owner.execute("GRANT ALL ON ALL TABLES IN SCHEMA public TO test_site")

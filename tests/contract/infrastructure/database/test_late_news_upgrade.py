@@ -12,6 +12,8 @@ from ppcfetch.tracking.watches.news import read_now
 from tests.support.told import read_told
 from tests.support.wordings import judge_now
 
+pytestmark = pytest.mark.proof
+
 HOUR = timedelta(hours=1)
 DOMAINS = ("told.example", "new-ad-unread.example", "old-ad-unread.example", "reread.example")
 STORED = f"""
@@ -44,7 +46,6 @@ UPDATE domains SET checked_at = now() - interval '90 minutes' WHERE domain = 'ol
 REREAD = "UPDATE ad_content SET tried_version = 1, read_by = 'latin/1' WHERE creative_id = :id"
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("was_rereading", [False, True], ids=["0022", "0033"])
 def test_an_upgrade_tells_no_wording_again_and_loses_none(empty_database_url, was_rereading):
     migrate.upgrade(empty_database_url, to="0033" if was_rereading else "0022")

@@ -6,6 +6,7 @@ import sys
 from datetime import UTC, date, datetime, timedelta
 
 import psycopg
+import pytest
 
 from ppcfetch.days import archive_day, archive_day_sql, end_of, start_of, start_of_sql
 from ppcfetch.infrastructure.database import migrate
@@ -35,6 +36,7 @@ IN_PACIFIC_TIME = [
 ]
 
 
+@pytest.mark.proof
 def test_an_upgrade_moves_the_counters_to_pacific_days(empty_database_url):
     migrate.upgrade(empty_database_url, to="0012")
     with psycopg.connect(libpq(empty_database_url), autocommit=True) as connection:

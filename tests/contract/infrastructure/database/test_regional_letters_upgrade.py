@@ -1,5 +1,6 @@
 """After an upgrade, stored words are found in each regional spelling, and lists are summed anew."""
 
+import pytest
 from sqlalchemy import create_engine, text
 
 from ppcfetch.catalogue.search.ads import find_ads
@@ -29,6 +30,7 @@ DELETE FROM brand_queue;
 """  # noqa: S608 -- our own text
 
 
+@pytest.mark.proof
 def test_an_upgrade_indexes_regional_forms_and_judges_names_again(empty_database_url):
     migrate.upgrade(empty_database_url, to="0034")
     engine = create_engine(empty_database_url)

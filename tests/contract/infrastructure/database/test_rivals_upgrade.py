@@ -1,6 +1,7 @@
 """An upgrade makes a row a rival only if its owner's reports have always called it that."""
 
 import psycopg
+import pytest
 
 from ppcfetch.infrastructure.database import migrate
 from tests.support.servers.embedded import libpq
@@ -23,6 +24,7 @@ INSERT INTO brand_alerts (user_id, domain, words, searches) VALUES (1, 'guarded'
 """
 
 
+@pytest.mark.proof
 def test_rows_become_rivals_by_their_owners_reports_and_lists_stay_closed(empty_database_url):
     migrate.upgrade(empty_database_url, to="0034")
     with psycopg.connect(libpq(empty_database_url), autocommit=True) as connection:

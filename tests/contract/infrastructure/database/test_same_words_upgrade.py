@@ -2,6 +2,7 @@
 
 from datetime import timedelta
 
+import pytest
 from sqlalchemy import create_engine, text
 
 from ppcfetch.catalogue.search.ads import find_ads
@@ -37,6 +38,7 @@ WHERE creative_id = 'CR4'
 """
 
 
+@pytest.mark.proof
 def test_an_upgrade_indexes_stored_words_and_keeps_what_details_said(empty_database_url):
     migrate.upgrade(empty_database_url, to="0022")
     engine = create_engine(empty_database_url, isolation_level="AUTOCOMMIT")

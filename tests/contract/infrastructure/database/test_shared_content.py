@@ -1,6 +1,7 @@
 """An upgrade merges the copies of an ad that were read apart, and loses nothing of either."""
 
 import psycopg
+import pytest
 from psycopg.rows import dict_row
 
 from ppcfetch.infrastructure.database import migrate
@@ -38,6 +39,7 @@ DELETE FROM brand_queue;
 """
 
 
+@pytest.mark.proof
 def test_an_upgrade_merges_the_copies_of_an_ad(empty_database_url):
     migrate.upgrade(empty_database_url, to="0022")
     with psycopg.connect(libpq(empty_database_url), autocommit=True, row_factory=dict_row) as db:

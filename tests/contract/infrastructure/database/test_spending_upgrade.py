@@ -1,6 +1,7 @@
 """Work that is under way at an upgrade keeps the right to the searches that it had."""
 
 import psycopg
+import pytest
 
 from ppcfetch.infrastructure.database import migrate
 from tests.support.servers.embedded import libpq
@@ -16,6 +17,7 @@ SELECT subject, 'command', id, 5000, 6000 FROM jobs
 """
 
 
+@pytest.mark.proof
 def test_only_an_agreed_check_gets_the_ceiling_of_its_size(empty_database_url):
     migrate.upgrade(empty_database_url, to="0043")
     with psycopg.connect(libpq(empty_database_url), autocommit=True) as connection:

@@ -4,6 +4,7 @@ import json
 
 import msgspec
 import psycopg
+import pytest
 
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.reporting.reports.saved_form import ReplacedText
@@ -36,6 +37,7 @@ def draft(comment, month=6):
     return json.dumps({"period": period, "comment": comment, "ticked": [], "edits": {}})
 
 
+@pytest.mark.proof
 def test_the_later_draft_wins_and_a_comment_that_it_replaces_is_kept(empty_database_url):
     migrate.upgrade(empty_database_url, to="0065")
     with psycopg.connect(libpq(empty_database_url), autocommit=True) as connection:

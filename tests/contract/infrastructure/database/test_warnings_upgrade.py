@@ -9,6 +9,8 @@ from tests.contract.database_rig import RealRig
 from tests.contract.pages_rig import ad, fetched
 from tests.support.stored_events import store_event
 
+pytestmark = pytest.mark.proof
+
 # Each domain lost its three ads. Those of `returned` are back, and `aged` has had a new one since.
 TAKEDOWNS = """
 CREATE TEMPORARY TABLE given AS SELECT name || '.example' AS domain, days, seen_in

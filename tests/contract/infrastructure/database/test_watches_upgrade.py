@@ -5,6 +5,7 @@ from datetime import timedelta
 from types import SimpleNamespace
 
 import psycopg
+import pytest
 
 from ppcfetch.fetching.refresh.fetch import WalkScope
 from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS
@@ -12,6 +13,8 @@ from ppcfetch.infrastructure.database import migrate
 from ppcfetch.tracking.watches.schedule import schedule
 from tests.contract.database_rig import RealRig
 from tests.support.servers.embedded import libpq
+
+pytestmark = pytest.mark.proof
 
 EARLIER = """
 INSERT INTO users (email, password_hash) VALUES ('ada@shop.example', 'x');

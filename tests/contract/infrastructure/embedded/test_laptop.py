@@ -75,6 +75,7 @@ def test_it_starts_although_its_process_id_is_now_another_programs(server, stran
     assert stranger.poll() is None
 
 
+@pytest.mark.proof
 def test_the_lock_of_a_server_that_we_did_not_start_is_left_to_a_person(server, stranger):
     (server.folder / "started").unlink()
 

@@ -69,6 +69,7 @@ def _modes(*folders: Path) -> list[int]:
     return [stat.S_IMODE(folder.stat().st_mode) for folder in folders]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("name", "value"),
     [
@@ -199,6 +200,7 @@ def test_it_starts_although_a_power_cut_has_garbled_its_process_id(
     assert server.answers()
 
 
+@pytest.mark.proof
 def test_it_starts_although_its_old_process_id_belongs_to_another_process(
     server: EmbeddedPostgres,
 ) -> None:
@@ -239,6 +241,7 @@ def test_it_starts_although_processes_of_the_killed_server_are_left(
     assert Postgres().get(server.url) == "kept"
 
 
+@pytest.mark.proof
 def test_an_interrupted_set_up_is_repeated(parent: Path) -> None:
     folder = parent / "database"
     (folder / "data.new").mkdir(parents=True)
@@ -249,6 +252,7 @@ def test_an_interrupted_set_up_is_repeated(parent: Path) -> None:
     assert not {"data.new", "secret"} & {path.name for path in folder.iterdir()}
 
 
+@pytest.mark.proof
 def test_a_lost_password_is_named_in_the_error(server: EmbeddedPostgres) -> None:
     server.stop()
     (server.folder / "password").unlink()
@@ -257,6 +261,7 @@ def test_a_lost_password_is_named_in_the_error(server: EmbeddedPostgres) -> None
         server.start()
 
 
+@pytest.mark.proof
 def test_data_of_another_release_is_named_in_the_error(server: EmbeddedPostgres) -> None:
     server.stop()
     (server.folder / "data" / "PG_VERSION").write_text("17\n")

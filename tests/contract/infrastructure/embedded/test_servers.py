@@ -74,6 +74,7 @@ def test_data_and_address_survive_a_kill(kind: Kind, server: EmbeddedServer) -> 
     assert kind.get(address) == "kept"
 
 
+@pytest.mark.proof
 def test_a_suspended_server_is_alive_without_answering_and_can_be_stopped(
     server: EmbeddedServer, folder: Path
 ) -> None:
@@ -129,6 +130,7 @@ def test_only_the_servers_user_may_enter_the_sockets_folder(
     assert socket.stat().st_uid == psutil.Process(server.pid).uids().real
 
 
+@pytest.mark.proof
 def test_a_socket_folder_that_another_user_could_have_made_is_not_used(
     kind: Kind, server: EmbeddedServer, folder: Path
 ) -> None:
@@ -159,6 +161,7 @@ def test_a_second_process_cannot_use_a_folder_that_is_in_use(
     assert kind.get(server.url) == "undisturbed"
 
 
+@pytest.mark.proof
 def test_a_stopped_server_does_not_disturb_the_next_one(
     kind: Kind, server: EmbeddedServer, folder: Path
 ) -> None:
@@ -173,6 +176,7 @@ def test_a_stopped_server_does_not_disturb_the_next_one(
         assert kind.get(successor.url) == "undisturbed"
 
 
+@pytest.mark.proof
 def test_a_server_ends_with_its_owner(kind: Kind, folder: Path) -> None:
     with foreign_owner(kind.name, folder, program=kind.program) as (owner, server, _):
         assert server in processes_in(folder)
@@ -202,6 +206,7 @@ def test_a_folder_that_cannot_be_made_is_named_in_the_error(kind: Kind, folder: 
         server.start()
 
 
+@pytest.mark.proof
 def test_a_long_log_of_earlier_runs_moves_aside(server: EmbeddedServer, folder: Path) -> None:
     server.stop()
     server.log.write_bytes(b"x" * 6_000_000)

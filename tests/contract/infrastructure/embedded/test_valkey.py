@@ -43,6 +43,7 @@ def test_it_is_set_up_to_keep_its_data(
         assert client.config_get(name) == {name: value}
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("files", "damage"),
     [
@@ -67,6 +68,7 @@ def test_it_starts_empty_if_its_data_is_damaged(folder: Path, files: str, damage
         assert server.loss is None
 
 
+@pytest.mark.proof
 def test_data_is_kept_if_the_server_fails_for_another_reason(folder: Path) -> None:
     with ChosenValkey(folder) as server, Redis.from_url(server.url) as client:
         client.set("kept", "yes")

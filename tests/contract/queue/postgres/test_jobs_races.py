@@ -170,6 +170,7 @@ def test_ends_lock_domains_by_name(postgres: RealRig, threads: ThreadPoolExecuto
     assert len(settled.result()) == len(names)
 
 
+@pytest.mark.proof
 def test_everybody_locks_in_one_order_so_nobody_waits_for_ever(
     postgres: RealRig, threads: ThreadPoolExecutor
 ) -> None:

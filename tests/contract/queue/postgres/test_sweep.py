@@ -108,6 +108,7 @@ def test_an_error_is_stored_until_its_chore_succeeds(postgres: RealRig) -> None:
     assert stored() == []
 
 
+@pytest.mark.proof
 def test_a_lapsed_job_is_published_although_admission_fails(
     postgres: RealRig, redis_url: str
 ) -> None:

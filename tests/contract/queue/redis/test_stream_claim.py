@@ -2,6 +2,8 @@
 
 from collections.abc import Sequence
 
+import pytest
+
 from ppcfetch.queue.lease import Delivery
 from ppcfetch.queue.ports import Deliveries
 from tests.contract.queue.redis.stream_rig import RealRig, Rig
@@ -82,6 +84,7 @@ def test_a_claim_ends_the_old_token_even_under_the_same_name(rig: Rig) -> None:
     assert rig.acks().settle(successor) == 1
 
 
+@pytest.mark.proof
 def test_a_dead_workers_job_is_recovered_though_redis_clock_was_set_back(real: RealRig) -> None:
     """If its clock is set back by 90 s, Redis calls no entry idle for the next two leases.
 

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Sequence
 from typing import Any
 
+import pytest
 from hypothesis import HealthCheck, Phase, example, given, settings
 from hypothesis import strategies as st
 
@@ -121,6 +122,7 @@ STEPS_WITH_ORPHAN = [
 ]
 
 
+@pytest.mark.proof
 @settings(
     max_examples=settings().max_examples // 4,
     phases=[Phase.explicit, Phase.generate],

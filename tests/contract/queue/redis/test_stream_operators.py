@@ -3,6 +3,8 @@
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
+import pytest
+
 from ppcfetch.archive.egress import Permit
 from ppcfetch.archive.rate_limit.shared import RedisRateLimiter
 from ppcfetch.errors import ArchiveThrottled
@@ -81,6 +83,7 @@ def test_long_reasons_and_payloads_are_shortened(real: RealRig) -> None:
     assert len(letter.reason) == MAX_REASON_LENGTH
 
 
+@pytest.mark.proof
 def test_the_number_of_dead_letters_is_limited(real: RealRig) -> None:
     pipeline = real.client.pipeline(transaction=False)
     for _ in range(10_300):

@@ -7,6 +7,7 @@ from tests.contract.reporting.evidence.test_download import ADVERTISER
 from tests.unit.domains.test_list_forms import Read
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("name", ["Summit", "Summit.com"])
 def test_unread_ads_give_neither_the_archive_nor_the_advertisers_name(
     site, content, download, name

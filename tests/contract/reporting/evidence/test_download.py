@@ -83,6 +83,7 @@ def test_an_advertisers_text_stays_text(site, content, download):
     assert re.fullmatch(r"attachment; filename=[\w.-]+", alone.headers["Content-Disposition"])
 
 
+@pytest.mark.proof
 def test_a_slow_download_holds_no_connection_and_shows_one_moment(site, content, postgres):
     content.walked(*map(text_ad, range(1, 206)))
     site.say(text_ad(205), b"a picture", domain="shop.example")
@@ -108,6 +109,7 @@ def test_a_slow_download_holds_no_connection_and_shows_one_moment(site, content,
     assert b"a picture" in files.values()
 
 
+@pytest.mark.proof
 def test_unknown_and_huge_advertisers_are_refused_and_take_no_place(site, content, download):
     content.walked(text_ad(1))
     ada = site.signed_in()

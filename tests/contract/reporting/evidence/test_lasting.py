@@ -35,7 +35,6 @@ def shows(content, version, shown):
     content.read_all()
 
 
-@pytest.mark.quick
 def test_later_attempts_and_pruned_checks_change_no_content_and_no_time(
     content, postgres, download
 ):

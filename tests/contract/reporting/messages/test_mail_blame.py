@@ -46,12 +46,14 @@ def test_a_refusal_of_all_mail_is_an_alarm_and_everybody_gets_theirs_later(reade
     assert (alarm_after_retry(reader), len(set(box.recipients))) == (None, 2)
 
 
+@pytest.mark.proof
 def test_a_quota_that_lasts_for_some_of_the_mail_is_an_alarm(reader, box):
     box.refusal, box.refused_address = "552 Quota exceeded", reader.subscription.address
 
     assert "Quota exceeded" in str(alarm_after_retry(reader))
 
 
+@pytest.mark.proof
 def test_one_oddly_refused_address_is_no_alarm_and_is_paused_in_the_end(reader, box):
     box.refusal, box.refused_address = ODD, reader.subscription.address
     assert (alarm_after_retry(reader), len(box.mails)) == (None, 1)
@@ -61,6 +63,7 @@ def test_one_oddly_refused_address_is_no_alarm_and_is_paused_in_the_end(reader, 
     assert (reader.subscription.next_at, ODD in reader.subscription.problem) == (None, True)
 
 
+@pytest.mark.proof
 def test_after_a_day_without_any_mail_an_odd_refusal_is_an_alarm_and_pauses_nobody(reader, box):
     box.refusal, box.refused_address = ODD, reader.subscription.address
     reader.works()

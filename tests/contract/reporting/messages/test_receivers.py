@@ -97,6 +97,7 @@ def test_a_refusal_pauses_with_its_reason_and_no_job_dies(reader, *, path, statu
     assert (reader.comes_due(), states(reader)) == (0, ["done"])
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("refusal", "state"), [(None, "done"), ("452 4.2.2 full", "done"), ("451 broken", "dead")]
 )
@@ -112,6 +113,7 @@ def test_after_the_last_attempt_only_our_own_server_concerns_operators(reader, b
     assert (reader.subscription.next_at is None) is (state == "done")
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("asked", "hours"), [("7200", 2), ("Fri, 01 Jan 2900 00:00:00 GMT", 24)])
 def test_a_message_waits_as_long_as_the_receiver_asks(reader, asked, hours):
     with receiver(f"429 Slow\r\nRetry-After: {asked}") as (address, _):

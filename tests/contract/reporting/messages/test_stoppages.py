@@ -50,6 +50,7 @@ def test_news_comes_with_the_stoppage(reader, box):
     assert "Checks have stopped." in said(mail)
 
 
+@pytest.mark.proof
 def test_who_is_notified_after_each_check_is_reminded_once_a_day(reader, box):
     reader.checked(SHOP, 20, OLD)
     reader.subscribed(SubscriptionOptions(rhythm=Rhythm.AT_ONCE))
@@ -62,6 +63,7 @@ def test_who_is_notified_after_each_check_is_reminded_once_a_day(reader, box):
     assert (queued, len(box.mails)) == ([1, 0, 1], 2)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("refusal", "is_ours"), [("451 down", True), ("450 mailbox busy", False)])
 def test_a_dead_mail_server_is_an_alarm_and_the_late_notification_says_so(
     reader, box, commands, *, refusal, is_ours

@@ -109,6 +109,7 @@ def test_every_cut_has_whole_rows_in_order_and_counts_the_rest(shop, seed, with_
         assert (counted.count, reach_of(counted)) == (feed.count, pytest.approx(reach_of(feed)))
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("read_ads", [None, 30])
 def test_the_runs_of_offers_give_a_move_the_same_reach_as_the_news(shop, read_ads):
     show(shop, list(market(Random(1))), read_ads)

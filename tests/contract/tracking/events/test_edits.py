@@ -53,7 +53,6 @@ def read(shop, span, *, folds_moves):
         return with_details(connection, merge(events, folds_moves=folds_moves))
 
 
-@pytest.mark.quick
 def test_an_edit_is_news_on_the_day_of_its_check_and_leaves_earlier_events_their_words(shop):
     shop.check(-9, shop.ad(1, -900, -9))
     shop.says("Boots", 1)

@@ -17,6 +17,7 @@ def launch(shop, headline, description=None):
     shop.run("UPDATE ad_content SET description = :words", words=description)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("description", "opening"),
     [

@@ -36,6 +36,7 @@ def test_a_cut_and_its_end_are_one_row(shop):
     assert re.search(rf", {shop.at(-10).day} (.* )?to {shop.at(-7).day} {shop.at(-7):%B}", row)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("days", "row"),
     [
@@ -49,6 +50,7 @@ def test_a_return_is_no_rise_within_30_days_also_if_the_cut_is_out_of_view(shop,
     assert sentences(shop, EventFilter(first_day=shop.at(-1).date())) == [row]
 
 
+@pytest.mark.proof
 def test_no_length_is_claimed_for_a_cut_that_only_one_check_saw(shop):
     play(shop, (-40, "Jackets $157"), (-28, "Jackets $121"), (0, "Jackets $157"))
 
@@ -72,6 +74,7 @@ def test_two_cuts_that_are_undone_one_by_one_are_not_one_temporary_cut(shop):
     )
 
 
+@pytest.mark.proof
 def test_other_returns_are_ordinary_moves(shop):
     play(shop, (-20, "Tents $80"), (-10, "Tents $100"), (-6, "Tents $80"), (-2, "Tents $90"))
 
@@ -84,6 +87,7 @@ def test_other_returns_are_ordinary_moves(shop):
     assert sorted(one.partition(":")[0] for one in told(shop)) == ["Price cut", *["Price rise"] * 2]
 
 
+@pytest.mark.proof
 def test_a_long_story_counts_its_middle_and_ends_with_the_present(shop):
     prices = (200, 170, 150, 130, 110, 90)
     play(shop, *((3 * place - 18, f"Tents ${price}") for place, price in enumerate(prices)))
@@ -96,6 +100,7 @@ def test_a_long_story_counts_its_middle_and_ends_with_the_present(shop):
     ]
 
 
+@pytest.mark.proof
 def test_a_cut_leads_the_story_of_a_new_offer(shop):
     play(shop, (-20, "Boots"), (-10, "Tents $80"), (-2, "Tents $60"))
 
@@ -104,6 +109,7 @@ def test_a_cut_leads_the_story_of_a_new_offer(shop):
     )
 
 
+@pytest.mark.proof
 def test_an_offer_that_came_and_went_is_one_row(shop):
     shop.check(-20, shop.ad(1, -900, -20))
     shop.says("Boots", 1)
@@ -117,6 +123,7 @@ def test_an_offer_that_came_and_went_is_one_row(shop):
     ]
 
 
+@pytest.mark.proof
 def test_a_launch_is_taken_back_when_an_older_ad_with_its_words_is_read_late(shop):
     ads = shop.ad(1, -900, 0), shop.ad(2, -200, -81), shop.ad(3, -82, 0), shop.ad(4, -82, 0)
     shop.check(0, *ads)
@@ -130,6 +137,7 @@ def test_a_launch_is_taken_back_when_an_older_ad_with_its_words_is_read_late(sho
     assert sentences(shop, year) == []
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("headline", "is_news"), [("Depew", False), ("Vi lagar din cykel", True)])
 def test_a_short_name_in_no_known_language_is_no_message(shop, headline, is_news):
     shop.check(-5, shop.ad(1, -900, -5))

@@ -43,6 +43,7 @@ def upgrading(shop):
     return {row["domain"] for row in found}
 
 
+@pytest.mark.proof
 def test_words_that_cannot_be_stored_hold_up_no_other_domain_and_are_tried_again(shop):
     queue_both(shop)
     shop.run(_REFUSE.format("phrases"))
@@ -56,6 +57,7 @@ def test_words_that_cannot_be_stored_hold_up_no_other_domain_and_are_tried_again
     assert judged(shop) == {SHOES, OTHER}
 
 
+@pytest.mark.proof
 def test_a_step_that_fails_holds_up_no_other_domain(shop):
     queue_both(shop)
     read_again(shop)

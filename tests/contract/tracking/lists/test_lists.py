@@ -101,6 +101,7 @@ def test_a_list_that_cannot_be_created_says_why(
     assert [one.name for one in lists.visible_to(ann)] == ["Taken", "Other"]
 
 
+@pytest.mark.proof
 def test_cancelling_a_list_ends_only_what_nobody_else_wants(postgres: RealRig) -> None:
     """Ben opened the first domain, and his own list has the second one."""
     ann, ben, lists = postgres.person(7), postgres.person(8), postgres.lists

@@ -38,7 +38,7 @@ def kinds_of_news(site):
 @pytest.mark.parametrize(
     ("source", "fault", "full_walk_days"),
     [
-        pytest.param("serpapi", NO_CURSOR, 30, marks=pytest.mark.quick),
+        ("serpapi", NO_CURSOR, 30),
         ("serpapi", NO_RESULTS, 1),
         ("searchapi", NO_CURSOR, 1),
         ("searchapi", NO_RESULTS, 30),

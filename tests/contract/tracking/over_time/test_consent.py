@@ -142,7 +142,6 @@ def test_until_then_a_stranger_among_the_newest_ads_is_told_and_nothing_false(si
     )
 
 
-@pytest.mark.quick
 def test_read_all_reads_everything_after_checks_of_the_newest_ads_and_after_retention(site):
     in_the_inbox(site)
     live(site)

@@ -17,7 +17,9 @@ from ppcfetch.retired.latest_moves import read_latest_moves
 from ppcfetch.wiring.addresses import DEMO_RIVALS, EXAMPLE_DOMAINS
 from tests.bench.market.agency import CHECK_HOUR, date_of, open_agency
 from tests.support.archives.emulated import SEED
-from tests.support.tiers import first_only, sample
+from tests.support.tiers import sample
+
+pytestmark = pytest.mark.proof
 
 ROUND = 84
 """After so many days, all prices of the demo repeat."""
@@ -114,7 +116,7 @@ def assert_true_moves(agency, day):
     assert PRICE.findall(before.text) != PRICE.findall(after.text)
 
 
-@pytest.mark.parametrize("day", first_only(range(0, ROUND, sample(29, soak=1))))
+@pytest.mark.parametrize("day", range(0, ROUND, sample(29, soak=1)))
 def test_a_first_start_shows_true_price_moves_on_any_date(agency, day):
     start(agency, day, is_demo=True)
 
@@ -132,7 +134,6 @@ def test_a_first_start_shows_true_price_moves_on_any_date(agency, day):
     assert_true_moves(agency, day)
 
 
-@pytest.mark.proof
 def test_later_starts_show_the_moves_of_their_own_days(agency):
     for day in (0, 1, 9, 45, 170, 171, 700, 701):
         start(agency, day)
@@ -140,7 +141,6 @@ def test_later_starts_show_the_moves_of_their_own_days(agency):
         assert_true_moves(agency, day)
 
 
-@pytest.mark.proof
 def test_programs_still_get_the_latest_moves_after_months(agency):
     def latest():
         found = agency.site.services.catalogue.read(read_latest_moves, DEMO_RIVALS)

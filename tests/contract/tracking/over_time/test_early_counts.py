@@ -65,7 +65,6 @@ def reverse_pages(site):
     site.emulator.answer = answer
 
 
-@pytest.mark.quick
 def test_the_price_of_watching_is_nearly_that_after_the_complete_check(site):
     site.look_up(SHOP)
     assert count_of(site) == EarlyCount(230, START.date(), is_exact=True)

@@ -9,7 +9,6 @@ from fixtures.emulator.listings import DomainListing, ListedAd
 from tests.contract.tracking.over_time.year.installation import Person
 from tests.support.replay.output import mail_text, page_text
 from tests.support.replay.player import open_player
-from tests.support.tiers import first_only
 
 SHOP, OWNER, STRANGER = "fernhill.example", "Fernhill Ltd", "Magpie Media"
 MONDAY = date(2025, 6, 30)
@@ -43,7 +42,8 @@ def player(empty_database_url, redis_url):
         yield player
 
 
-@pytest.mark.parametrize("age", first_only([100, 12]))
+@pytest.mark.proof
+@pytest.mark.parametrize("age", [100, 12])
 def test_a_late_ad_of_somebody_else_warns_everywhere_with_its_true_date(player, age):
     outsider = Person(player.site, "bob", operator=False)
     outsider.post("/lists", name="His", domains=SHOP, watch=1)

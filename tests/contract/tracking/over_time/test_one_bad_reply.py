@@ -53,12 +53,12 @@ CASES = [
     )
     if (case.check, case.reply, case.place) != ("first", "no_results", "first")
 ]
-QUICK = [
+ALWAYS = [
     Case("serpapi", "first", "no_cursor", "early", "slow"),
     Case("serpapi", "read_all", "unknown_error", "first", "fast"),
     Case("google", "short", "no_results", "first", "slow"),
 ]
-OTHERS = [case for case in CASES if case not in QUICK]
+OTHERS = [case for case in CASES if case not in ALWAYS]
 SAMPLE = sample(Random(1).sample(OTHERS, 4), soak=OTHERS)
 
 
@@ -102,14 +102,7 @@ def clean_checks():
     return {}
 
 
-@pytest.mark.parametrize(
-    "case",
-    [
-        *(pytest.param(case, marks=pytest.mark.quick) for case in QUICK),
-        *SAMPLE,
-    ],
-    ids="-".join,
-)
+@pytest.mark.parametrize("case", [*ALWAYS, *SAMPLE], ids="-".join)
 def test_one_bad_reply_changes_nothing_and_costs_at_most_two_searches(start, clean_checks, case):
     kind = case.source, case.check
     if kind not in clean_checks:

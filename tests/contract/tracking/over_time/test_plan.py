@@ -103,7 +103,6 @@ def test_each_refusal_has_its_own_words_and_is_no_block(
     assert (set(site.states().values()), site.billed) == ({"done"}, 2)
 
 
-@pytest.mark.quick
 def test_a_wrong_key_is_an_alarm_until_the_workers_start_with_the_right_one(start):
     site = start(key="another")
     site.look_up("ads-7.example")
@@ -181,7 +180,6 @@ def stop(person):
     return person.get(person.post(f"/domains/{LARGE}/stop").headers["Location"]).text
 
 
-@pytest.mark.quick
 def test_stop_undoes_read_all_although_a_list_wants_the_check(start):
     site = listed_and_asking(start)
     site.ada.post(f"/domains/{LARGE}/refresh", read_all="yes")
@@ -312,7 +310,6 @@ def test_a_program_that_repeats_its_request_does_not_buy_the_rest(start):
     assert (confirmed.status_code, confirmed.json["state"], site.billed) == (200, "done", 5)
 
 
-@pytest.mark.quick
 def test_the_command_says_what_the_rest_costs_and_neither_buys_it_nor_waits(start, product):
     site = start("serpapi", {"ask_above_pages": 2})
     commands = Commands(site.postgres, product.redis_url, site.postgres.url)

@@ -214,8 +214,9 @@ class Crowd:
         assert charged <= {check.payer, None if has_changed_hands else row.promoted_by}
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("source", ["serpapi", "google"])
-@pytest.mark.parametrize("seed", first_only(range(sample(4, soak=40))))
+@pytest.mark.parametrize("seed", range(sample(4, soak=40)))
 def test_everybody_pays_for_their_own_pages_whatever_the_others_do(start, source, seed):
     shop = SharedShop(start, source, 950, ask_above_pages=3)
     crowd = Crowd(shop, seed)

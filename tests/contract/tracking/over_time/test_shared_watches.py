@@ -40,6 +40,7 @@ def test_a_weekly_list_is_on_time_although_a_daily_watcher_s_share_is_too_small(
     assert len(site.checks(SMALL)) == 2
 
 
+@pytest.mark.proof
 def test_a_check_that_waits_for_an_allowance_before_its_first_page_stops_no_watch(start):
     site = start("serpapi", {"pages_per_day": 4}, per_month=1000, per_hour=3000)
     colleague(site).post("/lists", name="Shops", domains=f"ads-450.example {SMALL}")

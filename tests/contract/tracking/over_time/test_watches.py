@@ -64,7 +64,6 @@ def grow(site, ads):
 
 
 @pytest.mark.parametrize("source", ["serpapi", "emulator"])
-@pytest.mark.quick
 def test_a_watched_first_check_goes_on_from_where_it_stopped(start, source):
     site = start(source, ASKS_AT_3)
     site.look_up("ads-650.example")

@@ -66,7 +66,6 @@ def hours_until_due(postgres, who, every=DAY):
     return (found.at - found.now) / HOUR
 
 
-@pytest.mark.quick
 def test_a_backlog_at_the_upgrade_does_not_reach_the_queue(postgres):
     limit(postgres, 0.2)
     watch(postgres, 7, 500)

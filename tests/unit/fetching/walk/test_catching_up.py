@@ -39,6 +39,7 @@ def check(stage):
     return stage.database.get(fetch.id)
 
 
+@pytest.mark.proof
 def test_a_hopeless_walk_ends_early_and_the_next_check_finds_what_it_missed():
     stage = Stage()
     stage.walked = BusyArchive(2_600, running=2_500, moved=2_400)
@@ -55,6 +56,7 @@ def test_a_hopeless_walk_ends_early_and_the_next_check_finds_what_it_missed():
     assert len(stage.stored()) == 2_600
 
 
+@pytest.mark.proof
 def test_a_hopeless_short_check_is_measured_by_the_running_ads():
     stage = Stage()
     stage.walked = BusyArchive(3_000, running=1_500, moved=1_300)

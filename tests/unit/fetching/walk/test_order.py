@@ -50,6 +50,7 @@ def test_stray_rows_change_neither_the_ads_nor_the_cost_of_a_refresh(fault):
     assert (found.keys(), requests) == (usual.keys(), cost)
 
 
+@pytest.mark.proof
 def test_the_default_overlap_finds_ads_that_were_listed_72_hours_late():
     known, _ = walk(fault="late_ads")
     mark = max(filter(None, known.values()))
