@@ -20,9 +20,11 @@ With `micromamba`, `make servers` (a part of `make soak`) tests other versions o
 and `make package` Python 3.15.
 """
 
+import fcntl
 import gc
 import os
 from collections.abc import Iterator
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
@@ -82,21 +84,26 @@ settings.load_profile("quick")  # make proof chooses the other
 providers._get_local_constants = providers.Constants  # noqa: SLF001 - it has no setting for this
 
 
-class _ShortLeasesInTurn(LoadFileScheduling):
-    """Gives each file to one test process, and all of `_SHORT_LEASES` to the same one.
+class _GroupedFiles(LoadFileScheduling):
+    """Gives each file to one test process, and some groups of files to the same one.
 
-    Side by side, their many workers miss heartbeats of one-second leases, and work is repeated.
+    Side by side, the many workers of `_SHORT_LEASES` miss heartbeats of one-second leases, and
+    work is repeated. The few end-to-end and browser tests of `make test` share one fork server
+    and one Chromium, which take longer to start than most of these tests take to run.
     """
 
     def _split_scope(self, nodeid: str) -> str:
         file = super()._split_scope(nodeid)
+        is_quick_run = self.config.getoption("markexpr") == "quick or not proof"
+        if is_quick_run and file.startswith(("tests/e2e/", "tests/browser/")):
+            return "real processes"
         return "short leases" if file.endswith(_SHORT_LEASES) else file
 
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> LoadFileScheduling | None:
     """Choose how `--dist loadfile` shares the tests out."""
-    return _ShortLeasesInTurn(config, log) if config.getoption("dist") == "loadfile" else None
+    return _GroupedFiles(config, log) if config.getoption("dist") == "loadfile" else None
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -138,6 +145,17 @@ def pytest_collection() -> Iterator[None]:
         gc.freeze()
         gc.set_threshold(20_000)
         gc.enable()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report(collector: pytest.Collector) -> Iterator[None]:
+    """Collect a file in one test process at a time, so that only the first has to compile it."""
+    if not isinstance(collector, pytest.Module):
+        return (yield)
+    with collector.path.open("rb") as file:
+        with suppress(OSError):  # Some network drives refuse this lock.
+            fcntl.flock(file, fcntl.LOCK_EX)
+        return (yield)
 
 
 def pytest_report_header() -> str:

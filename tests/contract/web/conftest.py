@@ -1,24 +1,27 @@
 """The site that tests of this folder look at."""
 
 from collections.abc import Iterator
+from functools import cache
 
 import pytest
 
 from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from tests.support.logins import as_login
-from tests.support.servers.embedded import Databases, flush, heal, migrate
+from tests.support.servers.embedded import Databases, flush, heal
 from tests.support.site import Site, open_test_site
 
 
-def _migrate_and_grant(url: str) -> None:
-    migrate(url)
+@cache
+def _granted_database(databases: Databases) -> str:
+    url = databases.migrated()
     as_login(url, "site")
+    return url
 
 
 @pytest.fixture(scope="module")
 def shared_site(databases: Databases, valkey_server: EmbeddedValkey) -> Iterator[Site]:
     """One site for a module: clearing it costs less than creating another."""
-    url = databases.prepared(_migrate_and_grant)
+    url = databases.copy(_granted_database(databases))
     with open_test_site(url, valkey_server.url) as site:
         yield site
     databases.drop(url)
