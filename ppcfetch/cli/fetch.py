@@ -158,7 +158,7 @@ def _print_requested(fetch: Fetch, *, joined: bool, as_json: bool) -> None:
         print_json({"fetch": fetch.id, "domain": str(fetch.domain), "joined": joined})
         return
     state = "has stopped" if fetch.needs_consent else "is running" if joined else "was requested"
-    click.echo(f"Check {fetch.id} of {fetch.domain} {state}.")
+    click.echo(f"Fetch {fetch.id} of {fetch.domain} {state}.")
     click.echo(f"To see its progress: ppcfetch explain {fetch.domain}")
 
 
@@ -228,6 +228,6 @@ def describe_fetch(fetch: Fetch, *, is_job_queued: bool = False) -> str:
     counts = f"{count_pages(fetch.pages)}, {count_ads(fetch.found)}, {describe_changes(fetch)}"
     warnings = f", {plural(fetch.warnings, '{} warning', '{} warnings')}" if fetch.warnings else ""
     error = f" ({fetch.error})" if fetch.error else ""
-    name = _("Check {}").format(fetch.id)
+    name = _("Fetch {}").format(fetch.id)
     state = describe_state(fetch, is_job_queued=is_job_queued)
     return f"{name}: {state}; {describe_scope(fetch)}; {counts}{warnings}{error}"
