@@ -32,7 +32,12 @@ from ppcfetch.content.window import (
 )
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.fetching.refresh.postgres.budget import BudgetUsed, checks_left, require_allowance
+from ppcfetch.fetching.refresh.postgres.budget import (
+    ALLOWANCE_RESERVED,
+    BudgetUsed,
+    checks_left,
+    require_allowance,
+)
 from ppcfetch.fetching.refresh.price import with_margin
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.pool import Pool
@@ -41,7 +46,7 @@ from ppcfetch.queue.job import Job, NewJob
 from ppcfetch.queue.ports import Publisher
 from ppcfetch.queue.postgres.admission import admit_committed
 from ppcfetch.queue.postgres.kinds import enqueue_jobs, promote
-from ppcfetch.words import _, plural
+from ppcfetch.words import plural
 
 PREVIEWS = "previews"
 """The kind of job that reads the previews of a domain's ads."""
@@ -419,7 +424,7 @@ def _pages_left(connection: Connection, person: int, daily_limit: int | None) ->
         _COUNT_RESERVED_PAGES, {"requester": _requester(person)}
     ).scalar_one()
     if remaining <= reserved:
-        raise BudgetUsed(_("Your waiting requests need the rest of your allowance. Try later."))
+        raise BudgetUsed(ALLOWANCE_RESERVED)
     return remaining - reserved
 
 

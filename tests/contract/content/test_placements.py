@@ -197,6 +197,17 @@ def test_the_request_of_a_person_does_not_replace_the_configured_look_up(content
     assert len(content.queued(COUNTRIES)) == 2
 
 
+@pytest.mark.proof
+def test_a_waiting_search_reserves_a_page_at_a_provider(content):
+    content.walked(*ADS)
+    content.postgres.run("INSERT INTO quota (source) VALUES ('serpapi')")
+
+    assert ask(content, "DE", pages_per_day=1)
+    with pytest.raises(BudgetUsed, match="waiting requests"):
+        ask(content, "FR", pages_per_day=1)
+    assert ask(content, "FR", pages_per_day=2)
+
+
 def test_each_page_counts_against_the_budget_for_a_day(content):
     content.walked(*ADS)
     ask(content, "search", "youtube", pages_per_day=3)

@@ -8,7 +8,13 @@ from bs4 import BeautifulSoup
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchReason, FetchState
-from ppcfetch.fetching.refresh.postgres.budget import checks_left, describe_next_check, pages_read
+from ppcfetch.fetching.refresh.postgres.budget import (
+    BudgetUsed,
+    checks_left,
+    describe_next_check,
+    pages_read,
+)
+from ppcfetch.tracking.suggestions.request import request_suggestions
 from ppcfetch.tracking.watches.watches import PostgresWatches
 from ppcfetch.words import format_moment
 from tests.contract.web.test_lists import words
@@ -178,3 +184,18 @@ def test_billed_retries_postpone_the_next_check_too(site: Site) -> None:
 
     assert read(describe_next_check, ADA.id, 5) == next_check(sent_at)
     assert read(describe_next_check, ADA.id, 6) == ""
+
+
+def test_a_waiting_name_search_reserves_the_last_page_without_using_it(site: Site) -> None:
+    site.run(AT_A_PROVIDER)
+    site.run(
+        "INSERT INTO spending (sent_at, user_id, purpose, searches)"
+        " VALUES (now(), :user, 'agreed', 199)",
+        user=ADA.id,
+    )
+
+    with site.engine.begin() as connection:
+        assert request_suggestions(connection, "oak", user_id=ADA.id, pages_per_day=200)
+        with pytest.raises(BudgetUsed, match="waiting requests"):
+            request_suggestions(connection, "fir", user_id=ADA.id, pages_per_day=200)
+        assert pages_read(connection, ADA.id, 200) == 199

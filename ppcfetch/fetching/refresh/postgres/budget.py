@@ -19,6 +19,8 @@ from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMIT_CODES
 from ppcfetch.fetching.refresh.request import TooManyActive
 from ppcfetch.words import _, format_moment, plural
 
+ALLOWANCE_RESERVED = _("Your waiting requests need the rest of your allowance. Try later.")
+
 # The maximum charge for one look-up. It is null, which `least` ignores, if there is no allowance.
 _LOOK_UP_CAP = """(
     SELECT greatest(CAST({per_day} AS bigint) / 4, 1) WHERE CAST({per_day} AS bigint) IS NOT NULL
@@ -119,6 +121,13 @@ _SUM_CHARGES = text(f"""
 SELECT CAST(coalesce(sum(pages), 0) AS bigint) FROM ({_SELECT_CHARGES.text}) today
 """)  # noqa: S608 -- our own text
 
+_SUM_CHARGES_AND_WAITING_SEARCHES = text(f"""
+SELECT coalesce(sum(pages) FILTER (WHERE pages > 0 AND charged_at > now() - interval '1 day'), 0)
+    -- Searches by name, country or platform that a provider has yet to bill.
+    + count(*) FILTER (WHERE reserves_page AND NOT is_active)
+FROM ({_CHARGES_SQL.format(person=":user", per_day=":per_day")}) charges
+""")  # noqa: S608 -- our own text
+
 # True if a job is blocked by a spending limit of somebody other than :payer. It can be null.
 _WAITS_FOR_OTHER_PAYER = """(
     wait_reason = ANY(CAST(:limits AS text[])) AND coalesce(payer, CAST(asked_by AS text)) <> :payer
@@ -186,9 +195,15 @@ def checks_left(connection: Connection, user_id: int | None, most: int | None) -
 
 
 def require_allowance(connection: Connection, user_id: int | None, most: int | None) -> None:
-    """Raise BudgetUsed if the daily allowance `most` is used up. Running checks may exceed it."""
-    if refusal := describe_used_allowance(connection, user_id, most):
-        raise BudgetUsed(refusal)
+    """Raise BudgetUsed if the daily allowance `most` is used up, or reserved by waiting searches.
+
+    Running checks may exceed the allowance.
+    """
+    if user_id is None or most is None:
+        return
+    parameters = {"user": user_id, "per_day": most}
+    if connection.execute(_SUM_CHARGES_AND_WAITING_SEARCHES, parameters).scalar_one() >= most:
+        raise BudgetUsed(describe_used_allowance(connection, user_id, most) or ALLOWANCE_RESERVED)
 
 
 def describe_used_allowance(
