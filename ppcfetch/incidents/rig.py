@@ -1,6 +1,6 @@
 """The temporary environment in which `ppcfetch incident` replays queue outages.
 
-`open_rig` starts PostgreSQL, Valkey (a Redis fork) and an emulator of Google's ad archive. A replay
+`open_rig` starts PostgreSQL, Redis or Valkey, and an emulator of Google's ad archive. A replay
 then uses the `Rig` to request jobs, and to start and stop ppcfetch's workers and naive ones.
 """
 
@@ -166,7 +166,7 @@ def open_rig(lease: float, print_line: Callable[[str], None]) -> Iterator[Rig]:
         folder = Path(tempfile.mkdtemp(prefix="ppcfetch-incident-"))
         stack.callback(shutil.rmtree, folder, ignore_errors=True)
         folder.chmod(0o711)  # the database's own user must be able to enter
-        print_line("Starting a separate PostgreSQL, Valkey and archive emulator …")
+        print_line("Starting a separate PostgreSQL, stream server and archive emulator …")
         database = EmbeddedPostgres(
             folder / "postgres", durable=False, installed=choice.postgres_candidates()
         )

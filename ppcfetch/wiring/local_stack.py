@@ -7,6 +7,7 @@ the application once and forks, so that the last three share one copy in memory.
 
 import gc
 import json
+import os
 import socket
 import sys
 import time
@@ -35,7 +36,6 @@ from ppcfetch.infrastructure.embedded.supervisor import (
     Program,
     Supervisor,
 )
-from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from ppcfetch.infrastructure.embedded.wheels import require_local
 from ppcfetch.infrastructure.memory import fill_heap_gaps, release_memory
 from ppcfetch.pool import Pool
@@ -205,8 +205,8 @@ class LocalStack:
         database = settings.database_url and settings.database_url.get_secret_value()
         redis = settings.redis_url and settings.redis_url.get_secret_value()
         return Addresses(
-            database=database or self._add_server(_postgres(self._folder)),
-            redis=redis or self._add_server(_valkey(self._folder)),
+            database=database or self._add_server(choice.database_server(self._folder)),
+            redis=redis or self._add_server(choice.stream_server(self._folder)),
             archive=settings.source_address or f"http://{LOOPBACK}:{free_port()}",
             emulated=settings.source_address is None,
             source=settings.source,
@@ -247,7 +247,7 @@ class LocalStack:
 def running_database(settings: Settings) -> Iterator[str]:
     """Yield the database's URL, starting the embedded server temporarily if necessary.
 
-    Raises: ConfigurationError if no URL is set and the embedded server is not installed.
+    Raises: ConfigurationError if a new database would be needed and the wheels are not installed.
     """
     local = running.find(settings.data_dir)
     if settings.database_url is not None:
@@ -256,9 +256,11 @@ def running_database(settings: Settings) -> Iterator[str]:
         running.ignore_libpq_variables(local.database)
         yield local.database
     else:
-        if not choice.has_postgres():
+        server = choice.database_server(settings.data_dir)
+        # Production has PostgreSQL but no wheels. A forgotten URL must not create a database there.
+        if not os.access(server.folder, os.F_OK):
             require_local("the embedded database", otherwise=", or set PPCFETCH_DATABASE_URL")
-        with _postgres(settings.data_dir.absolute()) as server:
+        with server:
             yield server.url
 
 
@@ -276,14 +278,6 @@ def _import_shared_code() -> None:
         gc.collect()
         fill_heap_gaps()  # A child that allocated in a gap of the heap would copy the whole page.
         release_memory()
-
-
-def _postgres(data_dir: Path) -> EmbeddedPostgres:
-    return EmbeddedPostgres(data_dir / "postgres", installed=choice.postgres_candidates())
-
-
-def _valkey(data_dir: Path) -> EmbeddedValkey:
-    return EmbeddedValkey(data_dir / "valkey", installed=choice.stream_candidates())
 
 
 def _keep_demo_shops(folder: Path) -> bool:

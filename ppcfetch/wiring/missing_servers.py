@@ -12,16 +12,15 @@ from ppcfetch.settings import load_settings
 
 def _main() -> None:
     settings = load_settings()
-    has_postgres = any(
-        choice.is_open_to_postgres(server.program) for server in choice.postgres_candidates()
-    )
+    database = choice.database_server(settings.data_dir)
+    stream = choice.stream_server(settings.data_dir)
     choice.fetch_from_conda_forge(
-        database=settings.database_url is None and not has_postgres,
-        stream=settings.redis_url is None and not choice.stream_candidates(),
+        database=settings.database_url is None and database.falls_back_on_wheel(),
+        stream=settings.redis_url is None and stream.falls_back_on_wheel(),
     )
 
 
 if __name__ == "__main__":
-    # The command that follows explains a wrong setting, and Ctrl-C also stops make itself.
-    with suppress(ConfigurationError, KeyboardInterrupt):
+    # The command that follows explains a wrong setting or folder, and Ctrl-C also stops make.
+    with suppress(ConfigurationError, OSError, KeyboardInterrupt):
         _main()

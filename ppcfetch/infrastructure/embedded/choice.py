@@ -9,6 +9,8 @@ from pathlib import Path
 
 from ppcfetch.infrastructure.embedded import conda_forge, installed, system_user, wheels
 from ppcfetch.infrastructure.embedded.installed import Installed
+from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 
 _PRODUCTS = {"postgres": "PostgreSQL", "valkey-server": "Valkey", "redis-server": "Redis"}
 
@@ -21,6 +23,16 @@ def postgres_candidates() -> list[Installed]:
 def stream_candidates() -> list[Installed]:
     """Return the Valkey and Redis servers that are preferred to the wheel's, best first."""
     return [*installed.stream_servers(), *_from_conda_forge(conda_forge.VALKEY, "valkey-server")]
+
+
+def database_server(data_dir: Path) -> EmbeddedPostgres:
+    """Return the PostgreSQL of a data folder, without starting it."""
+    return EmbeddedPostgres(data_dir / "postgres", installed=postgres_candidates())
+
+
+def stream_server(data_dir: Path) -> EmbeddedValkey:
+    """Return the Valkey or Redis of a data folder, without starting it."""
+    return EmbeddedValkey(data_dir / "valkey", installed=stream_candidates())
 
 
 def is_open_to_postgres(path: Path) -> bool:

@@ -90,6 +90,23 @@ class EmbeddedPostgres(EmbeddedServer):
             shutil.rmtree(data_root)
         super().destroy()
 
+    def falls_back_on_wheel(self) -> bool:
+        """Return whether `start` would choose the wheel because no installed server fits."""
+        data = (system_user.find_data_root(self.folder) or self.folder) / "data"
+        if not data.exists():
+            return not self._usable_servers(new_account())
+        major = files.read(data / "PG_VERSION")
+        return major == wheels.POSTGRES_MAJOR and not self._usable_servers(account_of(data), major)
+
+    def _usable_servers(self, account: SystemUser, major: str | None = None) -> list[Installed]:
+        """Return the installed servers that a user can run, of one major version or of any."""
+        return [
+            server
+            for server in self._installed
+            if major in {None, str(server.version[0])}
+            and system_user.reachable(server.program, account)
+        ]
+
     def _prepare(self) -> LaunchSpec:
         # When we are root, the server's user must be able to enter the folder, but not list it.
         mode = 0o711 if os.geteuid() == 0 else 0o700
@@ -148,9 +165,8 @@ class EmbeddedPostgres(EmbeddedServer):
             )
         self._password = password
         version = files.read(self._data / "PG_VERSION")
-        for server in self._installed:
-            if str(server.version[0]) == version and system_user.reachable(server.program, account):
-                return server.program.parent
+        if servers := self._usable_servers(account, version or "unknown"):
+            return servers[0].program.parent
         if version != wheels.POSTGRES_MAJOR or not wheels.has_wheel(wheels.POSTGRES_PACKAGE):
             raise ConfigurationError(
                 f"{self._data} was created by PostgreSQL {version}, which is not installed here:"

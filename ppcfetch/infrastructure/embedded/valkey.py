@@ -42,10 +42,14 @@ class EmbeddedValkey(EmbeddedServer):
         self._binary = binary
         self._installed = [server.program for server in installed]
 
+    def falls_back_on_wheel(self) -> bool:
+        """Return whether `start` would choose the wheel only because it has no other server."""
+        return not (self._binary or self._choose_program())
+
     def _prepare(self) -> LaunchSpec:
         self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         self._lock_folder(self.folder)
-        program = self._binary or self._choose_program()
+        program = self._binary or self._choose_program() or wheels.valkey_program()
         if not program.is_file():
             raise ConfigurationError(f"there is no server program {program}: install it")
         account = own_account()
@@ -77,11 +81,11 @@ class EmbeddedValkey(EmbeddedServer):
                 raise
             self.loss = f"{self.name} could not load its data (now in {damaged}) and starts empty."
 
-    def _choose_program(self) -> Path:
+    def _choose_program(self) -> Path | None:
         """Return the executable that wrote the data, since others may not know its format.
 
         If that executable is gone, choose as for a new folder. `_run` sets the data aside if the
-        new server cannot load it.
+        new server cannot load it. Return None if no server is installed either.
         """
         if (self.folder / "data").exists():
             last_program = files.read(self.folder / PROGRAM_FILE)
@@ -89,7 +93,7 @@ class EmbeddedValkey(EmbeddedServer):
                 return wheels.valkey_program()  # Release 0.2 ran no other, and kept no record.
             if last_program is not None and os.access(last_program, os.X_OK):
                 return Path(last_program)
-        return self._installed[0] if self._installed else wheels.valkey_program()
+        return self._installed[0] if self._installed else None
 
     def _config_text(self, data: Path, socket_dir: Path) -> str:
         lines = [

@@ -9,7 +9,8 @@ from importlib.metadata import version
 import pytest
 
 from ppcfetch.errors import ConfigurationError
-from ppcfetch.infrastructure.embedded import choice, wheels
+from ppcfetch.incidents.rig import open_rig
+from ppcfetch.infrastructure.embedded import choice, system_user, wheels
 from ppcfetch.infrastructure.embedded.conda_forge import (
     POSTGRES,
     VALKEY,
@@ -18,6 +19,8 @@ from ppcfetch.infrastructure.embedded.conda_forge import (
 )
 from ppcfetch.infrastructure.embedded.installed import Installed
 from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
+from ppcfetch.settings import settings_from
+from ppcfetch.wiring.local_stack import running_database
 from tests.e2e.test_make import executable
 from tests.support.servers.chosen import suits_the_tests
 from tests.support.servers.embedded import short_folder
@@ -31,7 +34,8 @@ chmod +x "$8/bin/valkey-server"
 BEFORE_MAKE_RUN = """
 import os, runpy, sys
 sys.prefix = os.getcwd()
-from ppcfetch.infrastructure.embedded import choice
+from ppcfetch.infrastructure.embedded import choice, installed
+installed.POSTGRES_FOLDERS = ()  # only the PATH counts
 runpy.run_module("ppcfetch.wiring.missing_servers", run_name="__main__")
 for server in choice.stream_candidates():
     print(choice.describe_server(server.program))
@@ -110,6 +114,46 @@ def test_only_a_missing_server_is_fetched_and_an_installed_one_comes_first(folde
     assert run() == [installed]
 
 
+def store_database(data_dir, major):
+    data = data_dir / "postgres" / "data"
+    data.mkdir(parents=True)
+    (data / "PG_VERSION").write_text(major)
+    data.with_name("password").write_text("secret")
+    os.chown(data, system_user.new_account().uid, -1)
+
+
+def install_postgres_15(folder):
+    script(folder / "postgres", "echo 'postgres (PostgreSQL) 15.9'")
+    script(folder / "initdb", "exit 1")
+
+
+@pytest.mark.proof
+@pytest.mark.parametrize(
+    ("major", "stream_program", "expected"),
+    [
+        ("18", "/gone/valkey-server", [POSTGRES, VALKEY]),
+        ("15", str(wheels.valkey_program()), []),
+        ("16", "", []),
+        (None, "", []),
+    ],
+    ids=["after make clean", "both are here", "neither would be used", "new database"],
+)
+def test_a_server_is_fetched_only_if_the_data_would_run_on_it(
+    folder, major, stream_program, expected
+):
+    script(folder / "micromamba", DELIVERS)
+    install_postgres_15(folder)
+    if major:
+        store_database(folder / "var", major)
+    (folder / "var/valkey/data").mkdir(parents=True)
+    (folder / "var/valkey/program").write_text(stream_program)
+
+    env = {"PATH": str(folder), "PPCFETCH_DATA_DIR": str(folder / "var")}
+    subprocess.run([sys.executable, "-c", BEFORE_MAKE_RUN], cwd=folder, env=env, check=True)
+
+    assert sorted(stamp.stem for stamp in folder.glob("conda/*.stamp")) == expected
+
+
 def test_the_tests_pass_over_another_version_and_a_server_without_clients(folder):
     program = script(folder / "postgres", "")
     script(folder / "psql", "")
@@ -131,3 +175,28 @@ def test_installed_servers_need_no_wheels(folder, monkeypatch):
     assert choice.has_stream_server()
     with pytest.raises(ConfigurationError, match=r"could not create .*no such locale"):
         EmbeddedPostgres(folder / "data", installed=[Installed(program, (16, 1))]).start()
+
+
+@pytest.mark.proof
+def test_without_the_wheels_a_command_opens_a_database_but_creates_none(folder, monkeypatch):
+    monkeypatch.setitem(sys.modules, wheels.POSTGRES_PACKAGE, None)
+    install_postgres_15(folder)
+    settings = settings_from({"data_dir": folder / "var", "database_url": None})
+
+    refusal = "or set PPCFETCH_DATABASE_URL"
+    with pytest.raises(ConfigurationError, match=refusal), running_database(settings):
+        pass
+    assert not settings.data_dir.exists()
+
+    store_database(settings.data_dir, "9")
+    with pytest.raises(ConfigurationError, match="by PostgreSQL 9"), running_database(settings):
+        pass
+
+
+def test_a_replay_on_redis_does_not_announce_valkey(folder):
+    script(folder / "redis-server", "echo Redis server v=7.0.15")
+
+    with pytest.raises(SystemExit, match="Starting") as first_line, open_rig(1, sys.exit):
+        pass
+
+    assert "Valkey" not in str(first_line.value)
