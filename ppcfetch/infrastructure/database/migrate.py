@@ -34,7 +34,8 @@ _BRIEF_TRIES = 5
 ENCODING = "UTF8"
 
 _DESCRIBE_OLDEST_TRANSACTION = text("""
-SELECT format('%s (process %s, for %s)', coalesce(nullif(application_name, ''), usename), pid,
+SELECT format('%s (process %s, for %s)',
+    coalesce(nullif(application_name, ''), usename, backend_type), pid,  -- autovacuum has no user
     date_trunc('second', clock_timestamp() - xact_start))
 FROM pg_stat_activity
 WHERE datname = current_database() AND pid <> pg_backend_pid() AND xact_start IS NOT NULL
