@@ -147,7 +147,7 @@ COMMENT ON COLUMN ad_content.picture IS 'The ad''s stored picture (pictures.hash
 
 COMMENT ON COLUMN ad_content.look IS 'A 64-bit perceptual hash (dHash) of the ad''s picture: similar pictures differ in few bits. It is kept when the picture is deleted to free disk space. Null if no picture has been hashed.';
 
-COMMENT ON COLUMN ad_content.to_transcribe IS 'True while the ad''s picture is waiting for OCR to read its text.';
+COMMENT ON COLUMN ad_content.to_transcribe IS 'True while the ad''s picture is waiting for OCR to read its text. It stays true if the picture is deleted first, but OCR skips rows whose picture is null.';
 
 COMMENT ON COLUMN ad_content.wording IS 'A key for grouping ads that have the same headline and description. It ignores case, spaces, the values of numbers, and differences between letters that OCR confuses. Null if neither text is known.';
 
@@ -1105,7 +1105,7 @@ COMMENT ON COLUMN ad_versions.offer_topics IS 'The offers that this text makes, 
 
 COMMENT ON COLUMN ad_versions.offer_phrase_ids IS 'For each offer in offer_topics, in the same order, the phrase that states the offer in this text (phrases.id).';
 
-COMMENT ON COLUMN ad_versions.named_ids IS 'The offers of this text in the form in which news quotes them, together with the ad''s whole headline (phrases.id). The array is empty until the text has been analysed.';
+COMMENT ON COLUMN ad_versions.named_ids IS 'The phrases (phrases.id) that pair each offer in this text with the ad''s whole headline, so that an event can quote the offer in its context. The array is empty if the text has no offers, or has not been analysed yet.';
 
 COMMENT ON COLUMN ad_versions.shown_until IS 'The last day on which the ad showed this text. Null while the text is still being shown, or has not been analysed yet.';
 
@@ -1232,7 +1232,7 @@ COMMENT ON COLUMN alarms.began_at IS 'When the problem outlasted its grace perio
 
 COMMENT ON COLUMN alarms.ended_at IS 'When the problem was found to be over. The row is deleted once operators have been told. Null while the problem lasts.';
 
-COMMENT ON COLUMN alarms.posted_at IS 'When operators were notified of the alarm. Null if they have not been notified yet.';
+COMMENT ON COLUMN alarms.posted_at IS 'When operators were notified of the alarm. It is also set, without any message, if no webhook or e-mail is set up for alarms. Null until then.';
 
 CREATE TABLE api_keys (
     id bigint NOT NULL,
@@ -1318,7 +1318,7 @@ COMMENT ON COLUMN brand_ads.from_picture IS 'True if the passage with the brand 
 
 COMMENT ON COLUMN brand_ads.is_new IS 'True if the match is reported as news, mainly because the ad has recently started, resumed or been edited. False for an older ad, such as one that used the brand word long before the alert was set up.';
 
-COMMENT ON COLUMN brand_ads."position" IS 'The match''s serial number in the news, from the same sequence as events.position. It is assigned at commit, and again if the ad resumes after a long gap.';
+COMMENT ON COLUMN brand_ads."position" IS 'A serial number that is used to decide whether the user has already been told of the ad. It comes from the same sequence as events.position, and is assigned at commit, and again if the ad resumes after a long gap.';
 
 CREATE TABLE brand_alerts (
     id bigint NOT NULL,
@@ -1375,7 +1375,7 @@ COMMENT ON COLUMN brand_findings.target IS 'The domain, or the ID of the adverti
 
 COMMENT ON COLUMN brand_findings.name IS 'The advertiser''s name as returned by Google''s search by name. Null for a domain, for an advertiser that was found only through its ads, and for a hidden name.';
 
-COMMENT ON COLUMN brand_findings.named IS 'The brand word that occurs in the name of the advertiser or domain. Null if the finding is not based on its name.';
+COMMENT ON COLUMN brand_findings.named IS 'The brand word that occurs in the name of the advertiser or domain. Null if the finding is not based on its name, or if an operator has hidden the advertiser''s name.';
 
 COMMENT ON COLUMN brand_findings.said_at IS 'When the first of the advertiser''s ads with a brand word was found. It is set to 1970-01-01 to suppress a notification if the match came only from reading an old picture again. Null if there is no such ad.';
 
@@ -1383,7 +1383,7 @@ COMMENT ON COLUMN brand_findings.review IS 'The user''s decision on the finding:
 
 COMMENT ON COLUMN brand_findings.check_every IS 'How often the alert has the ads of this advertiser or domain fetched automatically: every day or every 7 days. Null if the alert does not have them fetched.';
 
-COMMENT ON COLUMN brand_findings."position" IS 'The finding''s serial number in the news, from the same sequence as events.position. It is assigned at commit, and shows whether a user has already been told of the finding.';
+COMMENT ON COLUMN brand_findings."position" IS 'A serial number that is used to decide whether the user has already been told of the finding. It is assigned at commit, from the same sequence as events.position.';
 
 CREATE TABLE brand_queue (
     id bigint NOT NULL,
@@ -1482,7 +1482,7 @@ COMMENT ON COLUMN fetches.start_mark IS 'The newest last-shown time on the check
 
 COMMENT ON COLUMN fetches.in_order IS 'True as long as Google has returned the check''s ads in the expected order, most recently shown first. If false, the check cannot stop early and has to read the whole list.';
 
-COMMENT ON COLUMN fetches.shrunk IS 'True if the check expected at least 20 ads, found fewer than 5% of that number, and could not yet confirm the loss. Because this may be a fault of Google''s ad archive, the check creates no events, and a later check must confirm that the ads are gone.';
+COMMENT ON COLUMN fetches.shrunk IS 'True if the check expected to find at least 20 stored ads again, but the advertisers of those ads had fewer than 5% of that number left, and the loss is not yet confirmed. Because this may be a fault of Google''s ad archive, the check creates no events, and a later check must confirm that the ads are gone.';
 
 COMMENT ON COLUMN fetches.job_id IS 'The job that performs the check (jobs.id). A check gets a new job when it is continued after reaching its spending limit. The job of an old check may have been deleted.';
 
@@ -1502,7 +1502,7 @@ COMMENT ON COLUMN fetches.needs_consent IS 'True if the check stopped with ads s
 
 COMMENT ON COLUMN fetches.broke_off IS 'True if Google''s list of ads ended with fewer than three quarters of the total that Google itself reported, and appears to be cut short. Such checks end as "partial" until the list has stayed that short for 14 days.';
 
-COMMENT ON COLUMN fetches.promoted_at IS 'When the check was moved from the background queue to the interactive queue because somebody was waiting for it. If two users split the check''s cost instead, it is when the user in promoted_by was charged. Null if neither happened.';
+COMMENT ON COLUMN fetches.promoted_at IS 'When the check was moved from the background queue to the interactive queue because somebody was waiting for it. If two users split the check''s cost instead, it is when the user in promoted_by was charged. Null if neither happened, or if a user moved the check only after it had stored a page.';
 
 COMMENT ON COLUMN fetches.promoted_by IS 'The user (users.id) who moved the check from the background queue to the interactive queue, or who splits its cost with the user in asked_by. The check counts towards this user''s limits. Null if there is no such user.';
 
@@ -1553,7 +1553,7 @@ COMMENT ON COLUMN domains.domain IS 'The registrable domain in ASCII (Punycode),
 
 COMMENT ON COLUMN domains.created_at IS 'When the domain was added to this table, which is when its ads were first requested.';
 
-COMMENT ON COLUMN domains.checked_at IS 'When the last complete check of the domain''s ads ended. Null if no check has been completed yet.';
+COMMENT ON COLUMN domains.checked_at IS 'When the last complete check of the domain''s ads ended. A check is complete if its state is "done", even if it only had to read the recent ads. Unlike in the view complete_checks, checks with fetches.shrunk count here. Null if there has been none.';
 
 COMMENT ON COLUMN domains.attempted_at IS 'When the last check of the domain''s ads ended, even if it failed or was cancelled. Null if no check has ended yet.';
 
@@ -1585,7 +1585,7 @@ COMMENT ON COLUMN domains.walked_in IS 'The last check (fetches.id) that read th
 
 COMMENT ON COLUMN domains.agreed_ads IS 'The largest number of ads that one complete check of the domain has found. A later check may read this many ads without asking a user to agree to the cost.';
 
-COMMENT ON COLUMN domains.continued_at IS 'When the scheduler last resumed an unfinished check of the domain, or a user last withdrew their request to read all its ads. It keeps the scheduler from resuming the check again at once. Null if neither has happened.';
+COMMENT ON COLUMN domains.continued_at IS 'When the scheduler last resumed an unfinished check of the domain, or a shared check last stopped because the only user who had agreed to its cost withdrew. It keeps the scheduler from resuming the check again at once. Null if neither has happened.';
 
 COMMENT ON COLUMN domains.doubted_from IS 'While ppcfetch suspects that the domain''s running ads were removed from Google''s ad archive, this is the cut-off time for those ads: the next check looks again for the ads last shown since then. Null if no removal is suspected.';
 
@@ -1650,7 +1650,7 @@ COMMENT ON COLUMN check_sizes.walked_at IS 'A copy of domains.walked_at: when a 
 
 COMMENT ON COLUMN check_sizes.ads IS 'The number of ads that a check of the domain''s whole list is expected to find.';
 
-COMMENT ON COLUMN check_sizes.agreed_ads IS 'The number of ads that a check of the domain may read without asking a user to agree to the cost.';
+COMMENT ON COLUMN check_sizes.agreed_ads IS 'The number of ads whose cost counts as already accepted, because an earlier complete check of the domain read that many. It is 0 if there has been no such check. A check within the ordinary spending limit needs no agreement, whatever this number.';
 
 COMMENT ON COLUMN check_sizes.previous_requests IS 'The approximate number of requests that the domain''s last complete check needed, or 1 if there has been none.';
 
@@ -1682,7 +1682,7 @@ COMMENT ON COLUMN domain_activity.checked_on IS 'The day of the check after whic
 
 COMMENT ON COLUMN domain_activity.tracked_from IS 'The day of the domain''s first complete check. The counts for earlier days are reconstructed from the ads'' dates.';
 
-COMMENT ON COLUMN domain_activity.last_shown_on IS 'The last day on which any of the counted ads was shown, in US Pacific time. Null if none was shown in the counted year.';
+COMMENT ON COLUMN domain_activity.last_shown_on IS 'The last day on which Google showed any of the domain''s ads that are still in its ad archive, in US Pacific time. Null if none of them was shown in the year up to checked_on.';
 
 COMMENT ON COLUMN domain_activity.series IS 'The daily numbers of running, started and ended ads for the year up to checked_on, as JSON. Activity in ppcfetch/activity/levels.py explains the series.';
 
@@ -1727,7 +1727,7 @@ COMMENT ON COLUMN domain_advertisers.state IS 'The advertiser''s status at the d
 
 COMMENT ON COLUMN domain_advertisers.seen_in IS 'The last check (fetches.id) that found one of the advertiser''s ads for this domain. Null if that check ran before this column was added.';
 
-COMMENT ON COLUMN domain_advertisers.ads_left IS 'How many of the advertiser''s ads remained when almost all of the domain''s running ads were removed from Google''s ad archive. Null if the advertiser lost no ads, or if the domain''s ads have come back.';
+COMMENT ON COLUMN domain_advertisers.ads_left IS 'How many of the advertiser''s ads remained when almost all of the domain''s running ads were removed from Google''s ad archive. Null if the advertiser lost no ads in such a removal, or if the domain''s ads have since come back or moved to another account of its owner.';
 
 COMMENT ON COLUMN domain_advertisers.came_later IS 'True if the advertiser was first found after the domain''s first complete check.';
 
@@ -1757,7 +1757,7 @@ CREATE TABLE domain_summaries (
     quiet bigint
 );
 
-COMMENT ON TABLE domain_summaries IS 'One row caches the figures that lists show for one domain, as of the last complete check of its ads, so that long lists open quickly.';
+COMMENT ON TABLE domain_summaries IS 'One row caches the figures that lists show for one domain, as of the last complete check of its ads, so that long lists open quickly. If the domain''s ads were removed from Google''s ad archive (see the view removals), the periods of 7 and 30 days in these figures include only the days after the removal.';
 
 COMMENT ON COLUMN domain_summaries.fetch_id IS 'The complete check of the domain that these figures describe (fetches.id).';
 
@@ -1777,7 +1777,7 @@ COMMENT ON COLUMN domain_summaries.namesakes IS 'The IDs of the advertisers that
 
 COMMENT ON COLUMN domain_summaries.strangers IS 'The IDs of the advertisers that ppcfetch does not recognise as accounts of the domain''s owner, among those with ads shown in the 30 days before the last complete check. The newest advertiser comes first.';
 
-COMMENT ON COLUMN domain_summaries.quiet IS 'The number of ads that have recently become inactive: they were last shown 30 to 37 days before the domain''s last complete check. Null if an older release wrote the row.';
+COMMENT ON COLUMN domain_summaries.quiet IS 'The number of ads that became inactive in the 7 days before the domain''s last complete check. An ad becomes inactive 30 days after it was last shown, or when almost all of the domain''s running ads are removed from Google''s ad archive. Null if an older release wrote the row.';
 
 CREATE TABLE earlier_pictures (
     advertiser_id text NOT NULL COLLATE "C",
@@ -1807,7 +1807,7 @@ COMMENT ON TABLE event_queue IS 'One row is a background analysis that is waitin
 
 COMMENT ON COLUMN event_queue.task IS 'The analysis to run: "past" reconstructs earlier events from the ads'' dates, "endings" detects all changes in ad text, "activity" counts running ads and detects launches and stops, and "summary" does the follow-up work after a large domain''s check.';
 
-COMMENT ON COLUMN event_queue.news_from IS 'Users are notified of resulting events from this day on, and earlier events only go into the history. Null if this row asks for no notifications.';
+COMMENT ON COLUMN event_queue.news_from IS 'The first day that no earlier check of the domain has covered, used to decide which launches, stops and ended phrases are announced to users. If null, none of those are announced. New and changed ad text follows ad_versions.pending instead.';
 
 COMMENT ON COLUMN event_queue.retry_at IS 'When a worker may next try to run this analysis. Null means as soon as possible.';
 
@@ -1840,7 +1840,7 @@ COMMENT ON TABLE events IS 'One row is something that happened to a domain''s ad
 
 COMMENT ON COLUMN events.id IS 'The ID of the event. IDs follow the order in which events were stored, not the order in which they happened.';
 
-COMMENT ON COLUMN events."position" IS 'The event''s serial number in the news, normally assigned in commit order. It is used to track how far each user has read or been notified. Several events can share a number. Null if the event is only history (is_news is false).';
+COMMENT ON COLUMN events."position" IS 'A serial number, normally assigned in commit order, that tracks up to which event each user has read their inbox or been notified. Several events can share a number. Null if the event is only history (is_news is false).';
 
 COMMENT ON COLUMN events.fetch_id IS 'The check of the domain''s ads to which the event is attributed (fetches.id). An old check may have been deleted.';
 
@@ -1848,15 +1848,15 @@ COMMENT ON COLUMN events.known_at IS 'When ppcfetch learnt of the event. This ca
 
 COMMENT ON COLUMN events.ads IS 'The number of ads that the event is about, such as the ads that started, were removed or show a new price. Kind in ppcfetch/news_kinds.py gives the meaning for each kind of event.';
 
-COMMENT ON COLUMN events.day IS 'The day on which the event happened, in US Pacific time.';
+COMMENT ON COLUMN events.day IS 'The day on which the event happened, in US Pacific time. For an advertiser that went quiet or a phrase that ended, it is the day on which the absence had lasted long enough to count; away_since has the last day shown.';
 
 COMMENT ON COLUMN events.away_since IS 'For an advertiser that went quiet or returned, or a phrase that ended, the last day on which it was shown before the absence. For the kinds "ads_back" and "ads_moved", the day on which the domain''s ads had been removed. Null for other events.';
 
-COMMENT ON COLUMN events.read_ads IS 'For a change in ad text that was detected from only some of the domain''s recent ads, the number of ads whose text had been read. Null if all had been read, and for other kinds of event.';
+COMMENT ON COLUMN events.read_ads IS 'For a change in ad text at a domain with more recent ads than ppcfetch downloads, the limit on downloads (PPCFETCH_PREVIEWS). Only about that many ads were compared. Null if the limit did not apply, and for other kinds of event.';
 
 COMMENT ON COLUMN events.is_news IS 'True if the event may be announced to users in the inbox and in notifications. False if it only appears in the history, for example because it was reconstructed later from the ads'' dates.';
 
-COMMENT ON COLUMN events.is_doubted IS 'True if the event is a change in ad text that relies on OCR of a single picture, so that a price or other number may have been misread.';
+COMMENT ON COLUMN events.is_doubted IS 'True if the event reports a changed price or other number that OCR read from a single picture, and so may have misread. It becomes false if further ads confirm the number.';
 
 COMMENT ON COLUMN events.domain IS 'The domain whose ads the event is about, or the advertiser''s ID if an advertiser was looked up directly (domains.domain).';
 
@@ -1927,7 +1927,7 @@ CREATE TABLE followers (
     joined_at timestamp with time zone DEFAULT now() NOT NULL
 );
 
-COMMENT ON TABLE followers IS 'One row is a user who has requested a check of a domain''s ads, or has joined one that was under way. Several users can share a check. The row is deleted if the user withdraws the request.';
+COMMENT ON TABLE followers IS 'One row is a user who has requested a check of a domain''s ads, or has joined one that was under way. Several users can share a check. If the user withdraws the request, the row is deleted, unless the withdrawal cancels the check.';
 
 CREATE TABLE hidden_names (
     advertiser_id text NOT NULL COLLATE "C",
@@ -2011,13 +2011,13 @@ CREATE TABLE jobs (
     CONSTRAINT jobs_state_check CHECK ((state = ANY (ARRAY['queued'::text, 'running'::text, 'done'::text, 'dead'::text, 'cancelled'::text])))
 );
 
-COMMENT ON TABLE jobs IS 'One row is a job in the workers'' queue, such as fetching a domain''s ads or sending a notification. A worker runs a job under a lease, which expires unless the worker sends heartbeats. By default, finished jobs are kept for 30 days.';
+COMMENT ON TABLE jobs IS 'One row is a job in the workers'' queue, such as fetching a domain''s ads or sending a notification. A worker runs a job under a lease, which expires unless the worker sends heartbeats. By default, finished jobs are kept for 30 days, or longer if their check has failed or can still be continued.';
 
 COMMENT ON COLUMN jobs.id IS 'The ID of the job, as shown in logs and commands.';
 
 COMMENT ON COLUMN jobs.fetch_id IS 'The check that the job performs (fetches.id), or null for other kinds of job. A trigger fills it in for the sake of early releases; current code uses fetches.job_id.';
 
-COMMENT ON COLUMN jobs.kind IS 'The type of work: "walk" (fetch a domain''s list of ads), "previews" (download ad texts and pictures), "countries" (find where ads are shown), "details" (fetch one ad''s details), "profile" (fetch an advertiser''s profile), "suggestions" (search by name) or "message" (send a notification).';
+COMMENT ON COLUMN jobs.kind IS 'The type of work: "walk" (fetch a domain''s list of ads), "previews" (download ad texts and pictures), "countries" (find where ads are shown, or fetch the details of many ads), "details" (fetch one ad''s details), "profile" (fetch an advertiser''s profile), "suggestions" (search by name) or "message" (send a notification).';
 
 COMMENT ON COLUMN jobs.pool IS 'The queue that the job is in: "interactive" for work that somebody is waiting for, or "bulk" for background work.';
 
@@ -2029,7 +2029,7 @@ COMMENT ON COLUMN jobs.first_day IS 'No longer used. Early releases could limit 
 
 COMMENT ON COLUMN jobs.last_day IS 'No longer used. Early releases could limit a job to a range of days, and stored its last day here.';
 
-COMMENT ON COLUMN jobs.state IS 'The status of the job: "queued", "running", "done", "cancelled" or "dead". A dead job has failed permanently, and runs again only if an operator retries it.';
+COMMENT ON COLUMN jobs.state IS 'The status of the job: "queued", "running", "done", "cancelled" or "dead". The job of a check that stopped at its spending limit is also "cancelled"; see needs_consent. A dead job has failed permanently, and runs again only if an operator retries it.';
 
 COMMENT ON COLUMN jobs.created_at IS 'When the job was added to the queue.';
 
@@ -2045,11 +2045,11 @@ COMMENT ON COLUMN jobs.request IS 'The random ID of the job''s latest lease. A w
 
 COMMENT ON COLUMN jobs.starts IS 'How often the job has been started since it last saved progress, not counting runs that returned it to the queue normally. Crashes and hangs therefore add up here, and too many make the job fail permanently.';
 
-COMMENT ON COLUMN jobs.start_given_back IS 'True if the job''s latest run returned it to the queue normally, and has been subtracted from the crash counter in starts. The flag prevents subtracting the same run twice.';
+COMMENT ON COLUMN jobs.start_given_back IS 'True if the job''s latest run has been subtracted from the crash counter in starts, because the run returned the job to the queue or its worker began to shut down. The flag prevents subtracting the same run twice.';
 
 COMMENT ON COLUMN jobs.attempts IS 'How many runs of the job have failed with an error since it last saved progress. Too many make the job fail permanently.';
 
-COMMENT ON COLUMN jobs.pages IS 'How many times the job has saved progress. For a job that fetches a domain''s list of ads, this is the number of result pages stored.';
+COMMENT ON COLUMN jobs.pages IS 'How many times the job has saved progress. For a job that fetches a domain''s list of ads, this is the number of result pages stored, including those of earlier jobs that it continues.';
 
 COMMENT ON COLUMN jobs.cursor IS 'No longer used. The cursor of the next result page is now kept in the column checkpoint.';
 
@@ -2063,7 +2063,7 @@ COMMENT ON COLUMN jobs.progressed_at IS 'When the job last saved progress. Null 
 
 COMMENT ON COLUMN jobs.finished_at IS 'When the job was completed, was cancelled or failed permanently. Null while it is queued or running.';
 
-COMMENT ON COLUMN jobs.error IS 'The message that says why the job last failed, stopped or had to wait. Null if that has not happened since it last saved progress.';
+COMMENT ON COLUMN jobs.error IS 'The message that says why the job last failed, stopped or was postponed. It is cleared when the job saves progress or a user takes over its cost. Null if there is no message; cancelling a job writes none.';
 
 COMMENT ON COLUMN jobs.taken_at IS 'When a worker last started to run the job. Null if the job has never run.';
 
@@ -2099,7 +2099,7 @@ COMMENT ON COLUMN jobs.searches IS 'The number of billable searches that the job
 
 COMMENT ON COLUMN jobs.max_searches IS 'The most billable searches that the job may use at a paid data provider. If it is null or below the site''s default limit per job, that default applies.';
 
-COMMENT ON COLUMN jobs.payer IS 'Who pays for the job''s billable searches, if that was set explicitly, for example because a user agreed to the cost. It is a user''s ID as text, or "command" for the command line. Null means that the original requester pays.';
+COMMENT ON COLUMN jobs.payer IS 'Who pays for the job''s billable searches, if that was set explicitly, for example because a user agreed to the cost. It is a user''s ID as text, or "command" for the command line. If it is null, a check is charged to fetches.asked_by, and any other job to the user in the column requester.';
 
 COMMENT ON COLUMN jobs.wait_reason IS 'A machine-readable code for why the job last had to wait, such as "rate_limit" or "daily_allowance". WaitReason in ppcfetch/errors.py lists the codes. Null if none applies.';
 
@@ -2107,7 +2107,7 @@ COMMENT ON COLUMN jobs.process_key IS 'The key of the PostgreSQL advisory lock t
 
 COMMENT ON COLUMN jobs.process_fence IS 'The value of the lease counter (fence) when a worker wrote process_key. If the counter has changed since, process_key belongs to an earlier lease and is ignored. Null if no worker has recorded a key.';
 
-COMMENT ON COLUMN jobs.server_started_at IS 'The start time of the PostgreSQL server when a worker last took the job. A restart releases the advisory lock that shows a worker to be alive, so this tells a restart from the worker''s death. Null if no worker held such a lock.';
+COMMENT ON COLUMN jobs.server_started_at IS 'The start time of the PostgreSQL server, recorded when a worker takes the job and at each heartbeat. A restart releases the advisory lock that shows a worker to be alive, so this tells a restart from the worker''s death. Null if no worker held such a lock.';
 
 ALTER TABLE jobs ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -2337,7 +2337,7 @@ COMMENT ON COLUMN offer_runs.benefit IS 'The type of offer: "price", "discount",
 
 COMMENT ON COLUMN offer_runs.unit IS 'The unit of the offer''s amount, such as "$", "$/month" or "days". For a perk such as free delivery, it identifies the perk instead. It is empty if neither applies.';
 
-COMMENT ON COLUMN offer_runs.days IS 'The days on which ads began or ceased to show the offer, in ascending order. The arrays started and stopped have one entry for each of these days.';
+COMMENT ON COLUMN offer_runs.days IS 'The days on which ads began or ceased to show the offer, in ascending order. An ad ceases on the day after it last showed the offer, and 0001-01-01 stands for an unknown start. The arrays started and stopped have one entry for each of these days.';
 
 COMMENT ON COLUMN offer_runs.started IS 'For each date in the array days, the cumulative number of ads that had begun to show the offer.';
 
@@ -2382,7 +2382,7 @@ COMMENT ON COLUMN verdicts.set_by IS 'The user who made the decision (users.id).
 
 COMMENT ON COLUMN verdicts.by_operator IS 'True if the user was an operator when they made the decision. An operator''s decision is the default for users who have made none.';
 
-COMMENT ON COLUMN verdicts.by_team IS 'True if the decision is shared with the site''s team (its operators and colleagues), because the user was a member when making it, or joined later.';
+COMMENT ON COLUMN verdicts.by_team IS 'True if the user belonged to the site''s team (its operators and colleagues) when making the decision, or joined later. On the domains in team_domains, such a decision counts as every member''s own.';
 
 CREATE VIEW owner_accounts AS
  SELECT domain,
@@ -2651,7 +2651,7 @@ COMMENT ON COLUMN quota.per_hour IS 'The most searches that the provider allows 
 
 COMMENT ON COLUMN quota.renews_on IS 'The day on which the plan renews. Null if the provider has reported no plausible date.';
 
-COMMENT ON COLUMN quota.began_at IS 'The start of the current budget period, over which ppcfetch spreads the plan''s searches. A new period begins when the plan renews or grows. Null until the provider has first reported the balance.';
+COMMENT ON COLUMN quota.began_at IS 'The start of the current budget period, over which ppcfetch spreads the plan''s searches. A new period begins when the previous one ends, the plan renews or changes, or searches are added. Null until the provider has first reported the balance.';
 
 COMMENT ON COLUMN quota.ends_at IS 'The end of the current budget period: the end of the day on which the plan renews, or 30 days after the period began if that day is unknown. Null until the provider has first reported the balance.';
 
@@ -2667,7 +2667,7 @@ COMMENT ON COLUMN quota.asked_at IS 'When a worker last tried to get the account
 
 COMMENT ON COLUMN quota.searched_at IS 'When a search was last deducted from the plan or refunded. Null before the first search.';
 
-COMMENT ON COLUMN quota.refusal IS 'Why the provider last refused a request: "key" (it rejects our API key) or "hourly" (its hourly limit was reached, which applies until refused_until). Null if there has been no refusal, or the key works again.';
+COMMENT ON COLUMN quota.refusal IS 'Why the provider last refused a request: "key" (it rejects our API key) or "hourly" (its hourly limit was reached, which applies until refused_until). Null if neither has happened, or the key works again. A used-up plan sets searches_left to 0 instead.';
 
 COMMENT ON COLUMN quota.refused_until IS 'When searches may resume after the provider''s hourly limit was reached. Null if the latest refusal had another cause, or there has been none.';
 
@@ -2849,7 +2849,7 @@ CREATE TABLE request_count (
     CONSTRAINT request_count_only_row CHECK (only_row)
 );
 
-COMMENT ON TABLE request_count IS 'The only row counts the requests sent to Google''s ad archive on one day (UTC), to enforce the daily request budget. The count restarts with the first request of a new day.';
+COMMENT ON TABLE request_count IS 'The only row counts the requests sent to Google''s ad archive on one day (UTC), to enforce the daily request budget. Nothing is counted if there is no such budget. The count restarts with the first request of a new day.';
 
 COMMENT ON COLUMN request_count.only_row IS 'Always true. As the primary key, it limits the table to one row.';
 
@@ -2877,7 +2877,7 @@ CREATE TABLE revised_claims (
 
 COMMENT ON TABLE revised_claims IS 'One row records when ppcfetch last withdrew or changed a statement about a domain, such as a price cut that proved to be misread. Reports that were shared earlier use it to date their corrections.';
 
-COMMENT ON COLUMN revised_claims.claim IS 'What was revised: "event:<event ID>" for a withdrawn or reclassified event, "day:<event ID>" for an event that was backdated by over a week, "ad:<creative ID>" for an ad that OCR had misread, or "use:<advertiser ID>" for an advertiser that proved not to have used a brand.';
+COMMENT ON COLUMN revised_claims.claim IS 'What was revised: "event:<event ID>" for an event that was withdrawn, was reclassified or became doubtful, "day:<event ID>" for a text change that was backdated by over a week, "ad:<creative ID>" for an ad in the table mentions that OCR had misread, or "use:<advertiser ID>" for an advertiser that proved not to have used a brand.';
 
 CREATE TABLE revisions (
     domain text NOT NULL COLLATE "C",
@@ -2973,7 +2973,7 @@ COMMENT ON COLUMN spending.user_id IS 'The user who is charged for the request (
 
 COMMENT ON COLUMN spending.domain IS 'The domain, or the advertiser''s ID, that the request was about. Null for a search by name.';
 
-COMMENT ON COLUMN spending.purpose IS 'The type of spending: "automatic" for scheduled work, "ordinary" for other requests within the default limit per job, and "agreed" for requests beyond that limit, whose cost somebody has accepted.';
+COMMENT ON COLUMN spending.purpose IS 'The type of spending: "automatic" for scheduled checks and for background jobs that no user requested directly, "ordinary" for other requests within the default limit per job, and "agreed" for requests beyond that limit, whose cost somebody has accepted.';
 
 COMMENT ON COLUMN spending.searches IS 'The number of the plan''s billable searches that this request counts as.';
 
@@ -2985,7 +2985,7 @@ CREATE TABLE standstills (
     ended_at timestamp with time zone NOT NULL
 );
 
-COMMENT ON TABLE standstills IS 'One row is a recent period in which one cause kept all automatic checks from running. It is used to tell users why their checks are late. The row with the cause "none" is instead the latest period of normal operation.';
+COMMENT ON TABLE standstills IS 'One row is the latest period in which one cause kept all automatic checks from running, however long ago that was. It is used to tell users why their checks are late. The row with the cause "none" is instead the latest period of normal operation.';
 
 COMMENT ON COLUMN standstills.cause IS 'Why no automatic checks ran: "off" (ppcfetch was not running), "paused", "no worker" or "refused" (the data source allowed none). The value "none" marks normal operation.';
 
@@ -3084,7 +3084,7 @@ CREATE TABLE suggestion_requests (
     charged boolean NOT NULL
 );
 
-COMMENT ON TABLE suggestion_requests IS 'One row records that a user searched Google''s ad archive for a company name. Rows are kept for 30 days.';
+COMMENT ON TABLE suggestion_requests IS 'One row records that a user, or the user''s brand alert, asked to search Google''s ad archive for a company name. A repeat within a day is recorded only if it needs a new request to the archive. Rows are kept for 30 days.';
 
 COMMENT ON COLUMN suggestion_requests.charged IS 'True if the search needed a new request to Google''s ad archive, which counts against the user''s daily allowance. False if it reused an earlier or ongoing search.';
 
@@ -3228,7 +3228,7 @@ CREATE TABLE visits (
 
 COMMENT ON TABLE visits IS 'One row records how far a user has read the news in their inbox, and holds the secret of their news feed.';
 
-COMMENT ON COLUMN visits.began_at IS 'When the user first opened the inbox.';
+COMMENT ON COLUMN visits.began_at IS 'When the user first opened the inbox. Early releases reset it at the start of each visit, so it may be later in their rows.';
 
 COMMENT ON COLUMN visits.last_at IS 'When the user last opened the inbox.';
 

@@ -68,14 +68,15 @@ class WalkTask:
       key is absent, the party that queued the check is implied.
     - `confirmed_by` lists the accounts that have chosen *Read all* or accepted the check's cost,
       the latest last. The key stays when all of them have withdrawn.
-    - `withdrawn_at` maps each account that has withdrawn from such a check to the time of that.
-    - `was_newest_page` replaces `newest_page` when a user takes over the cost, so that the limit of
-      one page can be restored if the user withdraws.
-    - `pages_per_day` is the daily allowance of pages of the parties that have joined the check. It
+    - `withdrawn_at` maps the ID of each user who has withdrawn to the time of the withdrawal. It is
+      written only if the task has `confirmed_by`.
+    - `was_newest_page` replaces `newest_page` when a user takes over the cost. The limit of one
+      page is restored if that user withdraws and no other account takes over the cost.
+    - `pages_per_day` is the daily allowance of pages of the party that last joined the check. It
       is not written if a provider bills the requests.
     - `handover` and `resumed` divide the pages between two users; see `postgres.handover`.
-    - `abandoned` is present if a user has given up the check while somebody else watches the
-      domain. That watcher's schedule may continue the check.
+    - `abandoned` is present if `tracking.lists.cancelling` withdrew the last party of a check that
+      had begun, while another user watches the domain. That watcher's schedule may continue it.
     """
 
     fetch_id: int
