@@ -170,10 +170,10 @@ class Deployment:
                 stderr=out,
             )
 
-    def start_archive(self) -> Process:
+    def start_archive(self, *options: str) -> Process:
         """Start the emulator; programs that start later use it."""
         port = free_port()
-        process = self.command("archive", "serve", "--port", str(port))
+        process = self.command("archive", "serve", "--port", str(port), *options)
         self.archive = f"http://127.0.0.1:{port}"
         self._wait_for(process, f"{self.archive}/_emulator/healthz")
         return process
