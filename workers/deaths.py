@@ -9,7 +9,7 @@ from collections.abc import Sequence
 import structlog
 
 from ppcfetch.queue.lease import Delivery, SessionlessLease
-from ppcfetch.queue.liveness import find_dead
+from ppcfetch.queue.liveness import FirstLook, find_dead
 from ppcfetch.queue.worker_ports import WorkerPorts
 
 GRACE_SECONDS = 1.0
@@ -35,6 +35,11 @@ class DeathWatch:
         """Start a new scan, keeping only the absences that the previous scan saw."""
         self._last_scan, self._absent_since = self._absent_since, {}
         self.is_in_doubt = self.needs_second_look = False
+
+    def continue_from(self, look: FirstLook) -> None:
+        """Count a look that this process took during its start as the latest scan."""
+        self._absent_since = dict.fromkeys(look.leases, look.ended_at)
+        self.needs_second_look = True
 
     def abandoned(self, deliveries: Sequence[Delivery]) -> list[Delivery]:
         """Expire the leases of dead workers, and return the deliveries that they still hold.

@@ -5,11 +5,13 @@ import os
 import signal
 from collections.abc import Callable
 from contextlib import AbstractContextManager
+from dataclasses import replace
 from pathlib import Path
 
 from ppcfetch.infrastructure.memory import RELEASE_EVERY, limit_free_memory, release_memory
 from ppcfetch.operations.monitoring.background import repeat_in_background
 from ppcfetch.pool import Pool
+from ppcfetch.queue.liveness import FirstLook
 from ppcfetch.queue.worker_ports import WorkerPorts
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.worker import open_worker
@@ -27,11 +29,12 @@ def run_worker(
     threads: int,
     alive_file: Path | None = None,
     opening: Callable[..., AbstractContextManager[WorkerPorts]] = open_worker,
+    first_look: FirstLook | None = None,
 ) -> int:
     """Run jobs until SIGTERM or SIGINT, requeue the running jobs, and return the exit code.
 
     A second signal exits immediately, which loses no job. `opening` opens and closes the worker's
-    connections; crash tests replace it to observe them.
+    connections; crash tests replace it to observe them. `first_look` is from `take_first_look`.
     Raises: ConfigurationError if the database, Redis or the settings are unusable.
     """
     config = WorkerConfig(
@@ -57,7 +60,7 @@ def run_worker(
         opening(settings, pool=pool, threads=threads) as ports,
         repeat_in_background("memory", release_memory, RELEASE_EVERY),
     ):
-        worker = WorkerPool(ports, config, system_threads, stopping)
+        worker = WorkerPool(replace(ports, first_look=first_look), config, system_threads, stopping)
         gc.freeze()  # Otherwise every full collection stops all jobs to look through the libraries.
         if exit_code := worker.run():
             ports.note_failure()

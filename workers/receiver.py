@@ -22,6 +22,8 @@ _MIN_BLOCK = timedelta(milliseconds=10)
 _QUICK_POLL_FRACTION = 0.25
 """The fraction of the scan interval to wait when a change is expected soon."""
 _MAX_STARTUP_WAIT_SECONDS = 2.0
+_MAX_FIRST_LOOK_AGE_SECONDS = 3.0
+"""A slower start may have waited out an outage, and an absence before an outage does not count."""
 
 
 class Receiver:
@@ -41,6 +43,10 @@ class Receiver:
         self._scan_interval = min(limits.renew.total_seconds(), GRACE_SECONDS)
         self._deaths = DeathWatch(ports)
         self._repair = Repair(ports, leases=leases, limits=limits)
+        look = ports.first_look
+        if look and self._clock.monotonic() - look.ended_at <= _MAX_FIRST_LOOK_AGE_SECONDS:
+            self._deaths.continue_from(look)
+            self._next_scan_at = look.ended_at + self._scan_interval
 
     def receive(self, free: int) -> Sequence[Delivery]:
         """Return at most `free` deliveries, waiting a moment if there are none.

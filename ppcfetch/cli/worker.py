@@ -56,18 +56,25 @@ def worker(pool: str, threads: int, alive_file: Path | None, *, check: bool) -> 
         _check_health(alive_file or _data_dir() / name)
         return
     gc.disable()  # Start fast: a killed worker's jobs may wait. Imports leave little garbage.
+    from ppcfetch.settings import load_settings
+    from ppcfetch.wiring.first_look import take_first_look
+
+    settings = load_settings()
+    first_look = take_first_look(settings, Pool(pool))
+    # A death is confirmed a second after the first look. The other imports use that second.
     from ppcfetch.cli.terminal import log_unknown_settings
     from ppcfetch.infrastructure import logs
-    from ppcfetch.settings import load_settings
     from workers.main import run_worker
 
     gc.freeze()
     gc.enable()
-    settings = load_settings()
     logs.configure(pool=pool)
     log_unknown_settings()
     file = alive_file or settings.data_dir / name
-    sys.exit(run_worker(settings, pool=Pool(pool), threads=threads, alive_file=file))
+    exit_code = run_worker(
+        settings, pool=Pool(pool), threads=threads, alive_file=file, first_look=first_look
+    )
+    sys.exit(exit_code)
 
 
 def _data_dir() -> Path:

@@ -7,10 +7,21 @@ as alive until its lease expires.
 """
 
 from collections.abc import Collection
+from dataclasses import dataclass
 from datetime import timedelta
 from typing import Protocol
 
 from ppcfetch.errors import StreamUnavailable
+from ppcfetch.queue.lease import SessionlessLease
+
+
+@dataclass(frozen=True, slots=True)
+class FirstLook:
+    """The leases whose holders seemed dead to both servers while a new worker was starting."""
+
+    leases: frozenset[SessionlessLease]
+    ended_at: float
+    """The time on the monotonic clock when both servers had answered."""
 
 
 class SignsOfLife(Protocol):

@@ -14,7 +14,7 @@ from ppcfetch.errors import DatabaseFull, DatabaseUnavailable, DatabaseUnfit, No
 from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.queue.job import Job
 from ppcfetch.queue.lease import Lease, LeaseHolder
-from ppcfetch.queue.liveness import SignsOfLife
+from ppcfetch.queue.liveness import FirstLook, SignsOfLife
 from ppcfetch.queue.pause import Pauses
 from ppcfetch.queue.ports import (
     Acknowledger,
@@ -134,3 +134,5 @@ class WorkerPorts:
     """Records this process's exit as a crash, even though its connections are closed cleanly."""
     log_in: Callable[[], None] = lambda: None
     """Tries a new connection to each server, and raises Unavailable if a server refuses it."""
+    first_look: FirstLook | None = None
+    """What this process saw of dead workers before it imported its handlers."""

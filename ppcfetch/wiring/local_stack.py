@@ -58,6 +58,7 @@ _DEMO_SHOPS_FILE = "demo-shops"
 _SHARED_CODE = (
     "gunicorn.app.wsgiapp",
     "ppcfetch.content.transcribe",
+    "ppcfetch.wiring.first_look",
     "sqlalchemy.dialects.postgresql.psycopg",
     "web.wsgi",
     "workers.main",

@@ -139,6 +139,8 @@ workers/receiver.py
 -             self._deaths.begin_look()
 -             self._next_scan_at = -math.inf
 +             self._next_scan_at = -math.inf
+* a first look does not count after a slow start (unit/workers/test_deaths.py)
+-  and self._clock.monotonic() - look.ended_at <= _MAX_FIRST_LOOK_AGE_SECONDS
 * a failed read is followed by a repair (unit/workers/test_deaths.py)
 - self._leases.needs_repair = True
 + pass
@@ -157,6 +159,10 @@ workers/deaths.py
 * a suspect stays with the living worker that claimed it (unit/workers/test_deaths.py)
 - (entry.job_id, entry.token.consumer) in dead_leases
 + entry.job_id in dict(dead_leases)
+ppcfetch/wiring/first_look.py
+* a first look passes over a process with a sign of life (contract/queue/test_first_look.py)
+- find_dead(without_session, RedisSignsOfLife(redis.rest, keys))
++ without_session
 workers/repair.py
 * a repair ends the leases that were dropped (unit/workers/test_deaths.py)
 - ports.presence.expire_dropped(ports.holder, running)

@@ -1,5 +1,6 @@
 """When a lease ends early: its process has died, or has dropped it after a failure."""
 
+from dataclasses import replace
 from datetime import timedelta
 from threading import Event
 
@@ -8,8 +9,9 @@ import pytest
 from ppcfetch.errors import DatabaseUnavailable, StreamUnavailable
 from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.pool import Pool
+from ppcfetch.queue.liveness import FirstLook
 from ppcfetch.queue.outcome import Done, Leave
-from tests.support.stage import Stage
+from tests.support.stage import Seat, Stage
 from tests.unit.workers.test_receiver import ask_for
 from workers.sign_of_life import SignOfLife
 
@@ -108,6 +110,41 @@ def test_a_quick_successor_gives_the_last_sign_of_life_a_second_to_expire(is_cut
     die(stage, holder)
 
     assert wait_and_jobs(stage, stage.worker()) == expected
+
+
+def successor_with_first_look(stage, *, start_seconds):
+    """Return a worker that looked at the four running jobs, and then took so long to start."""
+    look = FirstLook(frozenset(stage.database.absences([1, 2, 3, 4])), stage.clock.monotonic())
+    stage.pass_time(start_seconds * SECOND)
+    ports = replace(stage.worker().ports, first_look=look)
+    return Seat(ports, Pool.INTERACTIVE, stage.limits, None)
+
+
+@pytest.mark.parametrize(("start_seconds", "wait"), [(0, 1), (0.75, 0.25), (2, 0), (4, 1)])
+def test_a_recent_first_look_shortens_the_wait_by_its_age(start_seconds, wait):
+    stage, holder = four_jobs_run_and_four_wait()
+    die(stage, holder)
+    successor = successor_with_first_look(stage, start_seconds=start_seconds)
+
+    assert wait_and_jobs(stage, successor) == (wait, [1, 2, 3, 4])
+
+
+def test_a_process_that_is_back_after_the_first_look_keeps_its_jobs():
+    stage, holder = four_jobs_run_and_four_wait()
+    die(stage, holder)
+    successor = successor_with_first_look(stage, start_seconds=1)
+    stage.database.absent.clear()
+
+    assert wait_and_jobs(stage, successor) == (0, [5, 6, 7, 8])
+
+
+def test_a_heartbeat_after_the_first_look_starts_the_wait_again():
+    stage, holder = four_jobs_run_and_four_wait()
+    die(stage, holder)
+    successor = successor_with_first_look(stage, start_seconds=1)
+    holder.heartbeat.round(stopping=False)
+
+    assert wait_and_jobs(stage, successor) == (1, [1, 2, 3, 4])
 
 
 def test_new_jobs_are_held_back_once_and_for_two_seconds_at_most():
