@@ -28,7 +28,9 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
 """Both tables together. An old module maps to its new name, or to a table of its old names. There,
 each name maps to `module`, to `module:new_name`, or to the last value of a constant."""
 
-_KNOWN = {name.rsplit(".", up)[0] for name in MOVED for up in range(name.count(".") + 1)}
+_PARENTS = {name.rsplit(".", 1)[0] for name in MOVED}
+_ANCESTORS = {name.rsplit(".", up)[0] for name in _PARENTS for up in range(name.count(".") + 1)}
+_KNOWN = {*MOVED, *_ANCESTORS}
 """The modules in the table, and the packages that lead to them."""
 
 
