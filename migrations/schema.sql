@@ -117,11 +117,11 @@ COMMENT ON COLUMN ad_content.state IS 'The result of the last attempt to downloa
 
 COMMENT ON COLUMN ad_content.problem IS 'The message that tells users why the last download of the ad''s preview failed. Null if it succeeded or has not been tried.';
 
-COMMENT ON COLUMN ad_content.tries IS 'How many downloads of the ad''s current preview have failed in a row. A successful download resets it to 0.';
+COMMENT ON COLUMN ad_content.tries IS 'The count of consecutive failed downloads of the ad''s preview, used to delay and limit retries. A successful download resets it to 0. It jumps to the limit if OCR finds that Google served an error picture in place of the ad.';
 
 COMMENT ON COLUMN ad_content.read_at IS 'When ppcfetch last tried to download the ad''s preview, successfully or not. Null if it has not tried yet.';
 
-COMMENT ON COLUMN ad_content.read_from IS 'The URL of the preview that ppcfetch last tried to download, kept to notice when the ad gets a new preview. For a script, whose URL keeps changing, only the IDs of the ad and its version are kept. Null if there is no preview, or it has yet to be downloaded.';
+COMMENT ON COLUMN ad_content.read_from IS 'A key for the preview that ppcfetch last tried to download, kept to notice when the ad gets a new preview. It is the preview''s URL or, for a script, stable IDs such as "creativeId=12&versionId=3". Null if there is no preview, or a first or fresh download is due.';
 
 COMMENT ON COLUMN ad_content.source IS 'Where the headline and the other text fields came from: "script" for exact text from Google''s preview, or "picture" for text read from a screenshot by OCR, which may have errors. Null if no such fields have been read.';
 
@@ -145,9 +145,9 @@ COMMENT ON COLUMN ad_content.video_id IS 'The YouTube ID of the ad''s video. Nul
 
 COMMENT ON COLUMN ad_content.picture IS 'The ad''s stored picture (pictures.hash). Null if none has been downloaded, or if it was deleted, for example to free disk space.';
 
-COMMENT ON COLUMN ad_content.look IS 'A 64-bit perceptual hash (dHash) of the ad''s picture: similar pictures differ in few bits. It is kept when the picture is deleted to free disk space. Null if no picture has been hashed.';
+COMMENT ON COLUMN ad_content.look IS 'A 64-bit perceptual hash (dHash) of the ad''s picture: similar pictures differ in few bits. It is kept when the picture is deleted to free disk space. Null if the ad has no picture or the hash is unknown.';
 
-COMMENT ON COLUMN ad_content.to_transcribe IS 'True while the ad''s picture is waiting for OCR to read its text. It stays true if the picture is deleted first, but OCR skips rows whose picture is null.';
+COMMENT ON COLUMN ad_content.to_transcribe IS 'True if the ad''s picture is queued for OCR to read its text. OCR skips queued rows whose picture has been deleted.';
 
 COMMENT ON COLUMN ad_content.wording IS 'A key for grouping ads that have the same headline and description. It ignores case, spaces, the values of numbers, and differences between letters that OCR confuses. Null if neither text is known.';
 
@@ -157,21 +157,21 @@ COMMENT ON COLUMN ad_content.countries IS 'The ISO codes of the countries in whi
 
 COMMENT ON COLUMN ad_content.earlier IS 'The ad''s previous texts, as a JSON array with the oldest first. Each entry has text fields such as "headline" and "description", and in "until" the time when ppcfetch found the text replaced.';
 
-COMMENT ON COLUMN ad_content.asked_at IS 'When a user opened the ad while its preview still had to be downloaded, which moves that download to the front of the queue. Null if no such request is waiting.';
+COMMENT ON COLUMN ad_content.asked_at IS 'When the ad''s preview was requested ahead of the normal download order, for example because a user opened the ad or a chart needs it as a sample. Null if no such request is waiting.';
 
-COMMENT ON COLUMN ad_content.priority IS 'The priority of the ad''s picture in the OCR queue. Lower numbers go first, and 0 is for ads that a user has opened.';
+COMMENT ON COLUMN ad_content.priority IS 'The priority of the ad''s picture in the OCR queue. Lower numbers go first, and 0 is for urgent requests, such as an ad that a user has opened.';
 
 COMMENT ON COLUMN ad_content.picture_text IS 'The text that OCR found in a picture that is not laid out as a text ad, such as a banner. It is empty if OCR found no text. Null if OCR has not run, or if the text is in headline and description instead.';
 
-COMMENT ON COLUMN ad_content.transcribe_at IS 'When another process may retry OCR on the ad''s picture, in case the process that has reserved the picture dies. Null if the picture is not reserved.';
+COMMENT ON COLUMN ad_content.transcribe_at IS 'When an OCR process''s reservation of the ad''s picture expires. The expiry lets another process retry if the first one dies. Null if the picture is not reserved.';
 
 COMMENT ON COLUMN ad_content.named_domain IS 'The domain in the ad''s display URL or landing URL. It shows where an ad leads if the ad was found by looking up its advertiser. Null if neither URL gives a domain.';
 
-COMMENT ON COLUMN ad_content.captured_at IS 'When the stored text and picture were downloaded, if a later download has failed or was empty. Otherwise it is null, and read_at has the time of any successful download.';
+COMMENT ON COLUMN ad_content.captured_at IS 'When the stored text and picture were downloaded, kept here when a later attempt brings no content and overwrites read_at. Null if state is "read" (use read_at then), or if no successful download is recorded.';
 
 COMMENT ON COLUMN ad_content.platforms IS 'The Google platforms on which the ad is known to have been shown, such as "search" or "youtube". The list may be incomplete. Null if nothing is known.';
 
-COMMENT ON COLUMN ad_content.looked_up IS 'The countries and platforms for which ppcfetch has looked up whether the ad was shown there, with a definite yes or no. The entry "*" stands for all countries. Those with a yes are also in the columns countries and platforms.';
+COMMENT ON COLUMN ad_content.looked_up IS 'The countries and platforms for which ppcfetch knows whether or not the ad was shown there; "*" stands for all countries. For example, if DE is listed here but not in the column countries, the ad had not been shown in Germany when it was looked up.';
 
 COMMENT ON COLUMN ad_content.read_by IS 'The OCR model that read the ad''s text, followed by a slash and the version of ppcfetch''s OCR code, as in "Tesseract Latin/1". Null if OCR has read no text, or the model was not recorded.';
 
@@ -179,9 +179,9 @@ COMMENT ON COLUMN ad_content.unread IS 'Why OCR got no text from the ad''s pictu
 
 COMMENT ON COLUMN ad_content.tried_version IS 'The version of ppcfetch''s OCR code that last processed the ad''s picture. A newer version processes the picture again. Null if no attempt is recorded.';
 
-COMMENT ON COLUMN ad_content.tried_models IS 'The OCR models that were installed when the ad''s picture was processed. If OCR did not recognise a text ad, it tries again once a further model is installed. Null if no attempt is recorded.';
+COMMENT ON COLUMN ad_content.tried_models IS 'The names of the OCR models that were available in attempts to read the ad''s picture, such as "Tesseract Latin". They let ppcfetch retry an unrecognised picture when a new model is installed. Null if no attempt is recorded.';
 
-COMMENT ON COLUMN ad_content.looked_up_at IS 'A JSON object that maps each country or platform to the time when ppcfetch last looked up whether the ad was shown there. Look-ups made before release 0.11.0 have no entry.';
+COMMENT ON COLUMN ad_content.looked_up_at IS 'A JSON object that maps each country or platform to the time when ppcfetch last got a definite answer on whether the ad was shown there. The key "*" stands for all countries. Look-ups made before release 0.11.0 have no entry.';
 
 CREATE FUNCTION copy_content(said ad_content, target text) RETURNS void
     LANGUAGE plpgsql
@@ -1093,9 +1093,9 @@ COMMENT ON COLUMN ad_versions.replaced_on IS 'The day on which ppcfetch saw that
 
 COMMENT ON COLUMN ad_versions.ad_began_on IS 'The day on which the ad was first shown, copied from the table ads. It is normally null until the ad stops or its text is replaced.';
 
-COMMENT ON COLUMN ad_versions.ad_stopped_on IS 'The day on which the ad was last shown, copied from the table ads once the ad has not been shown for more than 7 days. Null until then.';
+COMMENT ON COLUMN ad_versions.ad_stopped_on IS 'The day on which a stopped ad was last shown, copied from the table ads to speed up queries. An ad counts as stopped after more than 7 days without being shown. Null if the ad has not stopped or has resumed, or if this text is waiting to be analysed.';
 
-COMMENT ON COLUMN ad_versions.pending IS 'Null once this text has been analysed for new offers and price changes. Until then, it says how to report what is found: for example, "news" notifies users, and "past" only adds to the history. ppcfetch/tracking/phrases/postgres/pending.py explains all values.';
+COMMENT ON COLUMN ad_versions.pending IS 'Marks a text that is waiting to be analysed for new offers and price changes, and says how to report the results: for example, "news" notifies users, and "past" only adds to the history. ppcfetch/tracking/phrases/postgres/pending.py explains all values. Null if no analysis is due.';
 
 COMMENT ON COLUMN ad_versions.picture IS 'The hash of the picture from which OCR read this text, or a placeholder if that picture is no longer known. Null if the text is exact and needed no OCR.';
 
@@ -1105,11 +1105,11 @@ COMMENT ON COLUMN ad_versions.offer_topics IS 'The offers that this text makes, 
 
 COMMENT ON COLUMN ad_versions.offer_phrase_ids IS 'For each offer in offer_topics, in the same order, the phrase that states the offer in this text (phrases.id).';
 
-COMMENT ON COLUMN ad_versions.named_ids IS 'The phrases (phrases.id) that pair each offer in this text with the ad''s whole headline, so that an event can quote the offer in its context. The array is empty if the text has no offers, or has not been analysed yet.';
+COMMENT ON COLUMN ad_versions.named_ids IS 'The offers in this text, in the form in which events quote them (phrases.id). Each is a phrase such as "From $80", linked to any context that it has, usually the ad''s headline (phrases.name_id). The array is empty if the text has no offers, or is waiting to be analysed.';
 
 COMMENT ON COLUMN ad_versions.shown_until IS 'The last day on which the ad showed this text. Null while the text is still being shown, or has not been analysed yet.';
 
-COMMENT ON COLUMN ad_versions.review_on IS 'The day on which a worker should next examine whether the phrases of this text have ended or come back. Null if no such review is planned.';
+COMMENT ON COLUMN ad_versions.review_on IS 'The day on which a worker should next decide whether the phrases in this text, such as "20% off", have disappeared from the domain''s ads or have reappeared. A review is planned when the ad stops showing this text or shows it again. Null if none is planned.';
 
 COMMENT ON COLUMN ad_versions.longest_pause IS 'The longest pause that ppcfetch has observed in the showing of this text, in days. It is 0 if none was observed.';
 
@@ -1129,7 +1129,7 @@ COMMENT ON TABLE address_changes IS 'One row is a requested or completed change 
 
 COMMENT ON COLUMN address_changes.token_hash IS 'The SHA-256 hash of the token in the link that confirms the new address. Null until that e-mail is prepared, and for a completed change.';
 
-COMMENT ON COLUMN address_changes.is_done IS 'True if the address has been changed, and only the notice to the old address remains to be sent. False while the new address awaits confirmation.';
+COMMENT ON COLUMN address_changes.is_done IS 'True if the user''s e-mail address has been changed; the row then serves to notify the old address. False while the new address awaits confirmation.';
 
 ALTER TABLE address_changes ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -1181,7 +1181,7 @@ COMMENT ON COLUMN ads.last_fetch_id IS 'The check that last found the ad under t
 
 COMMENT ON COLUMN ads.changed_fetch_id IS 'The last check (fetches.id) that found a change in the ad''s format, first-shown time, kind of preview or preview picture. Null if no check has found such a change.';
 
-COMMENT ON COLUMN ads.resumed_after IS 'For an ad that stopped and was later shown again, the end time of the last complete check at which it was still stopped. Null if the ad has never been seen to resume.';
+COMMENT ON COLUMN ads.resumed_after IS 'A marker for finding ads that may have resumed after a pause. It is set to the time of the previous complete check (domains.checked_at) when last_shown advances for an ad that had not been shown for about three days at that time. Null if no such pause is recorded.';
 
 CREATE TABLE advertisers (
     advertiser_id text NOT NULL COLLATE "C",
@@ -1199,7 +1199,7 @@ COMMENT ON TABLE advertisers IS 'One row is an advertiser: a Google account that
 
 COMMENT ON COLUMN advertisers.advertiser_id IS 'Google''s ID of the advertiser, which is AR followed by digits.';
 
-COMMENT ON COLUMN advertisers.name IS 'The advertiser''s name as Google''s ad archive last gave it. Null if the archive never gave a name, or if an operator has hidden it.';
+COMMENT ON COLUMN advertisers.name IS 'The advertiser''s name as Google''s ad archive last gave it. Null if it is unknown, or if an operator has hidden it.';
 
 COMMENT ON COLUMN advertisers.first_seen_at IS 'When ppcfetch first stored the advertiser. This is not when the advertiser began to advertise.';
 
@@ -1213,7 +1213,7 @@ COMMENT ON COLUMN advertisers.verified IS 'True if Google marks the advertiser''
 
 COMMENT ON COLUMN advertisers.political IS 'True if Google lists the account as a political advertiser. False if it does not, or if that is unknown.';
 
-COMMENT ON COLUMN advertisers.profile_at IS 'When ppcfetch last asked for the advertiser''s profile (legal name, country and verification) and got a response. Null if it never has.';
+COMMENT ON COLUMN advertisers.profile_at IS 'When Google last answered with the advertiser''s profile (legal name, country and verification), or reported that there is none. Null if the profile has yet to be downloaded. Unhiding the advertiser''s name resets this to null.';
 
 CREATE TABLE alarms (
     name text NOT NULL,
@@ -1230,7 +1230,7 @@ COMMENT ON COLUMN alarms.since IS 'When the problem began, as far as ppcfetch ca
 
 COMMENT ON COLUMN alarms.began_at IS 'When the problem outlasted its grace period and became an alarm. Null during the grace period.';
 
-COMMENT ON COLUMN alarms.ended_at IS 'When the problem was found to be over. The row is deleted once operators have been told. Null while the problem lasts.';
+COMMENT ON COLUMN alarms.ended_at IS 'When the problem was found to be over. Null while the problem lasts. An ended alarm is kept only while operators still need to be told of its end.';
 
 COMMENT ON COLUMN alarms.posted_at IS 'When operators were notified of the alarm. It is also set, without any message, if no webhook or e-mail is set up for alarms. Null until then.';
 
@@ -1266,7 +1266,7 @@ CREATE TABLE audit (
 
 COMMENT ON TABLE audit IS 'One row is an entry in the audit log, such as an operator''s action, a sign-in or a change to an account.';
 
-COMMENT ON COLUMN audit.who IS 'Who performed the action: an e-mail address, a label such as "user 7", or the operating system''s user name for a command.';
+COMMENT ON COLUMN audit.who IS 'To whom the action is attributed: an e-mail address, a label such as "user 7", or the operating system''s user name for a command. For a failed sign-in, it is the account that somebody tried to sign in to.';
 
 COMMENT ON COLUMN audit.target IS 'What the action was applied to, such as "job 12", "user 7" or "pool bulk".';
 
@@ -1292,7 +1292,7 @@ COMMENT ON COLUMN blocks.of_previews IS 'True if Google blocked downloads of ad 
 
 COMMENT ON COLUMN blocks.strikes IS 'How many times in a row Google has blocked this network route. Repeated blocks lengthen the cooldown. The count restarts if the route has worked for a day before the next block.';
 
-COMMENT ON COLUMN blocks.rest_until IS 'The end of the cooldown, during which no such requests are sent over the blocked network route.';
+COMMENT ON COLUMN blocks.rest_until IS 'When the cooldown after the block ends. Until then, ppcfetch sends no requests of the blocked kind (searches or preview downloads) over this network route.';
 
 COMMENT ON COLUMN blocks.tried_at IS 'When a single trial request was last allowed after the cooldown, to test whether the block is over. Null if there has been no trial yet.';
 
@@ -1312,7 +1312,7 @@ CREATE TABLE brand_ads (
 
 COMMENT ON TABLE brand_ads IS 'One row is an ad in whose text a brand alert has found one of its brand words.';
 
-COMMENT ON COLUMN brand_ads.quote IS 'The passage of the ad that contains the brand word. It is kept even if the ad''s text is edited later.';
+COMMENT ON COLUMN brand_ads.quote IS 'The passage in which the brand word was found, which may differ from the ad''s current text. It can be replaced when OCR reads the ad''s picture again, or when the ad resumes after a long gap.';
 
 COMMENT ON COLUMN brand_ads.from_picture IS 'True if the passage with the brand word was read from a picture by OCR, and so may have errors.';
 
@@ -1348,7 +1348,7 @@ COMMENT ON COLUMN brand_alerts.scan_after IS 'How far the search of already stor
 
 COMMENT ON COLUMN brand_alerts.scanned IS 'The number of already stored ads that have been searched since the alert''s brand words were last changed.';
 
-COMMENT ON COLUMN brand_alerts.planned_at IS 'When a worker last updated the alert''s findings from Google''s search by name, and chose which of them to check regularly. Null if that has not been done for the current brand words.';
+COMMENT ON COLUMN brand_alerts.planned_at IS 'When a worker last updated the alert''s findings from Google''s search for advertiser and domain names, and chose which findings to check regularly. Null means that an update is due at once, for example because the brand words have changed.';
 
 COMMENT ON COLUMN brand_alerts.news_at IS 'When the alert last found something that a notification may report. Null if it has found nothing of the kind.';
 
@@ -1377,9 +1377,9 @@ COMMENT ON COLUMN brand_findings.name IS 'The advertiser''s name as returned by 
 
 COMMENT ON COLUMN brand_findings.named IS 'The brand word that occurs in the name of the advertiser or domain. Null if the finding is not based on its name, or if an operator has hidden the advertiser''s name.';
 
-COMMENT ON COLUMN brand_findings.said_at IS 'When the first of the advertiser''s ads with a brand word was found. It is set to 1970-01-01 to suppress a notification if the match came only from reading an old picture again. Null if there is no such ad.';
+COMMENT ON COLUMN brand_findings.said_at IS 'When the alert first found a brand word in one of this advertiser''s ads. The placeholder 1970-01-01 means that the match came from reprocessing an old ad, and is not reported as news. Null if the finding has no matching ad.';
 
-COMMENT ON COLUMN brand_findings.review IS 'The user''s decision on the finding: "own", "partner", "other" (somebody else) or "unrelated" (the name matches by coincidence). For an advertiser, only "unrelated" is stored here, and the other decisions are in the table verdicts. Null if no decision is stored here.';
+COMMENT ON COLUMN brand_findings.review IS 'The user''s decision on who is behind the domain that was found: "own" (the brand itself), "partner", "other" (a third party) or "unrelated" (a coincidental match). Decisions on advertisers are in the table verdicts instead, except for "unrelated". Null if no decision is stored here.';
 
 COMMENT ON COLUMN brand_findings.check_every IS 'How often the alert has the ads of this advertiser or domain fetched automatically: every day or every 7 days. Null if the alert does not have them fetched.';
 
@@ -1395,7 +1395,7 @@ CREATE TABLE brand_queue (
 
 COMMENT ON TABLE brand_queue IS 'One row is an ad that a worker has yet to search for the words of all brand alerts. Triggers add an ad when it gets new text, or resumes after a long gap.';
 
-COMMENT ON COLUMN brand_queue.is_quiet IS 'True if the ad itself is unchanged, and OCR has only read its picture again. Matches are then corrected without notifying anybody.';
+COMMENT ON COLUMN brand_queue.is_quiet IS 'True if an unchanged ad is being searched again, for example because OCR has reread its picture. Matches are then stored or corrected without notifying anybody.';
 
 ALTER TABLE brand_queue ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -1446,13 +1446,13 @@ COMMENT ON COLUMN fetches.domain IS 'The domain whose ads are fetched, or the ad
 
 COMMENT ON COLUMN fetches.state IS 'The status of the check: "active" (queued or running), "done" (complete), "partial" (ended early, for example at its spending limit), "failed" (ended with an error and no result) or "cancelled".';
 
-COMMENT ON COLUMN fetches.reason IS 'What requested the check: "person" (a user), "command" (the command line), "import" (a bulk import or a list of domains) or "schedule" (the scheduler of automatic checks).';
+COMMENT ON COLUMN fetches.reason IS 'What requested the check: "person" (a user), "command" (the command line), "import" (a bulk import or a list of domains) or "schedule" (the scheduler of automatic checks). It changes to "schedule" if the scheduler resumes an unfinished check.';
 
 COMMENT ON COLUMN fetches.asked_by IS 'The user (users.id) who requested the check, or for whom the scheduler runs it. Null if there is no such user, as for checks from the command line.';
 
 COMMENT ON COLUMN fetches.asked_at IS 'When the check was requested. It is reset if the scheduler later resumes the unfinished check for a user who watches the domain.';
 
-COMMENT ON COLUMN fetches.started_at IS 'When a worker began to work on the check. It is written together with the first page of results, and is null until then.';
+COMMENT ON COLUMN fetches.started_at IS 'When a worker began the attempt that stored the check''s first page of results. Null until that page is stored.';
 
 COMMENT ON COLUMN fetches.finished_at IS 'When the check ended, whatever its result. Null while it is queued or running.';
 
@@ -1472,23 +1472,23 @@ COMMENT ON COLUMN fetches.unseen IS 'The number of the domain''s stored ads that
 
 COMMENT ON COLUMN fetches.warnings IS 'The number of warnings from parsing the check''s result pages, for example about a row that had to be dropped or repaired.';
 
-COMMENT ON COLUMN fetches.error IS 'The message that says why the check failed or ended early. Null if the check is active, complete or cancelled.';
+COMMENT ON COLUMN fetches.error IS 'The message that says why the check failed or ended early. Null if the check is active, complete or cancelled. A partial check that was meant to read only the newest ads may also have no message.';
 
 COMMENT ON COLUMN fetches.kind IS 'How much the check reads: "full" for the domain''s whole list of ads, or "refresh" for only the recently shown ads. A refresh becomes "full" if it turns out to read the whole list.';
 
 COMMENT ON COLUMN fetches.until IS 'The cut-off for a check of only the recent ads: it may stop when it reaches ads that were last shown before this time. Null if the check is meant to read all ads.';
 
-COMMENT ON COLUMN fetches.start_mark IS 'The newest last-shown time on the check''s first page of ads, capped at the time of the request. The next check uses it to decide how far back to read. Null if no first page with dated ads has been stored.';
+COMMENT ON COLUMN fetches.start_mark IS 'The time up to which this check covers the domain''s ads, used to decide how far back the next check must read. It is the newest ads.last_shown on the first result page, but no later than asked_at. Null if no first page with dated ads has been stored.';
 
 COMMENT ON COLUMN fetches.in_order IS 'True as long as Google has returned the check''s ads in the expected order, most recently shown first. If false, the check cannot stop early and has to read the whole list.';
 
-COMMENT ON COLUMN fetches.shrunk IS 'True if the check expected to find at least 20 stored ads again, but the advertisers of those ads had fewer than 5% of that number left, and the loss is not yet confirmed. Because this may be a fault of Google''s ad archive, the check creates no events, and a later check must confirm that the ads are gone.';
+COMMENT ON COLUMN fetches.shrunk IS 'True if the check expected at least 20 ads and found fewer than 5% as many from the same advertisers. Such a check creates no events, because Google''s ad archive may be at fault. A later check that confirms the loss sets the column lost instead.';
 
 COMMENT ON COLUMN fetches.job_id IS 'The job that performs the check (jobs.id). A check gets a new job when it is continued after reaching its spending limit. The job of an old check may have been deleted.';
 
-COMMENT ON COLUMN fetches.also_wanted IS 'True if a command, an import, a list or the scheduler asked for the same domain later, and joined this check instead of starting another.';
+COMMENT ON COLUMN fetches.also_wanted IS 'True if a command, an import, a list or the scheduler joined this check instead of starting another for the same domain. It is reset to false if the scheduler resumes the unfinished check.';
 
-COMMENT ON COLUMN fetches.barren IS 'The number of consecutive result pages, up to the latest one, that contained no ad that this check had not already found.';
+COMMENT ON COLUMN fetches.barren IS 'How many of the check''s latest result pages in a row were empty or only repeated ads from its earlier pages. It is used to detect a list of results that never ends.';
 
 COMMENT ON COLUMN fetches.is_paced IS 'True if the check counts against the part of the site''s request budget that is set aside for automatic checks.';
 
@@ -1500,13 +1500,13 @@ COMMENT ON COLUMN fetches.is_doubted IS 'True if the check found none or almost 
 
 COMMENT ON COLUMN fetches.needs_consent IS 'True if the check stopped with ads still unread, normally at its spending limit. If it is the domain''s latest check, it can continue once somebody agrees to the cost.';
 
-COMMENT ON COLUMN fetches.broke_off IS 'True if Google''s list of ads ended with fewer than three quarters of the total that Google itself reported, and appears to be cut short. Such checks end as "partial" until the list has stayed that short for 14 days.';
+COMMENT ON COLUMN fetches.broke_off IS 'True if Google''s list of ads appears to have been cut short: it ended with fewer than three quarters of the total that Google reported. The check then ends as "partial", unless the domain''s lists have been cut short for 14 days or more.';
 
-COMMENT ON COLUMN fetches.promoted_at IS 'When the check was moved from the background queue to the interactive queue because somebody was waiting for it. If two users split the check''s cost instead, it is when the user in promoted_by was charged. Null if neither happened, or if a user moved the check only after it had stored a page.';
+COMMENT ON COLUMN fetches.promoted_at IS 'When the check began to count towards the limits of the user in promoted_by, usually because that user asked for it to get priority. If a command asked for priority, this is the time of that request. Null if neither is recorded.';
 
-COMMENT ON COLUMN fetches.promoted_by IS 'The user (users.id) who moved the check from the background queue to the interactive queue, or who splits its cost with the user in asked_by. The check counts towards this user''s limits. Null if there is no such user.';
+COMMENT ON COLUMN fetches.promoted_by IS 'A user (users.id) whose usage limits the check counts towards, in addition to asked_by. This user either asked for a background check to get priority, or pays for part of the check (see ppcfetch/fetching/refresh/postgres/handover.py). Null if there is no such user.';
 
-COMMENT ON COLUMN fetches.promoted_from IS 'If the check was moved to the interactive queue only because a user opened the domain''s page, this is its original requester (jobs.requester), who can still cancel it. Otherwise it is null.';
+COMMENT ON COLUMN fetches.promoted_from IS 'The original requester (jobs.requester) of a background check that got priority because the user in promoted_by opened the domain''s page. Null if no page visit gave the check priority. It is cleared if that user then requests the check, or if promoted_by is replaced.';
 
 CREATE VIEW complete_checks AS
  SELECT id,
@@ -1553,9 +1553,9 @@ COMMENT ON COLUMN domains.domain IS 'The registrable domain in ASCII (Punycode),
 
 COMMENT ON COLUMN domains.created_at IS 'When the domain was added to this table, which is when its ads were first requested.';
 
-COMMENT ON COLUMN domains.checked_at IS 'When the last complete check of the domain''s ads ended. A check is complete if its state is "done", even if it only had to read the recent ads. Unlike in the view complete_checks, checks with fetches.shrunk count here. Null if there has been none.';
+COMMENT ON COLUMN domains.checked_at IS 'When the last complete check of the domain''s ads ended. A complete check is any row of fetches with the state "done", even one that only had to read the recent ads. Null if there has been none.';
 
-COMMENT ON COLUMN domains.attempted_at IS 'When the last check of the domain''s ads ended, even if it failed or was cancelled. Null if no check has ended yet.';
+COMMENT ON COLUMN domains.attempted_at IS 'When the last check of the domain''s ads ended, whether or not it succeeded. Cancelling a bulk import leaves this time unchanged. Null if no end has been recorded.';
 
 COMMENT ON COLUMN domains.complete_fetch_id IS 'The latest complete check of the domain''s ads (fetches.id). Null if no check has been completed yet.';
 
@@ -1573,23 +1573,23 @@ COMMENT ON COLUMN domains.video_ads IS 'The number of video ads stored for the d
 
 COMMENT ON COLUMN domains.advertisers IS 'The number of advertisers with stored ads for the domain, including those that have stopped advertising.';
 
-COMMENT ON COLUMN domains.mark IS 'The high-water mark: all of the domain''s ads that were last shown before this time are already stored, so the next check can skip most older ads. Null if there is no such time, in which case all ads need to be read.';
+COMMENT ON COLUMN domains.mark IS 'The time up to which the domain''s stored ads are considered complete, copied from fetches.start_mark of the last complete check. The next check can skip most ads that were last shown before this time. Null if no reliable time is known.';
 
-COMMENT ON COLUMN domains.walked_at IS 'When a check last finished reading the domain''s whole list of ads, not only the recent ones. Checks with fetches.shrunk set do not count. Null if there has been no such check.';
+COMMENT ON COLUMN domains.walked_at IS 'When a check last finished reading the domain''s whole list of ads, not only the recent ones. A check that found a large, unconfirmed loss of ads (fetches.shrunk) does not count. Null if none is recorded.';
 
 COMMENT ON COLUMN domains.walked_ads IS 'The number of ads found by the last check that read the domain''s whole list of ads. A check that found an unconfirmed loss of ads (fetches.is_doubted) does not count. Null if none is recorded.';
 
 COMMENT ON COLUMN domains.title IS 'The Unicode spelling of an internationalised domain, such as bücher.example. Null if it would be the same as the column domain.';
 
-COMMENT ON COLUMN domains.walked_in IS 'The last check (fetches.id) that read the domain''s whole list of ads, not counting one that found an unconfirmed loss of ads. Later checks expect to find only the ads seen in or since this check. Null if none is recorded.';
+COMMENT ON COLUMN domains.walked_in IS 'The last check (fetches.id) that read the domain''s whole list of ads and whose result was trusted (see fetches.is_doubted). It is the baseline for noticing that ads have disappeared from Google''s ad archive. Null if none is recorded.';
 
 COMMENT ON COLUMN domains.agreed_ads IS 'The largest number of ads that one complete check of the domain has found. A later check may read this many ads without asking a user to agree to the cost.';
 
-COMMENT ON COLUMN domains.continued_at IS 'When the scheduler last resumed an unfinished check of the domain, or a shared check last stopped because the only user who had agreed to its cost withdrew. It keeps the scheduler from resuming the check again at once. Null if neither has happened.';
+COMMENT ON COLUMN domains.continued_at IS 'The start of a waiting period in which the scheduler does not resume an unfinished check of the domain. It is set when the scheduler resumes a check, or when a check stops because a user withdraws consent to its cost. Null if neither has happened.';
 
-COMMENT ON COLUMN domains.doubted_from IS 'While ppcfetch suspects that the domain''s running ads were removed from Google''s ad archive, this is the cut-off time for those ads: the next check looks again for the ads last shown since then. Null if no removal is suspected.';
+COMMENT ON COLUMN domains.doubted_from IS 'A cut-off time, set when a check suspects that the domain''s ads were removed from Google''s ad archive. To test the suspicion, the next check looks for the stored ads that were last shown since this time. Null if there is no suspicion, or no cut-off is known.';
 
-COMMENT ON COLUMN domains.partly_read_at IS 'For a domain that has never been checked completely, when a check last stopped at its spending limit with only the newest ads stored. Null for all other domains.';
+COMMENT ON COLUMN domains.partly_read_at IS 'When a check last stored only the newest ads of a domain that has never been checked completely, typically because reading all ads would exceed a spending limit. Null if that has not happened, and once a check has been completed.';
 
 COMMENT ON COLUMN domains.early_count IS 'A provisional number of running ads, counted by an incomplete check of a domain that has never been checked completely. Ignore it once checked_at is set. Null if no such count was made.';
 
@@ -1646,17 +1646,17 @@ COMMENT ON VIEW check_sizes IS 'One row holds the figures from which ppcfetch es
 
 COMMENT ON COLUMN check_sizes.mark IS 'A copy of domains.mark: all of the domain''s ads that were last shown before this time are already stored. Null if there is no such time.';
 
-COMMENT ON COLUMN check_sizes.walked_at IS 'A copy of domains.walked_at: when a check last finished reading the domain''s whole list of ads. Null if none has.';
+COMMENT ON COLUMN check_sizes.walked_at IS 'A copy of domains.walked_at: when a check last finished reading the domain''s whole list of ads, ignoring checks that found suspiciously few (fetches.shrunk). Null if there has been no such check.';
 
 COMMENT ON COLUMN check_sizes.ads IS 'The number of ads that a check of the domain''s whole list is expected to find.';
 
-COMMENT ON COLUMN check_sizes.agreed_ads IS 'The number of ads whose cost counts as already accepted, because an earlier complete check of the domain read that many. It is 0 if there has been no such check. A check within the ordinary spending limit needs no agreement, whatever this number.';
+COMMENT ON COLUMN check_sizes.agreed_ads IS 'The largest number of ads that a complete check of the domain has found, or 0 if there has been no such check. A later check may read at least this many ads without asking a user to agree to the cost.';
 
-COMMENT ON COLUMN check_sizes.previous_requests IS 'The approximate number of requests that the domain''s last complete check needed, or 1 if there has been none.';
+COMMENT ON COLUMN check_sizes.previous_requests IS 'The approximate number of requests that the domain''s last complete check needed, or 1 if no such check is stored. While ppcfetch suspects that Google has removed the domain''s ads, the last check before the suspicion is used.';
 
 COMMENT ON COLUMN check_sizes.short_requests IS 'The estimated number of requests for a check that reads only the domain''s recently shown ads.';
 
-COMMENT ON COLUMN check_sizes.doubted_from IS 'A copy of domains.doubted_from. It is null unless ppcfetch suspects that the ads last shown since this time were removed from Google''s ad archive.';
+COMMENT ON COLUMN check_sizes.doubted_from IS 'A copy of domains.doubted_from. While ppcfetch suspects that the domain''s running ads were removed from Google''s ad archive, the next check looks again for all ads shown since this time. Null if no removal is suspected.';
 
 COMMENT ON COLUMN check_sizes.running_ads IS 'The number of ads last shown at most 4 days before the domain''s last complete check. It serves only to estimate costs; the site displays domain_activity.running_ads.';
 
@@ -1672,7 +1672,7 @@ CREATE TABLE domain_activity (
     rules smallint DEFAULT 0 NOT NULL
 );
 
-COMMENT ON TABLE domain_activity IS 'One row holds a domain''s number of running ads and a year of daily counts for its charts. It is recalculated after each complete check of the domain, unless that check found an unconfirmed loss of ads.';
+COMMENT ON TABLE domain_activity IS 'One row holds a domain''s number of running ads and a year of daily counts for its charts. The row is normally recalculated after each complete check of the domain''s ads; see ppcfetch/tracking/events/activity.py.';
 
 COMMENT ON COLUMN domain_activity.fetch_id IS 'The check after which the domain''s ads were counted (fetches.id).';
 
@@ -1686,7 +1686,7 @@ COMMENT ON COLUMN domain_activity.last_shown_on IS 'The last day on which Google
 
 COMMENT ON COLUMN domain_activity.series IS 'The daily numbers of running, started and ended ads for the year up to checked_on, as JSON. Activity in ppcfetch/activity/levels.py explains the series.';
 
-COMMENT ON COLUMN domain_activity.running IS 'The number of running ads for each advertiser and format, and the filter that selects those ads, as JSON. RunningAds in ppcfetch/activity/running.py explains the keys. Null if an older release made the count.';
+COMMENT ON COLUMN domain_activity.running IS 'The number of the domain''s running ads for each advertiser and format, as JSON, with the search conditions that pages use to list those ads. RunningAds in ppcfetch/activity/running.py explains the keys. Null or out of date if an older release made the latest count.';
 
 COMMENT ON COLUMN domain_activity.rules IS 'The version of the counting code that produced this row (COUNTING_RULES in ppcfetch/tracking/events/activity.py). Workers recalculate rows that have an older version.';
 
@@ -1707,7 +1707,7 @@ CREATE TABLE domain_advertisers (
 
 COMMENT ON TABLE domain_advertisers IS 'One row is an advertiser that has had ads for a domain, with the number and the date range of those ads. The row stays after the advertiser stops advertising.';
 
-COMMENT ON COLUMN domain_advertisers.domain IS 'The advertised domain (domains.domain). If the advertiser was looked up directly, it has a further row with its own ID here.';
+COMMENT ON COLUMN domain_advertisers.domain IS 'The domain whose look-up found the advertiser''s ads (domains.domain). If the ads were found by looking up the advertiser directly, this is the advertiser''s ID, which begins with AR.';
 
 COMMENT ON COLUMN domain_advertisers.advertiser_id IS 'The advertiser that pays for the ads (advertisers.advertiser_id).';
 
@@ -1719,15 +1719,15 @@ COMMENT ON COLUMN domain_advertisers.last_shown IS 'When Google last showed any 
 
 COMMENT ON COLUMN domain_advertisers.arrived_in IS 'No longer used. The arrival of a new advertiser is now recorded in the table events.';
 
-COMMENT ON COLUMN domain_advertisers.away_since IS 'When the advertiser''s ads for this domain were last shown before its latest absence. An absence is 30 days without ads, or the removal of its ads from Google''s ad archive. The value stays if the advertiser returns, and is null if no absence has been seen.';
+COMMENT ON COLUMN domain_advertisers.away_since IS 'When the advertiser''s latest break in advertising this domain began. It is copied from last_shown once the advertiser has had no ads for 30 days, or its ads have left Google''s ad archive, and is kept if the advertiser returns. Null if no break is recorded.';
 
 COMMENT ON COLUMN domain_advertisers.is_removed IS 'True if almost all of the domain''s running ads were removed from Google''s ad archive, and none of this advertiser''s ads was left. It becomes false when one of its ads is found again.';
 
-COMMENT ON COLUMN domain_advertisers.state IS 'The advertiser''s status at the domain''s last complete check: "active" (it had an ad shown in the 30 days before), "quiet" (it had none) or "removed" (its ads have left Google''s ad archive). Null if no status has been determined yet.';
+COMMENT ON COLUMN domain_advertisers.state IS 'The advertiser''s status for this domain, kept so that the next check can report a change: "active" (an ad was shown in the 30 days before the status was determined), "quiet" (none was) or "removed" (its ads have left Google''s ad archive). Null if not determined yet.';
 
 COMMENT ON COLUMN domain_advertisers.seen_in IS 'The last check (fetches.id) that found one of the advertiser''s ads for this domain. Null if that check ran before this column was added.';
 
-COMMENT ON COLUMN domain_advertisers.ads_left IS 'How many of the advertiser''s ads remained when almost all of the domain''s running ads were removed from Google''s ad archive. Null if the advertiser lost no ads in such a removal, or if the domain''s ads have since come back or moved to another account of its owner.';
+COMMENT ON COLUMN domain_advertisers.ads_left IS 'How many of the advertiser''s ads remained after a takedown, in which almost all of the domain''s running ads left Google''s ad archive. A higher count later shows that ads are back. Null if the advertiser is not affected by an ongoing takedown.';
 
 COMMENT ON COLUMN domain_advertisers.came_later IS 'True if the advertiser was first found after the domain''s first complete check.';
 
@@ -1757,19 +1757,19 @@ CREATE TABLE domain_summaries (
     quiet bigint
 );
 
-COMMENT ON TABLE domain_summaries IS 'One row caches the figures that lists show for one domain, as of the last complete check of its ads, so that long lists open quickly. If the domain''s ads were removed from Google''s ad archive (see the view removals), the periods of 7 and 30 days in these figures include only the days after the removal.';
+COMMENT ON TABLE domain_summaries IS 'One row caches the figures that lists show for one domain, as of the last complete check of its ads, so that long lists open quickly. If Google has removed the domain''s ads from its archive (see the view removals), only ads shown after the removal count as active or new.';
 
 COMMENT ON COLUMN domain_summaries.fetch_id IS 'The complete check of the domain that these figures describe (fetches.id).';
 
-COMMENT ON COLUMN domain_summaries.active IS 'The number of the domain''s ads that were shown in the 30 days before its last complete check.';
+COMMENT ON COLUMN domain_summaries.active IS 'The number of the domain''s ads that were shown in the 30 days before its last complete check. If the view removals lists a mass removal of the domain''s ads from Google''s ad archive, only ads shown after that day count.';
 
 COMMENT ON COLUMN domain_summaries.payers IS 'The number of advertisers with ads shown in the 30 days before the domain''s last complete check.';
 
-COMMENT ON COLUMN domain_summaries.advertiser_id IS 'The domain''s main advertiser: the one with the most ads shown in the 30 days before the last complete check. Ties go to the advertiser with the most ads overall. Null if the domain has no ads.';
+COMMENT ON COLUMN domain_summaries.advertiser_id IS 'The domain''s main advertiser: the one with the most ads shown in the 30 days before the last complete check. At most 50 of the domain''s largest advertisers are compared. Null if the domain has no ads.';
 
 COMMENT ON COLUMN domain_summaries.own IS 'True if ppcfetch recognises the domain''s main advertiser (advertiser_id) as the account of the domain''s owner. Users'' own decisions about the advertiser are not applied here.';
 
-COMMENT ON COLUMN domain_summaries.attempted_at IS 'A copy of domains.attempted_at from when this summary was calculated. If the two differ, another check has ended since, and the summary is out of date.';
+COMMENT ON COLUMN domain_summaries.attempted_at IS 'When the domain''s latest check ended, copied from domains.attempted_at when this summary was calculated. If the two values differ, the summary is out of date. Migrations set this column to null to force a recalculation.';
 
 COMMENT ON COLUMN domain_summaries.new IS 'The number of the domain''s ads that were first shown in the 7 days before its last complete check.';
 
@@ -1805,11 +1805,11 @@ CREATE TABLE event_queue (
 
 COMMENT ON TABLE event_queue IS 'One row is a background analysis that is waiting to be run for a domain, with the range of days that it has to cover. Most of these analyses create events.';
 
-COMMENT ON COLUMN event_queue.task IS 'The analysis to run: "past" reconstructs earlier events from the ads'' dates, "endings" detects all changes in ad text, "activity" counts running ads and detects launches and stops, and "summary" does the follow-up work after a large domain''s check.';
+COMMENT ON COLUMN event_queue.task IS 'The analysis to run. "past" reconstructs earlier events from the ads'' dates. "endings", despite its name, detects every kind of change in ad text. "activity" counts running ads and detects launches and stops. "summary" updates a large domain''s figures in users'' lists and queues the download of its newest ads.';
 
-COMMENT ON COLUMN event_queue.news_from IS 'The first day that no earlier check of the domain has covered, used to decide which launches, stops and ended phrases are announced to users. If null, none of those are announced. New and changed ad text follows ad_versions.pending instead.';
+COMMENT ON COLUMN event_queue.news_from IS 'The first day that counts as news when this analysis finds that ads were launched or stopped, or that a phrase is no longer used. It is normally the day after the previous check of the domain''s ads. Null if users are not to be notified of such findings.';
 
-COMMENT ON COLUMN event_queue.retry_at IS 'When a worker may next try to run this analysis. Null means as soon as possible.';
+COMMENT ON COLUMN event_queue.retry_at IS 'When this analysis is next due to be tried. New data for the domain can make it run earlier. Null means as soon as possible.';
 
 CREATE TABLE events (
     id bigint NOT NULL,
@@ -1840,7 +1840,7 @@ COMMENT ON TABLE events IS 'One row is something that happened to a domain''s ad
 
 COMMENT ON COLUMN events.id IS 'The ID of the event. IDs follow the order in which events were stored, not the order in which they happened.';
 
-COMMENT ON COLUMN events."position" IS 'A serial number, normally assigned in commit order, that tracks up to which event each user has read their inbox or been notified. Several events can share a number. Null if the event is only history (is_news is false).';
+COMMENT ON COLUMN events."position" IS 'The event''s serial number in the stream of news. ppcfetch remembers up to which number each user has read their inbox or been notified. Several events can share a number. Null if the event is not announced to users (is_news is false).';
 
 COMMENT ON COLUMN events.fetch_id IS 'The check of the domain''s ads to which the event is attributed (fetches.id). An old check may have been deleted.';
 
@@ -1848,15 +1848,15 @@ COMMENT ON COLUMN events.known_at IS 'When ppcfetch learnt of the event. This ca
 
 COMMENT ON COLUMN events.ads IS 'The number of ads that the event is about, such as the ads that started, were removed or show a new price. Kind in ppcfetch/news_kinds.py gives the meaning for each kind of event.';
 
-COMMENT ON COLUMN events.day IS 'The day on which the event happened, in US Pacific time. For an advertiser that went quiet or a phrase that ended, it is the day on which the absence had lasted long enough to count; away_since has the last day shown.';
+COMMENT ON COLUMN events.day IS 'The day on which the event happened, in US Pacific time. Some events happen only after a waiting period: for example, an "advertiser_quiet" event is dated 30 days after the advertiser''s ads were last shown.';
 
-COMMENT ON COLUMN events.away_since IS 'For an advertiser that went quiet or returned, or a phrase that ended, the last day on which it was shown before the absence. For the kinds "ads_back" and "ads_moved", the day on which the domain''s ads had been removed. Null for other events.';
+COMMENT ON COLUMN events.away_since IS 'For an event about an absence or a return, the day from which the absence is counted. This is the last day on which the advertiser or the ad text was shown, or the day on which the domain''s ads were removed from Google''s ad archive. Null for kinds of event that record no such day; see Kind in ppcfetch/news_kinds.py.';
 
-COMMENT ON COLUMN events.read_ads IS 'For a change in ad text at a domain with more recent ads than ppcfetch downloads, the limit on downloads (PPCFETCH_PREVIEWS). Only about that many ads were compared. Null if the limit did not apply, and for other kinds of event.';
+COMMENT ON COLUMN events.read_ads IS 'The approximate number of ads that were compared to detect a change in ad text, if the domain had too many ads to download them all. The value is the download limit at the time (PPCFETCH_PREVIEWS). Null if no limit was recorded, and for other kinds of event.';
 
 COMMENT ON COLUMN events.is_news IS 'True if the event may be announced to users in the inbox and in notifications. False if it only appears in the history, for example because it was reconstructed later from the ads'' dates.';
 
-COMMENT ON COLUMN events.is_doubted IS 'True if the event reports a changed price or other number that OCR read from a single picture, and so may have misread. It becomes false if further ads confirm the number.';
+COMMENT ON COLUMN events.is_doubted IS 'True if the event reports a change in ad text that may be an OCR error, because too few ads confirm the old or the new text. It can become false when further ads are read.';
 
 COMMENT ON COLUMN events.domain IS 'The domain whose ads the event is about, or the advertiser''s ID if an advertiser was looked up directly (domains.domain).';
 
@@ -1876,11 +1876,11 @@ COMMENT ON COLUMN events.is_superseded IS 'True if the event is left out of the 
 
 COMMENT ON COLUMN events.is_withdrawn IS 'True if ppcfetch has retracted the event, because newer data or improved detection rules no longer support it.';
 
-COMMENT ON COLUMN events.is_undone IS 'True if the event reported the removal of a domain''s ads from Google''s ad archive (kind "taken_down"), and most of those ads have since reappeared.';
+COMMENT ON COLUMN events.is_undone IS 'True if the event reported the removal of a domain''s ads from Google''s ad archive (kind "taken_down"), and the removal has since been reversed. That is the case once the ads found again outnumber the recently shown ads that are still missing.';
 
-COMMENT ON COLUMN events.act IS 'The figures of a launch, cutback, stop, return or new ad format, as JSON, such as the number of running ads before and after. Act in ppcfetch/activity/acts.py explains the keys. Null for other events.';
+COMMENT ON COLUMN events.act IS 'The figures behind an event about the amount of advertising, such as "ads_launched" or "ads_stopped", as JSON: for example, the number of running ads before and after. Act in ppcfetch/activity/acts.py explains the keys. Null for other events.';
 
-COMMENT ON COLUMN events.only_warns IS 'True if the event is about newly found ads that started too long ago to count as new. It is announced only as a warning, to users for whom the advertiser is marked as neither the domain''s owner nor a partner.';
+COMMENT ON COLUMN events.only_warns IS 'True if the event serves only to warn that a third party runs ads to the domain: the ads were newly found, but are too old to be announced as new. A user gets the warning if they see the advertiser marked as "somebody else" (see the table verdicts).';
 
 ALTER TABLE events ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY;
 
@@ -1927,7 +1927,7 @@ CREATE TABLE followers (
     joined_at timestamp with time zone DEFAULT now() NOT NULL
 );
 
-COMMENT ON TABLE followers IS 'One row is a user who has requested a check of a domain''s ads, or has joined one that was under way. Several users can share a check. If the user withdraws the request, the row is deleted, unless the withdrawal cancels the check.';
+COMMENT ON TABLE followers IS 'One row links a check of a domain''s ads (a row of fetches) to a user who requested the check or joined it while it was under way. Several users can share a check, so these rows help to decide whether it is still wanted when one user withdraws.';
 
 CREATE TABLE hidden_names (
     advertiser_id text NOT NULL COLLATE "C",
@@ -2015,13 +2015,13 @@ COMMENT ON TABLE jobs IS 'One row is a job in the workers'' queue, such as fetch
 
 COMMENT ON COLUMN jobs.id IS 'The ID of the job, as shown in logs and commands.';
 
-COMMENT ON COLUMN jobs.fetch_id IS 'The check that the job performs (fetches.id), or null for other kinds of job. A trigger fills it in for the sake of early releases; current code uses fetches.job_id.';
+COMMENT ON COLUMN jobs.fetch_id IS 'The check that the job performs (fetches.id). A trigger fills it in for early releases; current code uses fetches.job_id. Null for other kinds of job, and for some jobs of a cancelled import.';
 
 COMMENT ON COLUMN jobs.kind IS 'The type of work: "walk" (fetch a domain''s list of ads), "previews" (download ad texts and pictures), "countries" (find where ads are shown, or fetch the details of many ads), "details" (fetch one ad''s details), "profile" (fetch an advertiser''s profile), "suggestions" (search by name) or "message" (send a notification).';
 
-COMMENT ON COLUMN jobs.pool IS 'The queue that the job is in: "interactive" for work that somebody is waiting for, or "bulk" for background work.';
+COMMENT ON COLUMN jobs.pool IS 'The queue that the job is in: "interactive" for short work that somebody is waiting for, or "bulk" for background work. An interactive job that runs too long moves to "bulk".';
 
-COMMENT ON COLUMN jobs.domain IS 'A copy of the column subject, which a trigger fills in for the sake of early releases. Despite its name, it is not always a domain.';
+COMMENT ON COLUMN jobs.domain IS 'A copy of jobs.subject, the label that says what the job is about, which is not always a domain. A trigger fills it in because early releases of ppcfetch read this column, and may still be running during an upgrade.';
 
 COMMENT ON COLUMN jobs.format IS 'No longer used. Early releases could limit a job to ads of one format, and stored that format here.';
 
@@ -2035,19 +2035,19 @@ COMMENT ON COLUMN jobs.created_at IS 'When the job was added to the queue.';
 
 COMMENT ON COLUMN jobs.due_at IS 'The earliest time at which the queued job may run. It is moved into the future to delay a retry.';
 
-COMMENT ON COLUMN jobs.fence IS 'A counter that increases each time a worker takes the job, and when the job is cancelled. It tells one lease of the job from the next.';
+COMMENT ON COLUMN jobs.fence IS 'A counter that identifies the job''s current run, so that an earlier run can be recognised as outdated. It increases each time a worker takes the job, and when a cancellation takes the job away.';
 
 COMMENT ON COLUMN jobs.holder IS 'The name of the worker that last took the job, such as bulk.1. Null if no worker has taken it yet.';
 
 COMMENT ON COLUMN jobs.incarnation IS 'No longer used. Early releases stored a number here to tell apart worker processes with the same name.';
 
-COMMENT ON COLUMN jobs.request IS 'The random ID of the job''s latest lease. A worker''s writes must match it, so a worker that has lost the job cannot overwrite its successor''s work. Null before the first lease and after a cancellation.';
+COMMENT ON COLUMN jobs.request IS 'The random ID of the job''s latest lease (a worker''s claim on the job). A worker''s writes must match it, so a worker that has lost the job cannot overwrite its successor''s work. Null before the first lease, or if it was cleared to cancel the job.';
 
-COMMENT ON COLUMN jobs.starts IS 'How often the job has been started since it last saved progress, not counting runs that returned it to the queue normally. Crashes and hangs therefore add up here, and too many make the job fail permanently.';
+COMMENT ON COLUMN jobs.starts IS 'A counter for detecting a job that crashes or hangs its workers; too high a count makes the job fail permanently. Each start adds 1, and an orderly return to the queue subtracts 1. Saved progress or an operator''s retry resets it to 0.';
 
 COMMENT ON COLUMN jobs.start_given_back IS 'True if the job''s latest run has been subtracted from the crash counter in starts, because the run returned the job to the queue or its worker began to shut down. The flag prevents subtracting the same run twice.';
 
-COMMENT ON COLUMN jobs.attempts IS 'How many runs of the job have failed with an error since it last saved progress. Too many make the job fail permanently.';
+COMMENT ON COLUMN jobs.attempts IS 'How many times the job has been requeued after a failed run. Too many failures make the job fail permanently. Saved progress or an operator''s retry resets the count to 0.';
 
 COMMENT ON COLUMN jobs.pages IS 'How many times the job has saved progress. For a job that fetches a domain''s list of ads, this is the number of result pages stored, including those of earlier jobs that it continues.';
 
@@ -2057,13 +2057,13 @@ COMMENT ON COLUMN jobs.mark IS 'No longer used. It held an earlier page cursor f
 
 COMMENT ON COLUMN jobs.oldest IS 'No longer used. It held the oldest last-shown time among the ads that the job had read, which is now kept in the column checkpoint.';
 
-COMMENT ON COLUMN jobs.beat_at IS 'The time of the last heartbeat from the job''s worker. Once it is older than the lease period, another worker may take over; it is backdated to speed that up if the worker has died. Null if the job has never run.';
+COMMENT ON COLUMN jobs.beat_at IS 'When the job''s worker last sent a heartbeat. Another worker may take over a running job whose heartbeat is too old. If the worker is known to have died, the time is set back to speed up the takeover. Null if the job has never run.';
 
 COMMENT ON COLUMN jobs.progressed_at IS 'When the job last saved progress. Null if it has saved none yet.';
 
 COMMENT ON COLUMN jobs.finished_at IS 'When the job was completed, was cancelled or failed permanently. Null while it is queued or running.';
 
-COMMENT ON COLUMN jobs.error IS 'The message that says why the job last failed, stopped or was postponed. It is cleared when the job saves progress or a user takes over its cost. Null if there is no message; cancelling a job writes none.';
+COMMENT ON COLUMN jobs.error IS 'The latest message about why the job failed, stopped or was postponed. It can remain after the problem is over. Null if there has been no message, or if it was cleared, for example when the job saved progress.';
 
 COMMENT ON COLUMN jobs.taken_at IS 'When a worker last started to run the job. Null if the job has never run.';
 
@@ -2091,23 +2091,23 @@ COMMENT ON COLUMN jobs.requester IS 'On whose behalf the job is queued, such as 
 
 COMMENT ON COLUMN jobs.turn IS 'The job''s position in its queue; lower numbers go first. Each requester''s jobs are numbered consecutively, so that the jobs of different requesters alternate.';
 
-COMMENT ON COLUMN jobs.needs_permit IS 'True if the job is waiting for the rate limit on requests to Google''s ad archive. The rate limiter then decides when it runs again. The value means nothing once the job has ended.';
+COMMENT ON COLUMN jobs.needs_permit IS 'True if the job is waiting for its turn under the rate limit on requests to Google''s ad archive. Ignore the value once the job has ended.';
 
 COMMENT ON COLUMN jobs.needs_consent IS 'True if the job stopped with ads still unread, normally at its spending limit. A new job can read the rest once somebody agrees to the cost.';
 
-COMMENT ON COLUMN jobs.searches IS 'The number of billable searches that the job has used at a paid data provider such as SerpApi, including those of earlier jobs that it continues. An operator''s retry resets it to 0.';
+COMMENT ON COLUMN jobs.searches IS 'The number of billable searches that the job has used at a paid data provider such as SerpApi. A job that continues a stopped job starts with the stopped job''s count. An operator''s retry resets the count to 0.';
 
 COMMENT ON COLUMN jobs.max_searches IS 'The most billable searches that the job may use at a paid data provider. If it is null or below the site''s default limit per job, that default applies.';
 
-COMMENT ON COLUMN jobs.payer IS 'Who pays for the job''s billable searches, if that was set explicitly, for example because a user agreed to the cost. It is a user''s ID as text, or "command" for the command line. If it is null, a check is charged to fetches.asked_by, and any other job to the user in the column requester.';
+COMMENT ON COLUMN jobs.payer IS 'Who is charged for the job''s searches at a paid data provider: a user''s ID as text, such as "7", or "command" for the command line. Null means that whoever requested the work is charged; see ppcfetch/fetching/permits/meter.py.';
 
-COMMENT ON COLUMN jobs.wait_reason IS 'A machine-readable code for why the job last had to wait, such as "rate_limit" or "daily_allowance". WaitReason in ppcfetch/errors.py lists the codes. Null if none applies.';
+COMMENT ON COLUMN jobs.wait_reason IS 'A machine-readable code for the message in the column error, such as "daily_allowance" if the job was postponed because a user had no searches left that day. WaitReason in ppcfetch/errors.py lists the codes. Null if there is no message, or the message has no code.';
 
 COMMENT ON COLUMN jobs.process_key IS 'The key of the PostgreSQL advisory lock that the job''s worker process holds while it is alive. If the lock disappears, other workers can take over the job early. Null if no worker has recorded a key.';
 
-COMMENT ON COLUMN jobs.process_fence IS 'The value of the lease counter (fence) when a worker wrote process_key. If the counter has changed since, process_key belongs to an earlier lease and is ignored. Null if no worker has recorded a key.';
+COMMENT ON COLUMN jobs.process_fence IS 'A copy of jobs.fence, a counter that rises whenever a worker takes the job, made when the worker stored its lock key in process_key. That key is trusted only while this copy equals jobs.fence. Null if no worker has stored a key.';
 
-COMMENT ON COLUMN jobs.server_started_at IS 'The start time of the PostgreSQL server, recorded when a worker takes the job and at each heartbeat. A restart releases the advisory lock that shows a worker to be alive, so this tells a restart from the worker''s death. Null if no worker held such a lock.';
+COMMENT ON COLUMN jobs.server_started_at IS 'The start time of the PostgreSQL server, as last seen by the job''s worker. Workers hold a database lock to show that they are alive, and this time reveals whether a missing lock is merely due to a server restart. Null if the job has not run, or its worker''s connection held no such lock.';
 
 ALTER TABLE jobs ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -2217,9 +2217,9 @@ COMMENT ON COLUMN mentions.checksum IS 'The CRC-32 checksum of the phrase that n
 
 COMMENT ON COLUMN mentions.word IS 'The spelling of the client''s name that was found in the ad.';
 
-COMMENT ON COLUMN mentions.is_news IS 'True if users are told of this mention. That requires an ad shown in the last 30 days, with a phrase not already known from the advertiser''s other recent ads.';
+COMMENT ON COLUMN mentions.is_news IS 'True if the mention may be reported to users as news. False, for example, if the ad had not run for 30 days when the mention was found, or if the phrase was already known from the advertiser''s other recent ads.';
 
-COMMENT ON COLUMN mentions."position" IS 'The mention''s serial number in the news, from the same sequence as events.position. Null if users are not told of the mention.';
+COMMENT ON COLUMN mentions."position" IS 'The mention''s serial number in the news, from the same sequence as events.position. Null if the mention does not count as news (is_news is false).';
 
 CREATE TABLE new_wordings (
     domain text NOT NULL COLLATE "C",
@@ -2262,7 +2262,7 @@ COMMENT ON COLUMN offer_ads.last_day IS 'The last day of the period in which the
 
 COMMENT ON COLUMN offer_ads.previous_day IS 'The last day of the previous period in which the same ad showed the same offer. Null if this is the first period.';
 
-COMMENT ON COLUMN offer_ads.longest_pause IS 'The longest known gap within this period in which the ad did not show the offer, in days.';
+COMMENT ON COLUMN offer_ads.longest_pause IS 'The most days in a row, between first_day and last_day, on which the ad is known not to have shown the offer. It is 0 if no pause is known.';
 
 CREATE TABLE offer_links (
     list_id bigint NOT NULL,
@@ -2319,25 +2319,25 @@ COMMENT ON COLUMN offer_runs.last_day IS 'The last day of the period in which th
 
 COMMENT ON COLUMN offer_runs.ends_on IS 'The first day on which the offer counts as ended: 7 to 30 days after it was last shown, or sooner if a new amount replaced it. It is infinity while an ad still shows the offer.';
 
-COMMENT ON COLUMN offer_runs.changed_on IS 'The day on which a new amount replaced this offer, if that is so recent that ads with the old amount still count as running. Otherwise it is null.';
+COMMENT ON COLUMN offer_runs.changed_on IS 'The day on which the advertiser replaced this offer with another amount, as in a price cut. Null unless, when this row was written, the change was less than 3 days old and ads with the old amount still appeared to be running (Google reports up to 3 days late).';
 
-COMMENT ON COLUMN offer_runs.steady_from IS 'The day since which this running offer has had the same ads and no change, which lets queries skip its history. It is infinity if the offer has ended, is being replaced, or is also run by another advertiser of the domain.';
+COMMENT ON COLUMN offer_runs.steady_from IS 'The day since which the offer has been running unchanged in the same ads, so that reports about later days can skip its history. It is infinity if reports cannot take this shortcut, for example because the offer has ended. See offer_store.py for the rule.';
 
 COMMENT ON COLUMN offer_runs.last_ads IS 'The number of ads that still show the offer.';
 
-COMMENT ON COLUMN offer_runs.cost IS 'A value for ranking offers with the same unit, where lower is better for the buyer. It is the price, or the negative of the discount or of the trial''s length in days. Null if the offer has no single amount.';
+COMMENT ON COLUMN offer_runs.cost IS 'A sort key for offers of the same type and unit, where lower is better for the buyer: 9 for a price of $9, -20 for "20% off", and -30 for a 30-day trial. Null if the offer has no single amount to compare.';
 
 COMMENT ON COLUMN offer_runs.is_replaced IS 'True if the offer ended because a different amount replaced it, as in a price cut.';
 
-COMMENT ON COLUMN offer_runs.is_doubted IS 'True if the offer''s amount was read by OCR from a single picture, and may have been misread.';
+COMMENT ON COLUMN offer_runs.is_doubted IS 'True if ppcfetch suspects that OCR misread the offer''s amount, typically because only one picture shows that amount. It is false if no event reported the offer''s launch or new amount.';
 
 COMMENT ON COLUMN offer_runs.is_offer IS 'True if the text really offers the buyer something. False if it only contains an amount of unclear meaning, such as "5% Deposit".';
 
 COMMENT ON COLUMN offer_runs.benefit IS 'The type of offer: "price", "discount", "trial" or "perk" (such as free delivery). Null for a sale without an amount, or an amount of unclear meaning.';
 
-COMMENT ON COLUMN offer_runs.unit IS 'The unit of the offer''s amount, such as "$", "$/month" or "days". For a perk such as free delivery, it identifies the perk instead. It is empty if neither applies.';
+COMMENT ON COLUMN offer_runs.unit IS 'The unit of the offer''s amount, such as "$", "$/month" or "days". For a perk such as free delivery, it is the perk''s name instead. It is empty if there is no single unit or name, as for an offer with several prices.';
 
-COMMENT ON COLUMN offer_runs.days IS 'The days on which ads began or ceased to show the offer, in ascending order. An ad ceases on the day after it last showed the offer, and 0001-01-01 stands for an unknown start. The arrays started and stopped have one entry for each of these days.';
+COMMENT ON COLUMN offer_runs.days IS 'The days on which ads began or ceased to show the offer, in ascending order. For example, an ad that showed it from 1 to 9 March adds 1 and 10 March. An unknown start is stored as 0001-01-01. The arrays started and stopped hold the ad counts for these days.';
 
 COMMENT ON COLUMN offer_runs.started IS 'For each date in the array days, the cumulative number of ads that had begun to show the offer.';
 
@@ -2355,7 +2355,7 @@ CREATE TABLE outages (
     expires_at timestamp with time zone NOT NULL
 );
 
-COMMENT ON TABLE outages IS 'One row is a kind of request to Google''s ad archive that is failing over every network route. The site uses it to tell users why their work is waiting.';
+COMMENT ON TABLE outages IS 'One row is a kind of request to Google''s ad archive that has been failing over every network route. Until expires_at, the site uses the row to tell users why their work is waiting. The next successful request deletes the row.';
 
 COMMENT ON COLUMN outages.lane IS 'The kind of request that is failing: "searches" for lists of ads, or "pictures" or "scripts" for the two kinds of ad preview.';
 
@@ -2378,11 +2378,11 @@ COMMENT ON TABLE verdicts IS 'One row is a user''s decision on who is behind an 
 
 COMMENT ON COLUMN verdicts.verdict IS 'Who the user says is behind the advertiser: "own" (the domain''s owner), "partner" (for example an agency) or "other" (somebody else).';
 
-COMMENT ON COLUMN verdicts.set_by IS 'The user who made the decision (users.id). The value 0 marks a copy that the site''s team keeps of a former member''s decision.';
+COMMENT ON COLUMN verdicts.set_by IS 'The user who made the decision (users.id), or 0 for the site''s team (its operators and colleagues). When a former team member changes a decision that the team relies on, the old decision is kept under 0.';
 
 COMMENT ON COLUMN verdicts.by_operator IS 'True if the user was an operator when they made the decision. An operator''s decision is the default for users who have made none.';
 
-COMMENT ON COLUMN verdicts.by_team IS 'True if the user belonged to the site''s team (its operators and colleagues) when making the decision, or joined later. On the domains in team_domains, such a decision counts as every member''s own.';
+COMMENT ON COLUMN verdicts.by_team IS 'True if the decision is shared with the site''s team (its operators and colleagues), because its author was a member at the time or joined later. A shared decision applies to all members if the domain is on one of the team''s lists (see the view team_domains).';
 
 CREATE VIEW owner_accounts AS
  SELECT domain,
@@ -2415,7 +2415,7 @@ COMMENT ON TABLE page_log IS 'One row is a page of ads that a job has fetched an
 
 COMMENT ON COLUMN page_log.page IS 'The number of the page among those that the job has stored, starting at 1. A job that continues an earlier job also continues its numbering.';
 
-COMMENT ON COLUMN page_log.fence IS 'The job''s lease counter (jobs.fence) when the page was stored. It shows which run of the job stored the page.';
+COMMENT ON COLUMN page_log.fence IS 'Which run of the job stored the page. It is the value at that time of jobs.fence, a counter that rises whenever a worker takes the job.';
 
 COMMENT ON COLUMN page_log.holder IS 'The name of the worker that stored the page, such as bulk.1.';
 
@@ -2429,7 +2429,7 @@ COMMENT ON COLUMN page_log.ads IS 'The number of ads on the page.';
 
 COMMENT ON COLUMN page_log.new IS 'The number of ads on the page that were not yet stored for the domain.';
 
-COMMENT ON COLUMN page_log.changed IS 'The number of already stored ads on the page whose format, first-shown time, kind of preview or preview picture had changed.';
+COMMENT ON COLUMN page_log.changed IS 'The number of ads on the page whose format, first-shown time, kind of preview or preview picture had changed. Ads that the same check had already counted as new or changed are left out.';
 
 CREATE TABLE password_links (
     token_hash bytea NOT NULL,
@@ -2466,7 +2466,7 @@ ALTER TABLE ONLY pending_ads REPLICA IDENTITY FULL;
 
 COMMENT ON TABLE pending_ads IS 'One row is a newly found ad that is waiting to be reported. When a check of its domain completes, these rows are turned into "new_ads" events and deleted.';
 
-COMMENT ON COLUMN pending_ads.may_warn IS 'True if the ad is running, and a user has marked its advertiser as neither the domain''s owner nor a partner. Such an ad can cause a warning even if it started long ago.';
+COMMENT ON COLUMN pending_ads.may_warn IS 'True if, when the ad was found, it was running and a user had marked its advertiser as neither the domain''s owner nor a partner. Such an ad can cause a warning even if it started long ago.';
 
 CREATE TABLE phrase_keys (
     key integer NOT NULL,
@@ -2499,11 +2499,11 @@ COMMENT ON COLUMN phrase_rules.next_version_id IS 'While the domain''s ad texts 
 
 COMMENT ON COLUMN phrase_rules.is_upgrading IS 'True while the domain''s ad texts and their events are being reprocessed, or are waiting for that, after a change of the parsing rules.';
 
-COMMENT ON COLUMN phrase_rules.first_day IS 'The earliest day on which any of the domain''s analysed ad texts was shown. Null if none has been analysed yet.';
+COMMENT ON COLUMN phrase_rules.first_day IS 'The earliest day on which any of the domain''s analysed ad texts was shown. Null if no text has been analysed since the parsing rules last changed.';
 
-COMMENT ON COLUMN phrase_rules.dated_at IS 'The end time of the last check whose results were used to update the last-shown days of the domain''s ad texts (ad_versions.shown_until). Null if that has not been done yet.';
+COMMENT ON COLUMN phrase_rules.dated_at IS 'The end time of the last check of the domain''s ads that the text analysis has caught up with. After a newer check, a worker updates the last-shown days of the ad texts (ad_versions.shown_until). Null before the first such update.';
 
-COMMENT ON COLUMN phrase_rules.all_read_on IS 'The day of the latest check after which none of the domain''s recent ads was still waiting to have its text read. An offer counts as ended only if it was over by this day. Null if there has been no such check.';
+COMMENT ON COLUMN phrase_rules.all_read_on IS 'The day up to which the analysis of the domain''s ad texts is complete: the day of the latest check whose ads have been read (within the download limit) and analysed. Reports use it so as not to mistake an offer in unread ads for an ended offer. Null if the analysis has never been complete.';
 
 CREATE TABLE phrases (
     domain text NOT NULL COLLATE "C",
@@ -2526,7 +2526,7 @@ COMMENT ON COLUMN phrases.id IS 'The ID of the phrase. It is unique only within 
 
 COMMENT ON COLUMN phrases.topic IS 'A group ID shared by the domain''s phrases that say the same thing or make the same offer, such as "Only $80" and "Tents $80". It is the ID of the group''s first phrase.';
 
-COMMENT ON COLUMN phrases.is_exact IS 'True if the phrase is exact text from Google''s preview of an ad. False if OCR read it from a picture.';
+COMMENT ON COLUMN phrases.is_exact IS 'True if the phrase was exact text from Google''s preview of an ad when it was first stored. False if OCR read the phrase, or the context quoted with it (name_id), from a picture.';
 
 COMMENT ON COLUMN phrases.is_variant IS 'True if the phrase makes an already known offer in different words.';
 
@@ -2536,9 +2536,9 @@ COMMENT ON COLUMN phrases.terms IS 'What the phrase offers, such as a price of $
 
 COMMENT ON COLUMN phrases.name_id IS 'Another phrase of the domain (phrases.id) that is quoted with this one to give it context, usually the ad''s whole headline. Null if the phrase is quoted alone.';
 
-COMMENT ON COLUMN phrases.language IS 'The language code of the first ad that showed the phrase. It is empty if the language is unknown.';
+COMMENT ON COLUMN phrases.language IS 'The code of the language detected from the phrase and the ad text around it, such as "en". It is empty if the language is unknown, and for a whole headline that ppcfetch joined from several phrases.';
 
-COMMENT ON COLUMN phrases.former_topics IS 'The group IDs (see the column topic) that this text had before an upgrade parsed the domain''s ads again. Saved report settings still refer to offers and news by those IDs.';
+COMMENT ON COLUMN phrases.former_topics IS 'The IDs of the groups of similar phrases (phrases.topic) to which this text belonged under earlier parsing rules. New rules assign new IDs, so the old IDs are kept for saved report settings that still use them. The array is empty if there are none.';
 
 CREATE TABLE picture_addresses (
     address bytea NOT NULL,
@@ -2593,9 +2593,9 @@ COMMENT ON TABLE preview_backlog IS 'One row is a domain whose ad previews (the 
 
 COMMENT ON COLUMN preview_backlog.ads IS 'The number of the domain''s ads whose previews are due for download. It is 0 if the domain is only waiting to retry failed downloads later.';
 
-COMMENT ON COLUMN preview_backlog.pictures IS 'The number of distinct previews that remain to be downloaded for the domain and are pictures or web pages.';
+COMMENT ON COLUMN preview_backlog.pictures IS 'The number of the domain''s ad previews that are due for download and that Google serves as a picture or a web page. A preview that several ads share counts once.';
 
-COMMENT ON COLUMN preview_backlog.scripts IS 'The number of distinct previews that remain to be downloaded for the domain and are scripts that draw an ad.';
+COMMENT ON COLUMN preview_backlog.scripts IS 'The number of the domain''s ad previews that are due for download and that Google serves as JavaScript that draws the ad. A preview that several ads share counts once.';
 
 COMMENT ON COLUMN preview_backlog.priority IS 'The download priority of the domain''s most urgent ad, from 0 (a user has opened the ad) to 4. Lower numbers go first.';
 
@@ -2610,7 +2610,7 @@ CREATE TABLE preview_claims (
 
 COMMENT ON TABLE preview_claims IS 'One row is a job''s reservation of an ad whose preview it is downloading. An ad can be stored under several domains, and the reservation keeps their jobs from downloading it twice.';
 
-COMMENT ON COLUMN preview_claims.fence IS 'The job''s lease counter (jobs.fence) when it reserved the ad. The reservation is valid only while the job is still running under that lease.';
+COMMENT ON COLUMN preview_claims.fence IS 'Identifies the run of the job that reserved the ad for download. It is a copy of jobs.fence, which rises whenever a worker takes the job. The reservation is valid only while the job is running and the two values are equal.';
 
 CREATE TABLE quota (
     only_row boolean DEFAULT true NOT NULL,
@@ -2641,7 +2641,7 @@ COMMENT ON COLUMN quota.only_row IS 'Always true. As the primary key, it limits 
 
 COMMENT ON COLUMN quota.source IS 'The name of the paid data provider, such as "serpapi".';
 
-COMMENT ON COLUMN quota.searches_left IS 'Our running count of the searches left in the plan: the provider''s last figure, minus the searches that we have sent since.';
+COMMENT ON COLUMN quota.searches_left IS 'Our estimate of the searches left in the plan at the data provider. It is reduced before each search, corrected regularly from the provider''s own figure, and set to 0 if the provider says that the plan is used up.';
 
 COMMENT ON COLUMN quota.reported_left IS 'The number of searches left in the plan, as the provider last reported it.';
 
@@ -2651,7 +2651,7 @@ COMMENT ON COLUMN quota.per_hour IS 'The most searches that the provider allows 
 
 COMMENT ON COLUMN quota.renews_on IS 'The day on which the plan renews. Null if the provider has reported no plausible date.';
 
-COMMENT ON COLUMN quota.began_at IS 'The start of the current budget period, over which ppcfetch spreads the plan''s searches. A new period begins when the previous one ends, the plan renews or changes, or searches are added. Null until the provider has first reported the balance.';
+COMMENT ON COLUMN quota.began_at IS 'The start of the current budget period, over which ppcfetch spreads the searches bought from the data provider. A new period begins, for example, when the plan renews or searches are added. Null until the provider has first reported the balance.';
 
 COMMENT ON COLUMN quota.ends_at IS 'The end of the current budget period: the end of the day on which the plan renews, or 30 days after the period began if that day is unknown. Null until the provider has first reported the balance.';
 
@@ -2667,9 +2667,9 @@ COMMENT ON COLUMN quota.asked_at IS 'When a worker last tried to get the account
 
 COMMENT ON COLUMN quota.searched_at IS 'When a search was last deducted from the plan or refunded. Null before the first search.';
 
-COMMENT ON COLUMN quota.refusal IS 'Why the provider last refused a request: "key" (it rejects our API key) or "hourly" (its hourly limit was reached, which applies until refused_until). Null if neither has happened, or the key works again. A used-up plan sets searches_left to 0 instead.';
+COMMENT ON COLUMN quota.refusal IS 'The data provider''s latest reason for locking us out: "key" (our API key was rejected) or "hourly" (the hourly limit was reached). "key" is cleared when the key works again, but "hourly" stays even after refused_until. Null if no reason is recorded.';
 
-COMMENT ON COLUMN quota.refused_until IS 'When searches may resume after the provider''s hourly limit was reached. Null if the latest refusal had another cause, or there has been none.';
+COMMENT ON COLUMN quota.refused_until IS 'When searches may resume after the data provider''s hourly limit was reached. Null or a past time means that this limit is not holding searches back.';
 
 COMMENT ON COLUMN quota.key_hash IS 'The first 16 hexadecimal digits of the SHA-256 hash of the provider''s API key. A different key means a different account, and resets this row. Null if no key has been recorded.';
 
@@ -2718,7 +2718,7 @@ CREATE TABLE report_choices (
 
 COMMENT ON TABLE report_choices IS 'One row holds a user''s latest settings for the reports to one client on a list, such as the title and the competitors. They are used to prefill the report form.';
 
-COMMENT ON COLUMN report_choices.unticked IS 'The keys of the items that the user has excluded from this client''s reports, such as pieces of news, uses of the brand and saved ads.';
+COMMENT ON COLUMN report_choices.unticked IS 'The items that the user has excluded from this client''s reports, such as news and saved ads. Each is stored as a key, such as "elm.example/event12" for event 12 of the competitor elm.example.';
 
 COMMENT ON COLUMN report_choices.draft IS 'No longer used. Drafts of reports are now stored in the table report_drafts.';
 
@@ -2756,7 +2756,7 @@ COMMENT ON COLUMN report_pages.markup IS 'The HTML body of the report, with numb
 
 COMMENT ON COLUMN report_pages.texts IS 'The texts for the numbered placeholders in markup, beginning with the page''s title. They are stored separately so that a hidden advertiser name can be erased without touching the HTML.';
 
-COMMENT ON COLUMN report_pages.moves IS 'A JSON object that maps the event ID of each confirmed text change in the report to its kind at the time, such as "price_cut". It is used to notice later that the report needs a correction.';
+COMMENT ON COLUMN report_pages.moves IS 'How the confirmed changes of ad text in the report were classified when it was shared, as JSON keyed by events.id, such as {"12": "price_cut"}. It is compared with the current events to detect that the report needs a correction.';
 
 CREATE TABLE report_pictures (
     report_id bigint NOT NULL,
@@ -2780,7 +2780,7 @@ COMMENT ON TABLE report_presets IS 'One row holds the display name and the pinne
 
 COMMENT ON COLUMN report_presets.name IS 'The name by which reports call the domain''s company. If it is empty, ppcfetch chooses the name.';
 
-COMMENT ON COLUMN report_presets.pins IS 'The keys of the domain''s offers that users have pinned to the top of the report''s table of offers.';
+COMMENT ON COLUMN report_presets.pins IS 'The domain''s advertised offers that users have pinned to the top of the report''s table of offers. Each is stored as a key, such as "oak.example/running7", where 7 is the offer''s ID (offer_runs.topic).';
 
 CREATE TABLE report_styles (
     hash bytea NOT NULL,
@@ -2834,9 +2834,9 @@ COMMENT ON COLUMN reports.findings IS 'The advertisers and domains that the auth
 
 COMMENT ON COLUMN reports.unticked IS 'The keys of the items that the author has excluded from the report, such as "elm.example/event12" for a piece of news about a competitor.';
 
-COMMENT ON COLUMN reports.ticked IS 'The keys of the items that are left out by default but that the author has included, such as unconfirmed price changes. Null in links from early releases, which include all unconfirmed changes.';
+COMMENT ON COLUMN reports.ticked IS 'The keys of the optional items that the author has added to the report, such as "elm.example/event12" for an unconfirmed price change. Null in reports from early releases, which include all unconfirmed changes.';
 
-COMMENT ON COLUMN reports.with_acts IS 'True if the report lists launches, stops and similar changes in the number of a competitor''s ads. False for links created before that feature.';
+COMMENT ON COLUMN reports.with_acts IS 'True if the report may list changes in the number of a competitor''s ads, such as a launch of many new ads. False for reports that were shared before this feature existed.';
 
 COMMENT ON COLUMN reports.edits IS 'The author''s edits to the report, as JSON: display names for competitors, pinned offers, the opening item and reworded sentences. Null in links from early releases, which use an older layout.';
 
@@ -2877,7 +2877,7 @@ CREATE TABLE revised_claims (
 
 COMMENT ON TABLE revised_claims IS 'One row records when ppcfetch last withdrew or changed a statement about a domain, such as a price cut that proved to be misread. Reports that were shared earlier use it to date their corrections.';
 
-COMMENT ON COLUMN revised_claims.claim IS 'What was revised: "event:<event ID>" for an event that was withdrawn, was reclassified or became doubtful, "day:<event ID>" for a text change that was backdated by over a week, "ad:<creative ID>" for an ad in the table mentions that OCR had misread, or "use:<advertiser ID>" for an advertiser that proved not to have used a brand.';
+COMMENT ON COLUMN revised_claims.claim IS 'The statement that was revised, as a prefix and an ID. "event:12" means that event 12 was withdrawn, reclassified or put in doubt. "day:12" means that it was backdated by over a week. "ad:<creative ID>" means that OCR now reads an ad that named a client differently. "use:<advertiser ID>" means that the advertiser proved not to have used the brand.';
 
 CREATE TABLE revisions (
     domain text NOT NULL COLLATE "C",
@@ -2921,11 +2921,11 @@ COMMENT ON TABLE second_factors IS 'One row holds the two-factor authentication 
 
 COMMENT ON COLUMN second_factors.secret IS 'The secret key shared with the user''s authenticator app (TOTP), in Base32.';
 
-COMMENT ON COLUMN second_factors.last_step IS 'The number of the 30-second time step of the last accepted authenticator code. Only codes of later steps are accepted, so that no code works twice.';
+COMMENT ON COLUMN second_factors.last_step IS 'The time of the last accepted authenticator code, as Unix time divided by 30 seconds. Only later codes are accepted, so that no code works twice.';
 
 COMMENT ON COLUMN second_factors.recovery_hashes IS 'The SHA-256 hashes of the user''s unused recovery codes.';
 
-COMMENT ON COLUMN second_factors.failures IS 'The number of wrong codes that were entered since the last correct one.';
+COMMENT ON COLUMN second_factors.failures IS 'The number of wrong codes since the last accepted code, which decides how long the user is locked out. Attempts during a lockout are not counted.';
 
 COMMENT ON COLUMN second_factors.locked_until IS 'The time until which authenticator codes are refused after too many wrong ones. Recovery codes still work. It is null or in the past if the user is not locked out.';
 
@@ -2953,7 +2953,7 @@ CREATE TABLE sightings (
 
 COMMENT ON TABLE sightings IS 'One row says that a version of an ad''s text (ad_versions) contains a certain phrase or offer. The table serves as an index for finding the latest ads that said the same thing.';
 
-COMMENT ON COLUMN sightings.topic IS 'If positive, the ID of a group of equivalent phrases (phrases.topic). If negative, a hash for finding comparable offers, such as the same words with any price.';
+COMMENT ON COLUMN sightings.topic IS 'A search key for finding ads that say the same thing. A positive value identifies a phrase in any of its wordings (phrases.topic). A negative value is a hash that links related offers, such as "Tents From $80" and "Tents From $60".';
 
 COMMENT ON COLUMN sightings.shown_until IS 'The last day on which the ad showed this text, copied from ad_versions.shown_until. Null while the text is still being shown.';
 
@@ -2973,7 +2973,7 @@ COMMENT ON COLUMN spending.user_id IS 'The user who is charged for the request (
 
 COMMENT ON COLUMN spending.domain IS 'The domain, or the advertiser''s ID, that the request was about. Null for a search by name.';
 
-COMMENT ON COLUMN spending.purpose IS 'The type of spending: "automatic" for scheduled checks and for background jobs that no user requested directly, "ordinary" for other requests within the default limit per job, and "agreed" for requests beyond that limit, whose cost somebody has accepted.';
+COMMENT ON COLUMN spending.purpose IS 'Which budget the request counts against. "automatic" is background work, such as scheduled checks of domains. "ordinary" is other work, up to the default limit of searches per job. "agreed" is a request beyond that limit, whose cost somebody has accepted.';
 
 COMMENT ON COLUMN spending.searches IS 'The number of the plan''s billable searches that this request counts as.';
 
@@ -2985,7 +2985,7 @@ CREATE TABLE standstills (
     ended_at timestamp with time zone NOT NULL
 );
 
-COMMENT ON TABLE standstills IS 'One row is the latest period in which one cause kept all automatic checks from running, however long ago that was. It is used to tell users why their checks are late. The row with the cause "none" is instead the latest period of normal operation.';
+COMMENT ON TABLE standstills IS 'One row is a period in which no automatic checks of domains could run, and is used to tell users why their checks are late. Each cause keeps one period, normally its latest. An extra row with the cause "none" records normal operation.';
 
 COMMENT ON COLUMN standstills.cause IS 'Why no automatic checks ran: "off" (ppcfetch was not running), "paused", "no worker" or "refused" (the data source allowed none). The value "none" marks normal operation.';
 
@@ -3056,9 +3056,9 @@ COMMENT ON COLUMN subscriptions.next_at IS 'The earliest time at which the next 
 
 COMMENT ON COLUMN subscriptions.sent_at IS 'When the mail server or webhook last accepted a notification. Null if none has been sent.';
 
-COMMENT ON COLUMN subscriptions.problem IS 'Why the last notification could not be delivered. Null if there was no failure, or the user has resumed the subscription since.';
+COMMENT ON COLUMN subscriptions.problem IS 'The error from a failed notification, for display to the user. Null if none is recorded. It is cleared when a later attempt succeeds or finds nothing to send, or when the user resumes the subscription.';
 
-COMMENT ON COLUMN subscriptions.chosen_at IS 'When the user created the subscription, or last changed which list it covers. The next notification after that treats all its domains as newly followed. Null if the time is unknown.';
+COMMENT ON COLUMN subscriptions.chosen_at IS 'When the user created the subscription, or last changed which list it covers. It is used to tell which domains are new to the subscription (see ppcfetch/reporting/messages/scope.py). Null if the time is unknown.';
 
 COMMENT ON COLUMN subscriptions.told_position IS 'The serial number (events.position) up to which news has been processed for this subscription. The next notification continues after it.';
 
@@ -3066,9 +3066,9 @@ COMMENT ON COLUMN subscriptions.waiting_since IS 'When a due notification last b
 
 COMMENT ON COLUMN subscriptions.skipped_domains IS 'Domains that a software upgrade added to this subscription. Their news from before the upgrade (skipped_until) is not sent. The array is normally empty.';
 
-COMMENT ON COLUMN subscriptions.skipped_until IS 'When a software upgrade added the domains in skipped_domains to this subscription. Their news from before this time is not sent. Null if no domains were added.';
+COMMENT ON COLUMN subscriptions.skipped_until IS 'When a software upgrade extended this subscription to more domains (skipped_domains), whose earlier news is not sent. The time remains after skipped_domains is emptied. Null if the upgrade added no domains.';
 
-COMMENT ON COLUMN subscriptions.mail_failing_since IS 'When the site''s own mail server first failed to accept the notification that is still waiting to be sent. Null if there is no such failure.';
+COMMENT ON COLUMN subscriptions.mail_failing_since IS 'When this subscription''s e-mails began to fail because of the site''s own mail server. The next e-mail tells the user of the outage. Null if no outage is recorded.';
 
 COMMENT ON COLUMN subscriptions.told_notice IS 'The serial number (watch_notices.position) of the last status notice that was sent, such as a notice that checks are late. It is 0 if none has been sent.';
 
@@ -3136,7 +3136,7 @@ CREATE VIEW team_domains AS
      JOIN lists ON ((lists.id = list_domains.list_id)))
   WHERE lists.for_team;
 
-COMMENT ON VIEW team_domains IS 'One row is a domain on a list that the site''s team edits together; a domain on several such lists appears several times. For these domains, the team''s members share their decisions on who is behind an advertiser.';
+COMMENT ON VIEW team_domains IS 'One row is a domain on a list that the site''s operators and colleagues edit together (lists.for_team). These users share their reviews of the domain''s advertisers (see the table verdicts). A domain appears once for each such list.';
 
 CREATE TABLE turns (
     name text NOT NULL,
@@ -3154,7 +3154,7 @@ COMMENT ON COLUMN turns.holder IS 'The name of the process that last acquired th
 
 COMMENT ON COLUMN turns.incarnation IS 'No longer used. Early releases stored a number here to tell apart worker processes with the same name.';
 
-COMMENT ON COLUMN turns.process IS 'The unique ID of the process that last acquired the lock, which tells apart processes with the same name. Null if an early release wrote the row.';
+COMMENT ON COLUMN turns.process IS 'The unique ID of the process that last acquired the lock, which tells apart processes with the same name. Early releases do not write this column, so it may be null or left over from an earlier holder.';
 
 CREATE VIEW undecided_jobs AS
  SELECT id,
@@ -3211,9 +3211,9 @@ COMMENT ON COLUMN users.time_zone IS 'The user''s time zone as an IANA name, suc
 
 COMMENT ON COLUMN users.colleague IS 'True if the user has been added to the site''s team, and so may edit the team''s lists of domains. Operators belong to the team even without this flag.';
 
-COMMENT ON COLUMN users.invitation_error IS 'Why the latest invitation could not be e-mailed to the user. Null if it was sent, or if there was none.';
+COMMENT ON COLUMN users.invitation_error IS 'Why an invitation could not be e-mailed to the user, for display to operators. Null if there is no unresolved failure: the error is cleared, for example, when a later link is e-mailed or an operator gets a link to pass on by hand.';
 
-COMMENT ON COLUMN users.invited_by IS 'The operator who sent the user''s latest invitation (users.id). Null if no sender was recorded, or the sender''s account has been deleted.';
+COMMENT ON COLUMN users.invited_by IS 'The operator who last invited the user through the site (users.id), and who is named in the invitation e-mail. Null if no operator was recorded, or the operator''s account has been deleted.';
 
 ALTER TABLE users ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -3232,11 +3232,11 @@ COMMENT ON COLUMN visits.began_at IS 'When the user first opened the inbox. Earl
 
 COMMENT ON COLUMN visits.last_at IS 'When the user last opened the inbox.';
 
-COMMENT ON COLUMN visits.before IS 'When the user last marked the news in the inbox as read. If they never have, it is a week before their first visit. Null only in rows from early releases.';
+COMMENT ON COLUMN visits.before IS 'The time up to which the news in the user''s inbox counts as read. It starts a week before their first visit, and advances when they mark new items as read. Null only in rows from early releases.';
 
 COMMENT ON COLUMN visits.feed IS 'The secret token in the URL of the user''s news feed.';
 
-COMMENT ON COLUMN visits.seen_position IS 'The serial number (events.position) up to which the user has marked the news as read. Null if they never have.';
+COMMENT ON COLUMN visits.seen_position IS 'The serial number (events.position) up to which the news in the user''s inbox counts as read. It advances when they mark the news as read. Null if no position has been recorded yet.';
 
 CREATE TABLE watch_agreements (
     user_id bigint NOT NULL,
@@ -3250,13 +3250,13 @@ CREATE TABLE watch_agreements (
 
 COMMENT ON TABLE watch_agreements IS 'One row is a user''s agreement to pay for the first complete check of a large domain that they watch. The cost comes out of the user''s budget for automatic checks.';
 
-COMMENT ON COLUMN watch_agreements.goes_first IS 'True if the user accepted that this check may delay the checks of their other watched domains. False for agreements made before release 0.12.0, which promised no such delay.';
+COMMENT ON COLUMN watch_agreements.goes_first IS 'True if the user accepted that the domain''s first complete check may delay the checks of their other watched domains. False for agreements from before release 0.12.0, when users were promised that other checks would not be delayed.';
 
-COMMENT ON COLUMN watch_agreements.searches_left IS 'How many billable searches remain of the maximum that the user agreed to. If the user was shown no maximum, as through the API, it is null until the check starts.';
+COMMENT ON COLUMN watch_agreements.searches_left IS 'How many more searches (requests that the data provider bills) the user has agreed to spend on the domain''s first complete check. Null if no maximum has been set yet; the scheduler then sets one when it starts the check.';
 
 COMMENT ON COLUMN watch_agreements.fetch_id IS 'The check that last ran under this agreement (fetches.id), which may have been deleted since. Null if none has started yet.';
 
-COMMENT ON COLUMN watch_agreements.counted_searches IS 'The check''s count of billable searches (jobs.searches) when searches_left was last updated. Only searches beyond this count still have to be deducted.';
+COMMENT ON COLUMN watch_agreements.counted_searches IS 'How many billable searches the agreed check had made (jobs.searches) when searches_left was last updated. It keeps a search from being deducted from searches_left twice.';
 
 CREATE TABLE watch_notices (
     user_id bigint NOT NULL,
@@ -3278,17 +3278,17 @@ COMMENT ON COLUMN watch_notices.kind IS 'What the notice says: "stopped" (checks
 
 COMMENT ON COLUMN watch_notices.payer IS 'The user whose budget pays for the domain''s automatic checks (users.id). This is the notified user, or the owner of a list that they follow.';
 
-COMMENT ON COLUMN watch_notices.since IS 'For a notice about delayed checks, the time of the last check before the delay, or the start of the watch if that is later. For the kinds "asking" and "cost", when the notice was raised. Null for a "cost" row while the cost has not risen.';
+COMMENT ON COLUMN watch_notices.since IS 'When the situation that the notice describes began. Late checks count from the domain''s previous check or the start of the watch, whichever is later. Notices of the kinds "asking" and "cost" count from when they were raised. Null while there is nothing to report.';
 
-COMMENT ON COLUMN watch_notices.running_ads IS 'For the kind "cost", the domain''s number of running ads when the watch began, or at its first complete check if that came later. Growth is measured against this baseline. Null for other kinds.';
+COMMENT ON COLUMN watch_notices.running_ads IS 'The domain''s number of running ads early in the watch, once a complete check had counted them. It is the baseline for warning the user that checks have become more expensive. Null unless the column kind is "cost".';
 
 COMMENT ON COLUMN watch_notices."position" IS 'The notice''s serial number, by which notifications track whether they have reported it (subscriptions.told_notice). Null while there is nothing to report.';
 
-COMMENT ON COLUMN watch_notices.reason IS 'An explanation for the user. For the kinds "stopped" and "resumed", it says why the checks were late. For "asking", it says why the user''s previous agreement to the cost ended. Null if there is no explanation.';
+COMMENT ON COLUMN watch_notices.reason IS 'The explanation that the user sees in the notice: why the domain''s checks were late, or why the user must approve the cost of its first check again. Null if no explanation is stored.';
 
-COMMENT ON COLUMN watch_notices.ended_at IS 'For the kind "resumed", when the domain was checked again after the gap. Null for other kinds.';
+COMMENT ON COLUMN watch_notices.ended_at IS 'When the domain was checked again after its checks had been overdue. Null unless the column kind is "resumed".';
 
-COMMENT ON COLUMN watch_notices.chosen_interval IS 'The configured time between checks of the domain, before it was lengthened to fit the budget. Only notices of the kind "slowed" use it, and it may be null in others.';
+COMMENT ON COLUMN watch_notices.chosen_interval IS 'The configured time between checks of the domain when the notice was created. It is used to tell the user the new, longer interval if their budget allows fewer checks. Null if it was not recorded, as in notices about cost.';
 
 CREATE TABLE watches (
     user_id bigint NOT NULL,
@@ -3312,7 +3312,7 @@ UNION
      JOIN lists ON (((lists.id = list_watches.list_id) AND (lists.shared OR (lists.user_id = list_watches.user_id)))))
      JOIN list_domains ON ((list_domains.list_id = lists.id)));
 
-COMMENT ON VIEW watched_domains IS 'One row is a user and a domain that the user watches, either directly or through a watched list.';
+COMMENT ON VIEW watched_domains IS 'No longer used. One row is a user and a domain that the user watches, but the view ignores access to lists through the team. The code uses WATCHED_SQL in ppcfetch/tracking/scope.py instead.';
 
 CREATE TABLE wording_queue (
     id bigint NOT NULL,
@@ -3327,9 +3327,9 @@ CREATE TABLE wording_queue (
 
 COMMENT ON TABLE wording_queue IS 'One row is an ad with new or changed text that a worker has yet to split into phrases and store in ad_versions. A trigger on ad_content adds the rows.';
 
-COMMENT ON COLUMN wording_queue.retry_at IS 'When a worker may next try to process this ad. Null means as soon as possible.';
+COMMENT ON COLUMN wording_queue.retry_at IS 'When the ad is next due to be processed. A worker may take it earlier, along with other ads of the same domain. Null means as soon as possible.';
 
-COMMENT ON COLUMN wording_queue.is_inherited IS 'True if an upgrade queued the ad, and the earlier release may already have reported its text. Resulting events are backdated, so that users are not notified twice.';
+COMMENT ON COLUMN wording_queue.is_inherited IS 'True if the ad was queued by an upgrade from a ppcfetch release before 0.5, which may already have notified users of the ad''s text. Events about that text are backdated, so that users are not notified twice.';
 
 COMMENT ON COLUMN wording_queue.is_past IS 'True if the ad''s text must not be announced as news, for example because OCR has only read the same picture again.';
 
@@ -3346,7 +3346,7 @@ COMMENT ON TABLE worker_runs IS 'One row is a worker process that is still runni
 
 COMMENT ON COLUMN worker_runs.process IS 'The unique ID of the worker process, made of its host, process ID, release and a UUID.';
 
-COMMENT ON COLUMN worker_runs.died_at IS 'The time by which the worker process had died. It is filled in by the next worker that starts, and is null until the death is noticed.';
+COMMENT ON COLUMN worker_runs.died_at IS 'The estimated time of the worker process''s death; the real time may be earlier. Null until another worker, on starting, notices that the process is gone.';
 
 CREATE TABLE workers (
     consumer text NOT NULL,
@@ -3373,9 +3373,9 @@ COMMENT ON COLUMN workers.lease IS 'How long the worker''s lease on a job stays 
 
 COMMENT ON COLUMN workers.process_key IS 'The key of the PostgreSQL advisory lock that the worker''s connections hold to show that it is alive. Older releases do not write it, so it may be null or left over from an earlier process.';
 
-COMMENT ON COLUMN workers.server_started_at IS 'The start time of the PostgreSQL server when the worker last renewed its registration. A restart releases the advisory lock that shows a worker to be alive, so this tells a restart from the worker''s death. Null if the worker held no such lock.';
+COMMENT ON COLUMN workers.server_started_at IS 'PostgreSQL''s start time, as seen at the worker''s last registration or renewal. It keeps a database restart from being mistaken for the worker''s death, since both release the worker''s advisory lock (process_key). Null if the worker held no such lock.';
 
-COMMENT ON COLUMN workers.seen_at IS 'When the worker last renewed its registration. Null if an older release wrote the row.';
+COMMENT ON COLUMN workers.seen_at IS 'When the worker last renewed its registration. Older releases do not write this column, so it may be null or left over from an earlier process.';
 
 ALTER TABLE ONLY account_mail
     ADD CONSTRAINT account_mail_change_id_key UNIQUE (change_id);
