@@ -10,7 +10,12 @@ PIP := PIP_NO_COMPILE=1 PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_NO_INPUT=1 $(BIN)/py
 INSTALL := $(BIN)/python requirements/install.py
 CODE := ppcfetch web workers migrations fixtures tests
 CLOCK = $(if $(WHEN),$(BIN)/python -m tests.support.moved_clock "$(WHEN)")
-PYTEST = $(CLOCK) $(BIN)/python -m pytest --durations 10 $(if $(JUNIT),--junitxml $(JUNIT)/$@.xml)
+# Tests create and delete many databases, which is quicker in memory. It needs 8 GiB of room.
+IN_MEMORY = $(shell [ -z "$(TMPDIR)" ] && [ -w /dev/shm ] \
+	&& ! grep -qs ' /dev/shm .*noexec' /proc/mounts \
+	&& df -Pk /dev/shm | awk 'NR == 2 && $$4 >= 8 * 1024 * 1024 { print "TMPDIR=/dev/shm" }')
+PYTEST = $(IN_MEMORY) $(CLOCK) $(BIN)/python -m pytest --durations 10 \
+	$(if $(JUNIT),--junitxml $(JUNIT)/$@.xml)
 # More test processes than cores, because tests also wait, and long tests wait more.
 EXTRA_JOBS = 1
 proof suite: EXTRA_JOBS = 2

@@ -9,6 +9,7 @@ which builds are used.
 
 - `JOBS=2` sets the number of test processes. The default is one more than the cores (two for
   `make proof` and `make suite`), at most 8.
+- `TMPDIR=/tmp` keeps temporary files on disk. The default is /dev/shm if that has 8 GiB of room.
 - `SOAK=1` runs the larger samples of `make soak`.
 - `BARE=1` runs as if no optional program were installed, and so on the wheels' servers.
 - `REQUIRE_ALL=1` fails tests whose Debian package is missing.
@@ -31,7 +32,7 @@ from typing import Any
 
 import pytest
 import structlog
-from hypothesis import HealthCheck, settings
+from hypothesis import HealthCheck, settings, strategies
 from hypothesis.internal.conjecture import providers
 from xdist.scheduler import LoadFileScheduling
 
@@ -156,6 +157,13 @@ def pytest_make_collect_report(collector: pytest.Collector) -> Iterator[None]:
         with suppress(OSError):  # Some network drives refuse this lock.
             fcntl.flock(file, fcntl.LOCK_EX)
         return (yield)
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtestloop(session: pytest.Session) -> None:
+    """Fill Hypothesis's cache of Unicode tables once, while the test processes are collecting."""
+    if session.config.pluginmanager.has_plugin("dsession"):
+        strategies.text().validate()
 
 
 def pytest_report_header() -> str:
