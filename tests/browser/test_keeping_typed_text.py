@@ -225,6 +225,7 @@ def test_typing_during_an_update_replaces_another_tabs_text_in_the_open(open_for
     assert violations(page) == []
 
 
+@pytest.mark.quick
 def test_typed_dates_show_their_draft_and_outlast_a_reload(open_form, site):
     page, recent = open_form(), ReportPeriod.until(archive_today())
     comment(page).fill("Recent")

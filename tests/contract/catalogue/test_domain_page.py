@@ -194,6 +194,7 @@ def test_the_figures_of_a_domain_are_about_its_last_complete_check(
     assert found.figures[AdFormat.TEXT].active == 1
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("admitted", "ahead"), [(True, 1), (False, 2)])
 def test_a_queued_fetch_has_a_position(
     engine: Engine, catalogue: Catalogue, *, admitted: bool, ahead: int
@@ -279,6 +280,7 @@ def test_a_fetch_that_waits_for_a_retry_knows_when_and_why(
     assert (waiting.ahead, waiting.error) == (None, "the archive is busy")
 
 
+@pytest.mark.proof
 def test_the_listed_ads_are_the_counted_ones(engine: Engine, database_url: str) -> None:
     fetched(engine, ad(1))
     reader = make_engine(database_url, application="test", pool_size=1, read_only=True)

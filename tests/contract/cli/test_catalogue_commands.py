@@ -5,7 +5,6 @@ import pytest
 from ppcfetch.tracking.lists.cancelling import BATCH
 
 
-@pytest.mark.proof
 def test_a_repeated_import_of_several_batches_is_called_off(commands):
     domains = "".join(f"shop-{number}.example\n" for number in range(BATCH + 2)).encode()
     for _ in range(2):

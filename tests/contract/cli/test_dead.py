@@ -163,7 +163,6 @@ def test_a_job_that_is_not_dead_is_not_shown(commands: Commands) -> None:
     assert "is not dead but queued" in str(result.exception)
 
 
-@pytest.mark.proof
 def test_jobs_can_be_filtered_by_state_pool_and_domain(commands: Commands) -> None:
     (dead,) = dead_jobs(commands)
     queued = commands.database.queued("other.example")

@@ -108,6 +108,7 @@ def test_people_read_check_where_programs_read_walk(commands: Commands) -> None:
         assert '"walk"' in commands.run(*command, "--json").stdout
 
 
+@pytest.mark.proof
 def test_the_fetch_is_described_before_its_job(commands: Commands) -> None:
     asked = commands.database.ask()
     lease = commands.database.lease(asked.jobs[0][0])

@@ -112,7 +112,6 @@ def test_a_folder_that_somebody_has_used_gets_no_list(folder, account):
     assert (DEMO_CLIENT,) not in folder.run("SELECT domain FROM fetches")
 
 
-@pytest.mark.quick
 def test_a_folder_for_real_ads_gets_nothing_even_if_it_is_started_with_the_emulator(folder):
     folder.start(is_real=True)
     folder.run("DELETE FROM users RETURNING id")

@@ -84,6 +84,7 @@ def test_without_redis_the_rows_are_shown_alone(commands: Commands) -> None:
     assert {row["messages_waiting"], row["ledger_difference"], row["workers"]} == {None}
 
 
+@pytest.mark.proof
 def test_a_pause_and_workers_are_shown(commands: Commands) -> None:
     commands.start_worker("host1 pid 7 release 0.9 uuid")
     commands.database.pauses.pause(
@@ -224,6 +225,7 @@ def test_doctor_does_not_need_the_source_of_the_site(commands: Commands) -> None
     assert found == "PPCFETCH_ASK_ABOVE_PAGES is 20 for the site, 5 for workers"
 
 
+@pytest.mark.proof
 def test_a_worker_tells_with_which_settings_it_started(commands: Commands) -> None:
     settings = load_settings(
         database_url=commands.database_url,

@@ -85,7 +85,6 @@ def test_a_disabled_person_is_signed_out_and_their_keys_stop(commands: Commands)
     assert (sessions.user_of(token), bool(keys.owner(key))) == (None, True)
 
 
-@pytest.mark.proof
 def test_an_operator_can_become_an_ordinary_person_and_leave(commands: Commands) -> None:
     commands.run("user", "add", ADA, content=PASSWORD.encode())
 

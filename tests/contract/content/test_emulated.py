@@ -75,6 +75,7 @@ def test_no_address_is_requested_twice_not_even_that_of_a_picture_in_scripts(pos
     assert max(Counter(urls).values()) == 1
 
 
+@pytest.mark.proof
 def test_words_in_the_address_of_a_script_cost_no_request(postgres):
     domain = "kumo-no-mori.example"
     texts = [ad for ad in listed(domain) if ad.format is AdFormat.TEXT]

@@ -97,6 +97,7 @@ def test_a_killed_worker_repeats_one_step_at_most(content: Content) -> None:
     ]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("failure", "state", "problem"),
     [

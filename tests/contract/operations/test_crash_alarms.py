@@ -41,6 +41,7 @@ def queue(rig, number):
     return [rig.queued(f"shop-{index}.example") for index in range(number)]
 
 
+@pytest.mark.proof
 def test_jobs_that_shared_a_dying_worker_are_all_listed_and_none_is_blamed(commands):
     rig = commands.database
     jobs = queue(rig, 4)

@@ -33,7 +33,6 @@ pytestmark = pytest.mark.proof
 DAY = timedelta(days=1)
 
 
-@pytest.mark.quick
 def test_the_old_form_of_a_webhook_equals_the_one_made_of_events(engine):
     own, old_price = started(60, 1), started(60, 2, last_shown=ago(9))
     gone = started(60, 3, advertiser_id="AR02", last_shown=ago(38))

@@ -103,6 +103,7 @@ def test_the_range_of_a_total_holds_the_true_number(client, ads):
     assert total.lower <= ads <= total.upper <= 2 * ads
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("had_ads", [False, True])
 def test_no_ads_is_believed_while_other_domains_have_some(client, had_ads):
     page = client.page(Query(NO_ADS, expects_ads=had_ads), None)

@@ -126,6 +126,7 @@ def test_nobody_can_have_messages_sent_to_others(site: Site) -> None:
     assert send(browser, "/login", email="victim@mail.example", password=NEW).status_code == 422
 
 
+@pytest.mark.proof
 def test_without_mail_a_domain_cannot_be_proven(site: Site) -> None:
     agency = site.variant(registration=Registration.parse("@mail.example")).visitor()
 

@@ -262,7 +262,6 @@ def test_only_a_new_link_has_the_launch_of_an_agency_and_its_mark(site, ada, riv
     assert texts(site.visitor(), link, ".act") == []
 
 
-@pytest.mark.quick
 def test_tables_have_no_count_where_a_removal_has_left_it_unknown(ada, rival):
     rival.runs(2, days(-500), by=OAK)
     gone = rival.runs(20, days(-500), **AGENCY)

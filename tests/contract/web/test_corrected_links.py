@@ -288,7 +288,6 @@ def test_a_move_that_is_merged_when_it_is_judged_again_withdraws_nothing(site):
     assert corrections_in(ada.get(FORM).text) == []
 
 
-@pytest.mark.quick
 def test_a_misread_use_of_the_brand_is_corrected(site):
     ada = store_rival(site, ("Oak Furniture", 1, 400, 0))
     [ad] = batch("yew.example", [900], 5)

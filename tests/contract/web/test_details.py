@@ -44,6 +44,7 @@ def store(site, profile):
         store_profile(connection, profile)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("response", "said"),
     [

@@ -86,6 +86,7 @@ def test_who_pays_is_in_sight_and_its_other_figures_are_one_click_away(ada, verd
     assert shown == [False, True]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("days", "caption"), [(3, "since"), (4, "last shown")])
 def test_only_a_running_ad_is_captioned_with_since(site, days, caption):
     ad = an_ad(1, first_shown=NOW - 40 * DAY, last_shown=NOW - days * DAY)

@@ -186,6 +186,7 @@ def test_no_route_and_no_table_has_a_hidden_name(site, workers):
         site.services.catalogue.read(lambda reader: reader.execute(text("TABLE hidden_names")))
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("name", "said", "left"),
     [

@@ -40,6 +40,7 @@ def test_unchanged_rows_are_read_once(ada):
     assert sum("AS face" in statement for statement in sent) == 1
 
 
+@pytest.mark.proof
 def test_the_rows_follow_new_words_and_a_new_count(site, ada):
     assert texts(ada, "/", ".tally b")[0] == "53"
 

@@ -39,6 +39,7 @@ def days_ago(days):
     return day(archive_day(ago(days)))
 
 
+@pytest.mark.proof
 def test_the_sentence_counts_all_running_ads_whatever_the_filters(site):
     check(site, *RUNNING, *ENDED)
     sentence = "2 advertisers run 13 Google ads to oak.example"

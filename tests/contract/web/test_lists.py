@@ -225,6 +225,7 @@ def test_the_owner_tries_failed_domains_again_and_cancels_the_rest(site: Site) -
     assert "Not checked yet 3" in words(cancelled, ".tabs")
 
 
+@pytest.mark.proof
 @pytest.mark.usefixtures("listed")
 def test_an_open_page_learns_what_has_been_read(site: Site) -> None:
     ada = site.signed_in()

@@ -156,7 +156,6 @@ def test_an_offer_is_not_called_new_until_the_older_ads_are_read_and_the_page_sa
     assert "more may follow" in ada.get("/lists/5").text
 
 
-@pytest.mark.quick
 def test_an_open_page_learns_that_reading_has_ended(site, ada):
     def poll():
         page = BeautifulSoup(ada.get("/lists/5").text, "lxml")

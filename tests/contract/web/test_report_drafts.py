@@ -259,7 +259,6 @@ def test_a_program_replaces_its_own_text_without_a_conflict(site, ada):
     assert site.run("SELECT replaced FROM report_choices") == [([],)]
 
 
-@pytest.mark.quick
 def test_the_released_methods_store_a_whole_brief(site, ada):
     link_of(ada, comment="Linked", title="Rivals", **edits(ada.get(FORM)))
     [link], choices = site.services.reports.of_list(5, ADA.id), site.services.report_choices

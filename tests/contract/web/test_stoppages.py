@@ -21,6 +21,7 @@ def banner(site, user=ADA):
     return text_of(site, user, "/", ".inbox > #stopped:first-child")
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("cause", CAUSES)
 def test_even_an_empty_inbox_begins_with_why_checks_have_stopped(site, cause):
     assert banner(site) == ""

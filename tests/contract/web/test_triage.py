@@ -171,7 +171,6 @@ def test_an_owner_with_an_unlike_name_is_one_click(site, path):
     assert account_for(site, ADA) == "own"
 
 
-@pytest.mark.quick
 def test_an_impostor_is_neither_own_nor_ticked_and_equal_names_are_told_apart(site):
     twin, helpline = f"AR{4711:020}", f"AR{3:020}"
     ads = [

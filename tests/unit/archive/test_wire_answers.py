@@ -221,6 +221,7 @@ SHAPES = st.recursive(
 )
 
 
+@pytest.mark.proof
 @given(SHAPES.map(wire) | st.binary(max_size=64))
 def test_any_body_is_a_page_or_a_known_error(body: bytes) -> None:
     outcome = outcome_of(body)

@@ -135,6 +135,7 @@ def test_no_computed_company_ends_in_a_fall():
         assert counts[-1] >= 0.95 * max(counts[-MONTH:]), domain
 
 
+@pytest.mark.proof
 def test_the_demo_lists_every_ad_of_the_plain_emulator_with_its_words():
     archives = [Archive(SEED, date(2026, 12, 30), is_demo=is_demo) for is_demo in (False, True)]
 

@@ -112,6 +112,7 @@ def test_a_cursor_of_the_real_archive_is_understood_to_the_second() -> None:
     assert shown == datetime(2023, 7, 10, 7, 5, 23, tzinfo=UTC)
 
 
+@pytest.mark.proof
 def test_a_cursor_is_the_last_rows_time_and_a_tie_between_equal_times() -> None:
     pages = walk(emulator(), "ads-400.example", 1)[:-1]
 

@@ -42,6 +42,7 @@ def script_of(calls: Calls, ad: Ad) -> Reply:
     return calls.preview(f"{address.path}?{address.query}")
 
 
+@pytest.mark.proof
 def test_every_picture_is_there_in_the_size_that_is_promised(calls: Calls) -> None:
     checked = set()
     for ad, truth in ads_of(calls, DOMAIN):

@@ -78,6 +78,7 @@ def test_a_stale_consumer_cannot_write_a_page(engine: Engine) -> None:
     assert row(engine, "SELECT pages FROM jobs")["pages"] == 0
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("state", ["queued", "cancelled", "dead", "done"])
 def test_no_page_is_saved_for_a_job_that_is_not_running(engine: Engine, state: str) -> None:
     lease = lease_of(engine)

@@ -92,7 +92,6 @@ def last_fetch(worker):
 
 
 @pytest.mark.parametrize("source", PROVIDERS)
-@pytest.mark.quick
 def test_what_a_short_first_check_misses_is_found_by_the_next(worker, source):
     start(worker, source)
     worker.emulator.calls.behave("searches", Behaviour(churn_per_page=3))

@@ -60,6 +60,7 @@ def copy(raw):
         list(rows)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     "call",
     [lambda raw: raw.execute("SELECT 1"), lambda raw: raw.commit(), in_pipeline, copy],

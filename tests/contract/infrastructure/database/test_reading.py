@@ -61,6 +61,7 @@ def test_a_reading_connection_still_cannot_write(engine):
     assert read(engine, text("SELECT domain FROM domains")) == []
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     "texts", [[], [""], ["NULL", "null"], ['a"b', "c\\", "{d,e}", " é\n"], ["a", None]]
 )

@@ -85,6 +85,7 @@ def test_a_quiet_read_may_last_longer_than_other_answers(real_redis_url: str) ->
     connections.close()
 
 
+@pytest.mark.proof
 def test_a_command_that_is_not_answered_is_sent_once() -> None:
     seen = []
 

@@ -30,6 +30,7 @@ def answer(content, preview, shown):
     content.archive.answers[preview.url.partition("&sig=")[0]] = shown
 
 
+@pytest.mark.proof
 def test_each_ad_comes_once_and_says_how_it_is_known(content, postgres, download):
     answer(content, script(4), AdContent(Words("Sale", display_url="www.other.example/sale")))
     content.walked(text_ad(1), text_ad(2, image(2)), text_ad(3))

@@ -36,6 +36,7 @@ def try_for_last_time(reader):
     reader.works()
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("refusal", [PAUSED, ODD])
 def test_a_refusal_of_all_mail_is_an_alarm_and_everybody_gets_theirs_later(reader, box, refusal):
     box.refusal = refusal

@@ -77,6 +77,7 @@ def test_every_chat_shows_messages_and_alarms(reader):
     assert sum(at.endswith("?wait=true") for at, _ in received) == 2
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("path", "status", "body", "reason"),
     [

@@ -35,6 +35,7 @@ def test_a_hook_is_quoted_with_the_opening_of_its_description(shop, description,
     assert rows(shop) == [f"Shoes has a new message: “Are Your Feet Wet?{opening}”"]
 
 
+@pytest.mark.proof
 def test_a_message_keeps_the_whole_headline_of_its_time(shop):
     launch(shop, "Boots | Are Your Feet Wet?")
     row = "Shoes has a new message: “Are Your Feet Wet?” (the ad also says “Boots”)"

@@ -78,7 +78,6 @@ def test_an_ad_keeps_its_words_and_its_next_change_is_news(start, read, as_pictu
     assert len(shop.run(EVENTS)) > len(events)
 
 
-@pytest.mark.quick
 def test_labels_that_were_stored_as_words_are_taken_back_when_read_again(start):
     shop = Shop(start, lambda _body: Transcript("Some other words", "Latin"), as_picture=False)
     before = shop.run(SAID)

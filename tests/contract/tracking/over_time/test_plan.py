@@ -310,6 +310,7 @@ def test_a_program_that_repeats_its_request_does_not_buy_the_rest(start):
     assert (confirmed.status_code, confirmed.json["state"], site.billed) == (200, "done", 5)
 
 
+@pytest.mark.quick
 def test_the_command_says_what_the_rest_costs_and_neither_buys_it_nor_waits(start, product):
     site = start("serpapi", {"ask_above_pages": 2})
     commands = Commands(site.postgres, product.redis_url, site.postgres.url)

@@ -12,6 +12,7 @@ def colleague(site):
     return Person(site.site, "ben", operator=False)
 
 
+@pytest.mark.proof
 def test_a_slower_list_of_the_same_domain_stops_no_watch_after_an_outage(start):
     site = start(per_month=1000)
     site.ada.post("/lists", name="Shops", domains=SMALL)

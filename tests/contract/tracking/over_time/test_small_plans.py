@@ -55,7 +55,6 @@ def test_five_real_brands_are_read_whole_after_an_agreement_on_the_next_morning(
     assert [len(site.checks(name)) for name in (OAK, TEAK)] == [1, 1]
 
 
-@pytest.mark.quick
 def test_the_form_says_what_starts_now_what_after_the_renewal_and_what_never(site):
     watch_brands(site, [(50, 40), (2450, 50), (950, 50), (3950, 50)])
 

@@ -382,7 +382,6 @@ def test_a_monthly_plan_that_is_paid_by_the_year_is_spread_over_a_month(start):
     assert round(site.quota.automatic_per_day) == 27
 
 
-@pytest.mark.quick
 def test_a_slow_check_names_the_hourly_limit_and_its_ceiling(start):
     site = start("serpapi", {"ask_above_pages": 8}, per_month=250, per_hour=4)
     site.postgres.run("INSERT INTO workers VALUES ('interactive.1', 'p', 'infinity')")

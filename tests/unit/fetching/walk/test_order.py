@@ -42,6 +42,7 @@ def test_a_reversed_mixed_or_repeated_page_still_breaks_the_order(ages):
     assert after(page(range(100)), page(ages), start=down_to(900)).dirty
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("fault", ["stray_row", "stray_last_row"])
 def test_stray_rows_change_neither_the_ads_nor_the_cost_of_a_refresh(fault):
     until = NOW - timedelta(days=3)
