@@ -103,7 +103,8 @@ def _try_uv(arguments: Sequence[str], log: IO[str]) -> bool:
         run = partial(subprocess.run, stdout=log, stderr=log, check=True)
         if "UV_CONSTRAINT" in environment:
             # uv refuses a constraint such as `numpy<3` while it requires hashes, so check it first.
-            run([*command, "--dry-run", "--no-deps"], env=environment)
+            no_deps = [] if "--no-deps" in arguments else ["--no-deps"]  # uv refuses it twice.
+            run([*command, "--dry-run", *no_deps], env=environment)
             del environment["UV_CONSTRAINT"]
         run([*command, "--require-hashes"], env=environment)
     except (OSError, subprocess.CalledProcessError) as error:

@@ -16,7 +16,7 @@ pytestmark = pytest.mark.proof
 UV = Path(sys.executable).with_name("uv")
 
 
-def installer(folder, *, uv=UV, setting="", digest=None):
+def installer(folder, *options, uv=UV, setting="", digest=None):
     """Install a package that only pip's settings lead to; return which program did it, if any."""
     venv.create(folder / "env", symlinks=True)
     (folder / "env/bin/uv").symlink_to(uv)
@@ -33,7 +33,7 @@ def installer(folder, *, uv=UV, setting="", digest=None):
         f"[install]\nindex-url = {project.parent.as_uri()}\n{setting}"
     )
 
-    command = [folder / "env/bin/python", ROOT / "requirements/install.py", "-r", lock]
+    command = [folder / "env/bin/python", ROOT / "requirements/install.py", "-r", lock, *options]
     env = dict.fromkeys(("HOME", "XDG_CONFIG_DIRS"), str(folder))
     if subprocess.call(command, env=env) != 0:
         return None
@@ -58,6 +58,12 @@ def test_pips_constraints_are_followed(tmp_path, constraint, expected):
     (tmp_path / "constraints").write_text(constraint)
 
     assert installer(tmp_path, setting=f"constraint = {tmp_path}/constraints") == expected
+
+
+def test_uv_follows_constraints_also_without_dependencies(tmp_path):
+    (tmp_path / "constraints").write_text("other<2")
+
+    assert installer(tmp_path, "--no-deps", setting=f"constraint = {tmp_path}/constraints") == "uv"
 
 
 def test_neither_installs_a_file_with_another_hash(tmp_path):
