@@ -32,6 +32,8 @@ def test_a_search_for_bad_input_finds_none(reader: str, tmp_path: Path) -> None:
     limits = [
         "-seed=1",
         f"-runs={runs}",
+        # Otherwise libFuzzer runs its examples again on a timer, even past the number of runs.
+        "-reload=0",
         "-max_len=20000",
         "-timeout=60",
         "-rss_limit_mb=1024",
