@@ -36,6 +36,7 @@ from ppcfetch.infrastructure.embedded.supervisor import (
     Program,
     Supervisor,
 )
+from ppcfetch.infrastructure.embedded.system_user import find_data_root
 from ppcfetch.infrastructure.embedded.wheels import require_local
 from ppcfetch.infrastructure.memory import fill_heap_gaps, release_memory
 from ppcfetch.pool import Pool
@@ -259,7 +260,7 @@ def running_database(settings: Settings) -> Iterator[str]:
     else:
         server = choice.database_server(settings.data_dir)
         # Production has PostgreSQL but no wheels. A forgotten URL must not create a database there.
-        if not os.access(server.folder, os.F_OK):
+        if not (os.access(server.folder, os.X_OK) and find_data_root(server.folder)):
             require_local("the embedded database", otherwise=", or set PPCFETCH_DATABASE_URL")
         with server:
             yield server.url

@@ -188,6 +188,10 @@ def test_without_the_wheels_a_command_opens_a_database_but_creates_none(folder, 
         pass
     assert not settings.data_dir.exists()
 
+    (settings.data_dir / "postgres").mkdir(parents=True)  # as after a failed first start
+    with pytest.raises(ConfigurationError, match=refusal), running_database(settings):
+        pass
+
     store_database(settings.data_dir, "9")
     with pytest.raises(ConfigurationError, match="by PostgreSQL 9"), running_database(settings):
         pass
