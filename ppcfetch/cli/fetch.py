@@ -34,6 +34,7 @@ from ppcfetch.cli.terminal import json_option, print_json, print_rows, printable
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchReason, FetchState, WalkScope
+from ppcfetch.fetching.refresh.postgres.continuing import is_recently_stopped
 from ppcfetch.fetching.refresh.postgres.spending import read_price
 from ppcfetch.fetching.refresh.price import describe_price
 from ppcfetch.fetching.refresh.request import RefreshRequest, request_refresh
@@ -136,10 +137,10 @@ def _print_cost(catalogue: Catalogue, request: RefreshRequest) -> None:
     page = catalogue.state(request.domain)
     latest = page.latest
     existing = latest if latest and latest.state is FetchState.ACTIVE else None
-    if latest and latest.needs_consent and latest.finished_at:
+    if latest and latest.needs_consent:
         # A stopped check is reused if the user now consents, or if it is still fresh.
-        is_reused = request.gives_consent or page.now - latest.finished_at < request.window
-        existing = latest if is_reused else None
+        is_recent = catalogue.read(is_recently_stopped, latest.id, request.window)
+        existing = latest if request.gives_consent or is_recent else None
     price = catalogue.read(read_price, request.domain.name, request.reach, existing)
     if existing and request.gives_consent and price.needs_agreement:
         click.echo(describe_rest_price(existing, price), err=True)

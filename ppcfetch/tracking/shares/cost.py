@@ -8,21 +8,19 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import Fetch, WalkScope
+from ppcfetch.fetching.refresh.postgres.continuing import RECENTLY_STOPPED_SQL
 from ppcfetch.fetching.refresh.postgres.spending import read_sizes
 from ppcfetch.fetching.refresh.price import CheckCost, describe_price, price_check
 from ppcfetch.words import _
 
 # The domains with no active check, and no complete or stopped check within `:window`. `IS NOT true`
 # also keeps domains that were never checked.
-_SELECT_OUTDATED = text("""
+_SELECT_OUTDATED = text(f"""
 SELECT asked.domain FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 LEFT JOIN domains ON domains.domain = asked.domain
 WHERE (checked_at > now() - CAST(:window AS interval)) IS NOT true
     AND NOT EXISTS (SELECT FROM fetches WHERE fetches.domain = asked.domain AND state = 'active')
-    AND NOT EXISTS (
-        SELECT FROM stopped_checks
-        WHERE domain = asked.domain AND finished_at > now() - CAST(:window AS interval)
-    )
+    AND NOT EXISTS (SELECT FROM ({RECENTLY_STOPPED_SQL}) stopped WHERE domain = asked.domain)
 """)
 
 

@@ -18,6 +18,7 @@ from ppcfetch.fetching.refresh.fetch import IN_THE_FUTURE, Fetch, FetchReason, W
 from ppcfetch.fetching.refresh.parties import party_of
 from ppcfetch.fetching.refresh.postgres.budget import BudgetUsed, checks_left, require_allowance
 from ppcfetch.fetching.refresh.postgres.continuing import (
+    RECENTLY_STOPPED_SQL,
     Continuation,
     continue_for_watcher,
     stop_if_waiting,
@@ -65,8 +66,8 @@ LEFT JOIN LATERAL (
     SELECT fetches.id FROM fetches
     WHERE fetches.domain = asked.domain AND fetches.state = 'active'
     UNION ALL
-    SELECT id FROM stopped_checks WHERE domain = asked.domain AND :reason <> 'schedule'
-        AND finished_at > clock_timestamp() - CAST(:window AS interval)
+    SELECT id FROM ({RECENTLY_STOPPED_SQL}) stopped
+    WHERE domain = asked.domain AND :reason <> 'schedule'
     OFFSET 0
 ) active ON true
 LEFT JOIN LATERAL (

@@ -6,6 +6,7 @@ still count. If the page cursor has expired, the job restarts from the first pag
 """
 
 from dataclasses import dataclass
+from datetime import timedelta
 from typing import Any
 
 from sqlalchemy import Connection, text
@@ -17,6 +18,18 @@ from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMIT_CODES
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import NewJob
 from ppcfetch.queue.postgres.kinds import enqueue_jobs
+
+RECENTLY_STOPPED_SQL = """
+SELECT id, domain FROM stopped_checks
+WHERE finished_at > statement_timestamp() - CAST(:window AS interval)
+    -- An abandoned check has reached no ceiling, so a new check can get further.
+    AND (SELECT task ? 'abandoned' FROM jobs WHERE jobs.id = job_id) IS NOT true
+"""
+"""The stopped checks that requests reuse, because a new check would pay for the same pages."""
+
+_SELECT_IS_RECENTLY_STOPPED = text(f"""
+SELECT EXISTS (SELECT FROM ({RECENTLY_STOPPED_SQL}) stopped WHERE id = :fetch)
+""")  # noqa: S608 -- our own text
 
 # Adding a check takes a shared lock on this row, so none is added until the transaction ends.
 _LOCK_DOMAIN = text("SELECT FROM domains WHERE domain = :domain FOR UPDATE")
@@ -79,6 +92,12 @@ class Continuation:
     """The limit that applies if a provider bills the requests."""
     pages: int | None = None
     """The limit that applies if requests are free."""
+
+
+def is_recently_stopped(connection: Connection, fetch_id: int, window: timedelta) -> bool:
+    """Return whether a check stopped within `window`, and is reused instead of a new one."""
+    parameters = {"fetch": fetch_id, "window": window}
+    return bool(connection.scalar(_SELECT_IS_RECENTLY_STOPPED, parameters))
 
 
 def continue_check(connection: Connection, fetch: Fetch, rest: Continuation) -> int | None:

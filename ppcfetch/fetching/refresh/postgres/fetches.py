@@ -29,6 +29,7 @@ from ppcfetch.fetching.refresh.postgres.agreement import (
     join_billed,
 )
 from ppcfetch.fetching.refresh.postgres.budget import limit_reached
+from ppcfetch.fetching.refresh.postgres.continuing import is_recently_stopped
 from ppcfetch.fetching.refresh.postgres.ends import cancel_fetch
 from ppcfetch.fetching.refresh.postgres.handover import charge_rest_to, record_allowance
 from ppcfetch.fetching.refresh.postgres.promotion import (
@@ -128,8 +129,8 @@ SELECT {FETCH_COLUMNS} FROM fetches WHERE domain = :domain AND state = 'active'
 """)  # noqa: S608 -- our own names
 
 _SELECT_STOPPED = text(f"""
-SELECT {FETCH_COLUMNS}, finished_at > clock_timestamp() - CAST(:window AS interval) AS is_recent
-FROM fetches WHERE id = (SELECT id FROM stopped_checks WHERE domain = :domain)
+SELECT {FETCH_COLUMNS} FROM fetches
+WHERE id = (SELECT id FROM stopped_checks WHERE domain = :domain)
 """)  # noqa: S608 -- our own names
 
 _ADD_FETCH = text(f"""
@@ -220,14 +221,14 @@ def _reuse_stopped_check(connection: Connection, request: RefreshRequest) -> Row
     Reusing it avoids paying for the same pages again. Return None if a new check is needed: there
     is no stopped check, or it is outdated or cannot be continued.
     """
-    parameters = {"domain": request.domain.name, "window": request.window}
+    parameters = {"domain": request.domain.name}
     if (stopped := connection.execute(_SELECT_STOPPED, parameters).one_or_none()) is None:
         return None
     quota = read_quota(connection)
     # Unless the request says otherwise, continue only if no provider bills the searches.
     consents = quota is None if request.gives_consent is None else request.gives_consent
     if not consents or POOLS[request.reason] is not Pool.INTERACTIVE:
-        return stopped if stopped.is_recent else None
+        return stopped if is_recently_stopped(connection, stopped.id, request.window) else None
     if refusal := limit_reached(connection, request.asked_by, request.limit, None):
         raise refusal
     fetch = fetch_of(stopped)

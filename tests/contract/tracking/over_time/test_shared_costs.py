@@ -5,7 +5,9 @@ from random import Random
 
 import pytest
 
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.postgres.budget import checks_left, pages_read
+from ppcfetch.tracking.shares.cost import read_cost
 from ppcfetch.tracking.shares.debts import SELECT_RECENT_REQUESTS
 from tests.contract.tracking.over_time.billed_rig import DAY, HOUR
 from tests.contract.tracking.over_time.shops import Account
@@ -135,6 +137,31 @@ def test_an_abandoned_check_whose_rest_does_not_fit_delays_no_watch(start):
     shop.unwatch_after(1)
 
     shop.run_schedule()
+
+    assert shop.site.checks(SHOP)[-1] == ("full", "done")
+
+
+@pytest.mark.proof
+@pytest.mark.parametrize("source", SOURCES)
+def test_a_list_checks_a_domain_whose_check_was_abandoned(start, source):
+    shop = SharedShop(start, source, 550)
+    shop.unwatch_after(1)
+    cost = shop.site.site.services.catalogue.read(read_cost, [DomainName(SHOP)], DAY)
+
+    shop.people[2].post("/lists", name="Shops", domains=SHOP, max_searches=100)
+    shop.site.worker.work()
+
+    assert shop.site.checks(SHOP)[-1] == ("full", "done")
+    assert cost.searches > 0
+
+
+@pytest.mark.proof
+def test_a_request_after_an_abandoned_check_needs_no_consent(start):
+    shop = SharedShop(start, "serpapi", 550)
+    shop.unwatch_after(1)
+
+    shop.people[2].post(f"{ADDRESS}/refresh", read_all="no")
+    shop.site.worker.work()
 
     assert shop.site.checks(SHOP)[-1] == ("full", "done")
 
