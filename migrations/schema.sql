@@ -117,17 +117,17 @@ COMMENT ON COLUMN ad_content.state IS 'The result of the last attempt to downloa
 
 COMMENT ON COLUMN ad_content.problem IS 'The message that tells users why the last download of the ad''s preview failed. Null if it succeeded or has not been tried.';
 
-COMMENT ON COLUMN ad_content.tries IS 'The count of consecutive failed downloads of the ad''s preview, used to delay and limit retries. A successful download resets it to 0. It jumps to the limit if OCR finds that Google served an error picture in place of the ad.';
+COMMENT ON COLUMN ad_content.tries IS 'The number of consecutive failed downloads of one preview of the ad, used to delay and limit retries. The count restarts after a success or for a new preview. It jumps to the limit if OCR finds that Google served an error picture in place of the ad.';
 
 COMMENT ON COLUMN ad_content.read_at IS 'When ppcfetch last tried to download the ad''s preview, successfully or not. Null if it has not tried yet.';
 
-COMMENT ON COLUMN ad_content.read_from IS 'A key for the preview that ppcfetch last tried to download, kept to notice when the ad gets a new preview. It is the preview''s URL or, for a script, stable IDs such as "creativeId=12&versionId=3". Null if there is no preview, or a first or fresh download is due.';
+COMMENT ON COLUMN ad_content.read_from IS 'The preview that ppcfetch last tried to download, kept to notice when the ad gets a new one. The value is the preview''s URL. JavaScript previews have no stable URL, so they are identified by IDs, such as "creativeId=12&versionId=3". Null if no preview has been tried, or if the value was cleared to force another download.';
 
 COMMENT ON COLUMN ad_content.source IS 'Where the headline and the other text fields came from: "script" for exact text from Google''s preview, or "picture" for text read from a screenshot by OCR, which may have errors. Null if no such fields have been read.';
 
-COMMENT ON COLUMN ad_content.headline IS 'The ad''s headline. Null if the ad has none, or its text has not been read.';
+COMMENT ON COLUMN ad_content.headline IS 'The ad''s headline. Null if the ad has none, or its text has not been read. Text that OCR reads from a banner or a similar picture is stored in picture_text instead.';
 
-COMMENT ON COLUMN ad_content.description IS 'The ad''s body text, which appears below the headline. Null if the ad has none, or its text has not been read.';
+COMMENT ON COLUMN ad_content.description IS 'The ad''s body text, which appears below the headline. Null if the ad has none, or its text has not been read. Text that OCR reads from a banner or a similar picture is stored in picture_text instead.';
 
 COMMENT ON COLUMN ad_content.display_url IS 'The URL that the ad displays, such as shop.example/jackets. Null if the ad has none, or its text has not been read.';
 
@@ -145,7 +145,7 @@ COMMENT ON COLUMN ad_content.video_id IS 'The YouTube ID of the ad''s video. Nul
 
 COMMENT ON COLUMN ad_content.picture IS 'The ad''s stored picture (pictures.hash). Null if none has been downloaded, or if it was deleted, for example to free disk space.';
 
-COMMENT ON COLUMN ad_content.look IS 'A 64-bit perceptual hash (dHash) of the ad''s picture: similar pictures differ in few bits. It is kept when the picture is deleted to free disk space. Null if the ad has no picture or the hash is unknown.';
+COMMENT ON COLUMN ad_content.look IS 'A 64-bit perceptual hash (dHash) of the ad''s picture: similar pictures differ in few bits. It is kept when the picture is deleted to free disk space, so that the picture is recognised if it is downloaded again. Null if no hash is known.';
 
 COMMENT ON COLUMN ad_content.to_transcribe IS 'True if the ad''s picture is queued for OCR to read its text. OCR skips queued rows whose picture has been deleted.';
 
@@ -155,7 +155,7 @@ COMMENT ON COLUMN ad_content.search IS 'The ad''s words, normalised for the site
 
 COMMENT ON COLUMN ad_content.countries IS 'The ISO codes of the countries in which the ad is known to have been shown. The list may be incomplete, because often only some countries are looked up. Null if nothing is known.';
 
-COMMENT ON COLUMN ad_content.earlier IS 'The ad''s previous texts, as a JSON array with the oldest first. Each entry has text fields such as "headline" and "description", and in "until" the time when ppcfetch found the text replaced.';
+COMMENT ON COLUMN ad_content.earlier IS 'The ad''s previous texts, as a JSON array with the oldest first. Each entry has text fields such as "headline" and "description". Its field "until" is the time when ppcfetch found that the text had been replaced.';
 
 COMMENT ON COLUMN ad_content.asked_at IS 'When the ad''s preview was requested ahead of the normal download order, for example because a user opened the ad or a chart needs it as a sample. Null if no such request is waiting.';
 
@@ -163,11 +163,11 @@ COMMENT ON COLUMN ad_content.priority IS 'The priority of the ad''s picture in t
 
 COMMENT ON COLUMN ad_content.picture_text IS 'The text that OCR found in a picture that is not laid out as a text ad, such as a banner. It is empty if OCR found no text. Null if OCR has not run, or if the text is in headline and description instead.';
 
-COMMENT ON COLUMN ad_content.transcribe_at IS 'When an OCR process''s reservation of the ad''s picture expires. The expiry lets another process retry if the first one dies. Null if the picture is not reserved.';
+COMMENT ON COLUMN ad_content.transcribe_at IS 'The time until which an OCR process has reserved the ad''s picture. If the process dies, another may retry once after this time. Null or a past time means that the picture is not reserved.';
 
 COMMENT ON COLUMN ad_content.named_domain IS 'The domain in the ad''s display URL or landing URL. It shows where an ad leads if the ad was found by looking up its advertiser. Null if neither URL gives a domain.';
 
-COMMENT ON COLUMN ad_content.captured_at IS 'When the stored text and picture were downloaded, kept here when a later attempt brings no content and overwrites read_at. Null if state is "read" (use read_at then), or if no successful download is recorded.';
+COMMENT ON COLUMN ad_content.captured_at IS 'When the stored text and picture were downloaded, if the latest attempt to download them again brought no content. Null if state is "read", in which case read_at has this time, or if no successful download is recorded.';
 
 COMMENT ON COLUMN ad_content.platforms IS 'The Google platforms on which the ad is known to have been shown, such as "search" or "youtube". The list may be incomplete. Null if nothing is known.';
 
@@ -179,7 +179,7 @@ COMMENT ON COLUMN ad_content.unread IS 'Why OCR got no text from the ad''s pictu
 
 COMMENT ON COLUMN ad_content.tried_version IS 'The version of ppcfetch''s OCR code that last processed the ad''s picture. A newer version processes the picture again. Null if no attempt is recorded.';
 
-COMMENT ON COLUMN ad_content.tried_models IS 'The names of the OCR models that were available in attempts to read the ad''s picture, such as "Tesseract Latin". They let ppcfetch retry an unrecognised picture when a new model is installed. Null if no attempt is recorded.';
+COMMENT ON COLUMN ad_content.tried_models IS 'The OCR models, such as "Tesseract Latin", that were available during attempts to read the ad''s picture. The list starts afresh when tried_version changes. A picture that was not recognised as a text ad is read again when a model outside this list becomes available. Null if no attempt is recorded.';
 
 COMMENT ON COLUMN ad_content.looked_up_at IS 'A JSON object that maps each country or platform to the time when ppcfetch last got a definite answer on whether the ad was shown there. The key "*" stands for all countries. Look-ups made before release 0.11.0 have no entry.';
 
@@ -999,7 +999,7 @@ COMMENT ON TABLE account_mail IS 'One row is an e-mail about an account that is 
 
 COMMENT ON COLUMN account_mail.email IS 'The address to which a link for setting a password is sent. Null if the e-mail is about a change of address (see change_id).';
 
-COMMENT ON COLUMN account_mail.is_new IS 'True if the e-mail is for a registration. If the address has no account yet, one is created when the e-mail is sent.';
+COMMENT ON COLUMN account_mail.is_new IS 'True if the e-mail was requested by a registration. If the address has no account yet, one is created just before the attempt to send the e-mail.';
 
 COMMENT ON COLUMN account_mail.error IS 'The error from the last attempt to send the e-mail, if the site''s own mail server was at fault. Null if no attempt has failed, or the problem lay with the recipient.';
 
@@ -1042,7 +1042,7 @@ COMMENT ON TABLE ad_details IS 'One row holds the data from one ad''s detail pag
 
 COMMENT ON COLUMN ad_details.read_at IS 'When the ad''s detail page was last downloaded.';
 
-COMMENT ON COLUMN ad_details.details IS 'The contents of the ad''s detail page, as JSON. AdDetails in ppcfetch/archive/details.py explains the keys.';
+COMMENT ON COLUMN ad_details.details IS 'The data from the ad''s detail page, as JSON. Gaps in the latest download are filled from earlier downloads. AdDetails in ppcfetch/archive/details.py explains the keys.';
 
 COMMENT ON COLUMN ad_details.summary IS 'The part of the ad''s details that exports and the API provide, as JSON: its topic, its audience targeting and its impressions by country. Null if no summary has been stored.';
 
@@ -1083,9 +1083,9 @@ CREATE TABLE ad_versions (
     CONSTRAINT ad_versions_pending_check CHECK ((pending = ANY (ARRAY['news'::text, 'inherited'::text, 'first'::text, 'past'::text, 'corrected'::text])))
 );
 
-COMMENT ON TABLE ad_versions IS 'One row is one version of an ad''s text, stored as a list of phrases. An ad gets a further row each time its text is edited. Versions are compared to detect new offers and price changes.';
+COMMENT ON TABLE ad_versions IS 'One row is one version of an ad''s text, stored as a list of phrases. A running ad normally gets a further row when ppcfetch finds a change in its text, or in the picture from which the text is read. Versions are compared to detect new offers and price changes.';
 
-COMMENT ON COLUMN ad_versions.fetch_id IS 'The check of the domain''s ads to which this version of the text is attributed (fetches.id).';
+COMMENT ON COLUMN ad_versions.fetch_id IS 'The check under which changes found in this text are reported (fetches.id). It is normally the check that found the ad or, for an edited text, the latest complete check at the time.';
 
 COMMENT ON COLUMN ad_versions.edited_on IS 'The day on which ppcfetch saw that the ad had been edited to this text. Null for the ad''s first known text.';
 
@@ -1093,11 +1093,11 @@ COMMENT ON COLUMN ad_versions.replaced_on IS 'The day on which ppcfetch saw that
 
 COMMENT ON COLUMN ad_versions.ad_began_on IS 'The day on which the ad was first shown, copied from the table ads. It is normally null until the ad stops or its text is replaced.';
 
-COMMENT ON COLUMN ad_versions.ad_stopped_on IS 'The day on which a stopped ad was last shown, copied from the table ads to speed up queries. An ad counts as stopped after more than 7 days without being shown. Null if the ad has not stopped or has resumed, or if this text is waiting to be analysed.';
+COMMENT ON COLUMN ad_versions.ad_stopped_on IS 'The day on which a stopped ad was last shown, copied from the table ads. An ad counts as stopped after more than 7 days without being shown. Null if the ad has not stopped or has resumed, or if this text is waiting to be analysed.';
 
 COMMENT ON COLUMN ad_versions.pending IS 'Marks a text that is waiting to be analysed for new offers and price changes, and says how to report the results: for example, "news" notifies users, and "past" only adds to the history. ppcfetch/tracking/phrases/postgres/pending.py explains all values. Null if no analysis is due.';
 
-COMMENT ON COLUMN ad_versions.picture IS 'The hash of the picture from which OCR read this text, or a placeholder if that picture is no longer known. Null if the text is exact and needed no OCR.';
+COMMENT ON COLUMN ad_versions.picture IS 'The hash of the picture from which OCR read the text when this row was created, or a placeholder if that picture was no longer known. Null if the text needed no OCR then.';
 
 COMMENT ON COLUMN ad_versions.phrase_ids IS 'The phrases that make up this version of the ad''s text (phrases.id, within the same domain).';
 
@@ -1105,9 +1105,9 @@ COMMENT ON COLUMN ad_versions.offer_topics IS 'The offers that this text makes, 
 
 COMMENT ON COLUMN ad_versions.offer_phrase_ids IS 'For each offer in offer_topics, in the same order, the phrase that states the offer in this text (phrases.id).';
 
-COMMENT ON COLUMN ad_versions.named_ids IS 'The offers in this text, in the form in which events quote them (phrases.id). Each is a phrase such as "From $80", linked to any context that it has, usually the ad''s headline (phrases.name_id). The array is empty if the text has no offers, or is waiting to be analysed.';
+COMMENT ON COLUMN ad_versions.named_ids IS 'The phrases that events use to quote this text''s offers (phrases.id). Unlike the phrases in phrase_ids, these can include context, so that "From $80" is quoted as "Tents - From $80". The array is empty if the text has no offers or is waiting to be analysed.';
 
-COMMENT ON COLUMN ad_versions.shown_until IS 'The last day on which the ad showed this text. Null while the text is still being shown, or has not been analysed yet.';
+COMMENT ON COLUMN ad_versions.shown_until IS 'The last day on which the ad showed this text. A worker sets it once the text has been replaced or has not been shown for 3 days. Null until then, after the ad resumes with this text, and while the text is waiting to be analysed.';
 
 COMMENT ON COLUMN ad_versions.review_on IS 'The day on which a worker should next decide whether the phrases in this text, such as "20% off", have disappeared from the domain''s ads or have reappeared. A review is planned when the ad stops showing this text or shows it again. Null if none is planned.';
 
@@ -1181,7 +1181,7 @@ COMMENT ON COLUMN ads.last_fetch_id IS 'The check that last found the ad under t
 
 COMMENT ON COLUMN ads.changed_fetch_id IS 'The last check (fetches.id) that found a change in the ad''s format, first-shown time, kind of preview or preview picture. Null if no check has found such a change.';
 
-COMMENT ON COLUMN ads.resumed_after IS 'A marker for finding ads that may have resumed after a pause. It is set to the time of the previous complete check (domains.checked_at) when last_shown advances for an ad that had not been shown for about three days at that time. Null if no such pause is recorded.';
+COMMENT ON COLUMN ads.resumed_after IS 'When the last complete check ended before the ad was found to have resumed. An ad counts as resumed if it had no known showing for about three days before that check, and its last_shown then changed. Null if no resumption is recorded.';
 
 CREATE TABLE advertisers (
     advertiser_id text NOT NULL COLLATE "C",
@@ -1201,7 +1201,7 @@ COMMENT ON COLUMN advertisers.advertiser_id IS 'Google''s ID of the advertiser, 
 
 COMMENT ON COLUMN advertisers.name IS 'The advertiser''s name as Google''s ad archive last gave it. Null if it is unknown, or if an operator has hidden it.';
 
-COMMENT ON COLUMN advertisers.first_seen_at IS 'When ppcfetch first stored the advertiser. This is not when the advertiser began to advertise.';
+COMMENT ON COLUMN advertisers.first_seen_at IS 'When ppcfetch created this row. This is not when the advertiser began to advertise.';
 
 COMMENT ON COLUMN advertisers.hidden IS 'True if an operator has hidden the advertiser''s name, for example at a private person''s request. Triggers then keep name and legal_name null, and remove the name from stored ad texts.';
 
@@ -1316,7 +1316,7 @@ COMMENT ON COLUMN brand_ads.quote IS 'The passage in which the brand word was fo
 
 COMMENT ON COLUMN brand_ads.from_picture IS 'True if the passage with the brand word was read from a picture by OCR, and so may have errors.';
 
-COMMENT ON COLUMN brand_ads.is_new IS 'True if the match is reported as news, mainly because the ad has recently started, resumed or been edited. False for an older ad, such as one that used the brand word long before the alert was set up.';
+COMMENT ON COLUMN brand_ads.is_new IS 'True if the ad counted as new when the brand word was found, mainly because it had recently started, resumed or been edited. The first notification about an advertiser''s ads can include old ads too; later notifications include only new ads.';
 
 COMMENT ON COLUMN brand_ads."position" IS 'A serial number that is used to decide whether the user has already been told of the ad. It comes from the same sequence as events.position, and is assigned at commit, and again if the ad resumes after a long gap.';
 
@@ -1344,11 +1344,11 @@ COMMENT ON COLUMN brand_alerts.searches IS 'The spellings of the brand words tha
 
 COMMENT ON COLUMN brand_alerts.changed_at IS 'When the alert was created, or its brand words were last changed.';
 
-COMMENT ON COLUMN brand_alerts.scan_after IS 'How far the search of already stored ads for the brand words has come: the domain, advertiser ID and creative ID of the last ad searched. It starts as three empty strings, and is null once all ads have been searched.';
+COMMENT ON COLUMN brand_alerts.scan_after IS 'The cursor of the alert''s search through all stored ads: the domain, advertiser ID and creative ID of the last ad searched. It is three empty strings at the start, and null once the search has finished. Changing the brand words restarts the search.';
 
 COMMENT ON COLUMN brand_alerts.scanned IS 'The number of already stored ads that have been searched since the alert''s brand words were last changed.';
 
-COMMENT ON COLUMN brand_alerts.planned_at IS 'When a worker last updated the alert''s findings from Google''s search for advertiser and domain names, and chose which findings to check regularly. Null means that an update is due at once, for example because the brand words have changed.';
+COMMENT ON COLUMN brand_alerts.planned_at IS 'When a worker last refreshed the alert. A refresh adds findings from Google''s search for advertiser and domain names, and chooses which findings to check regularly. Null if a refresh is due at once, for example because the brand words have changed.';
 
 COMMENT ON COLUMN brand_alerts.news_at IS 'When the alert last found something that a notification may report. Null if it has found nothing of the kind.';
 
@@ -1369,7 +1369,7 @@ CREATE TABLE brand_findings (
     CONSTRAINT brand_findings_review_check CHECK ((review = ANY (ARRAY['own'::text, 'partner'::text, 'other'::text, 'unrelated'::text])))
 );
 
-COMMENT ON TABLE brand_findings IS 'One row is an advertiser or a domain that a brand alert has found, because it uses a brand word in its name or in its ads.';
+COMMENT ON TABLE brand_findings IS 'One row is an advertiser or a domain in whose name or ads a brand alert has found a brand word. The row can remain after the match is gone, for example to keep the user''s review.';
 
 COMMENT ON COLUMN brand_findings.target IS 'The domain, or the ID of the advertiser, that uses the brand word.';
 
@@ -1379,9 +1379,9 @@ COMMENT ON COLUMN brand_findings.named IS 'The brand word that occurs in the nam
 
 COMMENT ON COLUMN brand_findings.said_at IS 'When the alert first found a brand word in one of this advertiser''s ads. The placeholder 1970-01-01 means that the match came from reprocessing an old ad, and is not reported as news. Null if the finding has no matching ad.';
 
-COMMENT ON COLUMN brand_findings.review IS 'The user''s decision on who is behind the domain that was found: "own" (the brand itself), "partner", "other" (a third party) or "unrelated" (a coincidental match). Decisions on advertisers are in the table verdicts instead, except for "unrelated". Null if no decision is stored here.';
+COMMENT ON COLUMN brand_findings.review IS 'How the user has classified the finding. For a domain, it is "own" (the brand itself), "partner", "other" (a third party) or "unrelated" (a coincidental match). For an advertiser, only "unrelated" is stored here, and the other three are in the table verdicts. Null if no classification is stored here.';
 
-COMMENT ON COLUMN brand_findings.check_every IS 'How often the alert has the ads of this advertiser or domain fetched automatically: every day or every 7 days. Null if the alert does not have them fetched.';
+COMMENT ON COLUMN brand_findings.check_every IS 'The interval at which the alert asks for the ads of this advertiser or domain to be fetched: 1 day or 7 days. The actual checks can be less frequent. Null if the alert asks for no regular checks.';
 
 COMMENT ON COLUMN brand_findings."position" IS 'A serial number that is used to decide whether the user has already been told of the finding. It is assigned at commit, from the same sequence as events.position.';
 
@@ -1395,7 +1395,7 @@ CREATE TABLE brand_queue (
 
 COMMENT ON TABLE brand_queue IS 'One row is an ad that a worker has yet to search for the words of all brand alerts. Triggers add an ad when it gets new text, or resumes after a long gap.';
 
-COMMENT ON COLUMN brand_queue.is_quiet IS 'True if an unchanged ad is being searched again, for example because OCR has reread its picture. Matches are then stored or corrected without notifying anybody.';
+COMMENT ON COLUMN brand_queue.is_quiet IS 'True if the ad was queued only because ppcfetch has reprocessed it, for example by reading the same picture again with OCR. Matches are then stored or corrected, but do not count as new.';
 
 ALTER TABLE brand_queue ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -1448,7 +1448,7 @@ COMMENT ON COLUMN fetches.state IS 'The status of the check: "active" (queued or
 
 COMMENT ON COLUMN fetches.reason IS 'What requested the check: "person" (a user), "command" (the command line), "import" (a bulk import or a list of domains) or "schedule" (the scheduler of automatic checks). It changes to "schedule" if the scheduler resumes an unfinished check.';
 
-COMMENT ON COLUMN fetches.asked_by IS 'The user (users.id) who requested the check, or for whom the scheduler runs it. Null if there is no such user, as for checks from the command line.';
+COMMENT ON COLUMN fetches.asked_by IS 'The user (users.id) who requested the check, or who has taken it over, or for whom the scheduler runs it. The ID remains after the account is deleted. Null if the check is attributed to no user, as is usual for checks from the command line.';
 
 COMMENT ON COLUMN fetches.asked_at IS 'When the check was requested. It is reset if the scheduler later resumes the unfinished check for a user who watches the domain.';
 
@@ -1478,11 +1478,11 @@ COMMENT ON COLUMN fetches.kind IS 'How much the check reads: "full" for the doma
 
 COMMENT ON COLUMN fetches.until IS 'The cut-off for a check of only the recent ads: it may stop when it reaches ads that were last shown before this time. Null if the check is meant to read all ads.';
 
-COMMENT ON COLUMN fetches.start_mark IS 'The time up to which this check covers the domain''s ads, used to decide how far back the next check must read. It is the newest ads.last_shown on the first result page, but no later than asked_at. Null if no first page with dated ads has been stored.';
+COMMENT ON COLUMN fetches.start_mark IS 'The newest last-shown time (ads.last_shown) on the check''s first result page, ignoring isolated ads that are out of order, and capped at asked_at. It is used to decide how far back the next check must read. Null if that page has not been stored, or had no dated ads.';
 
-COMMENT ON COLUMN fetches.in_order IS 'True as long as Google has returned the check''s ads in the expected order, most recently shown first. If false, the check cannot stop early and has to read the whole list.';
+COMMENT ON COLUMN fetches.in_order IS 'True as long as Google has returned the check''s ads in the expected order, most recently shown first. Isolated ads that are out of order are tolerated. If false, the check has to read the whole list to be complete.';
 
-COMMENT ON COLUMN fetches.shrunk IS 'True if the check expected at least 20 ads and found fewer than 5% as many from the same advertisers. Such a check creates no events, because Google''s ad archive may be at fault. A later check that confirms the loss sets the column lost instead.';
+COMMENT ON COLUMN fetches.shrunk IS 'True if the check suspects that a large set of ads was removed from Google''s ad archive: it expected 20 or more ads (running ads, or ads in total), and found fewer than 5% of that number from the same advertisers. Such a check creates no events, because the archive may be at fault. False for a check that confirms the removal; see the column lost.';
 
 COMMENT ON COLUMN fetches.job_id IS 'The job that performs the check (jobs.id). A check gets a new job when it is continued after reaching its spending limit. The job of an old check may have been deleted.';
 
@@ -1494,19 +1494,19 @@ COMMENT ON COLUMN fetches.is_paced IS 'True if the check counts against the part
 
 COMMENT ON COLUMN fetches.lost IS 'The number of ads that have disappeared, if this check confirmed that almost all of the domain''s running ads were removed from Google''s ad archive. Otherwise it is 0.';
 
-COMMENT ON COLUMN fetches.postpones_full IS 'True if the domain was due for a check of all its ads, but the scheduler requested only the recent ads to save on the budget for automatic checks.';
+COMMENT ON COLUMN fetches.postpones_full IS 'True if the domain was due for a check of all its ads, but the scheduler requested only the recent ads to save on the budget for automatic checks. It is reset to false if the check stops and is continued for a domain that has never had a complete check.';
 
 COMMENT ON COLUMN fetches.is_doubted IS 'True if the check found none or almost none of the ads that it expected, and left it to a later check to confirm that they were removed from Google''s ad archive.';
 
 COMMENT ON COLUMN fetches.needs_consent IS 'True if the check stopped with ads still unread, normally at its spending limit. If it is the domain''s latest check, it can continue once somebody agrees to the cost.';
 
-COMMENT ON COLUMN fetches.broke_off IS 'True if Google''s list of ads appears to have been cut short: it ended with fewer than three quarters of the total that Google reported. The check then ends as "partial", unless the domain''s lists have been cut short for 14 days or more.';
+COMMENT ON COLUMN fetches.broke_off IS 'True if Google''s list of ads was judged to be cut short, because it ended far below the total that Google reported. The domain''s earlier ad count is considered too; see ppcfetch/fetching/refresh/list_end.py. The check then ends as "partial", unless the list has stayed short for so long (14 days) that it is accepted as complete.';
 
-COMMENT ON COLUMN fetches.promoted_at IS 'When the check began to count towards the limits of the user in promoted_by, usually because that user asked for it to get priority. If a command asked for priority, this is the time of that request. Null if neither is recorded.';
+COMMENT ON COLUMN fetches.promoted_at IS 'The time from which the check counts towards the usage limits of the user in promoted_by. If promoted_by is null, it is when the check was given priority from the command line. Null if neither is recorded.';
 
 COMMENT ON COLUMN fetches.promoted_by IS 'A user (users.id) whose usage limits the check counts towards, in addition to asked_by. This user either asked for a background check to get priority, or pays for part of the check (see ppcfetch/fetching/refresh/postgres/handover.py). Null if there is no such user.';
 
-COMMENT ON COLUMN fetches.promoted_from IS 'The original requester (jobs.requester) of a background check that got priority because the user in promoted_by opened the domain''s page. Null if no page visit gave the check priority. It is cleared if that user then requests the check, or if promoted_by is replaced.';
+COMMENT ON COLUMN fetches.promoted_from IS 'The check''s previous requester (jobs.requester), saved when a background check gets priority because a user opens the domain''s page. A value here means that the user in promoted_by only visited the page, rather than asking for priority. Null if no such visitor is recorded.';
 
 CREATE VIEW complete_checks AS
  SELECT id,
@@ -1551,7 +1551,7 @@ COMMENT ON TABLE domains IS 'One row is a domain whose ads somebody has asked pp
 
 COMMENT ON COLUMN domains.domain IS 'The registrable domain in ASCII (Punycode), such as example.com. For an advertiser that is looked up directly, this is the advertiser''s ID, which begins with AR.';
 
-COMMENT ON COLUMN domains.created_at IS 'When the domain was added to this table, which is when its ads were first requested.';
+COMMENT ON COLUMN domains.created_at IS 'When this row was created by a request for the domain''s ads.';
 
 COMMENT ON COLUMN domains.checked_at IS 'When the last complete check of the domain''s ads ended. A complete check is any row of fetches with the state "done", even one that only had to read the recent ads. Null if there has been none.';
 
@@ -1585,11 +1585,11 @@ COMMENT ON COLUMN domains.walked_in IS 'The last check (fetches.id) that read th
 
 COMMENT ON COLUMN domains.agreed_ads IS 'The largest number of ads that one complete check of the domain has found. A later check may read this many ads without asking a user to agree to the cost.';
 
-COMMENT ON COLUMN domains.continued_at IS 'The start of a waiting period in which the scheduler does not resume an unfinished check of the domain. It is set when the scheduler resumes a check, or when a check stops because a user withdraws consent to its cost. Null if neither has happened.';
+COMMENT ON COLUMN domains.continued_at IS 'When the scheduler last resumed an unfinished check of the domain, or a user last stopped a check by withdrawing consent to its cost. It is used to space out automatic attempts to resume. Null if neither is recorded.';
 
-COMMENT ON COLUMN domains.doubted_from IS 'A cut-off time, set when a check suspects that the domain''s ads were removed from Google''s ad archive. To test the suspicion, the next check looks for the stored ads that were last shown since this time. Null if there is no suspicion, or no cut-off is known.';
+COMMENT ON COLUMN domains.doubted_from IS 'A cut-off time, set when a check suspects that the domain''s ads were removed from Google''s ad archive. To test the suspicion, later checks look again for the ads that were last shown at or after this time. Null if there is no suspicion, or no cut-off could be determined.';
 
-COMMENT ON COLUMN domains.partly_read_at IS 'When a check last stored only the newest ads of a domain that has never been checked completely, typically because reading all ads would exceed a spending limit. Null if that has not happened, and once a check has been completed.';
+COMMENT ON COLUMN domains.partly_read_at IS 'When a check last ended with some ads stored and the rest left unread because of their cost, for example at a spending limit. Null if no such check is recorded, or if the domain has had a complete check.';
 
 COMMENT ON COLUMN domains.early_count IS 'A provisional number of running ads, counted by an incomplete check of a domain that has never been checked completely. Ignore it once checked_at is set. Null if no such count was made.';
 
@@ -1644,7 +1644,7 @@ CREATE VIEW check_sizes AS
 
 COMMENT ON VIEW check_sizes IS 'One row holds the figures from which ppcfetch estimates how many requests the next check of a domain''s ads will need.';
 
-COMMENT ON COLUMN check_sizes.mark IS 'A copy of domains.mark: all of the domain''s ads that were last shown before this time are already stored. Null if there is no such time.';
+COMMENT ON COLUMN check_sizes.mark IS 'A copy of domains.mark: the time up to which the domain''s stored ads are considered complete. The next check can skip most ads that were last shown before this time. Null if no reliable time is known.';
 
 COMMENT ON COLUMN check_sizes.walked_at IS 'A copy of domains.walked_at: when a check last finished reading the domain''s whole list of ads, ignoring checks that found suspiciously few (fetches.shrunk). Null if there has been no such check.';
 
@@ -1658,7 +1658,7 @@ COMMENT ON COLUMN check_sizes.short_requests IS 'The estimated number of request
 
 COMMENT ON COLUMN check_sizes.doubted_from IS 'A copy of domains.doubted_from. While ppcfetch suspects that the domain''s running ads were removed from Google''s ad archive, the next check looks again for all ads shown since this time. Null if no removal is suspected.';
 
-COMMENT ON COLUMN check_sizes.running_ads IS 'The number of ads last shown at most 4 days before the domain''s last complete check. It serves only to estimate costs; the site displays domain_activity.running_ads.';
+COMMENT ON COLUMN check_sizes.running_ads IS 'A rough count of the domain''s running ads, used to estimate costs. An ad counts if it has been shown since the fourth day before the domain''s last complete check.';
 
 CREATE TABLE domain_activity (
     domain text NOT NULL COLLATE "C",
@@ -1719,7 +1719,7 @@ COMMENT ON COLUMN domain_advertisers.last_shown IS 'When Google last showed any 
 
 COMMENT ON COLUMN domain_advertisers.arrived_in IS 'No longer used. The arrival of a new advertiser is now recorded in the table events.';
 
-COMMENT ON COLUMN domain_advertisers.away_since IS 'When the advertiser''s latest break in advertising this domain began. It is copied from last_shown once the advertiser has had no ads for 30 days, or its ads have left Google''s ad archive, and is kept if the advertiser returns. Null if no break is recorded.';
+COMMENT ON COLUMN domain_advertisers.away_since IS 'When the advertiser last showed an ad for this domain before its latest break. A break is 30 days without ads, or the removal of its ads from Google''s ad archive. The time is kept when the advertiser returns. Null if no break is recorded.';
 
 COMMENT ON COLUMN domain_advertisers.is_removed IS 'True if almost all of the domain''s running ads were removed from Google''s ad archive, and none of this advertiser''s ads was left. It becomes false when one of its ads is found again.';
 
@@ -1757,7 +1757,7 @@ CREATE TABLE domain_summaries (
     quiet bigint
 );
 
-COMMENT ON TABLE domain_summaries IS 'One row caches the figures that lists show for one domain, as of the last complete check of its ads, so that long lists open quickly. If Google has removed the domain''s ads from its archive (see the view removals), only ads shown after the removal count as active or new.';
+COMMENT ON TABLE domain_summaries IS 'One row caches the figures that lists show for one domain, so that long lists open quickly. Periods are counted back from the last complete check of its ads, but the figures can include ads that a later, incomplete check found. After a mass removal of the domain''s ads from Google''s ad archive (see the view removals), the columns about recently shown ads and their advertisers cover only the days after the removal.';
 
 COMMENT ON COLUMN domain_summaries.fetch_id IS 'The complete check of the domain that these figures describe (fetches.id).';
 
@@ -1765,7 +1765,7 @@ COMMENT ON COLUMN domain_summaries.active IS 'The number of the domain''s ads th
 
 COMMENT ON COLUMN domain_summaries.payers IS 'The number of advertisers with ads shown in the 30 days before the domain''s last complete check.';
 
-COMMENT ON COLUMN domain_summaries.advertiser_id IS 'The domain''s main advertiser: the one with the most ads shown in the 30 days before the last complete check. At most 50 of the domain''s largest advertisers are compared. Null if the domain has no ads.';
+COMMENT ON COLUMN domain_summaries.advertiser_id IS 'The domain''s main advertiser: the one with the most active ads, as the column active counts them. If no ad is active, it is the one with the most ads overall. To save time, at most 50 advertisers are compared. Null if the domain has no ads.';
 
 COMMENT ON COLUMN domain_summaries.own IS 'True if ppcfetch recognises the domain''s main advertiser (advertiser_id) as the account of the domain''s owner. Users'' own decisions about the advertiser are not applied here.';
 
@@ -1791,7 +1791,7 @@ COMMENT ON TABLE earlier_pictures IS 'One row is a picture that an ad used to sh
 
 COMMENT ON COLUMN earlier_pictures.captured_at IS 'When ppcfetch downloaded this picture for the ad. Null if that is unknown.';
 
-COMMENT ON COLUMN earlier_pictures.replaced_at IS 'When ppcfetch found that the ad no longer showed this picture.';
+COMMENT ON COLUMN earlier_pictures.replaced_at IS 'When ppcfetch first found that the ad no longer showed this picture.';
 
 CREATE TABLE event_queue (
     domain text NOT NULL COLLATE "C",
@@ -1807,7 +1807,7 @@ COMMENT ON TABLE event_queue IS 'One row is a background analysis that is waitin
 
 COMMENT ON COLUMN event_queue.task IS 'The analysis to run. "past" reconstructs earlier events from the ads'' dates. "endings", despite its name, detects every kind of change in ad text. "activity" counts running ads and detects launches and stops. "summary" updates a large domain''s figures in users'' lists and queues the download of its newest ads.';
 
-COMMENT ON COLUMN event_queue.news_from IS 'The first day that counts as news when this analysis finds that ads were launched or stopped, or that a phrase is no longer used. It is normally the day after the previous check of the domain''s ads. Null if users are not to be notified of such findings.';
+COMMENT ON COLUMN event_queue.news_from IS 'The first day for which the "endings" task reports dropped phrases as news, normally the day after the domain''s previous complete check. The "activity" task reports launches and stops of ads as news only if this day is set, but may include earlier ones. Null if none of these changes is to be announced.';
 
 COMMENT ON COLUMN event_queue.retry_at IS 'When this analysis is next due to be tried. New data for the domain can make it run earlier. Null means as soon as possible.';
 
@@ -1852,11 +1852,11 @@ COMMENT ON COLUMN events.day IS 'The day on which the event happened, in US Paci
 
 COMMENT ON COLUMN events.away_since IS 'For an event about an absence or a return, the day from which the absence is counted. This is the last day on which the advertiser or the ad text was shown, or the day on which the domain''s ads were removed from Google''s ad archive. Null for kinds of event that record no such day; see Kind in ppcfetch/news_kinds.py.';
 
-COMMENT ON COLUMN events.read_ads IS 'The approximate number of ads that were compared to detect a change in ad text, if the domain had too many ads to download them all. The value is the download limit at the time (PPCFETCH_PREVIEWS). Null if no limit was recorded, and for other kinds of event.';
+COMMENT ON COLUMN events.read_ads IS 'The download limit, in ads per domain (PPCFETCH_PREVIEWS), when this change in ad text was found. It is recorded only if the domain had more active ads than the limit, to warn that the event may be based on only some of them. Null if there is no such warning, and for other kinds of event.';
 
 COMMENT ON COLUMN events.is_news IS 'True if the event may be announced to users in the inbox and in notifications. False if it only appears in the history, for example because it was reconstructed later from the ads'' dates.';
 
-COMMENT ON COLUMN events.is_doubted IS 'True if the event reports a change in ad text that may be an OCR error, because too few ads confirm the old or the new text. It can become false when further ads are read.';
+COMMENT ON COLUMN events.is_doubted IS 'True if the event reports a change in ad text that may be an OCR error, because the old or the new text was read from only one picture. It can change when further ads are read.';
 
 COMMENT ON COLUMN events.domain IS 'The domain whose ads the event is about, or the advertiser''s ID if an advertiser was looked up directly (domains.domain).';
 
@@ -1876,11 +1876,11 @@ COMMENT ON COLUMN events.is_superseded IS 'True if the event is left out of the 
 
 COMMENT ON COLUMN events.is_withdrawn IS 'True if ppcfetch has retracted the event, because newer data or improved detection rules no longer support it.';
 
-COMMENT ON COLUMN events.is_undone IS 'True if the event reported the removal of a domain''s ads from Google''s ad archive (kind "taken_down"), and the removal has since been reversed. That is the case once the ads found again outnumber the recently shown ads that are still missing.';
+COMMENT ON COLUMN events.is_undone IS 'True if the event reported the removal of a domain''s ads from Google''s ad archive (kind "taken_down"), and a later check concluded that the ads are back. ppcfetch/tracking/events/checks.py has the rule for how many ads must return.';
 
 COMMENT ON COLUMN events.act IS 'The figures behind an event about the amount of advertising, such as "ads_launched" or "ads_stopped", as JSON: for example, the number of running ads before and after. Act in ppcfetch/activity/acts.py explains the keys. Null for other events.';
 
-COMMENT ON COLUMN events.only_warns IS 'True if the event serves only to warn that a third party runs ads to the domain: the ads were newly found, but are too old to be announced as new. A user gets the warning if they see the advertiser marked as "somebody else" (see the table verdicts).';
+COMMENT ON COLUMN events.only_warns IS 'True for a "new_ads" event whose ads started too long ago to be announced as new, but which can still warn that a third party runs ads to the domain. The event is announced only to users for whom the advertiser is marked as "somebody else" (see the table verdicts).';
 
 ALTER TABLE events ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY;
 
@@ -2015,7 +2015,7 @@ COMMENT ON TABLE jobs IS 'One row is a job in the workers'' queue, such as fetch
 
 COMMENT ON COLUMN jobs.id IS 'The ID of the job, as shown in logs and commands.';
 
-COMMENT ON COLUMN jobs.fetch_id IS 'The check that the job performs (fetches.id). A trigger fills it in for early releases; current code uses fetches.job_id. Null for other kinds of job, and for some jobs of a cancelled import.';
+COMMENT ON COLUMN jobs.fetch_id IS 'The check that the job performs (fetches.id). A trigger fills it in because early releases of ppcfetch read this column; current code uses fetches.job_id. Null for jobs that perform no check, and for some jobs of a cancelled import.';
 
 COMMENT ON COLUMN jobs.kind IS 'The type of work: "walk" (fetch a domain''s list of ads), "previews" (download ad texts and pictures), "countries" (find where ads are shown, or fetch the details of many ads), "details" (fetch one ad''s details), "profile" (fetch an advertiser''s profile), "suggestions" (search by name) or "message" (send a notification).';
 
@@ -2045,7 +2045,7 @@ COMMENT ON COLUMN jobs.request IS 'The random ID of the job''s latest lease (a w
 
 COMMENT ON COLUMN jobs.starts IS 'A counter for detecting a job that crashes or hangs its workers; too high a count makes the job fail permanently. Each start adds 1, and an orderly return to the queue subtracts 1. Saved progress or an operator''s retry resets it to 0.';
 
-COMMENT ON COLUMN jobs.start_given_back IS 'True if the job''s latest run has been subtracted from the crash counter in starts, because the run returned the job to the queue or its worker began to shut down. The flag prevents subtracting the same run twice.';
+COMMENT ON COLUMN jobs.start_given_back IS 'True if the job''s latest run does not count as a crash, because it returned the job to the queue or its worker began to shut down. Every run adds 1 to the crash counter jobs.starts, and either of these cases subtracts 1 again. The flag prevents subtracting twice.';
 
 COMMENT ON COLUMN jobs.attempts IS 'How many times the job has been requeued after a failed run. Too many failures make the job fail permanently. Saved progress or an operator''s retry resets the count to 0.';
 
@@ -2067,7 +2067,7 @@ COMMENT ON COLUMN jobs.error IS 'The latest message about why the job failed, st
 
 COMMENT ON COLUMN jobs.taken_at IS 'When a worker last started to run the job. Null if the job has never run.';
 
-COMMENT ON COLUMN jobs.discarded_at IS 'When an operator dismissed the permanently failed job instead of retrying it. Null if it has not been dismissed.';
+COMMENT ON COLUMN jobs.discarded_at IS 'When an operator dismissed the permanently failed job instead of retrying it. Null if it has not been dismissed, or has been retried since.';
 
 COMMENT ON COLUMN jobs.until IS 'No longer used. It held the time back to which the job had to read ads, which is now kept in the column checkpoint.';
 
@@ -2089,7 +2089,7 @@ COMMENT ON COLUMN jobs.task IS 'The job''s parameters as a JSON object, such as 
 
 COMMENT ON COLUMN jobs.requester IS 'On whose behalf the job is queued, such as "user:7" for user 7, or "schedule:7" for that user''s automatic checks. The queue serves requesters round-robin.';
 
-COMMENT ON COLUMN jobs.turn IS 'The job''s position in its queue; lower numbers go first. Each requester''s jobs are numbered consecutively, so that the jobs of different requesters alternate.';
+COMMENT ON COLUMN jobs.turn IS 'The job''s position in its queue; lower numbers go first. A job is numbered to follow its own requester''s unfinished jobs, rather than the whole queue, so that different requesters take turns. Several jobs can share a number.';
 
 COMMENT ON COLUMN jobs.needs_permit IS 'True if the job is waiting for its turn under the rate limit on requests to Google''s ad archive. Ignore the value once the job has ended.';
 
@@ -2101,13 +2101,13 @@ COMMENT ON COLUMN jobs.max_searches IS 'The most billable searches that the job 
 
 COMMENT ON COLUMN jobs.payer IS 'Who is charged for the job''s searches at a paid data provider: a user''s ID as text, such as "7", or "command" for the command line. Null means that whoever requested the work is charged; see ppcfetch/fetching/permits/meter.py.';
 
-COMMENT ON COLUMN jobs.wait_reason IS 'A machine-readable code for the message in the column error, such as "daily_allowance" if the job was postponed because a user had no searches left that day. WaitReason in ppcfetch/errors.py lists the codes. Null if there is no message, or the message has no code.';
+COMMENT ON COLUMN jobs.wait_reason IS 'A machine-readable code for why the job was postponed or has to be retried, such as "daily_allowance" if a user had no searches left that day. It can remain after the wait is over. WaitReason in ppcfetch/errors.py lists the codes. Null if no code was recorded, or if it was cleared, for example when the job saved progress.';
 
 COMMENT ON COLUMN jobs.process_key IS 'The key of the PostgreSQL advisory lock that the job''s worker process holds while it is alive. If the lock disappears, other workers can take over the job early. Null if no worker has recorded a key.';
 
-COMMENT ON COLUMN jobs.process_fence IS 'A copy of jobs.fence, a counter that rises whenever a worker takes the job, made when the worker stored its lock key in process_key. That key is trusted only while this copy equals jobs.fence. Null if no worker has stored a key.';
+COMMENT ON COLUMN jobs.process_fence IS 'The run of the job (a value of jobs.fence) during which process_key was written. If it differs from jobs.fence, process_key is left over from an earlier run and is ignored. Null if no worker has recorded a run here.';
 
-COMMENT ON COLUMN jobs.server_started_at IS 'The start time of the PostgreSQL server, as last seen by the job''s worker. Workers hold a database lock to show that they are alive, and this time reveals whether a missing lock is merely due to a server restart. Null if the job has not run, or its worker''s connection held no such lock.';
+COMMENT ON COLUMN jobs.server_started_at IS 'When the PostgreSQL server started, as last recorded by the job''s worker. A server restart drops the lock that shows a worker to be alive (see process_key), so this time is used to tell a restart from the worker''s death. Null if the job has not run, or the worker''s connection did not hold that lock.';
 
 ALTER TABLE jobs ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -2157,7 +2157,7 @@ COMMENT ON COLUMN lists.user_id IS 'The user who owns the list (users.id).';
 
 COMMENT ON COLUMN lists.shared IS 'True if every signed-in user can see the list.';
 
-COMMENT ON COLUMN lists.refresh_every IS 'How often the ads of the list''s domains are checked automatically. Null if the list has no schedule of its own.';
+COMMENT ON COLUMN lists.refresh_every IS 'The chosen time between automatic checks of the ads of the list''s domains. Checks may run less often if the owner''s budget is too small. Null if the list has no schedule of its own.';
 
 COMMENT ON COLUMN lists.for_team IS 'True if everybody in the site''s team (its operators and colleagues) may edit the list.';
 
@@ -2174,7 +2174,7 @@ CREATE TABLE logos (
     uploaded_at timestamp with time zone DEFAULT now() NOT NULL
 );
 
-COMMENT ON TABLE logos IS 'One row is the logo that a user has uploaded to appear on all their client reports.';
+COMMENT ON TABLE logos IS 'One row is the logo that a user has uploaded for their client reports.';
 
 COMMENT ON COLUMN logos.secret IS 'The secret token in the logo''s URL. Uploading a new logo creates a new token.';
 
@@ -2207,7 +2207,7 @@ CREATE TABLE mentions (
     "position" bigint
 );
 
-COMMENT ON TABLE mentions IS 'One row is a phrase in a competitor''s ad that names a client, such as "Cheaper Than Oak". The competitor and the client are domains on the same user''s list.';
+COMMENT ON TABLE mentions IS 'One row is a phrase in a competitor''s ad that names a client, such as "Cheaper Than Oak". When the phrase was found, at least one list had both domains, one as a client and the other as a competitor.';
 
 COMMENT ON COLUMN mentions.client IS 'The domain of the client that the ad names.';
 
@@ -2217,9 +2217,9 @@ COMMENT ON COLUMN mentions.checksum IS 'The CRC-32 checksum of the phrase that n
 
 COMMENT ON COLUMN mentions.word IS 'The spelling of the client''s name that was found in the ad.';
 
-COMMENT ON COLUMN mentions.is_news IS 'True if the mention may be reported to users as news. False, for example, if the ad had not run for 30 days when the mention was found, or if the phrase was already known from the advertiser''s other recent ads.';
+COMMENT ON COLUMN mentions.is_news IS 'True if the mention may be reported to users as news. False, for example, if the ad was last shown over 30 days before the mention was found, or if the phrase was already known from the advertiser''s other recent ads.';
 
-COMMENT ON COLUMN mentions."position" IS 'The mention''s serial number in the news, from the same sequence as events.position. Null if the mention does not count as news (is_news is false).';
+COMMENT ON COLUMN mentions."position" IS 'A serial number that is used to decide whether a user has already been told of the mention. It comes from the same sequence as events.position. Null if the mention is not announced to users (is_news is false).';
 
 CREATE TABLE new_wordings (
     domain text NOT NULL COLLATE "C",
@@ -2319,9 +2319,9 @@ COMMENT ON COLUMN offer_runs.last_day IS 'The last day of the period in which th
 
 COMMENT ON COLUMN offer_runs.ends_on IS 'The first day on which the offer counts as ended: 7 to 30 days after it was last shown, or sooner if a new amount replaced it. It is infinity while an ad still shows the offer.';
 
-COMMENT ON COLUMN offer_runs.changed_on IS 'The day on which the advertiser replaced this offer with another amount, as in a price cut. Null unless, when this row was written, the change was less than 3 days old and ads with the old amount still appeared to be running (Google reports up to 3 days late).';
+COMMENT ON COLUMN offer_runs.changed_on IS 'The day on which the advertiser changed this offer to another amount, as in a price cut. It is set only for a recent change, while ads with the old amount still count as running (Google reports up to 3 days late). Null otherwise.';
 
-COMMENT ON COLUMN offer_runs.steady_from IS 'The day since which the offer has been running unchanged in the same ads, so that reports about later days can skip its history. It is infinity if reports cannot take this shortcut, for example because the offer has ended. See offer_store.py for the rule.';
+COMMENT ON COLUMN offer_runs.steady_from IS 'A day after which no change is recorded for this offer in any of the domain''s ads. Reports about later days use it to skip the offer''s history. It is infinity if the offer is no longer shown, has just been replaced (changed_on), or is also shown by another advertiser of the domain.';
 
 COMMENT ON COLUMN offer_runs.last_ads IS 'The number of ads that still show the offer.';
 
@@ -2329,7 +2329,7 @@ COMMENT ON COLUMN offer_runs.cost IS 'A sort key for offers of the same type and
 
 COMMENT ON COLUMN offer_runs.is_replaced IS 'True if the offer ended because a different amount replaced it, as in a price cut.';
 
-COMMENT ON COLUMN offer_runs.is_doubted IS 'True if ppcfetch suspects that OCR misread the offer''s amount, typically because only one picture shows that amount. It is false if no event reported the offer''s launch or new amount.';
+COMMENT ON COLUMN offer_runs.is_doubted IS 'True if the latest event that introduced this offer (see the column moves) may be based on an amount that OCR misread, typically because only one picture shows that amount.';
 
 COMMENT ON COLUMN offer_runs.is_offer IS 'True if the text really offers the buyer something. False if it only contains an amount of unclear meaning, such as "5% Deposit".';
 
@@ -2339,9 +2339,9 @@ COMMENT ON COLUMN offer_runs.unit IS 'The unit of the offer''s amount, such as "
 
 COMMENT ON COLUMN offer_runs.days IS 'The days on which ads began or ceased to show the offer, in ascending order. For example, an ad that showed it from 1 to 9 March adds 1 and 10 March. An unknown start is stored as 0001-01-01. The arrays started and stopped hold the ad counts for these days.';
 
-COMMENT ON COLUMN offer_runs.started IS 'For each date in the array days, the cumulative number of ads that had begun to show the offer.';
+COMMENT ON COLUMN offer_runs.started IS 'For each date in the column days, how many times an ad had begun to show the offer by then. Subtracting the matching entry of stopped gives the number of ads showing it on that date.';
 
-COMMENT ON COLUMN offer_runs.stopped IS 'For each date in the array days, the cumulative number of ads that had ceased to show the offer.';
+COMMENT ON COLUMN offer_runs.stopped IS 'For each date in the column days, how many times an ad had ceased to show the offer by then.';
 
 COMMENT ON COLUMN offer_runs.move_days IS 'The days of the events that introduced this offer, such as its launch or a price cut to this amount. The array moves has the matching events.';
 
@@ -2355,7 +2355,7 @@ CREATE TABLE outages (
     expires_at timestamp with time zone NOT NULL
 );
 
-COMMENT ON TABLE outages IS 'One row is a kind of request to Google''s ad archive that has been failing over every network route. Until expires_at, the site uses the row to tell users why their work is waiting. The next successful request deletes the row.';
+COMMENT ON TABLE outages IS 'One row is a kind of request to Google''s ad archive that has been failing over every network route. The site uses unexpired rows to tell users why their work is waiting. The row is deleted when requests of that kind succeed again.';
 
 COMMENT ON COLUMN outages.lane IS 'The kind of request that is failing: "searches" for lists of ads, or "pictures" or "scripts" for the two kinds of ad preview.';
 
@@ -2378,7 +2378,7 @@ COMMENT ON TABLE verdicts IS 'One row is a user''s decision on who is behind an 
 
 COMMENT ON COLUMN verdicts.verdict IS 'Who the user says is behind the advertiser: "own" (the domain''s owner), "partner" (for example an agency) or "other" (somebody else).';
 
-COMMENT ON COLUMN verdicts.set_by IS 'The user who made the decision (users.id), or 0 for the site''s team (its operators and colleagues). When a former team member changes a decision that the team relies on, the old decision is kept under 0.';
+COMMENT ON COLUMN verdicts.set_by IS 'The user who made the decision (users.id). The value 0 marks a copy that belongs to the site''s team (its operators and colleagues). The copy lets the team keep a shared decision if its author changes it after leaving the team.';
 
 COMMENT ON COLUMN verdicts.by_operator IS 'True if the user was an operator when they made the decision. An operator''s decision is the default for users who have made none.';
 
@@ -2466,7 +2466,7 @@ ALTER TABLE ONLY pending_ads REPLICA IDENTITY FULL;
 
 COMMENT ON TABLE pending_ads IS 'One row is a newly found ad that is waiting to be reported. When a check of its domain completes, these rows are turned into "new_ads" events and deleted.';
 
-COMMENT ON COLUMN pending_ads.may_warn IS 'True if, when the ad was found, it was running and a user had marked its advertiser as neither the domain''s owner nor a partner. Such an ad can cause a warning even if it started long ago.';
+COMMENT ON COLUMN pending_ads.may_warn IS 'True if, when the ad was found, it was running and a user had marked its advertiser as neither the domain''s owner nor a partner. Such an ad can cause a warning even if it started long ago. Running means last shown no earlier than 3 days before the day of the previous complete check (or of this check, if there was none).';
 
 CREATE TABLE phrase_keys (
     key integer NOT NULL,
@@ -2495,15 +2495,15 @@ COMMENT ON COLUMN phrase_rules.rules IS 'A checksum that identifies the version 
 
 COMMENT ON COLUMN phrase_rules.first_phrase_id IS 'The first of the domain''s phrase IDs (phrases.id) that belongs to the current parsing rules. Phrases with lower IDs are left over from earlier rules.';
 
-COMMENT ON COLUMN phrase_rules.next_version_id IS 'While the domain''s ad texts are being parsed again with new rules, the ID in ad_versions at which that work continues. Null if no texts are left to parse again.';
+COMMENT ON COLUMN phrase_rules.next_version_id IS 'While the domain''s ad texts are being parsed again with new rules, the ID in ad_versions at which that work continues. Null before that work begins and after it ends.';
 
 COMMENT ON COLUMN phrase_rules.is_upgrading IS 'True while the domain''s ad texts and their events are being reprocessed, or are waiting for that, after a change of the parsing rules.';
 
-COMMENT ON COLUMN phrase_rules.first_day IS 'The earliest day on which any of the domain''s analysed ad texts was shown. Null if no text has been analysed since the parsing rules last changed.';
+COMMENT ON COLUMN phrase_rules.first_day IS 'The earliest day on which any of the domain''s analysed ad texts was shown. An ad with an unknown start date gives a placeholder date in the distant past. Null until a text has been analysed; it is reset to null when the texts are parsed again with new rules.';
 
 COMMENT ON COLUMN phrase_rules.dated_at IS 'The end time of the last check of the domain''s ads that the text analysis has caught up with. After a newer check, a worker updates the last-shown days of the ad texts (ad_versions.shown_until). Null before the first such update.';
 
-COMMENT ON COLUMN phrase_rules.all_read_on IS 'The day up to which the analysis of the domain''s ad texts is complete: the day of the latest check whose ads have been read (within the download limit) and analysed. Reports use it so as not to mistake an offer in unread ads for an ended offer. Null if the analysis has never been complete.';
+COMMENT ON COLUMN phrase_rules.all_read_on IS 'The day of the latest check after which enough of the domain''s ad texts were downloaded and analysed to tell which offers had ended. Reports use it so that an offer does not appear to have ended just because its ads are still unread. Null if there has been no such check.';
 
 CREATE TABLE phrases (
     domain text NOT NULL COLLATE "C",
@@ -2520,15 +2520,15 @@ CREATE TABLE phrases (
     former_topics integer[] DEFAULT '{}'::integer[] NOT NULL
 );
 
-COMMENT ON TABLE phrases IS 'One row is a phrase from the text of a domain''s ads, such as a headline, a part of a headline or a sentence. Ads of one advertiser share the row. Phrases are compared over time to detect new offers and price changes.';
+COMMENT ON TABLE phrases IS 'One row is a phrase from the text of one advertiser''s ads for a domain, such as a headline, a part of a headline or a sentence. Many ads can refer to the same row. Phrases are compared over time to detect new offers and price changes.';
 
 COMMENT ON COLUMN phrases.id IS 'The ID of the phrase. It is unique only within the domain.';
 
 COMMENT ON COLUMN phrases.topic IS 'A group ID shared by the domain''s phrases that say the same thing or make the same offer, such as "Only $80" and "Tents $80". It is the ID of the group''s first phrase.';
 
-COMMENT ON COLUMN phrases.is_exact IS 'True if the phrase was exact text from Google''s preview of an ad when it was first stored. False if OCR read the phrase, or the context quoted with it (name_id), from a picture.';
+COMMENT ON COLUMN phrases.is_exact IS 'False if the phrase may contain OCR errors, because the phrase or its context (name_id) was read from a picture. True if Google supplied the words as text. The value is set once, when the row is created.';
 
-COMMENT ON COLUMN phrases.is_variant IS 'True if the phrase makes an already known offer in different words.';
+COMMENT ON COLUMN phrases.is_variant IS 'True if the phrase repeats a known offer and adds a meaningful word to the previous wording, as "Tents $80" does after "Only $80". Nothing currently depends on this value.';
 
 COMMENT ON COLUMN phrases.place IS 'The part of the ad in which the phrase appears: "headline", "description" or "further title" (such as a sitelink).';
 
@@ -2538,7 +2538,7 @@ COMMENT ON COLUMN phrases.name_id IS 'Another phrase of the domain (phrases.id) 
 
 COMMENT ON COLUMN phrases.language IS 'The code of the language detected from the phrase and the ad text around it, such as "en". It is empty if the language is unknown, and for a whole headline that ppcfetch joined from several phrases.';
 
-COMMENT ON COLUMN phrases.former_topics IS 'The IDs of the groups of similar phrases (phrases.topic) to which this text belonged under earlier parsing rules. New rules assign new IDs, so the old IDs are kept for saved report settings that still use them. The array is empty if there are none.';
+COMMENT ON COLUMN phrases.former_topics IS 'The IDs that grouped this phrase with similar ones under earlier parsing rules, such as old values of phrases.topic. New rules assign new IDs, so saved report settings need the old ones to find the phrase. The array is empty if there are none.';
 
 CREATE TABLE picture_addresses (
     address bytea NOT NULL,
@@ -2643,7 +2643,7 @@ COMMENT ON COLUMN quota.source IS 'The name of the paid data provider, such as "
 
 COMMENT ON COLUMN quota.searches_left IS 'Our estimate of the searches left in the plan at the data provider. It is reduced before each search, corrected regularly from the provider''s own figure, and set to 0 if the provider says that the plan is used up.';
 
-COMMENT ON COLUMN quota.reported_left IS 'The number of searches left in the plan, as the provider last reported it.';
+COMMENT ON COLUMN quota.reported_left IS 'The number of searches left in the plan, as the provider last reported it. It is 0 until the first report.';
 
 COMMENT ON COLUMN quota.per_month IS 'The number of searches that the plan includes each month. Null if the provider has not reported one.';
 
@@ -2667,13 +2667,13 @@ COMMENT ON COLUMN quota.asked_at IS 'When a worker last tried to get the account
 
 COMMENT ON COLUMN quota.searched_at IS 'When a search was last deducted from the plan or refunded. Null before the first search.';
 
-COMMENT ON COLUMN quota.refusal IS 'The data provider''s latest reason for locking us out: "key" (our API key was rejected) or "hourly" (the hourly limit was reached). "key" is cleared when the key works again, but "hourly" stays even after refused_until. Null if no reason is recorded.';
+COMMENT ON COLUMN quota.refusal IS 'The kind of access error last received from the data provider: "key" (our API key was rejected) or "hourly" (the hourly limit was reached; refused_until says whether it still applies). Null if neither has occurred, or if a rejected key has since worked again.';
 
 COMMENT ON COLUMN quota.refused_until IS 'When searches may resume after the data provider''s hourly limit was reached. Null or a past time means that this limit is not holding searches back.';
 
 COMMENT ON COLUMN quota.key_hash IS 'The first 16 hexadecimal digits of the SHA-256 hash of the provider''s API key. A different key means a different account, and resets this row. Null if no key has been recorded.';
 
-COMMENT ON COLUMN quota.renews_early IS 'True if the provider automatically sells another month as soon as the plan''s searches are used up.';
+COMMENT ON COLUMN quota.renews_early IS 'True if the provider reports that it renews the plan automatically as soon as the searches are used up. ppcfetch reads this setting only from SearchApi; with SerpApi it stays false.';
 
 CREATE TABLE recoveries (
     job_id bigint NOT NULL,
@@ -2699,7 +2699,7 @@ CREATE VIEW removals AS
            FROM events
           WHERE ((events.domain = down.domain) AND (events.kind = 'taken_down'::text) AND (events.advertiser_id IS NULL) AND (NOT events.is_undone) AND (events.fetch_id > down.fetch_id))))));
 
-COMMENT ON VIEW removals IS 'One row is a domain''s latest mass removal of ads from Google''s ad archive, as long as most of the removed ads are still missing. Unlike in the view takedowns, the row stays when the domain starts new ads.';
+COMMENT ON VIEW removals IS 'One row is a domain''s latest mass removal of ads from Google''s ad archive, ignoring removals that are marked as undone because the ads came back (events.is_undone). Unlike in the view takedowns, the row stays when the domain starts new ads.';
 
 CREATE TABLE report_choices (
     user_id bigint NOT NULL,
@@ -2722,9 +2722,9 @@ COMMENT ON COLUMN report_choices.unticked IS 'The items that the user has exclud
 
 COMMENT ON COLUMN report_choices.draft IS 'No longer used. Drafts of reports are now stored in the table report_drafts.';
 
-COMMENT ON COLUMN report_choices.replaced IS 'Texts that were overwritten when the user submitted an outdated copy of the report form, as a JSON array. They are kept so that the user can recover them.';
+COMMENT ON COLUMN report_choices.replaced IS 'Texts of the report form that were overwritten, as a JSON array, kept so that the user can recover them. A text gets here when the user overwrites it from an outdated browser tab, or by copying another period''s draft.';
 
-COMMENT ON COLUMN report_choices.submissions IS 'The IDs of the last 100 submissions of the report form. A submission that the browser repeats, for example on a reload, is recognised by its ID and ignored.';
+COMMENT ON COLUMN report_choices.submissions IS 'The IDs of up to 100 recently saved submissions of the report form, newest first. If the browser repeats a submission, for example on a reload, its ID prevents it from being saved twice.';
 
 CREATE TABLE report_drafts (
     user_id bigint NOT NULL,
@@ -2756,7 +2756,7 @@ COMMENT ON COLUMN report_pages.markup IS 'The HTML body of the report, with numb
 
 COMMENT ON COLUMN report_pages.texts IS 'The texts for the numbered placeholders in markup, beginning with the page''s title. They are stored separately so that a hidden advertiser name can be erased without touching the HTML.';
 
-COMMENT ON COLUMN report_pages.moves IS 'How the confirmed changes of ad text in the report were classified when it was shared, as JSON keyed by events.id, such as {"12": "price_cut"}. It is compared with the current events to detect that the report needs a correction.';
+COMMENT ON COLUMN report_pages.moves IS 'The kind of each confirmed change of ad text that the report describes, at the time of sharing. It is a JSON object keyed by events.id, such as {"12": "price_cut"}. If an event is later reclassified, the report may need a correction.';
 
 CREATE TABLE report_pictures (
     report_id bigint NOT NULL,
@@ -2776,7 +2776,7 @@ CREATE TABLE report_presets (
     pins text[] DEFAULT '{}'::text[] NOT NULL COLLATE "C"
 );
 
-COMMENT ON TABLE report_presets IS 'One row holds the display name and the pinned offers of one domain, for all reports made from a list. The list''s editors share these settings.';
+COMMENT ON TABLE report_presets IS 'One row holds the display name and the pinned offers of one domain on a list. They are used to prefill the form for that list''s reports, and the list''s editors share them.';
 
 COMMENT ON COLUMN report_presets.name IS 'The name by which reports call the domain''s company. If it is empty, ppcfetch chooses the name.';
 
@@ -2849,7 +2849,7 @@ CREATE TABLE request_count (
     CONSTRAINT request_count_only_row CHECK (only_row)
 );
 
-COMMENT ON TABLE request_count IS 'The only row counts the requests sent to Google''s ad archive on one day (UTC), to enforce the daily request budget. Nothing is counted if there is no such budget. The count restarts with the first request of a new day.';
+COMMENT ON TABLE request_count IS 'The only row counts the requests for ad data that were charged to the site''s daily request budget on one day (UTC). Downloads of ad previews count too, unless a paid data provider is used. Nothing is counted if no budget is set.';
 
 COMMENT ON COLUMN request_count.only_row IS 'Always true. As the primary key, it limits the table to one row.';
 
@@ -2875,7 +2875,7 @@ CREATE TABLE revised_claims (
     revised_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL
 );
 
-COMMENT ON TABLE revised_claims IS 'One row records when ppcfetch last withdrew or changed a statement about a domain, such as a price cut that proved to be misread. Reports that were shared earlier use it to date their corrections.';
+COMMENT ON TABLE revised_claims IS 'One row records when ppcfetch last withdrew or changed a statement about a domain, such as a price cut that proved to be misread. A shared report that contains the statement uses this time as the date of its correction.';
 
 COMMENT ON COLUMN revised_claims.claim IS 'The statement that was revised, as a prefix and an ID. "event:12" means that event 12 was withdrawn, reclassified or put in doubt. "day:12" means that it was backdated by over a week. "ad:<creative ID>" means that OCR now reads an ad that named a client differently. "use:<advertiser ID>" means that the advertiser proved not to have used the brand.';
 
@@ -2975,7 +2975,7 @@ COMMENT ON COLUMN spending.domain IS 'The domain, or the advertiser''s ID, that 
 
 COMMENT ON COLUMN spending.purpose IS 'Which budget the request counts against. "automatic" is background work, such as scheduled checks of domains. "ordinary" is other work, up to the default limit of searches per job. "agreed" is a request beyond that limit, whose cost somebody has accepted.';
 
-COMMENT ON COLUMN spending.searches IS 'The number of the plan''s billable searches that this request counts as.';
+COMMENT ON COLUMN spending.searches IS 'The cost of the request in searches, the unit in which the data provider bills.';
 
 ALTER TABLE spending ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY;
 
@@ -2985,11 +2985,11 @@ CREATE TABLE standstills (
     ended_at timestamp with time zone NOT NULL
 );
 
-COMMENT ON TABLE standstills IS 'One row is a period in which no automatic checks of domains could run, and is used to tell users why their checks are late. Each cause keeps one period, normally its latest. An extra row with the cause "none" records normal operation.';
+COMMENT ON TABLE standstills IS 'One row is a period in which no automatic checks of domains could run, and is used to tell users why their checks are late. There is at most one row per cause. The row with the cause "none" is an exception: it covers a period with no outage to report.';
 
-COMMENT ON COLUMN standstills.cause IS 'Why no automatic checks ran: "off" (ppcfetch was not running), "paused", "no worker" or "refused" (the data source allowed none). The value "none" marks normal operation.';
+COMMENT ON COLUMN standstills.cause IS 'Why no automatic checks ran: "off" (ppcfetch was not running), "paused", "no worker" or "refused" (the data source allowed no checks). The value "none" marks a period with no outage to report.';
 
-COMMENT ON COLUMN standstills.ended_at IS 'When this state was last observed. It keeps advancing while the state lasts.';
+COMMENT ON COLUMN standstills.ended_at IS 'The end of the period, as recorded so far. The scheduler moves it forward if it finds that the same cause still applies.';
 
 CREATE VIEW stopped_checks AS
  SELECT id,
@@ -3062,11 +3062,11 @@ COMMENT ON COLUMN subscriptions.chosen_at IS 'When the user created the subscrip
 
 COMMENT ON COLUMN subscriptions.told_position IS 'The serial number (events.position) up to which news has been processed for this subscription. The next notification continues after it.';
 
-COMMENT ON COLUMN subscriptions.waiting_since IS 'When a due notification last began to wait for running checks to finish, so that it could include their results. Null if none has ever waited.';
+COMMENT ON COLUMN subscriptions.waiting_since IS 'When a daily or weekly notification was last put on hold so that running checks could finish first. It is used to limit that wait to an hour, and is not cleared afterwards. Null if no notification has waited.';
 
 COMMENT ON COLUMN subscriptions.skipped_domains IS 'Domains that a software upgrade added to this subscription. Their news from before the upgrade (skipped_until) is not sent. The array is normally empty.';
 
-COMMENT ON COLUMN subscriptions.skipped_until IS 'When a software upgrade extended this subscription to more domains (skipped_domains), whose earlier news is not sent. The time remains after skipped_domains is emptied. Null if the upgrade added no domains.';
+COMMENT ON COLUMN subscriptions.skipped_until IS 'When a software upgrade added the domains in skipped_domains to this subscription. Their earlier events are left out of notifications, unless the user has since changed which list the subscription covers. Null if the upgrade added no domains.';
 
 COMMENT ON COLUMN subscriptions.mail_failing_since IS 'When this subscription''s e-mails began to fail because of the site''s own mail server. The next e-mail tells the user of the outage. Null if no outage is recorded.';
 
@@ -3201,7 +3201,7 @@ COMMENT ON TABLE users IS 'One row is a user''s account on the site.';
 
 COMMENT ON COLUMN users.email IS 'The e-mail address with which the user signs in, in lower case.';
 
-COMMENT ON COLUMN users.password_hash IS 'The hash of the user''s password. Until the user sets a password, it is the marker "unconfirmed" after a registration, or "invited" after an invitation.';
+COMMENT ON COLUMN users.password_hash IS 'The hash of the user''s password. Until a password is set, it is the marker "unconfirmed" if the account was created by a registration, or "invited" if it was created by an invitation.';
 
 COMMENT ON COLUMN users.operator IS 'True if the user is an operator, that is, an administrator of the site.';
 
@@ -3211,7 +3211,7 @@ COMMENT ON COLUMN users.time_zone IS 'The user''s time zone as an IANA name, suc
 
 COMMENT ON COLUMN users.colleague IS 'True if the user has been added to the site''s team, and so may edit the team''s lists of domains. Operators belong to the team even without this flag.';
 
-COMMENT ON COLUMN users.invitation_error IS 'Why an invitation could not be e-mailed to the user, for display to operators. Null if there is no unresolved failure: the error is cleared, for example, when a later link is e-mailed or an operator gets a link to pass on by hand.';
+COMMENT ON COLUMN users.invitation_error IS 'Why an invitation could not be e-mailed to the user, for display to operators. Null if no invitation has failed, or the error has been cleared, for example because a later invitation was sent successfully.';
 
 COMMENT ON COLUMN users.invited_by IS 'The operator who last invited the user through the site (users.id), and who is named in the invitation e-mail. Null if no operator was recorded, or the operator''s account has been deleted.';
 
@@ -3228,11 +3228,11 @@ CREATE TABLE visits (
 
 COMMENT ON TABLE visits IS 'One row records how far a user has read the news in their inbox, and holds the secret of their news feed.';
 
-COMMENT ON COLUMN visits.began_at IS 'When the user first opened the inbox. Early releases reset it at the start of each visit, so it may be later in their rows.';
+COMMENT ON COLUMN visits.began_at IS 'When the user first opened the inbox. In rows written by early releases, it may be the start of a later visit instead.';
 
 COMMENT ON COLUMN visits.last_at IS 'When the user last opened the inbox.';
 
-COMMENT ON COLUMN visits.before IS 'The time up to which the news in the user''s inbox counts as read. It starts a week before their first visit, and advances when they mark new items as read. Null only in rows from early releases.';
+COMMENT ON COLUMN visits.before IS 'When the user last marked new items in their inbox as read; initially a week before their first visit. While seen_position is null, news from before this time counts as read. In rows from early releases, it may be the time of an earlier visit, or null.';
 
 COMMENT ON COLUMN visits.feed IS 'The secret token in the URL of the user''s news feed.';
 
@@ -3256,7 +3256,7 @@ COMMENT ON COLUMN watch_agreements.searches_left IS 'How many more searches (req
 
 COMMENT ON COLUMN watch_agreements.fetch_id IS 'The check that last ran under this agreement (fetches.id), which may have been deleted since. Null if none has started yet.';
 
-COMMENT ON COLUMN watch_agreements.counted_searches IS 'How many billable searches the agreed check had made (jobs.searches) when searches_left was last updated. It keeps a search from being deducted from searches_left twice.';
+COMMENT ON COLUMN watch_agreements.counted_searches IS 'The number of billable searches (jobs.searches) that the check in fetch_id had made when the scheduler last counted them for this agreement. Only searches beyond this number are still to be deducted from searches_left.';
 
 CREATE TABLE watch_notices (
     user_id bigint NOT NULL,
@@ -3272,23 +3272,23 @@ CREATE TABLE watch_notices (
     CONSTRAINT watch_notices_kind_check CHECK ((kind = ANY (ARRAY['stopped'::text, 'slowed'::text, 'postponed'::text, 'cost'::text, 'asking'::text, 'resumed'::text])))
 );
 
-COMMENT ON TABLE watch_notices IS 'One row is a notice to a user about the checks of a domain that they watch, for example that the checks are late or have become more expensive. It is stored so that notifications report it only once.';
+COMMENT ON TABLE watch_notices IS 'One row is a notice to a user about the checks of a domain that they follow, for example that the checks are late. It is stored so that notifications report it only once. A row of the kind "cost" is created in advance, and is reported only if the checks become more expensive.';
 
 COMMENT ON COLUMN watch_notices.kind IS 'What the notice says: "stopped" (checks are overdue), "resumed" (they run again), "slowed" (the budget allows fewer checks), "asking" (the first check needs the user''s agreement), "postponed" (the first check waits for budget) or "cost" (tracks whether checks have become more expensive).';
 
-COMMENT ON COLUMN watch_notices.payer IS 'The user whose budget pays for the domain''s automatic checks (users.id). This is the notified user, or the owner of a list that they follow.';
+COMMENT ON COLUMN watch_notices.payer IS 'The user whose budget for automatic checks the notice refers to (users.id). This is the notified user, or the user who owned the list through which they followed the domain.';
 
-COMMENT ON COLUMN watch_notices.since IS 'When the situation that the notice describes began. Late checks count from the domain''s previous check or the start of the watch, whichever is later. Notices of the kinds "asking" and "cost" count from when they were raised. Null while there is nothing to report.';
+COMMENT ON COLUMN watch_notices.since IS 'For the kinds "asking" and "cost", when the notice was raised. For the other kinds, when the wait for a check began, which is usually the time of the domain''s previous check. Null in a "cost" row until the notice is raised.';
 
-COMMENT ON COLUMN watch_notices.running_ads IS 'The domain''s number of running ads early in the watch, once a complete check had counted them. It is the baseline for warning the user that checks have become more expensive. Null unless the column kind is "cost".';
+COMMENT ON COLUMN watch_notices.running_ads IS 'The baseline number of the domain''s running ads, set when the row is created. The current number is compared with it to warn the user that checks have become more expensive. Null unless the column kind is "cost".';
 
-COMMENT ON COLUMN watch_notices."position" IS 'The notice''s serial number, by which notifications track whether they have reported it (subscriptions.told_notice). Null while there is nothing to report.';
+COMMENT ON COLUMN watch_notices."position" IS 'The notice''s serial number, by which notifications track whether they have reported it (subscriptions.told_notice). Null in a "cost" row until there is a rise in cost to report.';
 
 COMMENT ON COLUMN watch_notices.reason IS 'The explanation that the user sees in the notice: why the domain''s checks were late, or why the user must approve the cost of its first check again. Null if no explanation is stored.';
 
 COMMENT ON COLUMN watch_notices.ended_at IS 'When the domain was checked again after its checks had been overdue. Null unless the column kind is "resumed".';
 
-COMMENT ON COLUMN watch_notices.chosen_interval IS 'The configured time between checks of the domain when the notice was created. It is used to tell the user the new, longer interval if their budget allows fewer checks. Null if it was not recorded, as in notices about cost.';
+COMMENT ON COLUMN watch_notices.chosen_interval IS 'The configured time between checks of the domain when the row was created. A "slowed" notice uses it to calculate the longer interval that the budget allows. Null for the kinds "cost", "asking" and "resumed", and in rows from older releases.';
 
 CREATE TABLE watches (
     user_id bigint NOT NULL,
@@ -3299,7 +3299,7 @@ CREATE TABLE watches (
 
 COMMENT ON TABLE watches IS 'One row says that a user watches a domain or an advertiser, so that its ads are checked regularly and its news appears in the user''s inbox.';
 
-COMMENT ON COLUMN watches.is_rival IS 'True if the user watches the domain as a competitor. Its new advertisers are then reported as news, but the user is not asked to review them.';
+COMMENT ON COLUMN watches.is_rival IS 'True if the user watches the domain as a competitor, false if as a client. Users are not asked to review the advertisers of a domain that is only a competitor to them.';
 
 CREATE VIEW watched_domains AS
  SELECT watches.user_id,
@@ -3325,7 +3325,7 @@ CREATE TABLE wording_queue (
     is_past boolean DEFAULT false NOT NULL
 );
 
-COMMENT ON TABLE wording_queue IS 'One row is an ad with new or changed text that a worker has yet to split into phrases and store in ad_versions. A trigger on ad_content adds the rows.';
+COMMENT ON TABLE wording_queue IS 'One row asks a worker to split an ad''s new or changed text into phrases and store it in ad_versions. Triggers on ad_content add the rows, and an ad can have several.';
 
 COMMENT ON COLUMN wording_queue.retry_at IS 'When the ad is next due to be processed. A worker may take it earlier, along with other ads of the same domain. Null means as soon as possible.';
 
@@ -3373,7 +3373,7 @@ COMMENT ON COLUMN workers.lease IS 'How long the worker''s lease on a job stays 
 
 COMMENT ON COLUMN workers.process_key IS 'The key of the PostgreSQL advisory lock that the worker''s connections hold to show that it is alive. Older releases do not write it, so it may be null or left over from an earlier process.';
 
-COMMENT ON COLUMN workers.server_started_at IS 'PostgreSQL''s start time, as seen at the worker''s last registration or renewal. It keeps a database restart from being mistaken for the worker''s death, since both release the worker''s advisory lock (process_key). Null if the worker held no such lock.';
+COMMENT ON COLUMN workers.server_started_at IS 'When the PostgreSQL server on which the worker held its advisory lock (process_key) was started. If the server has restarted since, a missing lock does not mean that the worker has died. Null if no lock was recorded.';
 
 COMMENT ON COLUMN workers.seen_at IS 'When the worker last renewed its registration. Older releases do not write this column, so it may be null or left over from an earlier process.';
 
