@@ -138,7 +138,7 @@ def _print_cost(catalogue: Catalogue, request: RefreshRequest) -> None:
     latest = page.latest
     existing = latest if latest and latest.state is FetchState.ACTIVE else None
     if latest and latest.needs_consent:
-        # A stopped check is reused if the user now consents, or if it is still fresh.
+        # A stopped check is reused if the user now consents, or if it has just reached its ceiling.
         is_recent = catalogue.read(is_recently_stopped, latest.id, request.window)
         existing = latest if request.gives_consent or is_recent else None
     price = catalogue.read(read_price, request.domain.name, request.reach, existing)

@@ -190,7 +190,7 @@ class CheckState(StrEnum):
 
     ACTIVE = FetchState.ACTIVE.value
     ASKING = "asking"
-    """The newest ads have been read. Request the check again to read the rest, which takes long."""
+    """The newest ads have been read. A POST to the check's `read-all` reads the rest."""
     DONE = FetchState.DONE.value
     PARTIAL = FetchState.PARTIAL.value
     FAILED = FetchState.FAILED.value

@@ -63,6 +63,8 @@ WHERE id = ANY(CAST(:ids AS bigint[]))
 # jobs. The empty `wanted_by` records that the schedule has left, for whoever continues them next.
 _LEAVE_CONTINUED_CHECKS = text("""
 UPDATE jobs SET task = task || '{"wanted_by": []}'
+    -- A check that had been abandoned, and has reached no ceiling since, is abandoned again.
+    || jsonb_strip_nulls(jsonb_build_object('abandoned', task -> 'was_abandoned'))
 WHERE id = ANY(ARRAY(
     SELECT job_id FROM fetches
     WHERE id = ANY(CAST(:ids AS bigint[])) AND reason = 'schedule' AND started_at < asked_at

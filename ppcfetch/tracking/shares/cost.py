@@ -13,8 +13,8 @@ from ppcfetch.fetching.refresh.postgres.spending import read_sizes
 from ppcfetch.fetching.refresh.price import CheckCost, describe_price, price_check
 from ppcfetch.words import _
 
-# The domains with no active check, and no complete or stopped check within `:window`. `IS NOT true`
-# also keeps domains that were never checked.
+# The domains with no active check, and no check that was completed or reached its ceiling within
+# `:window`. `IS NOT true` also keeps domains that were never checked.
 _SELECT_OUTDATED = text(f"""
 SELECT asked.domain FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 LEFT JOIN domains ON domains.domain = asked.domain

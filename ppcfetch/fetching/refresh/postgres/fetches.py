@@ -144,8 +144,8 @@ RETURNING {FETCH_COLUMNS}
 def store_request(connection: Connection, request: RefreshRequest) -> tuple[Row[Any], bool]:
     """Join, continue or create a check of the domain; return its row, and whether it existed.
 
-    A check that has stopped recently is returned as it is, and will not run, unless the request
-    consents to continuing it.
+    A check that has recently stopped at its ceiling is returned as it is, and will not run, unless
+    the request consents to continuing it.
     Raises: NotAllowedNow if the domain is fresh, or the user has reached a limit.
     """
     if request.limit is not None and request.asked_by is not None:

@@ -166,6 +166,36 @@ def test_a_request_after_an_abandoned_check_needs_no_consent(start):
     assert shop.site.checks(SHOP)[-1] == ("full", "done")
 
 
+@pytest.mark.proof
+def test_a_list_offers_to_check_again_what_its_owner_has_cancelled(start):
+    shop = SharedShop(start, "google", 550)
+    ada, ben, _cy = shop.people
+    ada.post("/lists", name="Shops", domains=SHOP)
+    [(list_id,)] = shop.site.postgres.run("SELECT id FROM lists")
+    ben.post(f"{ADDRESS}/watch")
+    shop.during_request = lambda: shop.requests == 2 and ada.post(f"/lists/{list_id}/cancel")
+
+    shop.site.worker.work()
+
+    assert shop.site.checks(SHOP) == [("full", "partial")]
+    assert "Check 1 domain" in ada.get(f"/lists/{list_id}").text
+
+
+@pytest.mark.proof
+def test_a_check_that_is_abandoned_twice_holds_up_no_list(start):
+    shop = SharedShop(start, "serpapi", 550)
+    _ada, ben, cy = shop.people
+    shop.unwatch_after(1)
+    last = shop.requests + 2
+    shop.during_request = lambda: shop.requests == last and ben.post(f"{ADDRESS}/unwatch")
+    shop.run_schedule()
+
+    cy.post("/lists", name="Shops", domains=SHOP, max_searches=100)
+    shop.site.worker.work()
+
+    assert shop.site.checks(SHOP) == [("full", "partial"), ("full", "done")]
+
+
 _ACTIONS = [
     ("refresh", {"read_all": "no"}),
     ("refresh", {"read_all": "yes"}),
