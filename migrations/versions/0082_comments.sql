@@ -251,14 +251,14 @@ COMMENT ON COLUMN ad_content.display_url IS
     'The URL that the ad displays, such as shop.example/jackets. Null if ppcfetch has not'
     ' identified one in the ad, or has not read the ad''s text.';
 COMMENT ON COLUMN ad_content.business IS
-    'The business name that the ad displays. Null if the ad has none, its text has not been read,'
-    ' or an operator has hidden the advertiser''s name.';
+    'The business name that the ad displays. Null if ppcfetch has not identified one in the ad, or'
+    ' an operator has hidden the advertiser''s name.';
 COMMENT ON COLUMN ad_content.call_to_action IS
     'The text of the ad''s button, such as "Shop now". Null if ppcfetch has not identified one'
     ' in the ad, or has not read the ad''s text.';
 COMMENT ON COLUMN ad_content.sitelinks IS
-    'The titles of the extra links below the ad. The array is empty if the ad has none, or its'
-    ' text has not been read.';
+    'The titles of the extra links below the ad. The array is empty if ppcfetch has not identified'
+    ' any in the ad, or has not read the ad''s text.';
 COMMENT ON COLUMN ad_content.landing_url IS
     'The URL that a click on the ad leads to. Null if no downloaded preview of the ad has'
     ' revealed it.';
