@@ -157,7 +157,7 @@ COMMENT ON COLUMN ad_content.countries IS 'The ISO codes of the countries in whi
 
 COMMENT ON COLUMN ad_content.earlier IS 'The ad''s previous texts, as a JSON array with the oldest first. Each entry has text fields such as "headline" and "description". Its field "until" is the time when ppcfetch found that the text had been replaced.';
 
-COMMENT ON COLUMN ad_content.asked_at IS 'When the ad''s preview was requested ahead of the normal download order, for example because a user opened the ad or a chart needs it as a sample. Null if no such request is waiting.';
+COMMENT ON COLUMN ad_content.asked_at IS 'When the download of the ad''s text and picture was moved to the front of the queue, for example because a user opened the ad. Null if no such request is waiting.';
 
 COMMENT ON COLUMN ad_content.priority IS 'The priority of the ad''s picture in the OCR queue. Lower numbers go first, and 0 is for urgent requests, such as an ad that a user has opened.';
 
@@ -1107,7 +1107,7 @@ COMMENT ON COLUMN ad_versions.offer_phrase_ids IS 'For each offer in offer_topic
 
 COMMENT ON COLUMN ad_versions.named_ids IS 'The phrases that events use to quote this text''s offers (phrases.id). Unlike the phrases in phrase_ids, these can include context, so that "From $80" is quoted as "Tents - From $80". The array is empty if the text has no offers or is waiting to be analysed.';
 
-COMMENT ON COLUMN ad_versions.shown_until IS 'The last day on which the ad showed this text. A worker sets it once the text has been replaced or has not been shown for 3 days. Null until then, after the ad resumes with this text, and while the text is waiting to be analysed.';
+COMMENT ON COLUMN ad_versions.shown_until IS 'The last day on which the ad showed this text. For a replaced text, it is normally the day before ppcfetch noticed the change, or the ad''s last day if that is earlier. Null while the text is waiting to be analysed. Also null if this is the ad''s current text and it was shown less than 3 days before the domain''s last complete check.';
 
 COMMENT ON COLUMN ad_versions.review_on IS 'The day on which a worker should next decide whether the phrases in this text, such as "20% off", have disappeared from the domain''s ads or have reappeared. A review is planned when the ad stops showing this text or shows it again. Null if none is planned.';
 
@@ -1757,7 +1757,7 @@ CREATE TABLE domain_summaries (
     quiet bigint
 );
 
-COMMENT ON TABLE domain_summaries IS 'One row caches the figures that lists show for one domain, so that long lists open quickly. Periods are counted back from the last complete check of its ads, but the figures can include ads that a later, incomplete check found. After a mass removal of the domain''s ads from Google''s ad archive (see the view removals), the columns about recently shown ads and their advertisers cover only the days after the removal.';
+COMMENT ON TABLE domain_summaries IS 'One row caches the figures that lists show for one domain, so that long lists open quickly. Recent activity, such as the ads shown in the last 30 days, is counted back from the domain''s last complete check. Ads that a later, incomplete check found can be included. After a mass removal of the domain''s ads from Google''s ad archive (see the view removals), only the days after the removal count as recent.';
 
 COMMENT ON COLUMN domain_summaries.fetch_id IS 'The complete check of the domain that these figures describe (fetches.id).';
 
@@ -1846,7 +1846,7 @@ COMMENT ON COLUMN events.fetch_id IS 'The check of the domain''s ads to which th
 
 COMMENT ON COLUMN events.known_at IS 'When ppcfetch learnt of the event. This can be long after the day on which it happened.';
 
-COMMENT ON COLUMN events.ads IS 'The number of ads that the event is about, such as the ads that started, were removed or show a new price. Kind in ppcfetch/news_kinds.py gives the meaning for each kind of event.';
+COMMENT ON COLUMN events.ads IS 'The number of ads that the event is about, such as the ads that started, were removed or show a new price. It is 0 for the kind "advertiser_quiet", which counts no ads. The class Kind in ppcfetch/news_kinds.py describes each kind of event.';
 
 COMMENT ON COLUMN events.day IS 'The day on which the event happened, in US Pacific time. Some events happen only after a waiting period: for example, an "advertiser_quiet" event is dated 30 days after the advertiser''s ads were last shown.';
 
@@ -2258,7 +2258,7 @@ COMMENT ON COLUMN offer_ads.phrase_id IS 'The ad''s latest wording of the offer 
 
 COMMENT ON COLUMN offer_ads.first_day IS 'The first day of the period in which the ad showed the offer. It is -infinity if the ad''s start date is unknown.';
 
-COMMENT ON COLUMN offer_ads.last_day IS 'The last day of the period in which the ad showed the offer. It is infinity while the ad still shows the offer.';
+COMMENT ON COLUMN offer_ads.last_day IS 'The last day of the period in which the ad showed the offer. It is infinity if the offer is in the ad''s current text, and the ad was shown less than 3 days before the domain''s last complete check.';
 
 COMMENT ON COLUMN offer_ads.previous_day IS 'The last day of the previous period in which the same ad showed the same offer. Null if this is the first period.';
 
@@ -2655,7 +2655,7 @@ COMMENT ON COLUMN quota.began_at IS 'The start of the current budget period, ove
 
 COMMENT ON COLUMN quota.ends_at IS 'The end of the current budget period: the end of the day on which the plan renews, or 30 days after the period began if that day is unknown. Null until the provider has first reported the balance.';
 
-COMMENT ON COLUMN quota.left_at_start IS 'The number of searches that were left in the plan when the current budget period began.';
+COMMENT ON COLUMN quota.left_at_start IS 'The number of searches that were left in the plan when the current budget period began. It is 0 until the first period has begun.';
 
 COMMENT ON COLUMN quota.automatic IS 'The number of searches used in the current budget period by automatic work, such as the scheduled checks for watches, lists and brand alerts.';
 
@@ -2818,7 +2818,7 @@ COMMENT ON TABLE reports IS 'One row is a secret link with which a user shares a
 
 COMMENT ON COLUMN reports.client IS 'The domain of the client for whom the report was made.';
 
-COMMENT ON COLUMN reports.secret IS 'The secret token in the link''s URL. Anybody who has it can read the report.';
+COMMENT ON COLUMN reports.secret IS 'The secret token in the link''s URL. Anybody who has it can read the report, as long as the author''s account is enabled and has access to the list.';
 
 COMMENT ON COLUMN reports.created_at IS 'When the link was created. Domains that were added to the list later do not appear in the report.';
 
@@ -3046,7 +3046,7 @@ COMMENT ON COLUMN subscriptions.weekday IS 'The day on which a weekly notificati
 
 COMMENT ON COLUMN subscriptions.hour IS 'The hour at which a daily or weekly notification is sent, from 0 to 23 in the user''s time zone.';
 
-COMMENT ON COLUMN subscriptions.even_if_nothing IS 'True if a scheduled notification is sent even when there is no news.';
+COMMENT ON COLUMN subscriptions.even_if_nothing IS 'True if a scheduled notification is sent even when there is no news, provided that the subscription covers at least one domain or brand alert.';
 
 COMMENT ON COLUMN subscriptions.stop_token IS 'The secret token in the unsubscribe link.';
 
