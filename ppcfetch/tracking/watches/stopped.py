@@ -30,9 +30,13 @@ SELECT {FETCH_COLUMNS}, coalesce(
     (SELECT payer FROM jobs WHERE id = job_id), CAST(asked_by AS text)
 ) AS payer, limited_by, (SELECT task ? 'confirmed_by' FROM jobs WHERE id = job_id) AS is_read_all,
     (SELECT task ? 'abandoned' FROM jobs WHERE id = job_id) IS true AS is_abandoned
-FROM ({UNFINISHED_CHECKS_SQL}) unfinished (name, is_at_ceiling, limited_by, fetch_id)
+FROM (
+    SELECT fetch_id, limited_by FROM ({UNFINISHED_CHECKS_SQL}) unfinished
+    WHERE limited_by IS NOT NULL
+    UNION ALL
+    SELECT id, NULL FROM stopped_checks  -- including the abandoned checks
+) stopped
 JOIN fetches ON id = fetch_id
-WHERE is_at_ceiling OR limited_by IS NOT NULL
 """)
 
 # One row per watcher of a due or partly read domain. Jitter makes an interval up to 1.25 times as

@@ -7,6 +7,8 @@ import pytest
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.postgres.budget import checks_left, pages_read
+from ppcfetch.tracking.lateness.late_reasons import explain_late
+from ppcfetch.tracking.lateness.lateness import WatchConcern, WatchNotice
 from ppcfetch.tracking.shares.cost import read_cost
 from ppcfetch.tracking.shares.debts import SELECT_RECENT_REQUESTS
 from tests.contract.tracking.over_time.billed_rig import DAY, HOUR
@@ -153,6 +155,30 @@ def test_a_list_checks_a_domain_whose_check_was_abandoned(start, source):
 
     assert shop.site.checks(SHOP)[-1] == ("full", "done")
     assert cost.searches > 0
+
+
+@pytest.mark.proof
+def test_a_watcher_is_told_the_next_check_after_an_abandoned_one(start):
+    shop = SharedShop(start, "serpapi", 550)
+    shop.unwatch_after(1)
+
+    page = shop.people[1].get(ADDRESS).text
+
+    assert "ceiling" not in page
+    assert "The next check is due." in page
+
+
+@pytest.mark.proof
+def test_a_late_watch_blames_no_ceiling_for_an_abandoned_check(start):
+    shop = SharedShop(start, "serpapi", 550)
+    shop.unwatch_after(1)
+    ben = shop.people[1]
+    shop.site.postgres.run("INSERT INTO workers VALUES ('bulk.1', 'p', 'infinity')")
+    late = WatchNotice(DomainName(SHOP), WatchConcern.STOPPED, ben.id, shop.site.now)
+
+    [stoppage] = shop.site.site.services.catalogue.read(explain_late, ben.id, [late])
+
+    assert "Somebody has stopped the last check." in stoppage.reason
 
 
 @pytest.mark.proof
