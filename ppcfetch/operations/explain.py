@@ -24,6 +24,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound, StreamUnavailable, WaitReason
 from ppcfetch.fetching.permits.forecast import Forecast, Upcoming, read_forecast, read_upcoming
 from ppcfetch.fetching.refresh.postgres.hold import HELD_BY, read_any_pause
+from ppcfetch.fetching.refresh.postgres.parties import STOPPED_BY_USER
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.jobs import VIEW_COLUMNS, JobView, job_view_from_row
@@ -324,7 +325,8 @@ def explain(it: Situation) -> Explanation:
     if job.needs_consent:
         why = [f"{job.error}; `ppcfetch fetch {job.subject} --read-all` does, and so does its page"]
         then = "nothing, unless the domain is watched and the rest fits the watcher's share"
-        return Explanation(job, "stopped at its ceiling", job.finished_at, tuple(why), then)
+        place = "stopped by a user" if job.error == STOPPED_BY_USER else "stopped at its ceiling"
+        return Explanation(job, place, job.finished_at, tuple(why), then)
     place = "finished" if job.state is JobState.DONE else "cancelled before it had finished"
     return Explanation(job, place, job.finished_at, (), "nothing: it has ended")
 

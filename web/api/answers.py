@@ -39,7 +39,7 @@ _IsPartial = Annotated[
     bool,
     Field(
         description="true if only the newest ads were read, because no check is complete or the"
-        " latest has stopped at its ceiling"
+        " latest has stopped midway, for example at its ceiling"
     ),
 ]
 RunningAds = Annotated[

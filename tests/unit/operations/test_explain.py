@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from ppcfetch.fetching.refresh.postgres.parties import STOPPED_BY_USER
 from ppcfetch.operations.explain import Explanation, Situation, explain
 from ppcfetch.operations.jobs import JobView
 from ppcfetch.operations.stream_inspector import MessageLocation
@@ -189,3 +190,13 @@ def test_a_lease_says_how_old_its_last_heartbeat_and_page_are() -> None:
     found = explained(RUNNING)
 
     assert (found.beat_age, found.progress_age) == (timedelta(seconds=5), timedelta(seconds=10))
+
+
+@pytest.mark.parametrize(
+    ("error", "place"),
+    [(STOPPED_BY_USER, "stopped by a user"), ("it used its searches", "stopped at its ceiling")],
+)
+def test_a_stopped_check_says_what_stopped_it(error: str, place: str) -> None:
+    stopped = explained(QUEUED, state=JobState.CANCELLED, needs_consent=True, error=error)
+
+    assert stopped.place == place
