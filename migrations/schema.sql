@@ -62,6 +62,19 @@ BEGIN
 END
 $$;
 
+CREATE FUNCTION cancel_abandoned_check() RETURNS trigger
+    LANGUAGE plpgsql
+    AS $$
+BEGIN
+    NEW.needs_consent := false;
+    NEW.error := NULL;
+    NEW.task := NEW.task - 'abandoned' - 'was_abandoned';
+    RETURN NEW;
+END
+$$;
+
+COMMENT ON FUNCTION cancel_abandoned_check() IS 'Makes a process of release 0.15.0 cancel a check that nobody wants, as later releases do.';
+
 CREATE TABLE ad_content (
     domain text NOT NULL COLLATE "C",
     advertiser_id text NOT NULL COLLATE "C",
@@ -3929,6 +3942,8 @@ CREATE CONSTRAINT TRIGGER assign_position AFTER INSERT ON brand_findings DEFERRA
 CREATE CONSTRAINT TRIGGER assign_position AFTER INSERT ON events DEFERRABLE INITIALLY DEFERRED FOR EACH ROW WHEN ((new.is_news AND (new."position" IS NULL))) EXECUTE FUNCTION assign_position();
 
 CREATE CONSTRAINT TRIGGER assign_position AFTER INSERT ON mentions DEFERRABLE INITIALLY DEFERRED FOR EACH ROW WHEN (new.is_news) EXECUTE FUNCTION assign_mention_position();
+
+CREATE TRIGGER cancel_abandoned_check BEFORE UPDATE OF needs_consent ON jobs FOR EACH ROW WHEN ((new.task ? 'abandoned'::text)) EXECUTE FUNCTION cancel_abandoned_check();
 
 CREATE TRIGGER drop_picture_of_links AFTER UPDATE ON ad_content FOR EACH ROW WHEN (((old.picture IS NOT NULL) AND (new.picture IS NULL))) EXECUTE FUNCTION drop_picture_of_links();
 
