@@ -189,6 +189,7 @@ class WorkerPool:
             try:
                 self._fill_slots()
             except Unavailable as error:
+                self.leases.needs_repair = True  # A failed lease request leaves messages pending.
                 delay = min(max(delay * 2, FIRST_PAUSE_SECONDS), max_delay)
                 structlog.get_logger().warning("receiver.paused", error=str(error), seconds=delay)
             except Exception:  # noqa: BLE001 - one odd delivery must not stop the whole pool

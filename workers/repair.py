@@ -31,6 +31,7 @@ class Repair:
         """After a recent failure, expire this worker's stray leases and republish due jobs.
 
         Call this only from the thread that takes leases, so that no lease request is in progress.
+        Raises: DatabaseUnavailable, so that a worker takes no messages while it cannot lease jobs.
         """
         ports, now = self._ports, self._ports.clock.monotonic()
         if self._leases.needs_repair:
@@ -40,10 +41,10 @@ class Repair:
         self._has_run = False
         if now >= self._repair_until:
             return
+        if ports.presence is not None:
+            running = [active.lease for active in self._leases.all()]
+            ports.presence.expire_dropped(ports.holder, running)
         try:
-            if ports.presence is not None:
-                running = [active.lease for active in self._leases.all()]
-                ports.presence.expire_dropped(ports.holder, running)
             admit_and_publish(due=ports.due, publisher=ports.publisher)
             publish_due(ports.due, ports.publisher)
         except Unavailable as error:  # A full Redis takes no message, and must still be drained.

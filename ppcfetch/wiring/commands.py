@@ -117,7 +117,7 @@ def command_services(
         maintenance=RedisStreamMaintenance(redis, keys),
         inspector=RedisInspector(redis, keys),
         audit=PostgresAudit(writing),
-        alarms=make_alarms(reading, clients, settings),
+        alarms=make_alarms(writing, clients, settings),
         read_books=partial(read_ledger_snapshot, reading, redis),
         examine_servers=partial(
             examine_servers,

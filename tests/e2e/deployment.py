@@ -338,6 +338,10 @@ class Deployment:
         """Read rows from the database."""
         return self._connection().execute(statement.encode(), values).fetchall()
 
+    def execute(self, statement: str) -> None:
+        """Run a statement that returns no rows."""
+        self._connection().execute(statement.encode())
+
     def _connection(self) -> psycopg.Connection[dict[str, Any]]:
         """Keep one connection: a new one for each poll would keep half a core busy."""
         if kept := self._connections.get(self.database):

@@ -26,6 +26,7 @@ from ppcfetch.infrastructure.database.connection import (
     longest_wait,
 )
 from ppcfetch.infrastructure.database.elastic_pool import IDLE_SECONDS, ElasticPool
+from ppcfetch.infrastructure.database.read_only_spells import replace_read_only_sessions
 from ppcfetch.infrastructure.database.reading import ReadingConnection
 
 __all__ = [
@@ -161,6 +162,8 @@ def make_engine(  # noqa: PLR0913 - keywords with defaults
     if ping:
         event.listen(engine, "checkin", _record_use)
     event.listen(engine, "checkout", _ping_if_idle)
+    if not read_only:
+        replace_read_only_sessions(engine, after=_pool_timeout(lease))
     return engine
 
 

@@ -19,6 +19,8 @@ from sqlalchemy import Engine, text
 
 from ppcfetch.errors import PpcFetchError
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.read_only_spells import was_read_only
+from ppcfetch.operations import database_alarm
 from ppcfetch.operations.alarms.problem import AlarmProblem, Cause
 from ppcfetch.operations.monitoring.alarm_news import (
     MAIL_DEADLINE,
@@ -143,6 +145,8 @@ class Alarms:
         """
         sweep_lock = read_sweeper_lock(self._engine)
         if sweep_lock is None or not sweep_lock.is_current:
+            if was_read_only(self._engine, within=self._grace_period):  # No worker is to blame.
+                return [Alarm(database_alarm.NAME, "the database is read-only"), *self.noted()]
             problems, _ = self._detect_problems()
             # A deploy mixes releases briefly, so report that only once it is a stored alarm.
             if MIXED_RELEASES not in {alarm.name for alarm in self.noted()}:
@@ -162,6 +166,8 @@ class Alarms:
 
     def watch(self) -> None:
         """Detect problems, then record, log and post the alarms that have begun or ended."""
+        if was_read_only(self._engine, within=self._grace_period):
+            return  # The queue looks stalled until the workers have had time to resume.
         skipped = self._skippable_causes()
         problems, undetermined = self._detect_problems(skipped)
         # If any cause was skipped, no problem is stored, so no alarm can end either.
