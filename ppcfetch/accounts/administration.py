@@ -13,6 +13,7 @@ from sqlalchemy import Connection, Engine, text
 from ppcfetch.accounts.passwords import NO_PASSWORD, Passwords
 from ppcfetch.accounts.users import SIGN_OUT, EmailAddress, User, Users, add_user
 from ppcfetch.errors import NotAllowedNow, NotFound
+from ppcfetch.fetching.refresh.postgres.requesters import withdraw_look_ups
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, PostgresAudit, record_audit
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.tracking.lists.attached_alerts import detach_alerts_of
@@ -193,6 +194,13 @@ def delete_user(
     Raises: NotFound; NotAllowedNow with `keep_an_operator`, if no other operator could sign in.
     """
     with translate_db_errors(), engine.begin() as connection:
+        if keep_an_operator:
+            _require_other_operator(connection, email)
+        user_id = _lock_user_id(connection, email)
+    # Withdraw while the checks still name their payer, so that their cost can pass to others.
+    cancel_orphans(engine, user_id, is_leaving=True)
+    withdraw_look_ups(engine, user_id)
+    with translate_db_errors(), engine.begin() as connection:
         # Lock all operators first: two who had each locked their own row would deadlock.
         if keep_an_operator:
             _require_other_operator(connection, email)
@@ -203,7 +211,7 @@ def delete_user(
         connection.execute(_DELETE_USER, {"id": user_id})
         if action is not None:
             record_audit(connection, action, user_target(user_id))
-    cancel_orphans(engine, user_id)
+    cancel_orphans(engine, user_id)  # The checks of shared lists that nobody has inherited.
 
 
 def user_target(user_id: int) -> str:

@@ -41,8 +41,8 @@ _IS_FOLLOWER = text("""
 SELECT EXISTS (SELECT FROM followers WHERE fetch_id = :fetch AND user_id = :user)
 """)
 
-_SELECT_DOMAINS = text("""
-SELECT fetches.domain FROM followers JOIN fetches ON fetches.id = followers.fetch_id
+_SELECT_ACTIVE_CHECKS = text("""
+SELECT fetches.domain, fetches.id FROM followers JOIN fetches ON fetches.id = followers.fetch_id
 WHERE followers.user_id = :user AND fetches.state = 'active'
 ORDER BY fetches.id LIMIT :count
 """)
@@ -128,6 +128,14 @@ def _withdraw(connection: Connection, fetch_id: int, user_id: int) -> bool:
     return True
 
 
+def withdraw_look_ups(engine: Engine, user_id: int) -> None:
+    """Withdraw a user from every check that they have requested, as the Stop button does."""
+    with translate_db_errors(), engine.begin() as connection:
+        checks = connection.execute(_SELECT_ACTIVE_CHECKS, {"user": user_id, "count": None}).all()
+    for check in checks:
+        PostgresRequesters(engine, engine).withdraw(check.id, user_id)
+
+
 class PostgresRequesters:
     """Reads and withdraws users' requests. The `reading` engine may be read-only."""
 
@@ -143,8 +151,8 @@ class PostgresRequesters:
     def active_of(self, user_id: int, count: int) -> Sequence[DomainName]:
         """Return the domains of a user's active checks, oldest first and at most `count`."""
         with translate_db_errors(), self._reading.begin() as connection:
-            parameters = {"user": user_id, "count": count}
-            return [DomainName(name) for name in connection.scalars(_SELECT_DOMAINS, parameters)]
+            checks = connection.execute(_SELECT_ACTIVE_CHECKS, {"user": user_id, "count": count})
+            return [DomainName(check.domain) for check in checks]
 
     def withdraw(self, fetch_id: int, user_id: int) -> bool:
         """Withdraw a user's request and consent; return whether the check is kept for others.
