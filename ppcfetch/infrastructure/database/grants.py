@@ -162,6 +162,37 @@ TABLE_PRIVILEGES = {
 }
 """Every upgrade applies this list. Tables of other programs in the same schema are left alone."""
 
+_HIDING_FUNCTIONS = ("hide_in_drafts", "hide_in_links")
+"""These are called when a login hides an advertiser's name, or stores a report."""
+_DEFINER_FUNCTIONS = (
+    *_HIDING_FUNCTIONS,
+    "drop_picture_of_links",
+    "note_misread_mention",
+    "note_revised_event",
+)
+"""Our functions that run with the owner's rights. Our triggers fire without a right to execute."""
+
+# One row per function, with the roles other than its owner that may execute it.
+_SELECT_DEFINER_FUNCTIONS = text("""
+SELECT proname AS name, CAST(CAST(oid AS regprocedure) AS text) AS signature, ARRAY(
+    SELECT CAST(CAST(grantee AS regrole) AS text) FROM aclexplode(proacl)
+    WHERE grantee NOT IN (0, proowner)  -- 0 is PUBLIC
+) AS grantees
+FROM pg_proc
+WHERE pronamespace = to_regnamespace(quote_ident(current_schema()))
+    AND proname = ANY(:names) AND pg_has_role(proowner, 'USAGE')
+""").bindparams(names=[*_DEFINER_FUNCTIONS])
+
+# The roles that may write `advertisers` or `reports`, whoever has set them up.
+_SELECT_HIDING_ROLES = text("""
+SELECT coalesce(CAST(CAST(nullif(grantee, 0) AS regrole) AS text), 'PUBLIC')
+FROM pg_class JOIN pg_attribute ON attrelid = pg_class.oid
+CROSS JOIN aclexplode(relacl || attacl)  -- the rights on the table, and on single columns
+WHERE pg_class.oid IN (to_regclass('advertisers'), to_regclass('reports'))
+    AND privilege_type IN ('INSERT', 'UPDATE')
+UNION SELECT 'pg_write_all_data'
+""")
+
 # Creates the reader role if it is missing, and makes our user a member. Roles are server-wide, so
 # an upgrade of another database may be creating it concurrently.
 _CREATE_READER_ROLE = f"""
@@ -228,6 +259,7 @@ def grant(url: str, login: str, part: LoginPurpose) -> None:
             raise ConfigurationError(f"our user owns no tables of ppcfetch: {advice}")
         try:
             _replace_privileges(connection, login, part)
+            _restrict_functions(connection)
             if role.is_reader is False:  # None where the server has no such role
                 _run_script(connection, f"GRANT {READER_ROLE} TO {role.quoted}")
         except exc.ProgrammingError as error:
@@ -248,6 +280,18 @@ def renew_grants(connection: Connection) -> None:
         _replace_privileges(
             connection, login.name, LoginPurpose.SITE if login.is_site else LoginPurpose.WORKERS
         )
+    _restrict_functions(connection)
+
+
+def _restrict_functions(connection: Connection) -> None:
+    """Reserve the functions that run with the owner's rights for the roles that need them."""
+    hiding_roles = ", ".join(connection.scalars(_SELECT_HIDING_ROLES))
+    for function in connection.execute(_SELECT_DEFINER_FUNCTIONS).all():
+        right = f"EXECUTE ON FUNCTION {function.signature}"
+        grantees = ", ".join(["PUBLIC", *function.grantees])
+        _run_script(connection, f"REVOKE {right} FROM {grantees} CASCADE")
+        if function.name in _HIDING_FUNCTIONS:
+            _run_script(connection, f"GRANT {right} TO {hiding_roles}")
 
 
 def _owns_tables(connection: Connection) -> bool:

@@ -16,6 +16,11 @@ UNION
 SELECT grantee, table_name, '', privilege_type FROM information_schema.table_privileges
 WHERE table_schema = 'public'
 """
+EXECUTABLE_AS_OWNER = """
+SELECT proname FROM pg_proc WHERE pronamespace = 'public'::regnamespace AND prosecdef
+    AND has_function_privilege(%s, oid, 'EXECUTE')
+"""
+HIDING = {"hide_in_drafts", "hide_in_links"}
 AS_IN_0_2 = """
 GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO test_site, test_workers;
 REVOKE INSERT, UPDATE, DELETE ON ads, ad_days, domain_advertisers, page_log FROM test_site;
@@ -102,3 +107,44 @@ def test_only_the_site_can_stop_requiring_a_second_factor(owner, database_url, l
         assert worker.execute(f"{lifting} WHERE name = 'pace'").rowcount == 1
     with psycopg.connect(libpq(as_login(database_url, "site")), autocommit=True) as site:
         assert site.execute(f"{lifting} WHERE name = 'second factor required'").rowcount == 1
+
+
+def executable_by(connection, role):
+    return {name for (name,) in connection.execute(EXECUTABLE_AS_OWNER, [role])}
+
+
+@pytest.mark.parametrize("command", ["upgrade", "grant"])
+def test_only_writers_may_execute_a_function_with_the_owners_rights(owner, database_url, command):
+    owner.execute("GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA public TO PUBLIC, ppcfetch_reader")
+
+    if command == "upgrade":
+        migrate.upgrade(database_url)
+    else:
+        grant(database_url, "test_site", LoginPurpose.SITE)
+
+    assert executable_by(owner, "public") == executable_by(owner, "ppcfetch_reader") == set()
+    assert executable_by(owner, "test_site") == executable_by(owner, "test_workers") == HIDING
+
+
+@pytest.mark.proof
+@pytest.mark.parametrize(
+    "right",
+    [
+        "ALL ON ALL TABLES IN SCHEMA public",
+        "UPDATE (hidden) ON advertisers",
+        "INSERT ON reports",
+        "pg_write_all_data",
+        "test_site",
+    ],
+)
+def test_a_login_made_by_hand_may_hide_names_while_it_may_write(owner, database_url, right):
+    owner.execute(f'CREATE ROLE "By Hand"; GRANT {right} TO "By Hand"')
+    try:
+        migrate.upgrade(database_url)
+        assert executable_by(owner, "By Hand") == HIDING
+
+        owner.execute(f'REVOKE {right} FROM "By Hand"')
+        migrate.upgrade(database_url)
+        assert executable_by(owner, "By Hand") == set()
+    finally:
+        owner.execute('DROP OWNED BY "By Hand"; DROP ROLE "By Hand"')
