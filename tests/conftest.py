@@ -30,10 +30,12 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
+import psycopg
 import pytest
 import structlog
 from hypothesis import HealthCheck, settings, strategies
 from hypothesis.internal.conjecture import providers
+from sqlalchemy import make_url
 from xdist.scheduler import LoadFileScheduling
 
 from ppcfetch.days import archive_day
@@ -48,7 +50,7 @@ from tests.support.servers.chosen import (
     postgres_program,
     stream_program,
 )
-from tests.support.servers.embedded import Databases, flush, heal, short_folder, tune
+from tests.support.servers.embedded import Databases, flush, heal, libpq, short_folder, tune
 from tests.support.templates import share_compiled_templates
 from tests.support.waiting import wait_until
 
@@ -260,6 +262,21 @@ def empty_database_url(databases: Databases) -> Iterator[str]:
     yield url
     heal(databases.server)
     databases.drop(url)
+
+
+@pytest.fixture
+def plain_url(databases: Databases) -> Iterator[str]:
+    """Return a database of a user who may not create roles; its address has unusual characters."""
+    name, owner = "per%cent and space", "plain"
+    address = make_url(databases.server.url)
+    with psycopg.connect(libpq(databases.server.url), autocommit=True) as server:
+        server.execute(f"CREATE ROLE {owner} LOGIN PASSWORD 'open%40sesame'".encode())
+        server.execute(f'CREATE DATABASE "{name}" OWNER {owner}'.encode())
+    url = address.set(username=owner, password="open%40sesame", database=name)
+    yield url.render_as_string(hide_password=False).replace(" ", "%20")
+    with psycopg.connect(libpq(databases.server.url), autocommit=True) as server:
+        server.execute(f'DROP DATABASE "{name}" WITH (FORCE)'.encode())
+        server.execute(f"DROP ROLE {owner}".encode())
 
 
 @pytest.fixture(scope="session")

@@ -13,6 +13,7 @@ from sqlalchemy import Connection, text
 
 import ppcfetch
 from ppcfetch.errors import ConfigurationError, DatabaseUnavailable
+from ppcfetch.infrastructure.database.blockers import watch_blockers
 from ppcfetch.infrastructure.database.engine import (
     READER_ROLE,
     maintenance_engine,
@@ -32,15 +33,6 @@ _BRIEF_LOCK_SECONDS = 0.25
 aborts a user's request."""
 _BRIEF_TRIES = 5
 ENCODING = "UTF8"
-
-_DESCRIBE_OLDEST_TRANSACTION = text("""
-SELECT format('%s (process %s, for %s)',
-    coalesce(nullif(application_name, ''), usename, backend_type), pid,  -- autovacuum has no user
-    date_trunc('second', clock_timestamp() - xact_start))
-FROM pg_stat_activity
-WHERE datname = current_database() AND pid <> pg_backend_pid() AND xact_start IS NOT NULL
-ORDER BY xact_start LIMIT 1
-""")
 
 # `domains` stands for all our tables. Before it exists the test is NULL, which also passes.
 _HAS_READER = text(f"""
@@ -73,22 +65,25 @@ def upgrade(
     """
     engine = maintenance_engine(url)
     for attempt, tries_left in enumerate(reversed(range(tries))):
-        timeout = _BRIEF_LOCK_SECONDS if attempt < _BRIEF_TRIES else LOCK_SECONDS
+        timeout = _BRIEF_LOCK_SECONDS if tries_left and attempt < _BRIEF_TRIES else LOCK_SECONDS
+        blockers: list[str] = []
         try:
-            with translate_db_errors(), engine.begin() as connection:
+            with (
+                translate_db_errors(),
+                engine.begin() as connection,
+                watch_blockers(connection, blockers),
+            ):
                 upgrade_within(connection, to=to, patience=timeout, progress=progress)
         except DatabaseUnavailable as error:
             cause = getattr(error.__cause__, "orig", None)
             if not isinstance(cause, LockNotAvailable | DeadlockDetected):
                 raise
-            with translate_db_errors(), engine.connect() as connection:
-                blocker = connection.scalar(_DESCRIBE_OLDEST_TRANSACTION) or "another transaction"
             if not tries_left:
+                blocker = blockers[0] if blockers else "another transaction"
                 raise DatabaseUnavailable(
-                    f"the schema is as it was: {blocker} locks a table;"
-                    " let it finish, or stop the workers and try again"
+                    f"the schema is as it was: a table is locked by {blocker}; let it finish, or"
+                    " end it with SELECT pg_terminate_backend(PROCESS), and try again"
                 ) from None
-            structlog.get_logger().warning("upgrade.waits", who=blocker)
             time.sleep(timeout)
         else:
             return

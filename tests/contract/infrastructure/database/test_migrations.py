@@ -1,14 +1,13 @@
 """Migrations lead to the same tables from every earlier revision."""
 
 import json
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import psycopg
 import pytest
 from alembic.script import ScriptDirectory
 from click.testing import CliRunner
-from sqlalchemy import exc, make_url, text
+from sqlalchemy import exc, text
 
 from ppcfetch.cli import entry
 from ppcfetch.errors import DatabaseUnavailable
@@ -28,21 +27,6 @@ INSERT INTO fetches (domain, reason) VALUES ('shop.example', 'person');
 INSERT INTO jobs (fetch_id, kind, pool, domain, pages, cursor, fence)
 VALUES (1, 'walk', 'interactive', 'shop.example', 3, 'cursor 3', 1);
 """
-
-
-@pytest.fixture
-def plain_url(databases: Databases) -> Iterator[str]:
-    """Return a database of a user who may not create roles; its address has unusual characters."""
-    name, owner = "per%cent and space", "plain"
-    address = make_url(databases.server.url)
-    with psycopg.connect(libpq(databases.server.url), autocommit=True) as server:
-        server.execute(f"CREATE ROLE {owner} LOGIN PASSWORD 'open%40sesame'".encode())
-        server.execute(f'CREATE DATABASE "{name}" OWNER {owner}'.encode())
-    url = address.set(username=owner, password="open%40sesame", database=name)
-    yield url.render_as_string(hide_password=False)
-    with psycopg.connect(libpq(databases.server.url), autocommit=True) as server:
-        server.execute(f'DROP DATABASE "{name}" WITH (FORCE)'.encode())
-        server.execute(f"DROP ROLE {owner}".encode())
 
 
 def epoch(url: str) -> str:
@@ -171,10 +155,27 @@ def test_an_upgrade_locks_nothing_while_others_are_in_the_way(
     migrate.upgrade(empty_database_url, to="0001")
     with psycopg.connect(libpq(empty_database_url), application_name="long report") as reader:
         reader.execute("SELECT FROM users")
-        with pytest.raises(DatabaseUnavailable, match=r"long report \(process.*stop the workers"):
+        with pytest.raises(DatabaseUnavailable, match=r"long report \(process.*for 00:"):
             migrate.upgrade(empty_database_url, tries=1)
 
         assert migrate.revision(empty_database_url) == "0001"
+
+
+def test_an_owner_who_is_no_superuser_learns_which_session_blocks(plain_url, databases):
+    migrate.upgrade(plain_url, to="0082")
+    of_other = libpq(databases.server.url)
+    with (
+        psycopg.connect(libpq(plain_url), application_name="innocent") as innocent,
+        psycopg.connect(of_other, dbname=innocent.info.dbname) as blocker,
+    ):
+        innocent.execute("SELECT FROM domains")
+        blocker.execute("LOCK jobs IN SHARE MODE")
+        named = f"by a session (process {blocker.info.backend_pid}, login {blocker.info.user});"
+
+        with pytest.raises(DatabaseUnavailable) as refusal:
+            migrate.upgrade(plain_url, tries=1)
+
+    assert named in str(refusal.value)
 
 
 def test_several_upgrades_can_run_at_once(empty_database_url: str) -> None:

@@ -1,0 +1,49 @@
+"""Name the sessions for whose locks a schema upgrade has to wait.
+
+PostgreSQL knows them only during the wait, so a second connection has to ask.
+"""
+
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from threading import Event, Thread
+
+import structlog
+from sqlalchemy import Connection, exc, text
+
+from ppcfetch.infrastructure.database.connection import SHORT_TIMEOUT_SECONDS
+
+_POLL_SECONDS = 0.1
+
+_DESCRIBE_BLOCKERS = text("""
+SELECT string_agg(format('%s (%s)',
+    coalesce(nullif(application_name, ''), backend_type, 'a session'),
+    -- Autovacuum has no login, and only privileged logins see when others' transactions began.
+    concat_ws(', ', 'process ' || pid, 'login ' || usename,
+        'for ' || date_trunc('second', clock_timestamp() - xact_start))
+), ' and ' ORDER BY xact_start, pid)
+FROM pg_stat_activity WHERE pid = ANY(pg_blocking_pids(:pid))
+""")
+
+
+@contextmanager
+def watch_blockers(connection: Connection, blockers: list[str]) -> Iterator[None]:
+    """Keep a description of the connection's latest blockers in a list, and log the first."""
+    pid, has_ended = connection.scalar(text("SELECT pg_backend_pid()")), Event()
+
+    def watch() -> None:
+        with suppress(exc.DBAPIError), connection.engine.connect() as observer:
+            while not has_ended.wait(_POLL_SECONDS):
+                with observer.begin():
+                    description = observer.scalar(_DESCRIBE_BLOCKERS, {"pid": pid})
+                if description:
+                    if not blockers:
+                        structlog.get_logger().warning("upgrade.waits", who=description)
+                    blockers[:] = [description]
+
+    thread = Thread(target=watch, name="blockers", daemon=True)
+    thread.start()
+    try:
+        yield
+    finally:
+        has_ended.set()
+        thread.join(SHORT_TIMEOUT_SECONDS)
