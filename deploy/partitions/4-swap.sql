@@ -27,4 +27,24 @@ WHEN (
     AND NEW.last_shown >= OLD.last_shown + interval '7 days'
 )
 EXECUTE FUNCTION note_pause();
+-- Other people's views and foreign keys would stay with the old table, which gets no more ads.
+DO $$
+DECLARE
+    stranded constant text := (
+        SELECT string_agg(DISTINCT name, ', ') FROM (
+            SELECT format('the view %s', ev_class::regclass)
+            FROM pg_depend JOIN pg_rewrite ON (classid, objid) = (pg_rewrite.tableoid, oid)
+            WHERE refobjid = 'ads_plain'::regclass
+            UNION ALL
+            SELECT format('the foreign key %I of %s', conname, conrelid::regclass)
+            FROM pg_constraint WHERE confrelid = 'ads_plain'::regclass
+        ) dependants (name)
+    );
+BEGIN
+    IF stranded IS NOT NULL THEN
+        RAISE EXCEPTION 'nothing was swapped, because these would keep the old table: %', stranded
+        USING HINT = 'Drop them, repeat this step, and create them again.';
+    END IF;
+END
+$$;
 COMMIT;

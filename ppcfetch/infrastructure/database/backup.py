@@ -55,6 +55,15 @@ WHERE c.relnamespace = current_schema()::regnamespace AND c.relkind IN ('r', 'p'
     AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = c.tableoid AND deptype = 'e')
 GROUP BY c.oid, c.relname ORDER BY c.relname
 """)
+# The tables and views of others that `_SELECT_TABLES` does not find.
+_SELECT_OTHER_RELATIONS = text("""
+SELECT format('%I.%I', nspname, relname) FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+WHERE relkind IN ('r', 'p', 'v', 'm', 'f') AND NOT relispartition
+    AND nspname !~ '^pg_' AND nspname <> 'information_schema'
+    AND (nspname <> current_schema() OR relkind NOT IN ('r', 'p') AND relname <> ALL(:ours))
+    AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = c.tableoid AND deptype = 'e')
+ORDER BY nspname, relname
+""").bindparams(ours=[*TABLE_PRIVILEGES])
 # One row per sequence, with the table whose serial ('a') or identity ('i') column owns it, if any.
 _SELECT_SEQUENCES = text("""
 SELECT s.sequencename AS name, s.last_value AS value, owner.relname AS of_table
@@ -91,7 +100,7 @@ class Backup:
     made_at: str
     rows: int = 0
     left_out: tuple[str, ...] = ()
-    """Tables, columns and sequences that ppcfetch did not create."""
+    """Tables, views, columns and sequences that ppcfetch did not create."""
 
 
 def back_up(url: str, file: IO[bytes]) -> Backup:
@@ -107,6 +116,7 @@ def back_up(url: str, file: IO[bytes]) -> Backup:
             raise ConfigurationError("the database has no tables of ppcfetch: nothing to back up")
         made_at = datetime.now(UTC).isoformat(timespec="seconds")
         tables, left_out = _partition_tables(connection.execute(_SELECT_TABLES).all(), revision)
+        left_out += tuple(connection.scalars(_SELECT_OTHER_RELATIONS))
         rows = 0
         with _compressing(file) as write:
             metadata = {"release": version("ppcfetch"), "revision": revision, "made_at": made_at}

@@ -55,6 +55,8 @@ def test_a_backup_of_an_older_release_restores_into_this_one(
 OF_OTHERS = """
 CREATE TABLE my_notes (id serial, note text);
 INSERT INTO my_notes (note) VALUES ('call them');
+CREATE VIEW my_ads AS SELECT * FROM ads;
+CREATE SCHEMA analyst CREATE TABLE ads (id int) CREATE VIEW newest AS SELECT 1;
 CREATE SEQUENCE invoices;
 SELECT nextval('invoices');
 ALTER TABLE advertisers ADD COLUMN "mine, too" text DEFAULT E'a\\tb\\n';
@@ -74,7 +76,7 @@ def test_what_others_have_added_is_left_out_and_named(database_url, empty_databa
     restored = run(empty_database_url, "restore", "-", content=saved.stdout_bytes)
 
     assert (saved.exit_code, restored.exit_code) == (0, 0)
-    assert "did not create them: my_notes\n" in saved.stderr
+    assert "create them: my_notes, analyst.ads, analyst.newest, public.my_ads\n" in saved.stderr
     assert 'did not create them: advertisers."mine, too", invoices\n' in restored.stderr
     assert dump(empty_database_url) == FILE.read_text(encoding="utf-8")
     with psycopg.connect(libpq(empty_database_url)) as connection:
