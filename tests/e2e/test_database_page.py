@@ -10,6 +10,7 @@ from typing import Any
 import httpx
 import psycopg
 import pytest
+from bs4 import BeautifulSoup
 from psycopg.rows import TupleRow
 
 from ppcfetch.infrastructure.database.backup import back_up, restore
@@ -23,14 +24,33 @@ from tests.support.waiting import wait_until
 pytestmark = pytest.mark.proof
 
 PAGE = (Path(__file__).parents[2] / "docs/database.md").read_text("utf-8")
-*QUERIES, CREATE_LOGIN = re.findall(r"```sql\n(.*?)```", PAGE, re.DOTALL)
-[GRANT] = re.findall(r"GRANT .*;", CREATE_LOGIN)
-AD_TABLES = {"domains", "advertisers", "domain_advertisers", "ads", "ad_content"}
+*QUERIES, PRICE_CHANGES, PAST_DAYS, CREATE_LOGIN = re.findall(r"```sql\n(.*?)```", PAGE, re.DOTALL)
+GRANT = "".join(re.findall(r"GRANT [^;]*;", CREATE_LOGIN))
+AD_TABLES = {
+    "domains",
+    "advertisers",
+    "domain_advertisers",
+    "ads",
+    "ad_content",
+    "events",
+    "phrases",
+}
 DOMAIN = DEMO_RIVALS[0]
 
 SELECT_READABLE = """
 SELECT relname FROM pg_class
 WHERE relnamespace = 'public'::regnamespace AND has_any_column_privilege(oid, 'SELECT')
+"""
+SELECT_WRITABLE = """
+SELECT relname FROM pg_class WHERE relnamespace = 'public'::regnamespace AND (
+    has_table_privilege(oid, 'DELETE, TRUNCATE, TRIGGER')
+    OR has_any_column_privilege(oid, 'INSERT, UPDATE')
+)
+UNION SELECT proname FROM pg_proc WHERE prosecdef AND has_function_privilege(oid, 'EXECUTE')
+"""
+WRITE_THROUGH_TRIGGER = """
+CREATE TEMPORARY TABLE own (id int, domain text);
+CREATE TRIGGER own AFTER INSERT ON own FOR EACH ROW EXECUTE FUNCTION note_revised_event('event:')
 """
 SELECT_UNFINISHED = """
 SELECT 1 FROM jobs WHERE state IN ('queued', 'running')
@@ -105,6 +125,66 @@ def test_the_queries_give_an_analyst_the_figures_of_the_site(deployment: Deploym
     assert headlines
     assert dict(headlines) == Counter(ad["headline"] for ad in active_ads if ad["headline"])
 
+    page = BeautifulSoup(httpx.get(f"{deployment.site}/domains/{DOMAIN}", timeout=60).text, "lxml")
+    weeks = page.select(".as-table tbody tr")
+    charted = {tuple(re.findall(r"\w+", week.th.text)[:2]): int(week.td.text) for week in weeks}
+    past_days = as_analyst(deployment.database, PAST_DAYS)
+    counted = {(str(day.day), f"{day:%b}"): ads for day, ads in past_days}
+    days = charted.keys() & counted.keys()
+    assert len(days) >= 7
+    assert [counted[day] for day in days] == [charted[day] for day in days]
+
+
+def test_an_analyst_finds_a_price_cut_but_no_hidden_name(deployment: Deployment) -> None:
+    ad = deployment.add_ad("oak.example", "Ann Oak Tents $80", days_ago=60, advertiser="Ann Oak")
+    deployment.check("oak.example")
+    deployment.edit_ad(ad, "Ann Oak Tents $60")
+    deployment.check("oak.example")
+
+    [change] = as_analyst(deployment.database, PRICE_CHANGES.replace(DOMAIN, "oak.example"))
+
+    assert change[1:] == ("price_cut", "Ann Oak Tents $80", "Ann Oak Tents $60")
+    assert "cut a price from $80 to $60" in deployment.latest("oak.example")
+    deployment.execute("UPDATE advertisers SET hidden = true")
+    assert "Ann" not in str([deployment.query(f"TABLE {table}") for table in ("events", "phrases")])
+
+
+@pytest.mark.parametrize("owner", ["empty_database_url", "plain_url"])
+def test_the_analyst_changes_nothing_also_after_a_restore(database_url, owner, request) -> None:
+    """The owner of the first database is a superuser, and that of the second is not."""
+    backup, url = io.BytesIO(), request.getfixturevalue(owner)
+    back_up(database_url, backup)
+    restore(url, io.BytesIO(backup.getvalue()))
+    as_owner(url, GRANT)
+    try:
+        assert as_analyst(url, SELECT_WRITABLE) == []
+        for statement in (
+            "SELECT hide_in_drafts('AR1')",
+            "SELECT note_revised_claim('oak.example', 'event:1')",
+            WRITE_THROUGH_TRIGGER,
+        ):
+            with pytest.raises(psycopg.errors.InsufficientPrivilege):
+                as_analyst(url, statement)
+    finally:
+        as_owner(url, "REVOKE ALL ON ALL TABLES IN SCHEMA public FROM analyst")
+
+
+def test_partitioning_names_what_it_would_strand(database_url: str) -> None:
+    as_owner(
+        database_url,
+        """CREATE SCHEMA own CREATE VIEW newest AS SELECT * FROM ads CREATE TABLE notes (
+            a text, b text, c text, CONSTRAINT of_ad FOREIGN KEY (a, b, c) REFERENCES ads
+        )""",
+    )
+    take_step(database_url, "prepare")
+    take_step(database_url, "copy")
+
+    with pytest.raises(psycopg.Error, match=r"key of_ad of own\.notes, the view own\.newest"):
+        take_step(database_url, "swap")
+
+    as_owner(database_url, "DROP SCHEMA own CASCADE")
+    take_step(database_url, "swap")
+
 
 def test_the_analyst_reads_only_the_ads_also_after_an_upgrade(database_url: str) -> None:
     assert readable_tables(database_url) == AD_TABLES
@@ -116,6 +196,7 @@ def test_the_analyst_reads_only_the_ads_also_after_an_upgrade(database_url: str)
         "SELECT email FROM users",
         "SELECT asked_by FROM fetches",
         "SELECT requester FROM jobs",
+        "SELECT only_warns FROM events",
         "SET ROLE ppcfetch_reader",
         "DELETE FROM ads",
     ):
