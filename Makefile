@@ -166,7 +166,7 @@ lock: .venv/dev.stamp ## pin all requirements again, with hashes (UPGRADE=--upgr
 	@$(COMPILE) $(UPGRADE) --group fuzz --no-deps --output-file requirements/fuzz.lock
 	@echo 'patroni[etcd3,psycopg3]' | $(COMPILE) $(UPGRADE) - --output-file requirements/ha.lock
 
-clean: ## remove the environment and all caches, but not ./var
+clean: ## remove the environment and the caches in this folder, but not ./var
 	@rm -rf .venv .pytest_cache .mypy_cache .ruff_cache .import_linter_cache .hypothesis .coverage
 	@find $(CODE) -name __pycache__ -type d -prune -exec rm -rf {} +
 
@@ -190,11 +190,10 @@ STALE_VENV := $(shell [ ! -e .venv/created.stamp ] \
 		exit 1; }
 ifdef STALE_VENV
 	@echo "Making .venv again, because it was made for another folder or Python. Your data is kept ..."
-	@rm -rf .venv
 else
 	@echo "Making .venv (first start only) ..."
 endif
-	@$(PYTHON) -m venv .venv
+	@$(PYTHON) -m venv --clear .venv
 	@touch $@
 
 .venv/runtime.stamp: requirements/local.lock pyproject.toml .venv/created.stamp

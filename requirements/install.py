@@ -1,7 +1,7 @@
 """Install locked packages for the Makefile: with uv, which is much faster, or else with pip.
 
 The arguments are those of `pip install`. Both programs check the locks' hashes. uv does not read
-pip's settings, so they are translated here. pip does the work if a setting has no translation, or
+pip's settings, so they are translated here. pip does the work if its settings are not plain, or
 if uv fails. This runs in a new environment, so it can import only the standard library.
 """
 
@@ -51,16 +51,24 @@ _IRRELEVANT_SETTINGS = {
 
 
 def _pip_settings() -> dict[str, str]:
-    """Return the settings of `pip install`, from pip's files and variables."""
-    # A quiet pip would list nothing.
-    listing = subprocess.check_output(
-        [*_PIP, "config", "list"], env=os.environ | {"PIP_QUIET": "0"}, text=True
-    )
+    """Return the settings of `pip install`. Raises: ValueError unless they are plain.
+
+    A plain setting is one that we know, that no second file repeats, and that has no comma, at
+    which uv might split a password. pip's listing does not show which of two files wins.
+    """
+    # A quiet pip would list nothing, and pip's own log would get the listing with its passwords.
+    command = [*_PIP, "--log", os.devnull, "config", "list"]
+    listing = subprocess.check_output(command, env=os.environ | {"PIP_QUIET": "0"}, text=True)
     settings = {}
     for section in ("global", "install", ":env:"):  # Each overrides the one before it.
-        for name, quoted in re.findall(rf"(?m)^{section}\.([^=]+)=(.*)$", listing):
-            if value := ast.literal_eval(quoted):
-                settings[name] = value
+        entries = re.findall(rf"(?m)^{section}\.([^=]+)=(.*)$", listing)
+        for name, quoted in entries:
+            if name in _IRRELEVANT_SETTINGS or not (value := ast.literal_eval(quoted)):
+                continue
+            is_repeated = sum(other == name for other, _ in entries) > 1
+            if name not in _UV_VARIABLES or is_repeated or "," in value:
+                raise ValueError(f"Only pip follows the setting {name} as it is written.")
+            settings[name] = value
     return settings
 
 
@@ -75,7 +83,7 @@ def _uv_environment(settings: Mapping[str, str]) -> dict[str, str]:
     environment["UV_INDEX_STRATEGY"] = "unsafe-best-match"
     for name, value in settings.items():
         separator = "," if name == "find-links" else " "
-        environment |= dict.fromkeys(_UV_VARIABLES.get(name, []), separator.join(value.split()))
+        environment |= dict.fromkeys(_UV_VARIABLES[name], separator.join(value.split()))
     return environment
 
 
@@ -94,9 +102,6 @@ def _try_uv(arguments: Sequence[str], log: IO[str]) -> bool:
     command += ["--python", sys.executable]
     try:
         settings = _pip_settings()
-        if unknown := settings.keys() - _UV_VARIABLES.keys() - _IRRELEVANT_SETTINGS:
-            log.write(f"Only pip follows these settings: {', '.join(sorted(unknown))}\n")
-            return False
         if not _UV.exists():
             _install_uv(log)
         environment = _uv_environment(settings)
@@ -107,7 +112,7 @@ def _try_uv(arguments: Sequence[str], log: IO[str]) -> bool:
             run([*command, "--dry-run", *no_deps], env=environment)
             del environment["UV_CONSTRAINT"]
         run([*command, "--require-hashes"], env=environment)
-    except (OSError, subprocess.CalledProcessError) as error:
+    except (OSError, ValueError, subprocess.CalledProcessError) as error:
         log.write(f"{error}\n")
         return False
     return True

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from ppcfetch.wiring.local_stack import free_port
 from tests.contract.content.test_install import lock_for
 from tests.support.source import ROOT
 
@@ -68,3 +69,27 @@ def test_uv_follows_constraints_also_without_dependencies(tmp_path):
 
 def test_neither_installs_a_file_with_another_hash(tmp_path):
     assert installer(tmp_path, digest="0" * 64) is None
+
+
+@pytest.mark.parametrize(
+    "setting",
+    ["log = {folder}/pip.log\nproxy = {url}", "retries = 0\nfind-links = {url}"],
+    ids=["log", "comma"],
+)
+def test_no_password_reaches_a_log(tmp_path, setting):
+    url = f"http://ann:sesame,open@127.0.0.1:{free_port()}/"
+
+    assert installer(tmp_path, setting=setting.format(folder=tmp_path, url=url)) == "pip"
+
+    logs = [log.read_text() for log in tmp_path.glob("**/*.log")]
+    assert logs
+    assert "sesame" not in "".join(logs)
+
+
+def test_the_index_of_the_file_that_wins_is_used(tmp_path):
+    """From 25.2 on, pip lists both values, in the order of the files' names."""
+    (tmp_path / "pip").mkdir()
+    (tmp_path / "pip/pip.conf").write_text(f"[install]\nindex-url = {tmp_path.as_uri()}/overridden")
+
+    assert installer(tmp_path)
+    assert "exit status" not in (tmp_path / "env/uv.log").read_text()

@@ -16,6 +16,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.programs import require
 from tests.support.source import ROOT
 from tests.support.waiting import wait_until
 
@@ -27,6 +28,7 @@ exec(sys.argv[1])' "$2"
 """
 NEW_PYTHON = r"""#!/bin/sh -e
 [ "$2" = venv ] || exit 0
+[ "$3" != --clear ] || rm -rf .venv
 mkdir .venv .venv/bin
 printf '#!/bin/sh\n' > .venv/bin/python
 printf '#!/bin/sh\necho new\n' > .venv/bin/ppcfetch
@@ -70,6 +72,24 @@ def test_an_old_python_is_refused_with_the_version_that_is_needed(checkout: Path
     assert refused.returncode != 0
     assert "needs Python 3.11 or newer" in refused.stderr
     assert not (checkout / ".venv").exists()
+
+
+def test_an_environment_that_was_left_half_made_is_made_again(checkout: Path) -> None:
+    (checkout / ".venv/lib/pip").mkdir(parents=True)
+    executable(checkout / "python", NEW_PYTHON)
+
+    assert make(checkout, "run", "PYTHON=./python").stdout.endswith("new\n")
+
+
+def test_git_ignores_every_file_of_settings_but_the_example(tmp_path: Path) -> None:
+    require("git", found=shutil.which("git"))
+    shutil.copy(ROOT / ".gitignore", tmp_path)
+    subprocess.run(["git", "init", "--quiet"], cwd=tmp_path, check=True)
+    secret = [".env", ".env.real", ".env.k3x.part", "web/.env"]
+
+    command = ["git", "check-ignore", ".env.example", *secret]
+
+    assert subprocess.check_output(command, cwd=tmp_path, text=True).split() == secret
 
 
 def test_a_second_start_installs_nothing(checkout: Path) -> None:

@@ -71,7 +71,7 @@ def describe_server(program: Path) -> str:
     for package in (wheels.POSTGRES_PACKAGE, wheels.VALKEY_PACKAGE):
         if package in program.parts:
             return f"{name} from the wheel {package.replace('_', '-')}"
-    return f"{name} installed in {program.parent}"
+    return f"{name} from {program.parent}"
 
 
 def _from_conda_forge(package: str, name: str) -> list[Installed]:

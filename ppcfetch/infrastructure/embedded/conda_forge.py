@@ -23,7 +23,7 @@ FOLDER = Path(sys.prefix, "conda").resolve()
 POSTGRES = f"postgresql-{POSTGRES_MAJOR}"
 VALKEY = "valkey-server-9"
 _TIMEOUT_SECONDS = 120.0
-_CREATE = "micromamba create --quiet --yes --override-channels --channel conda-forge --prefix"
+_CREATE = "micromamba create --yes --override-channels --channel conda-forge --prefix"
 
 
 def find_bin_dir(package: str, folder: Path = FOLDER) -> Path | None:

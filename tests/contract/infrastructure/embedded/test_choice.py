@@ -104,7 +104,7 @@ def test_only_a_missing_server_is_fetched_and_an_installed_one_comes_first(folde
         return subprocess.check_output(command, cwd=folder, env=env, text=True).splitlines()
 
     script(folder / "micromamba", DELIVERS)
-    fetched, installed = "Valkey 9.1 from conda-forge", f"Redis 7.0 installed in {folder}"
+    fetched, installed = "Valkey 9.1 from conda-forge", f"Redis 7.0 from {folder}"
 
     assert run(PPCFETCH_REDIS_URL="unix:///unused") == []
     assert run() == [f"Installing {VALKEY} from conda-forge ...", fetched]
