@@ -73,7 +73,7 @@ def test_neither_installs_a_file_with_another_hash(tmp_path):
 
 @pytest.mark.parametrize(
     "setting",
-    ["log = {folder}/pip.log\nproxy = {url}", "retries = 0\nfind-links = {url}"],
+    ["pre = 1\nproxy = {url}\n[config]\nlog = {folder}/pip.log", "retries = 0\nfind-links = {url}"],
     ids=["log", "comma"],
 )
 def test_no_password_reaches_a_log(tmp_path, setting):

@@ -5,6 +5,7 @@ from datetime import timedelta
 from threading import Event
 
 import pytest
+from structlog.testing import capture_logs
 
 from ppcfetch.errors import DatabaseUnavailable, StreamUnavailable
 from ppcfetch.fetching.refresh.fetch import FetchReason
@@ -370,8 +371,25 @@ def test_a_repair_that_fails_does_not_stop_the_reading():
     stage.request()
     worker = stage.worker()
     worker.leases.needs_repair = True
+    stage.redis.full = True
+    stage.request("unpublished.example")
+
+    with capture_logs() as logs:
+        assert len(worker.receiver.receive(1)) == 1
+
+    assert [line["event"] for line in logs] == ["repair.failed"]
+
+
+def test_a_worker_takes_no_message_until_the_database_accepts_writes_again():
+    stage = Stage()
+    stage.request()
+    worker = stage.worker()
+    worker.leases.needs_repair = True
     stage.database.read_only = True
-    with pytest.raises(DatabaseUnavailable):
-        stage.database.admit()
+    for _try in range(2):
+        with pytest.raises(DatabaseUnavailable):
+            worker.receiver.receive(1)
+
+    stage.database.read_only = False
 
     assert len(worker.receiver.receive(1)) == 1
