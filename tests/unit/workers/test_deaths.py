@@ -7,8 +7,10 @@ from threading import Event
 import pytest
 from structlog.testing import capture_logs
 
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import DatabaseUnavailable, StreamUnavailable
 from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.request import RefreshRequest
 from ppcfetch.pool import Pool
 from ppcfetch.queue.liveness import FirstLook
 from ppcfetch.queue.outcome import Done, Leave
@@ -372,7 +374,7 @@ def test_a_repair_that_fails_does_not_stop_the_reading():
     worker = stage.worker()
     worker.leases.needs_repair = True
     stage.redis.full = True
-    stage.request("unpublished.example")
+    stage.database.request(RefreshRequest(DomainName("unpublished.example"), FetchReason.COMMAND))
 
     with capture_logs() as logs:
         assert len(worker.receiver.receive(1)) == 1
