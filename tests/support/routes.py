@@ -193,7 +193,7 @@ ROUTES: Mapping[str, Route] = {
         "/account/delete",
         *("api_keys", "followers", "list_domains", "lists", "sessions", "subscriptions"),
         *("brand_ads", "brand_alerts", "brand_findings", "reports", "users", "visits", "watches"),
-        *("address_changes", "logos", "offer_links"),
+        *("address_changes", "logos", "offer_links", "domains", "fetches", "jobs"),
         current=PASSWORD,
     ),
     "own_account.delete_key": private("/account/keys/1000/delete", "api_keys"),

@@ -150,7 +150,7 @@ def test_leaving_needs_the_password_and_keeps_what_others_use(site: Site) -> Non
     assert site.services.keys.owner(KEY) is None
     kept = site.run("SELECT id, user_id, name LIKE 'ours (%)' FROM lists ORDER BY id")
     assert [tuple(row) for row in kept] == [(1, BOB.id, True), (3, BOB.id, False)]
-    assert len(site.run("SELECT FROM fetches WHERE state = 'active'")) == 1
+    assert site.run("SELECT state FROM fetches WHERE state <> 'done'") == [("cancelled",)]
 
 
 @pytest.mark.parametrize(

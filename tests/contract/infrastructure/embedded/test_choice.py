@@ -27,9 +27,9 @@ from tests.support.servers.embedded import short_folder
 
 DELIVERS = r"""
 PATH=/usr/bin:/bin
-mkdir -p "$8/bin"
-printf '#!/bin/sh\necho Valkey server v=9.1.0\n' > "$8/bin/valkey-server"
-chmod +x "$8/bin/valkey-server"
+mkdir -p "$7/bin"
+printf '#!/bin/sh\necho Valkey server v=9.1.0\n' > "$7/bin/valkey-server"
+chmod +x "$7/bin/valkey-server"
 """
 BEFORE_MAKE_RUN = """
 import os, runpy, sys
