@@ -5,6 +5,7 @@ polls `progress` to update its progress bar. Templates know the list as `kept`.
 """
 
 from http import HTTPStatus
+from urllib.parse import urlencode
 
 from flask import make_response, render_template, request, url_for
 from werkzeug.wrappers import Response
@@ -67,19 +68,21 @@ def show(list_id: int) -> str:
 def progress(list_id: int) -> Response:
     """Answer a poll with the new progress bar, or with 204 if it has not changed.
 
-    When the first domain has been checked, the whole page is replaced (by the htmx headers
-    `FULL_UPDATE_HEADERS`), since it has no results yet that could shift unexpectedly. An unfinished
-    overview section polls with `part=overview`, and gets a notice once its data is complete.
+    The whole page is replaced (by the htmx headers `FULL_UPDATE_HEADERS`) after the first domain
+    and after the last check. In between, its rows stay in place for the reader. An unfinished
+    overview polls with `part=overview`, and gets the whole page once its ads are read.
     """
     domain_list = services().lists.get(list_id, require_user().id)
     if request.args.get("part") == "overview":
         if services().catalogue.read(is_list_unfinished, list_id):
             return make_response("", HTTPStatus.NO_CONTENT)
-        return make_response(render_template("lists/reading_ended.html", kept=domain_list))
+        return make_response(_render_list(domain_list), HTTPStatus.OK, FULL_UPDATE_HEADERS)
     bar = _progress_bar(domain_list, _read_table_page(RowChoice(list_id), count=0).totals)
     # `shown` is how many checked domains the open page shows, and `bar.read` how many exist now.
     shown_count = request.args.get("shown", 0, type=int)
-    if not shown_count and bar.read:
+    has_first_result = not shown_count and bar.read
+    has_ended = not bar.is_live and (request.args.get("live") == "1" or bar.read > shown_count)
+    if has_first_result or has_ended:
         return make_response(_render_list(domain_list), HTTPStatus.OK, FULL_UPDATE_HEADERS)
     if request.args.get("version") == bar.version:
         return make_response("", HTTPStatus.NO_CONTENT)
@@ -149,6 +152,7 @@ def _render_list(domain_list: UserDomainList) -> str:
         headlines=read(read_headlines, table.rows, require_user().id),
         taken_down=read(read_taken_down, domain_list.id),
         sentence=describe_list_totals(table.totals, counts),
+        overview_update=_poll_url(domain_list, part="overview"),
         **_bar_context(domain_list, bar, shown_count=bar.read),
         **saved_ads_context(domain_list),
         **(
@@ -157,13 +161,17 @@ def _render_list(domain_list: UserDomainList) -> str:
     )
 
 
+def _poll_url(domain_list: UserDomainList, part: str = "bar", **state: object) -> str:
+    """Return the URL of `progress` with the page's period and filters, which an update keeps."""
+    query = urlencode({**request.args, "part": part, **state})
+    return f"{url_for('lists.progress', list_id=domain_list.id)}?{query}"
+
+
 def _bar_context(
     domain_list: UserDomainList, bar: ListBar, *, shown_count: int
 ) -> dict[str, object]:
     """Return the bar's template context. The page has numbers for `shown_count` domains so far."""
-    poll_url = url_for(
-        "lists.progress", list_id=domain_list.id, shown=shown_count, version=bar.version
-    )
+    poll_url = _poll_url(domain_list, shown=shown_count, version=bar.version, live=int(bar.is_live))
     return {
         "kept": domain_list,
         "bar": bar,

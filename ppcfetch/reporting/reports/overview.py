@@ -28,16 +28,12 @@ from ppcfetch.tracking.news.reading.ranked_news import BiggestEvents, read_ranke
 from ppcfetch.tracking.news.reading.selection import (
     EventFilter,
 )
-from ppcfetch.tracking.news.rows.ranking import (
-    MAX_RIVAL_ROWS,
-    is_minor,
-    is_warning,
-    split_biggest,
-    with_clients,
-)
+from ppcfetch.tracking.news.rows.ranking import is_minor, is_warning, split_biggest, with_clients
 
 _MAX_CHARTS = 15
 """This many domains are shown side by side, each with a chart."""
+_MAX_DOMAIN_UPDATES = 20
+"""This many updates of each domain are listed. Any others are counted."""
 _PAGE_SIZE = 20
 _MAX_PAGE = 1_000_000
 
@@ -79,7 +75,7 @@ class ListOverview:
     trends: Mapping[DomainName, Trend | None]
     """The charted domains' trends, clients first; None if unchecked since the period began."""
     events: Sequence[Event]
-    """One page of news, the most serious first. Offers and routine new ads are shown elsewhere."""
+    """One page of updates. Warnings and every domain's three biggest come before all others."""
     warnings: int
     """How many of the events on all pages are warnings."""
     page: int
@@ -89,7 +85,7 @@ class ListOverview:
     opening: Event | None = None
     """The news that opens the page: a rival's biggest move, or else the first eligible row."""
     further: Mapping[DomainName, int] = field(default_factory=dict)
-    """For each domain with any change, the number of updates beyond its top three; descending."""
+    """For each domain with any change, the number of updates that no page lists; descending."""
 
 
 def read_list_offers(
@@ -137,7 +133,7 @@ def read_overview(
     span = EventFilter(first_day=period.first, last_day=period.last)
     news = read_ranked_news(
         connection,
-        BiggestEvents(dict.fromkeys(domains, MAX_RIVAL_ROWS), period.first, period.last),
+        BiggestEvents(dict.fromkeys(domains, _MAX_DOMAIN_UPDATES), period.first, period.last),
         viewer,
         beside=[
             event
@@ -147,7 +143,8 @@ def read_overview(
         adapt=partial(with_clients, rivals=rivals),
     )
     # List each domain's biggest rows. Count the others, including unloaded ones (`news.further`).
-    ranked, further = split_biggest(news.rows)
+    listed, further = split_biggest(news.rows, _MAX_DOMAIN_UPDATES)
+    ranked = _in_fair_order(listed)
     extra_counts = Counter(row.domain.name for row in further)
     extra_counts.update(name for name, _kind in news.further.elements())
     pages = max(1, -(-len(ranked) // _PAGE_SIZE))
@@ -179,6 +176,13 @@ def read_overview(
 def is_list_unfinished(connection: Connection, list_id: int) -> bool:
     """Return `ListOverview.is_unfinished` alone, which is quick enough to be polled."""
     return is_unfinished(connection, _compared_domains(read_roles(connection, list_id)))
+
+
+def _in_fair_order(ranked: Sequence[Event]) -> list[Event]:
+    """Put each domain's three biggest first, then the rest, with the noisiest domain's last."""
+    biggest, smaller = split_biggest(ranked)
+    counts = Counter(row.domain for row in smaller)
+    return [*biggest, *sorted(smaller, key=lambda row: counts[row.domain])]
 
 
 def _read_top_offers(

@@ -237,9 +237,31 @@ def test_an_open_page_learns_what_has_been_read(site: Site) -> None:
     empty = ada.get("/lists/5/progress?shown=0")
 
     assert unchanged.status_code == 204
-    assert "Show 1 more" in words(ended, "#progress")
+    assert ended.headers["HX-Retarget"] == "#main"
+    assert words(ended, ".tabs") == words(ada.get("/lists/5"), ".tabs")
+    assert "more-found" not in ended.text
     assert "hx-get" not in ended.text
     assert (empty.headers["HX-Retarget"], NAME in words(empty)) == ("#main", True)
+
+
+@pytest.mark.proof
+@pytest.mark.usefixtures("listed")
+def test_rows_stay_until_the_last_check_ends_even_without_a_result_and_keep_their_filter(site):
+    def poll(page):
+        return ada.get(BeautifulSoup(page.text, "lxml").select_one("#progress")["hx-get"])
+
+    ada = site.signed_in()
+    send(ada, "/lists/5/check", "/lists/5")
+    page = ada.get("/lists/5?q=running&_anchor=x&list_id=6")
+    site.store(a_fetch(id=6, domain=DomainName("running.example")), count=3)
+    midway, reloaded = poll(page), ada.get("/lists/5?q=running")
+    send(ada, "/lists/5/cancel", "/lists/5")
+
+    assert "Show 1 more" in words(midway, "#progress")
+    assert "HX-Retarget" not in midway.headers
+    for ended in map(poll, (midway, reloaded)):
+        assert ended.headers["HX-Retarget"] == "#main"
+        assert words(ended, "tbody th") == "running.example"
 
 
 def test_who_pays_is_the_largest_advertiser_and_somebody_else_is_named_beside_it(site):

@@ -121,7 +121,7 @@ def test_the_page_shows_the_domains_side_by_side_the_events_and_the_offers(ada):
     ]
     assert texts(ada, page, ".move")[1].startswith(texts(ada, page, "#opening")[0].rstrip("."))
     assert texts(ada, page, ".move")[0].startswith(f"{GONE} had ads removed")
-    assert texts(ada, page, "#further li")[0] == f"{RIVAL} 2 more updates"
+    assert sum(row.startswith("oak ") for row in texts(ada, page, ".move")) == 5
     assert "oak now advertises: “January Sale: 40% Off”" in texts(ada, page, ".move")
     assert texts(ada, page, ".offers del") == ["£27"]
     assert FORMULA in texts(ada, page, ".offers a")
@@ -167,9 +167,9 @@ def test_an_open_page_learns_that_reading_has_ended(site, ada):
     assert ada.get(address).status_code == 204
 
     site.run("DELETE FROM preview_backlog")
-    sender = {"HX-Request": "true", "Referer": "http://localhost/lists/5?changes=2"}
 
-    assert '<a href="/lists/5?changes=2">Show the result' in ada.get(address, headers=sender).text
+    assert ada.get(address).headers["HX-Retarget"] == "#main"
+    assert texts(ada, address, ".move") == texts(ada, "/lists/5", ".move")
     assert poll() is None
 
 

@@ -26,6 +26,7 @@ ada, rival = test_acts.ada, test_acts.rival
 TOWNS = "Hull Leeds York Bath Derby Exeter Luton Oxford Preston Reading Swindon Truro"
 NAMES = TOWNS.split()
 ROWS = ".inbox-events li"
+HISTORY = f"/domains/{SHOES}/history"
 
 
 def play(rival, *ads, among=0, checks=(-7, 0), then=lambda: None):
@@ -129,8 +130,29 @@ def test_a_rival_gets_its_three_biggest_rows_and_every_count_agrees(site, ada, r
     assert "Your inbox also has 1 minor change." in notice.notes
     assert texts(ada, notice.path, "#updates") == ["4 updates in all."]
     assert {"1 smaller update", "1 minor change"} <= set(texts(ada, notice.path, "summary"))
-    assert texts(ada, "/lists/5", ROWS) == texts(ada, notice.path, ROWS)[:3]
-    assert texts(ada, "/lists/5", "#further summary") == ["1 smaller update"]
+    assert texts(ada, "/lists/5", ROWS) == texts(ada, notice.path, ROWS)[:4]
+    assert texts(ada, "/lists/5", ".more-updates, #further a") == ["Shoes"]
+
+
+@pytest.mark.parametrize(("cuts", "more"), [(20, []), (21, ["1 more update in its History"])])
+def test_a_list_shows_twenty_updates_of_a_rival_and_counts_the_rest(
+    site, ada, rival, *, cuts, more
+):
+    products = [f"{town} {kind}" for kind in ("Sofas From", "Beds Only") for town in NAMES]
+    changes = (change(products[n], 2_000 + 10 * n, 1_100 + 10 * n) for n in range(cuts))
+    play(rival, *(ad for pair in changes for ad in pair))
+    site.run("INSERT INTO domains (domain) VALUES ('calm.example')")
+    site.run("INSERT INTO list_domains VALUES (5, 'calm.example')")
+    site.run("UPDATE list_domains SET is_rival = true WHERE domain = 'calm.example'")
+    for n in range(4):
+        store_event(site.engine, "calm.example", Kind.ADVERTISER_ACTIVE, advertiser_id=f"AR{n:020}")
+
+    rows = texts(ada, "/lists/5", ROWS) + texts(ada, "/lists/5?changes=2", ROWS)
+
+    assert all("calm.example" in row for row in rows[3:7]), "before the noisy rival's fourth"
+    assert len({row for row in rows if "cut a price" in row}) == 20
+    assert texts(ada, "/lists/5", f".more-updates a[href^='{HISTORY}?from=']") == more
+    assert ada.get(HISTORY).text.count("cut a price") == cuts
 
 
 @pytest.mark.parametrize("rises", [0, 6])

@@ -44,7 +44,7 @@ _Key = TypeVar("_Key", bound=Hashable)
 WARNING_VERDICT = Verdict.OTHER
 """The verdict that turns an advertiser into a warning, both in news and in tables."""
 MAX_RIVAL_ROWS = 3
-"""The maximum number of rows shown for a rival. Further rows are only counted."""
+"""How many of a domain's rows count as its biggest, which come before all others."""
 
 _ADVERTISING_KINDS = frozenset({Kind.ADVERTISER_ACTIVE, Kind.NEW_ADS, Kind.BRAND})
 
@@ -210,16 +210,18 @@ def is_update(row: Event) -> bool:
     return not (is_minor(row) or is_routine(row))
 
 
-def split_biggest(ranked: Iterable[Event]) -> tuple[list[Event], list[Event]]:
-    """Split updates into (each domain's three biggest, all others).
+def split_biggest(
+    ranked: Iterable[Event], limit: int = MAX_RIVAL_ROWS
+) -> tuple[list[Event], list[Event]]:
+    """Split updates into (each domain's `limit` biggest, all others).
 
-    Warnings and a client's new advertisers are always in the first list, on top of the three.
+    Warnings and a client's new advertisers are always in the first list, on top of the limit.
     """
     top, overflow, counts = list[Event](), list[Event](), Counter[str]()
     for row in filter(is_update, ranked):
         is_limited = _tier(row, weigh(row))[0] >= Weight.CHANGED
         counts[row.domain.name] += is_limited
-        (overflow if is_limited and counts[row.domain.name] > MAX_RIVAL_ROWS else top).append(row)
+        (overflow if is_limited and counts[row.domain.name] > limit else top).append(row)
     return top, overflow
 
 
