@@ -19,6 +19,7 @@ from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, STORED_AD_
 from ppcfetch.catalogue.figures import AsOf, end_of
 from ppcfetch.catalogue.period import IN_PERIOD_SQL
 from ppcfetch.catalogue.views import ContentState, DomainQuery, Outline, StoredAd, StoredContent
+from ppcfetch.days import ACTIVE_PERIOD
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 
@@ -27,6 +28,13 @@ MAX_DISTINCT_ADS = 10_000
 _MAX_FETCH_ID = 2**63 - 1
 """Makes a placeholder ad count as still in the archive; the query already excluded removed ads."""
 _NO_PREVIEW = Preview(PreviewKind.NONE)
+
+READ_SINCE_SQL = f"""(
+    SELECT least(max(last_shown), now()) - interval '{ACTIVE_PERIOD.days + 1} days'
+    FROM domain_advertisers WHERE domain = :domain
+)"""  # noqa: S608 -- our own names
+"""Ads shown after this time are read by `content.window`, and news of wordings waits for them.
+It is measured from the domain's newest ad, not from today. The extra day allows for whole days."""
 
 # The same join in two orders: starting from `ads`, and from `ad_content`. OFFSET 0 keeps the
 # planner from reordering it. Both end in a WHERE clause, so that callers can append `AND …`.

@@ -20,7 +20,8 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.archive.ad import AdFormat, Preview
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE, PREVIEW_KINDS_BY_CODE
-from ppcfetch.catalogue.figures import ACTIVE_PERIOD, RECENT_PERIOD
+from ppcfetch.catalogue.figures import RECENT_PERIOD
+from ppcfetch.catalogue.read_ads import READ_SINCE_SQL
 from ppcfetch.days import archive_day_sql
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.verdicts.accounts import read_records
@@ -80,19 +81,13 @@ ORDER BY last_shown DESC NULLS LAST, advertiser_id, creative_id LIMIT :window
 """
 """Selects a domain's most recently shown ads. `newest_ads_parameters` supplies the parameters."""
 
-# Measured from the domain's newest ad, not from today. The extra day allows for whole days.
-_ACTIVE_SINCE_SQL = f"""(
-    SELECT least(max(last_shown), now()) - interval '{ACTIVE_PERIOD.days + 1} days'
-    FROM domain_advertisers WHERE domain = :domain
-)"""  # noqa: S608 -- our own names
-
 CURRENT_ADS_SQL = f"""
 SELECT * FROM (
     SELECT *, row_number() OVER (
         ORDER BY last_shown DESC NULLS LAST, advertiser_id, creative_id
     ) AS place FROM ({NEWEST_ADS_SQL}) newest
 ) numbered
-WHERE place <= {SCREEN_ADS} OR last_shown > {_ACTIVE_SINCE_SQL}
+WHERE place <= {SCREEN_ADS} OR last_shown > {READ_SINCE_SQL}
 """  # noqa: S608 -- our own names
 """Selects the ads of `NEWEST_ADS_SQL` that are active or on the first screen."""
 
@@ -175,7 +170,7 @@ SELECT found.* FROM (
 CROSS JOIN LATERAL (
     SELECT *, row_number() OVER (ORDER BY last_shown DESC, creative_id) AS place FROM ads
     WHERE domain = :domain AND advertiser_id = others.advertiser_id
-        AND last_shown > {_ACTIVE_SINCE_SQL}
+        AND last_shown > {READ_SINCE_SQL}
 ) found
 WHERE searched <= {MAX_SEARCHED}
 ORDER BY place, found.advertiser_id LIMIT :window
@@ -202,7 +197,7 @@ SELECT held.advertiser_id, held.ads, held.advertiser_id IN (
         AND day > {archive_day_sql("now()")} - {RECENT_PERIOD.days}
 ) AS is_new
 FROM domain_advertisers held
-WHERE domain = :domain AND held.last_shown > {_ACTIVE_SINCE_SQL}
+WHERE domain = :domain AND held.last_shown > {READ_SINCE_SQL}
 ORDER BY held.first_shown DESC NULLS LAST, held.advertiser_id LIMIT {MAX_ADVERTISERS}
 """)  # noqa: S608 -- our own names
 

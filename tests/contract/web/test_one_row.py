@@ -260,6 +260,21 @@ def test_an_ending_waits_for_its_stop_and_stands_under_it(site, ada, rival):
     assert said in texts(ada, "/lists/5", ".tally")
 
 
+@pytest.mark.parametrize("order", [(80, 60), (60, 80)])
+def test_a_cut_before_a_stop_is_found_whichever_ad_is_read_first(ada, rival, order):
+    ads = {80: rival.runs(3, days(-300, -55), by=OAK), 60: rival.runs(3, days(-54, -25), by=OAK)}
+    rival.runs(1, days(-300, -57), by=OAK)  # Too old to be read, so nothing waits for it.
+    rival.checked(0)
+
+    for price in order:
+        rival.says(f"Boots From £{price}", *ads[price])
+        rival.sweep()
+
+    [history] = texts(ada, f"{HISTORY}?from={rival.day(-60)}", "main > .events")
+    assert "cut a price from £80 to £60" in history
+    assert "no longer advertises" not in history
+
+
 def test_an_ending_stands_under_a_takedown(site, rival):
     play(rival, ("Boots From £80", -300, -9, 2), among=6)
     store_event(site.engine, SHOES, Kind.TAKEN_DOWN, days_ago=7)

@@ -88,7 +88,7 @@ def _process_batch(
     # The queue measures progress in days, so any day after `first_day` means "call again".
     if not (batch.upgrade_rules() and batch.correct()):
         return unfinished
-    active_ads = read_all_older(connection, queued.domain, domain_row.checked_at)
+    active_ads = read_all_older(connection, queued.domain)
     ready = read_readiness(connection, active_ads, domain_row)
     batch.note_days(active_ads.active)
     batch.usual["read_ads"] = ready.read_ads

@@ -8,16 +8,17 @@ all ads were read.
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from datetime import UTC, date, datetime, timedelta
+from datetime import UTC, date, datetime
 
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS_BY_CODE
+from ppcfetch.catalogue.read_ads import READ_SINCE_SQL
 from ppcfetch.catalogue.same_wording import WordingQuery
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import SameAds
-from ppcfetch.days import ACTIVE_PERIOD, archive_day, start_of
+from ppcfetch.days import archive_day, archive_day_sql, start_of, start_of_sql
 
 FAR_FUTURE = datetime(9000, 1, 1, tzinfo=UTC)
 """A time later than any ad's dates."""
@@ -26,10 +27,17 @@ _TEXT_AD = FORMAT_CODES[AdFormat.TEXT]
 
 _MAX_FETCH_ID = 2**63 - 1
 
-# `ended` counts the ads last shown on a day. The empty advertiser ID holds the domain's total.
-_COUNT_ACTIVE_ADS = text("""
-SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
-WHERE domain = :domain AND advertiser_id = '' AND day >= :first_day
+_COUNT_ACTIVE_ADS = text(f"""
+SELECT since, (
+    -- `ended` counts the ads last shown on a day. The empty advertiser ID holds the domain's total.
+    SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
+    WHERE domain = :domain AND advertiser_id = '' AND day > first_day
+) + (
+    -- Only a part of the first day is read, so its ads are counted one by one.
+    SELECT count(*) FROM ads
+    WHERE format = ANY(CAST(:formats AS smallint[])) AND domain = :domain
+        AND last_shown > since AND last_shown < {start_of_sql("first_day + 1")}
+) FROM (SELECT {READ_SINCE_SQL} AS since OFFSET 0) cutoff, {archive_day_sql("since")} AS first_day
 """)
 
 # One row per domain whose older ads are read. `asked` holds the fields of `NewAds`, and
@@ -133,11 +141,11 @@ class NewAds:
         return WordingQuery(same.ads[0], self.start, self.base, after)
 
 
-def read_all_older(connection: Connection, domain: str, checked_at: datetime) -> NewAds:
-    """Return cut-offs by which all ads that were active at `checked_at` count as older."""
-    first_day = archive_day(checked_at) - ACTIVE_PERIOD + timedelta(days=1)
-    active = connection.execute(_COUNT_ACTIVE_ADS, {"domain": domain, "first_day": first_day})
-    return NewAds(domain, (), _MAX_FETCH_ID, FAR_FUTURE, start_of(first_day), active.scalar_one())
+def read_all_older(connection: Connection, domain: str, checked_at: object = None) -> NewAds:  # noqa: ARG001 - its released arguments stay
+    """Return cut-offs by which all active ads count as older; see `READ_SINCE_SQL`."""
+    parameters = {"domain": domain, "formats": sorted(FORMATS_BY_CODE)}
+    since, active = connection.execute(_COUNT_ACTIVE_ADS, parameters).one()
+    return NewAds(domain, (), _MAX_FETCH_ID, FAR_FUTURE, since + since.resolution, active)
 
 
 def read_ready_domains(connection: Connection, asked: Sequence[NewAds]) -> Mapping[str, int | None]:
