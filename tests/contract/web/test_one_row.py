@@ -10,6 +10,7 @@ from ppcfetch.reporting.messages.writing import write_text
 from ppcfetch.reporting.reports.changes import read_changes
 from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.words import day as format_day
 from tests.contract.activity.rival import days
 from tests.contract.tracking.events.events_rig import SHOES
 from tests.contract.web import test_acts
@@ -273,6 +274,31 @@ def test_a_cut_before_a_stop_is_found_whichever_ad_is_read_first(ada, rival, ord
     [history] = texts(ada, f"{HISTORY}?from={rival.day(-60)}", "main > .events")
     assert "cut a price from £80 to £60" in history
     assert "no longer advertises" not in history
+
+
+def test_history_tells_a_stop_once_with_its_endings_beneath(site, ada, rival):
+    ended = [(f"{name} Boots From £{70 + n}", -300, -18, 1) for n, name in enumerate(NAMES[:11])]
+    play(rival, *ended, ("40% Off Sandals", -300, -25, 1), checks=(-26, 0))
+
+    [history] = texts(ada, HISTORY, "main > .events")
+
+    assert re.findall("no longer advertises: “(.*?)”", history) == ["40% Off Sandals"]
+    assert texts(ada, HISTORY, ".members")[0].endswith("and 1 more")
+    for page in (HISTORY, f"/domains/{SHOES}", "/lists/5"):
+        assert texts(ada, page, ".members summary") == ["11 wordings ended with it"], page
+    key = {"Authorization": f"Bearer {site.services.keys.create(ADA.id, 'a', may_request=False)}"}
+    news = site.visitor().get("/api/v1/news", headers=key)
+    assert "Boots From £7" in str(news.json), "programs still get the endings"
+
+
+def test_earlier_phrases_are_dated_on_a_day_with_ads(ada, rival):
+    slogans = "Made to Last | Walk Further Today | Dry in Any Weather | Ask Our Fitters"
+    slogans += " | Stitched by Hand | Loved by Hikers | Seen on Television | Light as Air"
+    play(rival, (slogans, -300, -22, 3), ("Good Boots", -300, -18, 6), checks=(0,))
+
+    [row] = [row for row in texts(ada, HISTORY, ".events li") if "has used" in row]
+
+    assert row.startswith(format_day(rival.day(-22)))
 
 
 def test_an_ending_stands_under_a_takedown(site, rival):

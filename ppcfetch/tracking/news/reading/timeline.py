@@ -34,6 +34,7 @@ from ppcfetch.tracking.news.reading.selection import (
     with_details,
 )
 from ppcfetch.tracking.news.reading.takedowns import read_takedowns
+from ppcfetch.tracking.news.rows.act_rows import put_under_acts
 from ppcfetch.tracking.news.rows.ranking import (
     is_minor,
     is_pause_or_return,
@@ -142,9 +143,7 @@ def read_timeline(
 ) -> Timeline:
     """Return one page of *History*. A page number out of range selects the nearest page."""
     span = EventFilter(first_day=period.first, last_day=period.last)
-    events = sort_for_history(
-        merge(read_events(connection, [domain], span, viewer), folds_moves=False)
-    )
+    events = _history_rows(read_events(connection, [domain], span, viewer))
     page_count = max(-(-len(events) // _PAGE_SIZE), 1)  # Rounds up.
     page = min(max(page, 1), page_count)
     bounds = period.first or date.min, period.last or date.max
@@ -168,6 +167,19 @@ def read_timeline(
         active=sum(counts.active for counts in figures.values()),
         is_unfinished=is_unfinished(connection, [domain]),
     )
+
+
+def _history_rows(events: Sequence[Event]) -> list[Event]:
+    """Give each change its own row, except that the offers that a stop has ended go beneath it."""
+    endings, others = list[Event](), list[Event]()
+    for event in events:
+        has_ended_with_stop = event.kind is Kind.WORDING_ENDED and event.is_explained
+        (endings if has_ended_with_stop else others).append(event)
+    rows = [
+        put_under_acts([row, *endings])[0] if row.kind is Kind.ADS_STOPPED else row
+        for row in merge(others, folds_moves=False)
+    ]
+    return sort_for_history(rows)
 
 
 def read_check_events(connection: Connection, page: DomainPage) -> Sequence[Event]:

@@ -73,7 +73,8 @@ def fold_earlier_phrases(events: Iterable[Event]) -> Iterator[Event]:
             continue
         first, *_ = parts = biggest_first(group)
         move = first.move and Move(MoveKind.EARLIER_PHRASES, first.move.phrase_id, first.move.topic)
-        day = max(event.day for event in group)
+        # An ending is dated a week after its last showing, when no ad may have been running.
+        day = max(event.away_since or event.day for event in group)
         yield replace(
             first, kind=Kind.WORDING_NEW, parts=parts, move=move, day=day, away_since=None
         )

@@ -132,7 +132,8 @@ def with_folded(line: EventText, row: Event) -> EventText:
             quote_move(row) if is_price_feed(row) else plural(count, "{} wording", "{} wordings")
         )
     elif row.opened[0].away_since:
-        label = plural(count, "{} wording ended with it", "{} wordings ended with it")
+        ended = sum(member.count for member in row.under) + row.more_under
+        label = plural(ended, "{} wording ended with it", "{} wordings ended with it")
     else:
         label = plural(count, "{} new wording", "{} new wordings")
     members = (_describe_member(member, row) for member in _unquoted_members(row))
