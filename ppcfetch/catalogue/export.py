@@ -199,6 +199,12 @@ COLUMNS = (
         "the ad's page on this site",
         "%(site)s::text || '/ads/' || ads.advertiser_id || '/' || ads.creative_id",
     ),
+    ExportColumn(
+        "picture_text",
+        "words that were read from the picture of an image ad",
+        "nullif(said.picture_text, '')",
+        _escape_sql("nullif(said.picture_text, '')"),
+    ),
 )
 
 # Joins each ad's content and details, and applies an `ExportSelection`. The driver inlines the

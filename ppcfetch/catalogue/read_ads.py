@@ -75,11 +75,12 @@ SELECT content.advertiser_id,
     CASE WHEN wording IS NULL THEN look END AS wordless_look, count(picture) > 0 AS has_picture,
     CASE WHEN content.domain = content.advertiser_id THEN named_domain END AS named,
     split_part(landing_url, '?', 1) COLLATE "C" AS landing, countries, platforms, looked_up,
-    NULL AS stored, max(first_shown) AS newest_start
+    NULL AS stored, max(first_shown) AS newest_start,
+    CASE WHEN wording IS NULL THEN nullif(picture_text, '') END COLLATE "C" AS in_picture
 FROM {source}
     AND (state <> 'waiting' OR num_nonnulls(wording, look, countries, platforms) > 0)
 GROUP BY content.advertiser_id, format, wording, headline COLLATE "C", state, source, countries,
-    wordless_look, landing, named, platforms, looked_up
+    wordless_look, landing, named, platforms, looked_up, in_picture
 ORDER BY last DESC NULLS LAST, content.advertiser_id, ids LIMIT :most
 """
 

@@ -207,6 +207,12 @@ class Outline(NamedTuple):
     """The full ad, if it is already loaded."""
     newest_start: datetime | None = None
     """When the newest of the copies was first shown. None may mean `first_shown`."""
+    picture_text: str | None = None
+
+    @property
+    def has_words(self) -> bool:
+        """Whether its words are known, if only from the picture of an image ad."""
+        return self.wording is not None or bool(self.picture_text)
 
     @classmethod
     def of(cls, stored: StoredAd) -> "Outline":
@@ -232,6 +238,7 @@ class Outline(NamedTuple):
             content.looked_up,
             stored,
             stored.newest_start,
+            content.picture_text,
         )
 
 
@@ -344,7 +351,7 @@ class MatchingAds:
     @property
     def with_words(self) -> int:
         """The number of matching ads whose text is known."""
-        return sum(len(outline.ids) for outline in self.outlines if outline.wording is not None)
+        return sum(len(outline.ids) for outline in self.outlines if outline.has_words)
 
 
 @dataclass(frozen=True, slots=True)

@@ -107,8 +107,9 @@ def group_into_cards(ads: Iterable[StoredAd]) -> Sequence[SameAds]:
 
 
 def wordings(ads: Iterable[StoredAd]) -> Sequence[SameAds]:
-    """Group fully loaded ads by their text, across advertisers. Ads without text are omitted."""
-    return list(map(_group_from_outlines, by_wording(map(Outline.of, ads))))
+    """Group fully loaded ads by their text, across advertisers, if they have a `wording`."""
+    outlines = (Outline.of(stored) for stored in ads if stored.content.wording is not None)
+    return list(map(_group_from_outlines, by_wording(outlines)))
 
 
 def by_card(ads: Iterable[Outline]) -> Sequence[OutlineGroup]:
@@ -133,13 +134,16 @@ def by_card(ads: Iterable[Outline]) -> Sequence[OutlineGroup]:
 def by_wording(ads: Iterable[Outline]) -> Sequence[OutlineGroup]:
     """Group outlines by wording across advertisers, omitting ads without text.
 
-    Equal headlines count as the same wording, since most pictures of ads show no other text.
+    Equal headlines count as the same wording, since most pictures of ads show no other text. The
+    words in image ads form their own groups, so that a page can say where they come from.
     """
     groups: dict[Hashable, list[Outline]] = defaultdict(list)
     for ad in ads:
         if ad.wording is not None:
             words, numbers = headline_key(ad.headline)
             groups[words or ad.wording, numbers].append(ad)
+        elif ad.picture_text:
+            groups["picture", *headline_key(ad.picture_text)].append(ad)
     return list(groups.values())
 
 

@@ -87,7 +87,7 @@ class Wording(Answer):
     """A text that active ads have in common."""
 
     headline: str | None
-    description: str | None
+    description: str | None = Field(description="for an image ad, also words read from its picture")
     landing_page: str | None = Field(description="path on the domain, or host and path elsewhere")
     ads: int
     advertiser_ids: list[str]
@@ -403,7 +403,7 @@ def wording_of(same: SameAds) -> Wording:
     """Return a wording as the API shows it."""
     return Wording(
         headline=same.content.words.headline,
-        description=same.content.words.description,
+        description=same.content.words.description or same.content.picture_text,
         landing_page=next(filter(None, map(landing_page, same.ads)), None),
         ads=same.count,
         advertiser_ids=sorted(same.advertisers),

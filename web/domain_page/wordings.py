@@ -142,7 +142,7 @@ def _by_newest_copy(ads: OutlineGroup) -> tuple[bool, bool, datetime]:
 
 
 def _has_content(ads: OutlineGroup) -> bool:
-    return ads[0].wording is not None or any(ad.has_picture for ad in ads)
+    return ads[0].has_words or any(ad.has_picture for ad in ads)
 
 
 def _top_groups(
@@ -158,7 +158,7 @@ def _top_groups(
 
 def _stable_id(group: SameAds, kept: Sequence[str]) -> str:
     """Return the ad ID that identifies a group, preferring an ID that the browser already has."""
-    if group.content.picture is None and group.content.wording is None:
+    if not (group.content.picture or group.content.wording or group.content.picture_text):
         return ""
     ids = set(group.ids) if kept else set()
     return next((ad_id for ad_id in kept if ad_id in ids), group.face.ad.creative_id)
@@ -210,4 +210,4 @@ def _build_row(group: SameAds, earlier_headline: str | None) -> WordingRow:
 
 def _headline(group: SameAds) -> str:
     words = group.content.words
-    return ad_text(words.headline) or ad_text(words.description)
+    return ad_text(words.headline) or ad_text(words.description or group.content.picture_text)

@@ -232,6 +232,9 @@ def test_a_picture_with_the_name_goes_and_is_read_again_when_the_name_is_shown(s
     assert site.run("SELECT hash FROM pictures") == [((2).to_bytes(32),)]
     assert site.run("SELECT picture_text FROM ad_content WHERE picture IS NOT NULL") == [("Sale",)]
     assert "<bdi>Sale at […]</bdi>" in site.visitor().get(f"{ADDRESS}/ads").text
+    for path in ("?shown=all&all=wordings", "/ads.csv", "/ads.jsonl"):
+        shown = site.visitor().get(ADDRESS + path, buffered=True).text
+        assert ("Sale at […]" in shown, NAME in shown) == (True, False), path
     assert due() == 0
 
     site.run("UPDATE advertisers SET profile_at = now()")
