@@ -6,8 +6,9 @@ displays it. `refresh.early_count` has the rules.
 
 from collections.abc import Collection, Mapping
 from dataclasses import asdict
+from typing import Any
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row, text
 
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.archive.wire.page import PAGE_SIZE
@@ -50,19 +51,18 @@ SET early_count = %(ads)s, early_count_day = %(day)s, is_early_count_exact = %(i
 WHERE domain = %(domain)s
 """
 
-# No count is stored during the first check, or by earlier releases. The fallback sums `ad_days`,
-# where `ended` counts the ads last shown on a day, and the advertiser '' stands for all.
+# One row per domain: its stored count, and a lower bound (`ads`) on the `day` of its latest check.
 _SELECT_COUNTS = text("""
-SELECT domain, known.day, is_early_count_exact AS is_exact, coalesce(early_count, (
-    SELECT CAST(sum(ended) AS bigint) FROM ad_days
-    WHERE domain = domains.domain AND advertiser_id = '' AND day >= known.day - :lag
-)) AS ads
+SELECT domain, early_count, early_count_day, is_early_count_exact, latest.day, active_pages, (
+    -- `ended` counts the ads last shown on a day, and the advertiser '' stands for all.
+    SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
+    WHERE domain = domains.domain AND advertiser_id = '' AND day >= latest.day - :lag
+) AS ads
 FROM domains, LATERAL (
-    SELECT coalesce(early_count_day, (
-        SELECT CAST(max(coalesce(finished_at, now())) AT TIME ZONE :zone AS date) FROM fetches
-        WHERE domain = domains.domain AND found > 0
-    )) AS day
-) known
+    SELECT CAST(max(coalesce(finished_at, now())) AT TIME ZONE :zone AS date) AS day,
+        max(pages) FILTER (WHERE state = 'active') AS active_pages
+    FROM fetches WHERE domain = domains.domain AND found > 0
+) latest
 WHERE domain = ANY(CAST(:domains AS text[])) AND checked_at IS NULL AND ads > 0
 ORDER BY domain
 """)
@@ -82,14 +82,8 @@ def store_early_count(raw: RawConnection, fetch_id: int) -> None:
         return
     is_exact = has_read_all_running(check.day, check.reached, check.took)
     counted = EarlyCount(check.found if is_exact else check.stored, check.day, is_exact)
-    stored = None
-    if check.early_count_day:
-        stored = EarlyCount(check.early_count, check.early_count_day, check.is_early_count_exact)
-    run_prepared(
-        raw,
-        _STORE_COUNT,
-        {"domain": check.domain, **asdict(choose_count(stored, counted, check.pages))},
-    )
+    chosen = choose_count(_stored_count(check), counted, check.pages)
+    run_prepared(raw, _STORE_COUNT, {"domain": check.domain, **asdict(chosen)})
 
 
 def read_early_counts(
@@ -97,8 +91,18 @@ def read_early_counts(
 ) -> Mapping[DomainName, EarlyCount]:
     """Return the counts of the domains without a complete check, except for "at least 0"."""
     rows = connection.execute(_SELECT_COUNTS, {"domains": list(map(str, domains)), **_CALENDAR})
-    return {
-        DomainName(row.domain): EarlyCount(row.ads, row.day, row.is_exact)
-        for row in rows
-        if row.ads or row.is_exact
-    }
+    counts = {}
+    for row in rows:
+        count = _stored_count(row)
+        # A check stores its count only when it ends, and earlier releases stored none.
+        if count is None or row.active_pages:
+            count = choose_count(count, EarlyCount(row.ads, row.day), row.active_pages or 0)
+        if count.ads or count.is_exact:
+            counts[DomainName(row.domain)] = count
+    return counts
+
+
+def _stored_count(row: Row[Any]) -> EarlyCount | None:
+    if row.early_count_day is None:
+        return None
+    return EarlyCount(row.early_count, row.early_count_day, row.is_early_count_exact)

@@ -168,6 +168,25 @@ def test_a_check_that_passes_the_running_ads_a_day_later_gives_only_a_lower_boun
     assert count_of(site) == EarlyCount(450, START.date())
 
 
+@pytest.mark.parametrize("days_later", [0, 1])
+def test_the_count_grows_with_the_advertisers_while_a_stopped_check_goes_on(site, days_later):
+    site.shops[SHOP] = [Account(850, 700)]
+    site.look_up(SHOP)
+    site.worker.passes(days_later * DAY)
+    site.press(SHOP)
+    usual_answer, seen = site.emulator.answer, {}
+
+    def answer(request):
+        seen[count_of(site)] = read(site.ada, PAGE, "//*[@id='summary']")
+        return usual_answer(request)
+
+    site.emulator.answer = answer
+    site.worker.work()
+
+    midway = seen[EarlyCount(500, START.date() + days_later * DAY)]
+    assert "at least 500 Google ads to this domain. The largest found so far" in midway
+
+
 def test_a_list_says_once_why_a_row_has_no_chart(site):
     path = watch_list(site, SHOP)
     site.site.services.lists.add(int(path.split("/")[-1]), site.ada.id, [DomainName("new.example")])
