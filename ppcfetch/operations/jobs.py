@@ -136,9 +136,9 @@ class JobViews:
         }
         conditions = [sql for name, sql in _FILTER_CONDITIONS.items() if values[name] is not None]
         if wanted.states:
-            # Inlined rather than bound, so that PostgreSQL can use partial indexes.
-            states = ", ".join(f"'{state}'" for state in sorted(wanted.states))
-            conditions.append(f"state IN ({states})")
+            # Inlined and joined with OR, so that PostgreSQL can use a partial index for each.
+            states = " OR ".join(f"state = '{state}'" for state in sorted(wanted.states))
+            conditions.append(f"({states})")
         if not wanted.with_discarded:
             conditions.append("discarded_at IS NULL")
         if wanted.only_undecided:

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 
+from flask import request
 from werkzeug.wrappers import Response
 
 from ppcfetch.domains.targets import parse_target
@@ -17,13 +18,20 @@ from web.ops import blueprint
 from web.ops.requests import after_id, by_this_operator, console, field, ops_services, parse_id
 from web.ops.responses import PAGE_SIZE, page, redirect_with_flash
 
-CHOICES = {"state": list(map(str, JobState)), "pool": list(map(str, Pool))}
+_DEFAULT_STATE = "unfinished or dead"
+_STATES_BY_CHOICE = {
+    _DEFAULT_STATE: [JobState.QUEUED, JobState.RUNNING, JobState.DEAD],
+    **{str(state): [state] for state in JobState},
+}
+CHOICES = {"state": list(_STATES_BY_CHOICE), "pool": list(map(str, Pool))}
 
 
 @blueprint.get("/jobs")
 def list_jobs() -> Response:
-    """Show the newest jobs that the filters select."""
+    """Show the newest jobs that the filters select, by default the unfinished and dead ones."""
     filters = {name: field(name) for name in (*CHOICES, "domain", "error") if field(name)}
+    if not request.args:
+        filters["state"] = _DEFAULT_STATE
     try:
         jobs, problem = ops_services().jobs.newest(_parse_filter(filters), PAGE_SIZE + 1), None
     except (InvalidDomain, NotAllowedNow) as refusal:
@@ -66,7 +74,7 @@ def _parse_filter(filters: Mapping[str, str]) -> JobFilter:
             raise NotAllowedNow(_("The {} must be one of: {}.").format(name, ", ".join(choices)))
     state, pool, domain = map(filters.get, ("state", "pool", "domain"))
     return JobFilter(
-        states=frozenset([JobState(state)] if state else []),
+        states=frozenset(_STATES_BY_CHOICE[state] if state else []),
         pool=Pool(pool) if pool else None,
         domain=parse_target(domain) if domain else None,
         error=filters.get("error"),

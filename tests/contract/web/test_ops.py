@@ -208,6 +208,32 @@ def test_jobs_are_filtered_paged_and_explained_without_passwords(site, operator)
         assert "<i>http://***@proxy.example</i>" in words(operator.get(address))
 
 
+def test_jobs_open_on_the_unfinished_and_dead_and_all_are_a_click_away(site, operator):
+    def states(page):
+        return re.findall(r'<td class="key"><span[^>]*>(\w+)', page.text)
+
+    for count, state in ((1, "done"), (1, "dead"), (50, "queued"), (1, "done")):
+        store_jobs(site, count, state)
+
+    opened = operator.get("/ops/jobs")
+    every = operator.get(*links(opened, "Show all jobs"))
+
+    assert states(opened) == ["queued"] * 50
+    assert states(operator.get(*links(opened, "Next page"))) == ["dead"]
+    assert states(every)[0] == states(operator.get("/ops/jobs?pool=bulk"))[0] == "done"
+    assert states(operator.get(*links(every, "Next page"))) == ["queued", "dead", "done"]
+
+
+def test_a_job_has_one_row_for_all_its_reasons(site, operator):
+    [job] = store_jobs(site, 1, "dead", error="status 500")
+    site.run("UPDATE jobs SET discarded_at = now()")
+
+    page = words(operator.get(f"/ops/jobs/{job}"))
+
+    assert page.count("Why") == 1
+    assert "Why status 500; discarded by an operator" in page
+
+
 @pytest.mark.quick
 def test_a_bulk_action_changes_only_the_jobs_that_it_counted(site, operator):
     jobs = store_jobs(site, 3, "dead", error="status 500 for SUBJECT")
