@@ -7,6 +7,8 @@ from sqlalchemy import Connection, text
 from ppcfetch.archive.pace import read_pace
 from ppcfetch.archive.postgres.quota import QuotaHold
 from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.pool import Pool
+from ppcfetch.queue.postgres.pauses import read_pause
 from ppcfetch.words import _, format_moment
 
 _LASTING_HOLDS = frozenset({QuotaHold.KEY, QuotaHold.USED_UP, QuotaHold.SHARE_USED})
@@ -15,10 +17,10 @@ _NEAR_RENEWAL_DAYS = 4
 """Using up the share this close to the renewal is expected. Late watches are still reported."""
 
 _SELECT_FAULTS = planned_once("""
-SELECT EXISTS (
-    SELECT FROM alarms WHERE began_at IS NOT NULL AND ended_at IS NULL
+SELECT ARRAY(
+    SELECT name FROM alarms WHERE began_at IS NOT NULL AND ended_at IS NULL
         AND name IN ('stuck_interactive', 'stuck_bulk', 'redis_away', 'provider_refuses')
-) AS is_stuck, (
+) AS alarms, (
     SELECT min(mail_failing_since) FROM subscriptions WHERE user_id = :user AND next_at IS NOT NULL
 ) AS mail_failing_since
 """)
@@ -51,14 +53,22 @@ def read_stoppages(
     faults, sentences = connection.execute(_SELECT_FAULTS, {"user": user_id}).one(), []
     if reason := why_checks_stopped(connection, is_automatic=follows):
         sentences.append(f"{_('Checks have stopped.')} {reason}")
-    elif faults.is_stuck:
-        sentences.append(_("Checks are held up by a fault of this site, so news may be missing."))
+    elif faults.alarms:
+        sentences.append(_describe_alarms(connection, faults.alarms))
     if with_mail and faults.mail_failing_since:
         template = _("Your e-mail notifications have not been sent since {}: mail is not working.")
         sentences.append(template.format(format_moment(faults.mail_failing_since)))
     elif reason and read_pace(connection, is_automatic=follows).hold is QuotaHold.SHARE_USED:
         return [*sentences, _("Fewer watches or a larger plan would help.")]
     return [*sentences, who_can_fix(connection, user_id)] if sentences else []
+
+
+def _describe_alarms(connection: Connection, alarms: Sequence[str]) -> str:
+    """Say what holds up checks. A pause without an end raises its pool's alarm, but is no fault."""
+    pause_alarms = {f"stuck_{pool}" for pool in Pool if read_pause(connection, pool)}
+    if pause_alarms.issuperset(alarms):
+        return _("Checks are paused, so news may be missing.")
+    return _("Checks are held up by a fault of this site, so news may be missing.")
 
 
 def who_can_fix(connection: Connection, user_id: int) -> str:

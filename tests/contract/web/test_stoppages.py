@@ -54,6 +54,19 @@ def test_only_an_alarm_that_holds_up_checks_is_shown(site, alarm, is_shown):
     assert ("held up" in banner(site)) is is_shown
 
 
+@pytest.mark.proof
+@pytest.mark.parametrize(("paused", "other"), [("bulk", "interactive"), ("interactive", "bulk")])
+def test_a_pause_is_no_fault_but_hides_none(site, paused, other):
+    alarm = "INSERT INTO alarms (name, message, began_at) VALUES (:name, 'x', now())"
+    site.run("INSERT INTO pauses (pool, paused_by) VALUES (:pool, 'olga')", pool=paused)
+
+    site.run(alarm, name=f"stuck_{paused}")
+    assert banner(site).startswith("Checks are paused, so news may be missing.")
+
+    site.run(alarm, name=f"stuck_{other}")
+    assert "a fault of this site" in banner(site)
+
+
 def test_a_dead_mail_server_is_shown_to_those_whose_notification_waits(site):
     site.run(
         "INSERT INTO subscriptions"
