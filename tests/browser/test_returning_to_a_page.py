@@ -40,3 +40,19 @@ def test_an_old_tab_catches_up_and_only_a_new_visit_starts_a_check(window, site,
     page.reload()
     expect(bar.get_by_role("button", name="Stop and keep results")).to_be_visible()
     assert page.url == url
+
+
+def test_a_tab_that_is_shown_without_a_network_catches_up_when_it_is_back(window, site, address):
+    check(site, *RUNNING)
+    read(site, *RUNNING)
+    site.run("DELETE FROM preview_backlog")
+    page = window()
+    page.goto(address + PAGE)
+    site.run(BACKDATE_CHECK)
+    page.context.set_offline(True)
+    with page.expect_event("requestfailed"):
+        page.evaluate(SHOW_TAB_A_DAY_LATER)
+
+    page.context.set_offline(False)
+
+    expect(page.get_by_role("region", name="Freshness")).to_contain_text("Checked 6 days ago.")

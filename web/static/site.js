@@ -33,12 +33,15 @@
   // A tab that is shown again would still say "Checked just now", so its page is brought up to date.
   const MIN_UPDATE_AGE_MS = 60_000;
   let updatedAt = Date.now();
-  document.addEventListener("visibilitychange", () => {
+  const catchUp = () => {
     const bar = document.querySelector("[data-update]");
     if (document.hidden || refresh() || !bar || Date.now() - updatedAt < MIN_UPDATE_AGE_MS) return;
     updatedAt = Date.now();
     htmx.ajax("GET", bar.dataset.update, { source: bar, swap: "none" });
-  });
+  };
+  document.addEventListener("visibilitychange", catchUp);
+  // A laptop may wake before its network does, so the last attempt may have failed.
+  addEventListener("online", () => { updatedAt = 0; catchUp(); });
 
   // Announce each change of state once, but not every update.
   let announced = null;
