@@ -22,14 +22,15 @@ def describe_largest_advertiser(page: DomainPage, *, is_past: bool, is_partial: 
     ad_counts = page.as_of.running.by_advertiser if page.as_of and page.as_of.running else {}
     most_ads = max(ad_counts.values(), default=0)
     leader_count = sum(ads == most_ads for ads in ad_counts.values())
-    names = [
-        _name(advertiser)
+    leaders = [
+        advertiser
         for advertiser in sorted(page.payers, key=lambda advertiser: advertiser.label)
         if ad_counts.get(advertiser.advertiser_id) == most_ads
     ]
-    if not names:
+    if not leaders:
         return EMPTY_HTML
-    if leader_count > _MAX_NAMES:
+    unnamed_count = sum(not sanitise_text(advertiser.name) for advertiser in leaders)
+    if leader_count > _MAX_NAMES or unnamed_count > 1:
         template = (
             _("The {count} largest{scope} had {ads} each")
             if is_past
@@ -48,7 +49,7 @@ def describe_largest_advertiser(page: DomainPage, *, is_past: bool, is_partial: 
     else:
         template = _("It was {names}") if is_past else _("It is {names}")
     sentence = escape(template).format(
-        names=escape(_(" and ")).join(names),
+        names=escape(_(" and ")).join(map(_name, leaders)),
         count=number(leader_count),
         ads=count_ads(most_ads),
         scope=_(" found so far") if is_partial else "",

@@ -123,6 +123,8 @@ def test_a_tie_has_no_winner(site, tied, sentence):
     check(site, *leaders, *ads_of(OWNER, [50]), *ads_of(OWNER, range(60, 65), last=90))
 
     assert summary(site).endswith(f"oak.example. {sentence}")
+    site.run("UPDATE advertisers SET hidden = true")
+    assert summary(site).endswith(f"The {tied} largest have 2 ads each.")
 
 
 @pytest.mark.proof
