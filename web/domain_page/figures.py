@@ -1,4 +1,4 @@
-"""The four numbers by which `/compare` compares domains, each linked to what it counts.
+"""Four numbers about a domain, each linked to what it counts. `/compare` shows the first three.
 
 They are the active ads (shown within 30 days), their advertisers, the new ads (first shown within 7
 days), and the ads gone quiet (became inactive within 7 days). A takedown, in which almost all

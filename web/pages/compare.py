@@ -31,8 +31,8 @@ MAX_COMPARED_DOMAINS = 4
 MAX_TYPED = 1_000  # characters of input
 RELATED = 8  # suggested domains
 CARDS = 2  # example ads per domain
-ROWS = (_("Shown in the last 30 days"), _("Their advertisers"), _("New"), _("Gone quiet"))
-"""The row labels, in the order of the figures that `figures_of` returns."""
+ROWS = (_("Shown in the last 30 days"), _("Their advertisers"), _("New"))
+"""The row labels, in the order of the first figures that `figures_of` returns."""
 _SEPARATOR_PATTERN = re.compile(r"[\s,;]+")
 
 
@@ -43,7 +43,7 @@ class ComparisonColumn:
     page: DomainPage
     selection: PageSelection
     figures: Sequence[Figure]
-    """One figure per row of the table; empty if the domain has no ads."""
+    """The figures for the table's `ROWS`; empty if the domain has no ads."""
     formats: str
     cards: Sequence[SameAds]
     without: str

@@ -9,7 +9,9 @@ from ppcfetch.archive.verify import ProbeResult
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.operations.verification import store_verification
+from ppcfetch.text.comparing.index import build_tsvector
 from tests.support.site import ADDRESS, ADVERTISER, DOMAIN, NAME, Site, a_fetch, an_ad, send
+from web.search.views import SEARCH_AD_LIMIT
 
 GOOGLE = "Google’s public ad archive"
 
@@ -164,6 +166,7 @@ def test_domains_are_compared_and_share_advertisers(site: Site) -> None:
     shared = page.partition("Advertisers that they share")[2]
     assert f'<a href="/advertisers/{ADVERTISER}"><bdi>{NAME}</bdi></a>' in shared
     assert "“192.0.2.1” is an IP address" in page
+    assert "gone quiet" not in page.lower()
     assert "shares 1 advertiser" in alone
     assert f"/compare?domains={DOMAIN}+xn--bcher-kva.example" in alone
     assert "You can compare at most 4 domains" in too_many.text
@@ -254,3 +257,19 @@ def test_the_status_page_tells_which_checks_are_paused(site):
     for pool, sentence in (("bulk", "look-ups are paused"), ("interactive", "Checks are paused")):
         site.run("INSERT INTO pauses (pool, paused_by) VALUES (:pool, 'ada')", pool=pool)
         assert sentence in site.visitor().get("/status").text
+
+
+@pytest.mark.proof
+def test_a_search_does_not_quote_its_limit_as_a_total(site: Site) -> None:
+    ads = [an_ad(number) for number in range(SEARCH_AD_LIMIT + 1)]
+    site.store(a_fetch(), ads=ads, count=len(ads))
+    site.run(
+        "INSERT INTO ad_content (domain, advertiser_id, creative_id, business, search)"
+        " SELECT domain, advertiser_id, creative_id, 'Heron', CAST(:words AS tsvector) FROM ads",
+        words=build_tsvector("Heron"),
+    )
+
+    page = " ".join(site.visitor().get("/search?q=heron").text.split())
+
+    assert "301 ads with" in page
+    assert "address or business name: at least 300 ads." in page

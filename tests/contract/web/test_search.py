@@ -104,7 +104,7 @@ def test_results_say_what_they_rest_on(browser):
     page = search(browser, "bluebird")
 
     assert "Words are known for 4 of 6 ads searched." in page
-    assert "address or business name: 1 of 4 ads." in page
+    assert "address or business name: 1 ad." in " ".join(page.split())
     assert 'class="note"' not in page
     assert "Only the first 200 characters" in search(browser, "x" * 200 + " -tents")
 
