@@ -127,7 +127,9 @@ def test_the_queries_give_an_analyst_the_figures_of_the_site(deployment: Deploym
 
     page = BeautifulSoup(httpx.get(f"{deployment.site}/domains/{DOMAIN}", timeout=60).text, "lxml")
     weeks = page.select(".as-table tbody tr")
-    charted = {tuple(re.findall(r"\w+", week.th.text)[:2]): int(week.td.text) for week in weeks}
+    charted = {
+        tuple(re.findall(r"\b\w{1,3}", week.th.text)[:2]): int(week.td.text) for week in weeks
+    }
     past_days = as_analyst(deployment.database, PAST_DAYS)
     counted = {(str(day.day), f"{day:%b}"): ads for day, ads in past_days}
     days = charted.keys() & counted.keys()

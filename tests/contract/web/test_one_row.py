@@ -291,6 +291,16 @@ def test_history_tells_a_stop_once_with_its_endings_beneath(site, ada, rival):
     assert "Boots From £7" in str(news.json), "programs still get the endings"
 
 
+@pytest.mark.parametrize("last_day", [-9, -33], ids=["unconfirmed", "before the period"])
+def test_history_keeps_the_endings_of_a_stop_that_it_does_not_show(ada, rival, last_day):
+    play(rival, ("Boots From £80", -300, last_day, 16), checks=(last_day - 1, 0))
+
+    [history] = texts(ada, HISTORY, "main > .events")
+
+    assert "no longer advertises: “Boots From £80”" in history
+    assert "stopped advertising" not in history
+
+
 def test_earlier_phrases_are_dated_on_a_day_with_ads(ada, rival):
     slogans = "Made to Last | Walk Further Today | Dry in Any Weather | Ask Our Fitters"
     slogans += " | Stitched by Hand | Loved by Hikers | Seen on Television | Light as Air"

@@ -172,8 +172,10 @@ def read_timeline(
 def _history_rows(events: Sequence[Event]) -> list[Event]:
     """Give each change its own row, except that the offers that a stop has ended go beneath it."""
     endings, others = list[Event](), list[Event]()
+    # The stop may be unconfirmed, or lie before the period. Its endings then keep their rows.
+    has_stop = any(event.kind is Kind.ADS_STOPPED for event in events)
     for event in events:
-        has_ended_with_stop = event.kind is Kind.WORDING_ENDED and event.is_explained
+        has_ended_with_stop = has_stop and event.kind is Kind.WORDING_ENDED and event.is_explained
         (endings if has_ended_with_stop else others).append(event)
     rows = [
         put_under_acts([row, *endings])[0] if row.kind is Kind.ADS_STOPPED else row
