@@ -75,7 +75,7 @@ class Sentinels:
         for number, sentinel in enumerate(self.sentinels, 1):
             lines = lines.replace(f"10.0.0.{number}:26379", f"127.0.0.1:{sentinel.port}")
         for number, server in enumerate((self.primary, self.replica), 1):
-            host_then_port = rf"10\.0\.0\.{number}(\D+)6379"
+            host_then_port = rf"10\.0\.0\.{number}(:|\\r.*\n.*)6379"
             lines = re.sub(host_then_port, rf"127.0.0.1\g<1>{server.port}", lines)
         for example, ours in {
             "bind 127.0.0.1:6380": f"bind 127.0.0.1:{proxy.port}",
