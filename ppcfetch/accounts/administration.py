@@ -134,8 +134,8 @@ def create_account(
 def change_user(engine: Engine, email: EmailAddress, action: OperatorAction) -> None:
     """Change a user's role, or disable or enable the account, as `action.action` says.
 
-    Disabled users are signed out, their API keys stop working, and their domain lists are no longer
-    checked for ads. The team keeps its lists when their owner is disabled or leaves the team.
+    Disabled users are signed out, their API keys stop working, and their look-ups and lists are no
+    longer checked for ads. The team keeps its lists when their owner is disabled or leaves it.
     Raises: NotFound; NotAllowedNow if a signed-in operator would lock themselves out.
     """
     if action.who == email.text and action.action in {
@@ -145,6 +145,10 @@ def change_user(engine: Engine, email: EmailAddress, action: OperatorAction) -> 
         raise NotAllowedNow(
             _("This is your account. Only another operator can disable or demote it.")
         )
+    if action.action is AuditAction.DISABLE_USER:
+        with translate_db_errors(), engine.begin() as connection:
+            user_id = _lock_user_id(connection, email)
+        withdraw_look_ups(engine, user_id)  # A disabled account no longer counts as a requester.
     with translate_db_errors(), engine.begin() as connection:
         user_id = _lock_user_id(connection, email)
         was_member = is_member(connection, user_id)
