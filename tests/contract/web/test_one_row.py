@@ -1,10 +1,12 @@
 """One act is one row for every reader, reach orders the rows, and the counts agree."""
 
 import re
+from datetime import timedelta
 
 import pytest
 
 from ppcfetch.archive.ad import AdFormat
+from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.messages.writing import write_text
 from ppcfetch.reporting.reports.changes import read_changes
@@ -299,6 +301,16 @@ def test_history_keeps_the_endings_of_a_stop_that_it_does_not_show(ada, rival, l
 
     assert "no longer advertises: “Boots From £80”" in history
     assert "stopped advertising" not in history
+
+
+def test_history_keeps_the_endings_of_an_earlier_stop_beside_a_later_one(ada, rival):
+    ads = ("Boots From £80", -300, -63, 16), ("Good Boots", -45, -18, 16)
+    play(rival, *ads, checks=(-64, -50, -30, 0))
+
+    [history] = texts(ada, f"{HISTORY}?from={archive_today() - timedelta(60)}", "main > .events")
+
+    assert "no longer advertises: “Boots From £80”" in history
+    assert history.count("stopped advertising") == 1
 
 
 def test_earlier_phrases_are_dated_on_a_day_with_ads(ada, rival):

@@ -34,7 +34,7 @@ from ppcfetch.tracking.news.reading.selection import (
     with_details,
 )
 from ppcfetch.tracking.news.reading.takedowns import read_takedowns
-from ppcfetch.tracking.news.rows.act_rows import put_under_acts
+from ppcfetch.tracking.news.rows.act_rows import act_window, put_under_acts
 from ppcfetch.tracking.news.rows.ranking import (
     is_minor,
     is_pause_or_return,
@@ -173,10 +173,10 @@ def _history_rows(events: Sequence[Event]) -> list[Event]:
     """Give each change its own row, except that the offers that a stop has ended go beneath it."""
     endings, others = list[Event](), list[Event]()
     # The stop may be unconfirmed, or lie before the period. Its endings then keep their rows.
-    has_stop = any(event.kind is Kind.ADS_STOPPED for event in events)
+    stops = [act_window(event) for event in events if event.kind is Kind.ADS_STOPPED]
     for event in events:
-        has_ended_with_stop = has_stop and event.kind is Kind.WORDING_ENDED and event.is_explained
-        (endings if has_ended_with_stop else others).append(event)
+        has_ended_with_stop = any(stop and stop.includes(event) for stop in stops)
+        (endings if has_ended_with_stop and event.is_explained else others).append(event)
     rows = [
         put_under_acts([row, *endings])[0] if row.kind is Kind.ADS_STOPPED else row
         for row in merge(others, folds_moves=False)
