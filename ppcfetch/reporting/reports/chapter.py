@@ -72,7 +72,8 @@ WITH latest AS MATERIALIZED (
     SELECT latest.*, said.*, coalesce(first_shown >= :start, false) AS is_new,
         CASE WHEN first_shown < :start THEN least(last_shown, :end) - first_shown END AS age
     FROM latest LEFT JOIN LATERAL (
-        SELECT coalesce(wording, encode(picture, 'hex')) AS face, wording IS NOT NULL AS has_words
+        SELECT coalesce(wording, encode(picture, 'hex')) AS face,
+            wording IS NOT NULL OR picture_text <> '' AS has_words
         FROM ad_content
         WHERE domain = :domain AND advertiser_id = latest.advertiser_id
             AND creative_id = latest.creative_id

@@ -160,6 +160,12 @@ def test_its_figures_are_those_of_the_domain_page(site):
     assert lines(read(site, share_as_earlier(site, days=7)), ".client .num")[1] == new
 
 
+def test_words_in_a_picture_count_as_known_as_on_the_domain_page(site):
+    site.run("UPDATE ad_content SET picture_text = 'Sale' WHERE picture IS NOT NULL")
+
+    assert "Words known for 2 of 4 ads" in read(site, share_as_earlier(site)).text
+
+
 def test_a_past_period_has_nothing_that_began_later(site):
     page = read(site, share_as_earlier(site, days=20, ago=40))
 
