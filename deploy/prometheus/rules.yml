@@ -44,7 +44,10 @@ groups:
           summary: "Jobs of the pool {{ $labels.pool }} wait, and no page is saved"
           runbook: docs/alarms.md#standstill
       - alert: PpcfetchMessagesOverdue
-        expr: ppcfetch_messages_overdue > 0 unless on (pool) ppcfetch_pool_paused == 1
+        expr: >
+          ppcfetch_messages_overdue > 0
+          unless on (pool) ppcfetch_pool_paused == 1
+          unless on () ppcfetch_server_works{server="database"} == 0
         for: 1m
         labels: {severity: page}
         annotations:

@@ -149,6 +149,9 @@ def test_each_alert_fires_in_its_situation_and_none_while_all_is_well(
     cases = [case(well, well, ".+", on=False), case({}, {}, "PpcfetchNoMetrics", on=True)]
     cases.append(recoveries("0x59 9x4 16x200", on=False))  # one crash of a worker with 16 jobs
     cases.append(recoveries("0x59 1x59 2x59 3x59", on=True))  # a crash every hour
+    overdue = {'ppcfetch_messages_overdue{pool="bulk"}': 2}
+    read_only = well | overdue | {'ppcfetch_server_works{server="database"}': 0}
+    cases.append(case(well, read_only, "PpcfetchMessagesOverdue", on=False))  # no worker's fault
     for alert, happen in SITUATIONS.items():
         happen(situation)
         cases.append(case(well, situation.scrape(), alert, on=True))
