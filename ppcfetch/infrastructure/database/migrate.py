@@ -82,7 +82,7 @@ def upgrade(
                 blocker = blockers[0] if blockers else "another transaction"
                 raise DatabaseUnavailable(
                     f"the schema is as it was: a table is locked by {blocker}; let it finish, or"
-                    " end it with SELECT pg_terminate_backend(PROCESS), and try again"
+                    " have a superuser end it with pg_terminate_backend, and try again"
                 ) from None
             time.sleep(timeout)
         else:
