@@ -50,11 +50,19 @@ def reencode_picture(body: bytes, *, has_text: bool) -> Picture:
     )
 
 
+def shrink_picture(image: Image.Image) -> Image.Image:
+    """Return an image with 1 to 800 pixels a side. The given image may be changed."""
+    # Since Pillow 13.1, `thumbnail` can round a very thin side down to no pixels.
+    if min(image.size) * LONGEST_SIDE < max(image.size):
+        line = (LONGEST_SIDE, 1) if image.width > image.height else (1, LONGEST_SIDE)
+        return image.resize(line, Image.Resampling.LANCZOS)
+    image.thumbnail((LONGEST_SIDE, LONGEST_SIDE), Image.Resampling.LANCZOS)
+    return image
+
+
 def _decode(body: bytes) -> Image.Image:
     with open_picture(body, MAX_PIXELS) as file:
-        image = _flatten_on_white(file)
-        image.thumbnail((LONGEST_SIDE, LONGEST_SIDE), Image.Resampling.LANCZOS)
-    return image
+        return shrink_picture(_flatten_on_white(file))
 
 
 @contextmanager

@@ -12,7 +12,7 @@ from threading import Lock
 
 from PIL import Image, ImageChops, ImageCms, ImageFilter, ImageOps
 
-from ppcfetch.archive.preview.picture import LONGEST_SIDE, open_picture, reencode_picture
+from ppcfetch.archive.preview.picture import open_picture, reencode_picture, shrink_picture
 from ppcfetch.errors import PreviewUnreadable
 from ppcfetch.words import _
 
@@ -58,8 +58,7 @@ def make_logo(file: bytes) -> LogoPicture:
     ink_mask = darkest.point(lambda value: 255 * (value <= _NEARLY_WHITE))
     if not (box := ink_mask.getbbox()):
         raise PreviewUnreadable(_("It cannot be seen on white paper. Choose a darker version."))
-    logo, buffer = on_white.crop(box), BytesIO()
-    logo.thumbnail((LONGEST_SIDE, LONGEST_SIDE), Image.Resampling.LANCZOS)
+    logo, buffer = shrink_picture(on_white.crop(box)), BytesIO()
     logo.save(buffer, "PNG", compress_level=0)
     body = reencode_picture(buffer.getvalue(), has_text=True).body
     advice = _(

@@ -37,6 +37,10 @@ def test_empty_margins_are_cut(background, kind):
     assert shown(saved(word_mark(background=background), kind)).size == (300, 100)
 
 
+def test_a_thin_line_keeps_a_pixel():
+    assert shown(saved(Image.new("RGB", (1, 2000)))).size == (1, 800)
+
+
 def test_the_orientation_is_applied_and_damaged_tags_are_ignored():
     tags, image = Image.Exif(), Image.new("RGB", (40, 120))
     tags[274] = 6
