@@ -180,20 +180,40 @@ VENV_FITS := import os, pip, sys; \
 STALE_VENV := $(shell [ ! -e .venv/created.stamp ] \
 	|| .venv/bin/python -I -c '$(VENV_FITS)' >/dev/null 2>&1 || echo stale-venv)
 .PHONY: stale-venv
+# A folder that holds files but neither of our marks is somebody else's, and must not be emptied.
+FOREIGN_VENV := $(shell [ -e .venv/created.stamp ] || [ -e .venv/creating.stamp ] || ls -A .venv 2>/dev/null)
+VENV_IS_USABLE := import os, sys; \
+	sys.exit(sys.version_info < (3, 11) or not os.path.samefile(sys.prefix, ".venv"))
 
 .venv/created.stamp: $(STALE_VENV)
+	@[ ! -L .venv ] || { \
+		echo ".venv is a link, but not to an environment of this clone. Remove the link: rm .venv" >&2; \
+		exit 1; }
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || { \
 		echo "ppcfetch needs Python 3.11 or newer as '$(PYTHON)' (make PYTHON=/path/to/python3 ...)." >&2; \
 		exit 1; }
 	@$(PYTHON) -c 'import ensurepip' 2>/dev/null || { \
 		echo "This Python cannot make environments. On Debian: apt-get install python3-venv" >&2; \
 		exit 1; }
+ifdef FOREIGN_VENV
+	@echo "Using the .venv that is already here. From now on, make may remove it: see docs/install.md."
+	@# Running venv again could point an existing environment at another Python.
+	@{ [ -e .venv/bin/python ] || $(PYTHON) -m venv .venv; } \
+		&& .venv/bin/python -I -c '$(VENV_IS_USABLE)' \
+		&& .venv/bin/python -I -m ensurepip >/dev/null && .venv/bin/python -I -m pip --version >/dev/null || { \
+		echo ".venv is not a working environment of Python 3.11 or newer. Move it away, or delete it: make clean" >&2; \
+		exit 1; }
+else
 ifdef STALE_VENV
 	@echo "Making .venv again, because it was made for another folder or Python. Your data is kept ..."
 else
 	@echo "Making .venv (first start only) ..."
 endif
-	@$(PYTHON) -m venv --clear .venv
+	@# The mark stays while the folder is emptied and filled, so an interrupted install starts again.
+	@mkdir -p .venv && touch .venv/creating.stamp && rm -f $@
+	@find .venv -mindepth 1 -maxdepth 1 ! -name creating.stamp -exec rm -rf {} +
+	@$(PYTHON) -m venv .venv
+endif
 	@touch $@
 
 .venv/runtime.stamp: requirements/local.lock pyproject.toml .venv/created.stamp

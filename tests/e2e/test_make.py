@@ -26,13 +26,20 @@ exec {shlex.quote(sys.executable)} -c 'import sys
 sys.version_info = (3, 10, 14, "final", 0)
 exec(sys.argv[1])' "$2"
 """
+REAL_PYTHON = f"PYTHON={shlex.quote(sys.executable)}"
 NEW_PYTHON = r"""#!/bin/sh -e
 [ "$2" = venv ] || exit 0
-[ "$3" != --clear ] || rm -rf .venv
-mkdir .venv .venv/bin
+[ "$3" != --clear ] || rm -rf .venv/*
+mkdir -p .venv/bin
 printf '#!/bin/sh\n' > .venv/bin/python
 printf '#!/bin/sh\necho new\n' > .venv/bin/ppcfetch
 chmod +x .venv/bin/*
+"""
+INTERRUPTED_PYTHON = """#!/bin/sh
+[ "$2" = venv ] || exit 0
+mkdir -p .venv/bin .venv/half-written
+touch .venv/bin/python
+kill -INT 0
 """
 STAND_IN = """#!/bin/sh
 trap 'echo stopped > stopped; exit 0' TERM INT
@@ -74,22 +81,89 @@ def test_an_old_python_is_refused_with_the_version_that_is_needed(checkout: Path
     assert not (checkout / ".venv").exists()
 
 
-def test_an_environment_that_was_left_half_made_is_made_again(checkout: Path) -> None:
-    (checkout / ".venv/lib/pip").mkdir(parents=True)
+@pytest.mark.parametrize("before", ["missing", "empty", "stale"])
+def test_an_environment_that_was_left_half_made_is_made_again(checkout, before):
+    if before == "empty":
+        (checkout / ".venv").mkdir()
+    elif before == "stale":
+        install_stand_in(checkout, "")
+        python_removed(checkout)
+    executable(checkout / "python", INTERRUPTED_PYTHON)
+    for _ in range(2):
+        assert make(checkout, "run", "PYTHON=./python").returncode != 0
+    folder = os.open(checkout / ".venv", os.O_RDONLY)
     executable(checkout / "python", NEW_PYTHON)
 
     assert make(checkout, "run", "PYTHON=./python").stdout.endswith("new\n")
+    assert not (checkout / ".venv/half-written").exists()
+    assert "bin" in os.listdir(folder), "the folder may be a mount, which cannot be replaced"  # noqa: PTH208
+    os.close(folder)
 
 
-def test_git_ignores_every_file_of_settings_but_the_example(tmp_path: Path) -> None:
+@pytest.mark.parametrize("kind", ["of another clone", "made by hand", "empty", "missing"])
+def test_a_link_is_refused_and_its_target_is_kept(checkout, tmp_path, kind):
+    target = tmp_path / "other" / ".venv"
+    if kind == "of another clone":
+        install_stand_in(target.parent, "")
+    elif kind == "made by hand":
+        venv.create(target, symlinks=True)
+    elif kind == "empty":
+        target.mkdir(parents=True)
+    (checkout / ".venv").symlink_to(target)
+    before = sorted(target.parent.rglob("*"))
+
+    refused = make(checkout, "run", REAL_PYTHON)
+    make(checkout, "clean")
+
+    after = target.parent.rglob("*")
+    assert sorted(path for path in after if "__pycache__" not in path.parts) == before
+    assert (refused.returncode, "Remove the link: rm .venv" in refused.stderr) == (2, True)
+
+
+@pytest.mark.parametrize("options", [[], ["--without-pip"]])
+def test_an_environment_that_was_made_by_hand_is_used_as_it_is(checkout, options):
+    command = [sys.executable, "-m", "venv", "--prompt", "mine", *options, ".venv"]
+    subprocess.run(command, cwd=checkout, check=True)
+    (checkout / ".venv/notes.txt").write_text("mine")
+    theirs = [checkout / ".venv" / name for name in ("notes.txt", "pyvenv.cfg", "bin/activate")]
+    before = [file.read_text() for file in theirs]
+
+    first, second = (make(checkout, ".venv/created.stamp", REAL_PYTHON) for _ in range(2))
+
+    assert [file.read_text() for file in theirs] == before
+    assert (first.returncode, "make may remove it" in first.stdout) == (0, True)
+    assert "up to date" in second.stdout
+
+
+def test_a_folder_with_other_files_gets_an_environment_beside_them(checkout):
+    (checkout / ".venv/notes").mkdir(parents=True)
+    executable(checkout / "python", NEW_PYTHON)
+
+    assert make(checkout, "run", "PYTHON=./python").stdout.endswith("new\n")
+    assert (checkout / ".venv/notes").exists()
+
+
+def test_a_broken_environment_without_our_mark_is_kept_until_make_clean(checkout):
+    venv.create(checkout / ".venv", symlinks=True)
+    (checkout / ".venv/pyvenv.cfg").unlink()  # Its Python would now install into the system's.
+    before = sorted(checkout.rglob("*"))
+
+    refusals = [make(checkout, "run", REAL_PYTHON).stderr for _ in range(2)]
+
+    assert sorted(checkout.rglob("*")) == before
+    assert all("make clean" in refusal for refusal in refusals)
+
+
+def test_git_ignores_settings_and_a_linked_environment(tmp_path: Path) -> None:
     require("git", found=shutil.which("git"))
     shutil.copy(ROOT / ".gitignore", tmp_path)
     subprocess.run(["git", "init", "--quiet"], cwd=tmp_path, check=True)
-    secret = [".env", ".env.real", ".env.k3x.part", "web/.env"]
+    (tmp_path / ".venv").symlink_to("elsewhere")
+    ignored = [".env", ".env.real", ".env.k3x.part", "web/.env", ".venv"]
 
-    command = ["git", "check-ignore", ".env.example", *secret]
+    command = ["git", "check-ignore", ".env.example", *ignored]
 
-    assert subprocess.check_output(command, cwd=tmp_path, text=True).split() == secret
+    assert subprocess.check_output(command, cwd=tmp_path, text=True).split() == ignored
 
 
 def test_a_second_start_installs_nothing(checkout: Path) -> None:
@@ -148,6 +222,11 @@ def moved_behind_a_link(checkout):
     return checkout
 
 
+def linked_from_elsewhere(checkout):
+    (checkout / ".venv").symlink_to((checkout / ".venv").rename(checkout.with_name("elsewhere")))
+    return checkout
+
+
 def source_broken(checkout):
     (checkout / "ppcfetch").mkdir()
     (checkout / "ppcfetch/__init__.py").write_text("<<<<<<< HEAD")
@@ -171,7 +250,7 @@ def test_an_environment_of_another_folder_or_python_is_made_again(checkout, chan
     assert not (folder / ".venv/dev.stamp").exists()
 
 
-@pytest.mark.parametrize("change", [moved_behind_a_link, source_broken])
+@pytest.mark.parametrize("change", [moved_behind_a_link, linked_from_elsewhere, source_broken])
 def test_an_environment_that_works_is_kept(checkout, change):
     install_stand_in(checkout, "#!/bin/sh\necho old\n")
 
@@ -207,6 +286,7 @@ def make(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
         text=True,
         check=False,
         timeout=60,
+        start_new_session=True,  # A stand-in may send Ctrl-C to its whole process group.
     )
 
 
