@@ -4,7 +4,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 import psycopg
 import structlog
@@ -19,7 +19,7 @@ from ppcfetch.infrastructure.database.engine import (
     maintenance_engine,
     translate_db_errors,
 )
-from ppcfetch.infrastructure.database.grants import renew_grants
+from ppcfetch.infrastructure.database.grants import TABLE_PRIVILEGES, renew_grants
 
 if TYPE_CHECKING:  # Alembic is imported lazily: it would add 9 MiB to every process.
     from alembic.config import Config
@@ -48,6 +48,22 @@ _SELECT_SIZES = text("""
 SELECT pg_database_size(current_database()), pg_size_bytes(current_setting('max_wal_size'))
 """)
 
+# Other programs use Alembic too. Our `alembic_version` has the table `page_log` beside it.
+_HAS_OUR_TABLES = text("""
+SELECT EXISTS (
+    SELECT FROM pg_class versions JOIN pg_class ours USING (relnamespace)
+    WHERE versions.oid = to_regclass('alembic_version') AND ours.relname = 'page_log'
+)
+""")
+
+_OUR_NAMES = (*TABLE_PRIVILEGES, "incarnations", "positions")
+"""The names of our tables, views and two sequences."""
+_SELECT_TAKEN_NAMES = text("""
+SELECT current_schema(), string_agg(relname, ', ' ORDER BY relname)
+FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
+WHERE nspname = current_schema() AND relname = ANY(CAST(:names AS text[]))
+""")
+
 Progress = Callable[[int, int, str], None]
 """A callback for the start of each migration: (its number from 1, the total, its description)."""
 
@@ -61,7 +77,8 @@ def upgrade(
     is missing. Each try waits only briefly for table locks, because other sessions are meanwhile
     blocked on the tables that it has already locked.
 
-    Raises: DatabaseUnavailable; the schema is then either unchanged or fully upgraded.
+    Raises: ConfigurationError if the database is unsuitable, and DatabaseUnavailable; the schema is
+    then either unchanged or fully upgraded.
     """
     engine = maintenance_engine(url)
     for attempt, tries_left in enumerate(reversed(range(tries))):
@@ -70,10 +87,13 @@ def upgrade(
         try:
             with (
                 translate_db_errors(),
-                engine.begin() as connection,
+                engine.connect() as connection,
                 watch_blockers(connection, blockers),
             ):
                 upgrade_within(connection, to=to, patience=timeout, progress=progress)
+                # Free the locks now: leaving the block waits for an observer, which may itself be
+                # waiting for one of a pooler's sessions.
+                connection.commit()
         except DatabaseUnavailable as error:
             cause = getattr(error.__cause__, "orig", None)
             if not isinstance(cause, LockNotAvailable | DeadlockDetected):
@@ -109,19 +129,33 @@ def upgrade_within(
         )
     _log_warnings(connection)
     connection.execute(text("SELECT pg_advisory_xact_lock(:lock)"), {"lock": _LOCK_KEY})
-    all_revisions = revisions()
-    if revision_of(connection) not in {None, *all_revisions}:
+    all_revisions, current = revisions(), revision_of(connection)
+    if current not in {None, *all_revisions}:
         return
     connection.exec_driver_sql(f"SET LOCAL lock_timeout = '{patience}s'")
     from alembic import command  # noqa: PLC0415 - see above
 
     config = _alembic_config()
     config.attributes["connection"] = connection
+    if current is None:
+        # Otherwise Alembic would use another program's table further along the search path.
+        config.attributes["version_schema"] = _schema_for_new_tables(connection)
     if progress is not None:
-        config.attributes["after_each"] = _announce_steps(revision_of(connection), to, progress)
+        config.attributes["after_each"] = _announce_steps(current, to, progress)
     command.upgrade(config, to)
     if to in {"head", all_revisions[-1]}:
         renew_grants(connection)
+
+
+def _schema_for_new_tables(connection: Connection) -> str | None:
+    """Return the schema in which our tables will be created. Refuse if a name is taken there."""
+    schema, taken = connection.execute(_SELECT_TAKEN_NAMES, {"names": list(_OUR_NAMES)}).one()
+    if taken:
+        raise ConfigurationError(
+            f"the schema {schema} already holds {taken}, and ppcfetch needs the same names for its"
+            " own tables: give ppcfetch a database or a schema of its own"
+        )
+    return cast("str | None", schema)
 
 
 def disk_space(url: str) -> tuple[int, int]:
@@ -178,7 +212,7 @@ def revision(url: str) -> str | None:
 
 def revision_of(connection: Connection) -> str | None:
     """Return the connected database's revision, or None if it has no tables of ours."""
-    if connection.scalar(text("SELECT to_regclass('alembic_version')")) is None:
+    if not connection.scalar(_HAS_OUR_TABLES):
         return None
     current: str | None = connection.scalar(text("SELECT version_num FROM alembic_version"))
     return current

@@ -8,6 +8,7 @@ import psycopg
 import pytest
 
 from ppcfetch.errors import StreamUnavailable
+from ppcfetch.infrastructure.database import blockers, migrate
 from ppcfetch.infrastructure.redis.connections import REDIS_TIMEOUT, connect, translate_redis_errors
 from tests.e2e.availability.drill import Drill
 from tests.e2e.deployment import assert_truth
@@ -57,6 +58,23 @@ def test_everything_works_behind_pgbouncer_and_leaves_nothing(prepare, install, 
     with ExitStack() as stack:  # Each open transaction holds another of the pooled sessions.
         for _ in range(setups.as_superuser(port, SESSIONS)):
             assert stack.enter_context(psycopg.connect(url)).execute(LEFT_BEHIND).fetchall() == []
+
+
+def test_an_upgrade_commits_before_it_waits_for_its_observer(prepare, port, monkeypatch):
+    """With one pooled session, the observer cannot end until the upgrade gives that session up."""
+    direct, seen = setups.address(port), []
+    _, pooled = setups.pgbouncer(prepare, direct, "default_pool_size = 1")
+    migrate.upgrade(direct, to="0082")
+
+    class Observer(blockers.Thread):
+        def join(self, timeout):
+            seen.append(migrate.revision(direct))
+            super().join(timeout)
+
+    monkeypatch.setattr(blockers, "Thread", Observer)
+    migrate.upgrade(pooled)
+
+    assert seen == [migrate.head()]
 
 
 def test_the_default_processes_work_on_a_small_hosted_database(prepare, install, port, redis_url):

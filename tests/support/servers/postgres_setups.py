@@ -90,7 +90,7 @@ def stop_replication(primary):
     os.kill(as_superuser(primary.port, "SELECT pid FROM pg_stat_replication"), signal.SIGSTOP)
 
 
-def pgbouncer(prepare, url):
+def pgbouncer(prepare, url, *settings):
     """Start PgBouncer with its defaults but for transaction mode; return it and its address."""
     bouncer, server = prepare("pgbouncer"), make_url(url)
     bouncer.write("users", f'"{server.username}" "{server.password}"\n')
@@ -103,6 +103,7 @@ def pgbouncer(prepare, url):
         "unix_socket_dir =",
         "auth_file = users",
         "pool_mode = transaction",
+        *settings,
     ]
     bouncer.start(program("pgbouncer"), bouncer.write("conf", "\n".join(lines)))
     pooled = server.set(drivername="postgresql", host="127.0.0.1", port=bouncer.port, query={})
