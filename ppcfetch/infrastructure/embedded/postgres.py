@@ -207,7 +207,7 @@ class EmbeddedPostgres(EmbeddedServer):
         ]
         if not self._durable:
             command.append("--no-sync")
-        log = files.open_log(self.log)
+        log = self._open_log()
         try:
             exit_code = spawn(LaunchSpec(command, staging, account, signal.SIGTERM), log=log).wait()
         finally:

@@ -22,6 +22,7 @@ _STARTUP_SECONDS = 120.0  # after a crash, a server first replays its log
 _MAX_QUOTE_LENGTH = 300
 _MIN_FREE_BYTES = 2**24  # PostgreSQL writes its log in files of this size
 _DISK_FULL_ADVICE = "the disk is full: make room"
+_FATAL_LABELS = ("FATAL:  ", "PANIC:  ")  # as PostgreSQL writes them, with two spaces
 
 
 class EmbeddedServer(ABC):
@@ -44,6 +45,7 @@ class EmbeddedServer(ABC):
         self._launch: LaunchSpec | None = None
         self._socket: Path | None = None
         self._password = ""
+        self._log_offset = 0
         self.loss: str | None = None
         """A message for the user if the last start had to discard data; otherwise None."""
 
@@ -149,9 +151,15 @@ class EmbeddedServer(ABC):
         if folder not in self._locks:
             self._locks[folder] = files.lock(folder)
 
+    def _open_log(self) -> int:
+        """Open the log for a new process, and remember where that process's messages begin."""
+        log = files.open_log(self.log)
+        self._log_offset = os.fstat(log).st_size
+        return log
+
     def _run(self, launch: LaunchSpec) -> None:
         """Spawn the server and wait until it is ready."""
-        log = files.open_log(self.log)
+        log = self._open_log()
         try:
             self._process = spawn(launch, log=log)
         finally:
@@ -168,8 +176,10 @@ class EmbeddedServer(ABC):
                 )
 
     def _failure_reason(self) -> str:
-        """Explain a failed start: a full disk, or else the last line of the log."""
+        """Explain a failed start: a full disk, or its last fatal error, or its last message."""
         if shutil.disk_usage(self.folder).free < _MIN_FREE_BYTES:  # The log may lack the reason.
             return f"{_DISK_FULL_ADVICE} in {self.folder}"
-        lines = self.log.read_bytes()[-4096:].decode(errors="replace").strip().splitlines()
+        messages = self.log.read_bytes()[self._log_offset :].decode(errors="replace")
+        lines = messages.strip().splitlines()
+        lines = [line for line in lines if any(label in line for label in _FATAL_LABELS)] or lines
         return f"{lines[-1][:_MAX_QUOTE_LENGTH] if lines else 'no message'} (see {self.log})"

@@ -262,6 +262,18 @@ def test_a_lost_password_is_named_in_the_error(server: EmbeddedPostgres) -> None
 
 
 @pytest.mark.proof
+def test_a_failed_start_quotes_its_own_cause(server: EmbeddedPostgres) -> None:
+    server.stop()
+    (server.folder / "data" / "pg_notify").rmdir()  # Some ways of copying drop empty folders.
+    with pytest.raises(ConfigurationError, match=r"FATAL: .*pg_notify"):
+        server.start()
+
+    (server.folder / "data" / "postgresql.auto.conf").write_text("nonsense = 1")
+    with pytest.raises(ConfigurationError, match=r"FATAL: .*postgresql\.auto\.conf"):
+        server.start()
+
+
+@pytest.mark.proof
 def test_data_of_another_release_is_named_in_the_error(server: EmbeddedPostgres) -> None:
     server.stop()
     (server.folder / "data" / "PG_VERSION").write_text("17\n")

@@ -72,7 +72,10 @@ def test_data_is_kept_if_the_server_fails_for_another_reason(folder: Path) -> No
     with ChosenValkey(folder) as server, Redis.from_url(server.url) as client:
         client.set("kept", "yes")
 
-    with pytest.raises(ConfigurationError, match=r"did not start: .*server\.log"):
+    with server.log.open("a") as log:
+        log.write("FATAL:  the cause of an earlier failure\n")
+
+    with pytest.raises(ConfigurationError, match=r"did not start: no message .*server\.log"):
         EmbeddedValkey(folder, binary=Path(shutil.which("false"))).start()
 
     with server, Redis.from_url(server.url) as client:
