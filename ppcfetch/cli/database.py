@@ -171,7 +171,7 @@ def backup(file: Path, *, as_json: bool) -> None:
     standard output, and the summary to standard error.
     """
     use_stderr = is_standard_output(file)
-    with running_database(load_settings()) as url:
+    with running_database(load_settings(), may_create=False) as url:
         try:
             with prefix_errors(file), new_file(file) as out:
                 writer = CountingWriter(out)

@@ -246,10 +246,11 @@ class LocalStack:
 
 
 @contextmanager
-def running_database(settings: Settings) -> Iterator[str]:
+def running_database(settings: Settings, *, may_create: bool = True) -> Iterator[str]:
     """Yield the database's URL, starting the embedded server temporarily if necessary.
 
-    Raises: ConfigurationError if a new database would be needed and the wheels are not installed.
+    Raises: ConfigurationError if a new database would be needed, and `may_create` is false or the
+    wheels are not installed.
     """
     local = running.find(settings.data_dir)
     if settings.database_url is not None:
@@ -259,8 +260,14 @@ def running_database(settings: Settings) -> Iterator[str]:
         yield local.database
     else:
         server = choice.database_server(settings.data_dir)
+        data_root = find_data_root(server.folder) if os.access(server.folder, os.X_OK) else None
+        if not may_create and not (data_root and (data_root / "data").exists()):
+            raise ConfigurationError(
+                f"no database was found in {server.folder}: run the command in the same folder and"
+                " as the same user as ppcfetch, or set PPCFETCH_DATA_DIR or PPCFETCH_DATABASE_URL"
+            )
         # Production has PostgreSQL but no wheels. A forgotten URL must not create a database there.
-        if not (os.access(server.folder, os.X_OK) and find_data_root(server.folder)):
+        if data_root is None:
             require_local("the embedded database", otherwise=", or set PPCFETCH_DATABASE_URL")
         with server:
             yield server.url

@@ -32,6 +32,20 @@ def test_an_upgrade_names_the_space_that_it_needs_and_each_step(commands, empty_
     assert commands.run("db", "upgrade").stderr == ""
 
 
+@pytest.mark.parametrize("leftover", ["", "var/postgres"])
+def test_a_backup_from_another_folder_creates_no_database(tmp_path, leftover):
+    (tmp_path / leftover).mkdir(parents=True, exist_ok=True)
+    before = set(tmp_path.rglob("*"))
+    command = [sys.executable, "-m", "ppcfetch", "backup", "copy"]
+
+    result = subprocess.run(
+        command, cwd=tmp_path, env={}, capture_output=True, text=True, check=False
+    )
+
+    assert f"no database was found in {tmp_path.resolve()}/var/postgres:" in result.stderr
+    assert (result.returncode != 0, set(tmp_path.rglob("*"))) == (True, before)
+
+
 def test_doctor_gives_the_age_of_the_last_backup_that_was_completed(commands, tmp_path):
     commands.settings |= {"PPCFETCH_SOURCE": "google", "PPCFETCH_SOURCE_URL": "http://127.0.0.1:1"}
     assert commands.run("backup", str(tmp_path / "missing" / "file")).exit_code
@@ -109,6 +123,23 @@ def test_the_command_of_the_backup_service_writes_the_file_of_its_weekday(comman
     subprocess.run(command, env=environment, cwd=tmp_path, check=True, capture_output=True)
 
     [file] = tmp_path.glob("ppcfetch-[1-7]")
+    assert commands.run("restore", "--check", str(file)).exit_code == 0
+
+
+@pytest.mark.proof
+def test_the_cron_line_of_the_manual_writes_the_file_of_its_weekday(commands, tmp_path):
+    manual = (ROOT / "docs/backup.md").read_text("utf-8")
+    line = re.search(r"^0 3 \* \* \* (cd .*)", manual, re.MULTILINE)[1]
+    line = re.split(r"(?<!\\)%", line)[0].replace("\\%", "%")  # as cron reads it
+    for folder in ("ppcfetch", "ppcfetch-backups"):
+        (tmp_path / folder).mkdir()
+    (tmp_path / "ppcfetch/.venv").symlink_to(sys.prefix)
+    (tmp_path / "ppcfetch/.env").write_text(f"PPCFETCH_DATABASE_URL='{commands.database_url}'")
+    environment = {"HOME": str(tmp_path), "PATH": "/usr/bin:/bin"}
+
+    subprocess.run(["/bin/sh", "-c", line], env=environment, cwd=tmp_path, check=True)
+
+    [file] = tmp_path.glob("ppcfetch-backups/day-[1-7]")
     assert commands.run("restore", "--check", str(file)).exit_code == 0
 
 
