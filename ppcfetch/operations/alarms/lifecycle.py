@@ -43,6 +43,7 @@ SELECT name, message, since FROM alarms WHERE began_at IS NOT NULL AND ended_at 
 ORDER BY began_at, name
 """)
 
+_IS_READ_ONLY = text("SELECT current_setting('transaction_read_only') = 'on'")
 _IS_PROBLEM_STORED = text("SELECT EXISTS (SELECT FROM alarms WHERE name = :name)")
 
 # Deletes problems that disappeared within the grace period, and alarms that recurred before their
@@ -163,6 +164,13 @@ class Alarms:
         """Return the active alarms as stored by the last `watch` in any process."""
         with translate_db_errors(), self._engine.connect() as connection:
             return [Alarm(*row) for row in connection.execute(_SELECT_ACTIVE_ALARMS)]
+
+    def unstorable(self) -> list[Alarm]:
+        """Return the alarm that `noted` cannot know, if the database is read-only right now."""
+        with translate_db_errors(), self._engine.connect() as connection:
+            is_read_only = connection.scalar(_IS_READ_ONLY)
+        message = "the database is read-only; ppcfetch doctor says what to do"
+        return [Alarm(database_alarm.NAME, message)] if is_read_only else []
 
     def watch(self) -> None:
         """Detect problems, then record, log and post the alarms that have begun or ended."""

@@ -95,7 +95,7 @@ def read_overview(
     states = pool_states(engine, inspectors[Lane.SEARCHES], most=MAX_JOB_ROWS)
     has_redis = all(state.workers is not None for state in states)
     # `noted` reads the stored alarms. If no worker runs, the site keeps them up to date.
-    active_alarms = alarms.noted()
+    active_alarms = [*alarms.unstorable(), *alarms.noted()]
     with translate_db_errors(), engine.connect() as connection:
         database_now, notice = connection.execute(_SELECT_TIME_AND_RESTORE_NOTICE).one()
         now, limits = database_now.astimezone(UTC), read_pace_limits(connection)

@@ -364,3 +364,36 @@ def test_the_overview_names_verdicts_in_words_and_says_what_is_off(site):
     assert f"Somebody else, set by {ADA.email}" in off
     for setting in ("PPCFETCH_MAIL_URL", "PPCFETCH_SCHEDULE_HOURS"):
         assert (setting in off, setting in on.text) == (True, False)
+
+
+def test_the_overview_says_that_the_database_is_read_only_for_as_long_as_it_is(
+    databases, redis_url
+):
+    url = databases.migrated()
+    concern = "The database is read-only. ppcfetch doctor says what to do."
+    with open_test_site(url, redis_url) as site:
+        site.clear()
+        operator = site.signed_in(OPERATOR)
+
+        def switch(value):
+            with site.engine.connect() as connection:
+                name = connection.engine.url.database
+                connection.exec_driver_sql(
+                    f"ALTER DATABASE {name} SET default_transaction_read_only = {value}"
+                )
+                connection.commit()
+                connection.exec_driver_sql("""
+                    SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+                    WHERE datname = current_database() AND pid <> pg_backend_pid()
+                """)
+
+        def overview():
+            response = operator.get("/ops")
+            return words(response) if response.status_code == 200 else ""
+
+        switch("on")
+        during = wait_until(overview, describe="the site has connected again")
+        switch("off")
+        after = wait_until(overview, describe="the site has connected again")
+
+    assert (concern in during, concern in after) == (True, False)
