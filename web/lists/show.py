@@ -76,14 +76,14 @@ def progress(list_id: int) -> Response:
     if request.args.get("part") == "overview":
         if services().catalogue.read(is_list_unfinished, list_id):
             return make_response("", HTTPStatus.NO_CONTENT)
-        return make_response(_render_list(domain_list), HTTPStatus.OK, FULL_UPDATE_HEADERS)
+        return _full_update(domain_list)
     bar = _progress_bar(domain_list, _read_table_page(RowChoice(list_id), count=0).totals)
     # `shown` is how many checked domains the open page shows, and `bar.read` how many exist now.
     shown_count = request.args.get("shown", 0, type=int)
     has_first_result = not shown_count and bar.read
     has_ended = not bar.is_live and (request.args.get("live") == "1" or bar.read > shown_count)
     if has_first_result or has_ended:
-        return make_response(_render_list(domain_list), HTTPStatus.OK, FULL_UPDATE_HEADERS)
+        return _full_update(domain_list)
     if request.args.get("version") == bar.version:
         return make_response("", HTTPStatus.NO_CONTENT)
     return make_response(
@@ -128,13 +128,19 @@ def _progress_bar(domain_list: UserDomainList, totals: Totals) -> ListBar:
     )
 
 
-def _render_list(domain_list: UserDomainList) -> str:
+def _full_update(domain_list: UserDomainList) -> Response:
+    page = _render_list(domain_list, is_update=True)
+    return make_response(page, HTTPStatus.OK, FULL_UPDATE_HEADERS)
+
+
+def _render_list(domain_list: UserDomainList, *, is_update: bool = False) -> str:
     choice = parse_row_choice(domain_list.id, request.args)
     table, read = _read_table_page(choice), services().catalogue.read
     counts, bar = table.totals.tabs, _progress_bar(domain_list, table.totals)
     tabs = {**TABS, Tab.UNREAD: _("No complete check")} if table.totals.partly_read else TABS
     return render_template(
         "lists/show.html",
+        is_update=is_update,
         watch_cost=""
         if domain_list.watched or domain_list.refresh_every
         else cost_of_watching_list(domain_list.id),
