@@ -132,7 +132,7 @@ def test_a_rival_gets_its_three_biggest_rows_and_every_count_agrees(site, ada, r
     assert notice.more == "See 1 more update"
     assert "Your inbox also has 1 minor change." in notice.notes
     assert texts(ada, notice.path, "#updates") == ["4 updates in all."]
-    assert {"1 smaller update", "1 minor change"} <= set(texts(ada, notice.path, "summary"))
+    assert {"1 more update", "1 minor change"} <= set(texts(ada, notice.path, "summary"))
     assert texts(ada, "/lists/5", ROWS) == texts(ada, notice.path, ROWS)[:4]
     assert texts(ada, "/lists/5", ".more-updates, #further a") == ["Shoes"]
 

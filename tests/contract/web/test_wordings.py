@@ -113,3 +113,10 @@ def test_the_api_tells_active_advertisers_from_all(site):
     [row] = site.visitor().post("/api/v1/lookup", json={"domains": [DOMAIN.name]}).json["domains"]
 
     assert (row["advertisers"], row["active_advertisers"]) == (2, 1)
+
+
+def test_the_date_of_a_wording_says_that_it_covers_only_the_selected_ads(site):
+    page = site.visitor().get(f"{ADDRESS}?all=wordings").text
+
+    assert ">These ads first shown<" in page
+    assert 'data-before="these ads since "' in page
