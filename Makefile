@@ -187,7 +187,7 @@ VENV_IS_USABLE := import os, sys; \
 
 .venv/created.stamp: $(STALE_VENV)
 	@[ ! -L .venv ] || { \
-		echo ".venv is a link, but not to an environment of this clone. Remove the link: rm .venv" >&2; \
+		echo ".venv is a link, but not to an environment that make has set up for this clone. Remove the link: rm .venv" >&2; \
 		exit 1; }
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || { \
 		echo "ppcfetch needs Python 3.11 or newer as '$(PYTHON)' (make PYTHON=/path/to/python3 ...)." >&2; \
@@ -196,13 +196,15 @@ VENV_IS_USABLE := import os, sys; \
 		echo "This Python cannot make environments. On Debian: apt-get install python3-venv" >&2; \
 		exit 1; }
 ifdef FOREIGN_VENV
-	@echo "Using the .venv that is already here. From now on, make may remove it: see docs/install.md."
 	@# Running venv again could point an existing environment at another Python.
-	@{ [ -e .venv/bin/python ] || $(PYTHON) -m venv .venv; } \
+	@{ [ -e .venv/bin/python ] || [ -L .venv/bin/python ] || $(PYTHON) -m venv .venv; } \
 		&& .venv/bin/python -I -c '$(VENV_IS_USABLE)' \
 		&& .venv/bin/python -I -m ensurepip >/dev/null && .venv/bin/python -I -m pip --version >/dev/null || { \
 		echo ".venv is not a working environment of Python 3.11 or newer. Move it away, or delete it: make clean" >&2; \
 		exit 1; }
+	@echo "Using the .venv that is already here. From now on, make may remove it: see docs/install.md."
+	@# The install replaces this command. Until then, VENV_FITS would take it for another folder's.
+	@rm -f .venv/bin/ppcfetch
 else
 ifdef STALE_VENV
 	@echo "Making .venv again, because it was made for another folder or Python. Your data is kept ..."

@@ -125,6 +125,7 @@ def test_an_environment_that_was_made_by_hand_is_used_as_it_is(checkout, options
     command = [sys.executable, "-m", "venv", "--prompt", "mine", *options, ".venv"]
     subprocess.run(command, cwd=checkout, check=True)
     (checkout / ".venv/notes.txt").write_text("mine")
+    executable(checkout / ".venv/bin/ppcfetch", "")  # as after `pip install .`
     theirs = [checkout / ".venv" / name for name in ("notes.txt", "pyvenv.cfg", "bin/activate")]
     before = [file.read_text() for file in theirs]
 
@@ -137,21 +138,27 @@ def test_an_environment_that_was_made_by_hand_is_used_as_it_is(checkout, options
 
 def test_a_folder_with_other_files_gets_an_environment_beside_them(checkout):
     (checkout / ".venv/notes").mkdir(parents=True)
-    executable(checkout / "python", NEW_PYTHON)
 
-    assert make(checkout, "run", "PYTHON=./python").stdout.endswith("new\n")
-    assert (checkout / ".venv/notes").exists()
+    assert make(checkout, ".venv/created.stamp", REAL_PYTHON).returncode == 0
+    assert {"notes", "pyvenv.cfg"} <= {path.name for path in (checkout / ".venv").iterdir()}
 
 
-def test_a_broken_environment_without_our_mark_is_kept_until_make_clean(checkout):
-    venv.create(checkout / ".venv", symlinks=True)
-    (checkout / ".venv/pyvenv.cfg").unlink()  # Its Python would now install into the system's.
-    before = sorted(checkout.rglob("*"))
+@pytest.mark.parametrize("lost", ["pyvenv.cfg", "its Python"])
+def test_a_broken_environment_without_our_mark_is_kept_until_make_clean(checkout, lost):
+    def contents():
+        return {path: path.is_file() and path.read_bytes() for path in checkout.rglob("*")}
 
-    refusals = [make(checkout, "run", REAL_PYTHON).stderr for _ in range(2)]
+    venv.create(checkout / ".venv", symlinks=True, prompt="mine")
+    if lost == "pyvenv.cfg":
+        (checkout / ".venv/pyvenv.cfg").unlink()  # Its Python would now install into the system's.
+    else:
+        python_removed(checkout)
+    before = contents()
 
-    assert sorted(checkout.rglob("*")) == before
-    assert all("make clean" in refusal for refusal in refusals)
+    refusals = [make(checkout, "run", REAL_PYTHON) for _ in range(2)]
+
+    assert contents() == before
+    assert all("make clean" in refusal.stderr and not refusal.stdout for refusal in refusals)
 
 
 def test_git_ignores_settings_and_a_linked_environment(tmp_path: Path) -> None:

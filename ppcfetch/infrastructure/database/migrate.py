@@ -48,12 +48,9 @@ _SELECT_SIZES = text("""
 SELECT pg_database_size(current_database()), pg_size_bytes(current_setting('max_wal_size'))
 """)
 
-# Other programs use Alembic too. Our `alembic_version` has the table `page_log` beside it.
+# Other programs use Alembic too, so also look for a table that every revision of ours must keep.
 _HAS_OUR_TABLES = text("""
-SELECT EXISTS (
-    SELECT FROM pg_class versions JOIN pg_class ours USING (relnamespace)
-    WHERE versions.oid = to_regclass('alembic_version') AND ours.relname = 'page_log'
-)
+SELECT to_regclass('alembic_version') IS NOT NULL AND to_regclass('page_log') IS NOT NULL
 """)
 
 _OUR_NAMES = (*TABLE_PRIVILEGES, "incarnations", "positions")

@@ -3,6 +3,7 @@
 import contextlib
 import errno
 import os
+import re
 import shutil
 import subprocess
 import time
@@ -22,7 +23,9 @@ _STARTUP_SECONDS = 120.0  # after a crash, a server first replays its log
 _MAX_QUOTE_LENGTH = 300
 _MIN_FREE_BYTES = 2**24  # PostgreSQL writes its log in files of this size
 _DISK_FULL_ADVICE = "the disk is full: make room"
-_FATAL_LABELS = ("FATAL:  ", "PANIC:  ")  # as PostgreSQL writes them, with two spaces
+# PostgreSQL's fatal errors, except "the database system is starting up" and the like, with which it
+# merely turns a client away.
+_FATAL_ERROR = re.compile("(FATAL|PANIC):  (?!the database system is )")
 
 
 class EmbeddedServer(ABC):
@@ -181,5 +184,5 @@ class EmbeddedServer(ABC):
             return f"{_DISK_FULL_ADVICE} in {self.folder}"
         messages = self.log.read_bytes()[self._log_offset :].decode(errors="replace")
         lines = messages.strip().splitlines()
-        lines = [line for line in lines if any(label in line for label in _FATAL_LABELS)] or lines
+        lines = [line for line in lines if _FATAL_ERROR.search(line)] or lines
         return f"{lines[-1][:_MAX_QUOTE_LENGTH] if lines else 'no message'} (see {self.log})"

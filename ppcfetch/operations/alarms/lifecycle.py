@@ -166,7 +166,10 @@ class Alarms:
             return [Alarm(*row) for row in connection.execute(_SELECT_ACTIVE_ALARMS)]
 
     def unstorable(self) -> list[Alarm]:
-        """Return the alarm that `noted` cannot know, if the database is read-only right now."""
+        """Return the alarm that `noted` cannot know, if the database is read-only right now.
+
+        Call this only with a writing engine, because a reading engine is always read-only.
+        """
         with translate_db_errors(), self._engine.connect() as connection:
             is_read_only = connection.scalar(_IS_READ_ONLY)
         message = "the database is read-only; ppcfetch doctor says what to do"

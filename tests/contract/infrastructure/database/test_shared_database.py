@@ -66,6 +66,15 @@ def test_a_schema_of_its_own_is_enough(empty_database_url, other_program, revisi
     assert other_program.execute(COUNT_TABLES).fetchone() == (3,)
 
 
+def test_tables_that_an_earlier_release_left_in_two_schemas_are_ours(database_url):
+    """Up to 0.16.0, an empty `alembic_version` further along the search path was used as ours."""
+    with psycopg.connect(libpq(database_url)) as connection:
+        connection.execute("CREATE SCHEMA AUTHORIZATION CURRENT_USER")
+        connection.execute(f"ALTER TABLE page_log SET SCHEMA {connection.info.user}")
+
+    assert migrate.revision(database_url) == migrate.head()
+
+
 def test_every_name_that_a_migration_creates_is_looked_for(empty_database_url, other_program):
     sql = "".join(file.read_text() for file in ROOT.glob("migrations/versions/*.sql"))
     names = sorted(set(re.findall(r"CREATE (?:UNLOGGED )?(?:TABLE|VIEW|SEQUENCE) (\w+)", sql)))

@@ -17,6 +17,7 @@ import pytest
 
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure.embedded import wheels
+from ppcfetch.infrastructure.embedded.installed import Installed
 from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from ppcfetch.infrastructure.embedded.system_user import SystemUser, reachable
 from tests.contract.infrastructure.embedded.servers_rig import (
@@ -25,6 +26,7 @@ from tests.contract.infrastructure.embedded.servers_rig import (
     playground,
     processes_in,
 )
+from tests.e2e.test_make import executable
 from tests.support.servers.chosen import (
     ChosenPostgres,
 )
@@ -271,6 +273,17 @@ def test_a_failed_start_quotes_its_own_cause(server: EmbeddedPostgres) -> None:
     (server.folder / "data" / "postgresql.auto.conf").write_text("nonsense = 1")
     with pytest.raises(ConfigurationError, match=r"FATAL: .*postgresql\.auto\.conf"):
         server.start()
+
+
+@pytest.mark.proof
+def test_a_client_that_was_turned_away_is_not_the_cause(server: EmbeddedPostgres) -> None:
+    server.stop()
+    log = "PANIC:  bad checkpoint\nFATAL:  the database system is starting up\nLOG:  shut down"
+    version = (server.folder / "data" / "PG_VERSION").read_text()
+    program = executable(server.folder.parent / "postgres", f"#!/bin/sh\necho '{log}'")
+
+    with pytest.raises(ConfigurationError, match="did not start: PANIC:  bad checkpoint"):
+        EmbeddedPostgres(server.folder, installed=[Installed(program, (int(version), 0))]).start()
 
 
 @pytest.mark.proof
