@@ -207,7 +207,7 @@ ifdef FOREIGN_VENV
 	@rm -f .venv/bin/ppcfetch
 else
 ifdef STALE_VENV
-	@echo "Making .venv again, because it was made for another folder or Python. Your data is kept ..."
+	@echo "Making .venv again, because it was made for another folder or Python. The data folder is kept ..."
 else
 	@echo "Making .venv (first start only) ..."
 endif

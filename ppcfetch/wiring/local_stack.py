@@ -263,8 +263,9 @@ def running_database(settings: Settings, *, may_create: bool = True) -> Iterator
         data_root = find_data_root(server.folder) if os.access(server.folder, os.X_OK) else None
         if not may_create and not (data_root and (data_root / "data").exists()):
             raise ConfigurationError(
-                f"no database was found in {server.folder}: run the command in the same folder and"
-                " as the same user as ppcfetch, or set PPCFETCH_DATA_DIR or PPCFETCH_DATABASE_URL"
+                f"no database was found in {server.folder}: run the command in the folder where"
+                " you start ppcfetch, and as the same user; or set PPCFETCH_DATA_DIR or"
+                " PPCFETCH_DATABASE_URL"
             )
         # Production has PostgreSQL but no wheels. A forgotten URL must not create a database there.
         if data_root is None:
