@@ -4,6 +4,11 @@ Ads that are shown during a check move to the top of the archive's listing, so a
 by rereading the top. That would add a tenth to the bill, so it may be skipped. The next check finds
 those ads on its first page, or else does reread the top. Until then they are missing, and an
 advertiser with no other ad is reported one check late.
+
+A check that resumes over a day after it began does reread the top. Its first pages have old dates,
+so a domain whose running ads are all on those pages would seem to have stopped advertising. An hour
+would be too short: ordinary checks wait that long at a provider's hourly limit, and their extra
+passes can use up a small plan.
 """
 
 from collections.abc import Callable
@@ -30,6 +35,8 @@ class CheckHistory:
     """Whether this check stored its last page over an hour ago."""
     found: int = 0
     """The ads that this check has found so far, each counted once."""
+    is_day_old: bool = False
+    """Whether this check began to read over a day ago."""
 
     def query_for(self, query: Query, job: Job, before: Checkpoint) -> Query:
         """Return the query for the next page, bypassing the provider's cache if it is a repeat."""

@@ -129,6 +129,8 @@ def run_job(  # noqa: PLR0913 - all but one are named
     )
     # `before` is the checkpoint before each request. After a long wait, its cursor may be expired.
     before = replace(before, is_old=True) if history and history.has_waited else before
+    # `billing` says when the top may be skipped. After a change to a free source, it saves nothing.
+    before = replace(before, leaves_top=False) if not history or history.is_day_old else before
     while True:
         state = WalkState(
             run.lease.job, before, provider_name, history, bool(task.domain.advertiser_id)

@@ -13,7 +13,8 @@ SELECT domains.checked_at IS NOT NULL AS was_checked,
     domains.mark,
     (SELECT progressed_at < now() - interval '1 hour' FROM jobs WHERE id = job_id) IS true
         AS has_waited,
-    fetches.found
+    fetches.found,
+    (fetches.started_at < now() - interval '1 day') IS true AS is_day_old
 FROM fetches JOIN domains USING (domain)
 WHERE fetches.id = :fetch
 """)

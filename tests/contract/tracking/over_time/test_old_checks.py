@@ -1,0 +1,108 @@
+"""A check that resumes over a day after it began rereads the top, and a younger check does not."""
+
+import pytest
+
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.request import RefreshRequest
+from tests.contract.tracking.over_time.billed_rig import DAY, HOUR
+from tests.contract.tracking.over_time.shops import Account
+from tests.contract.tracking.over_time.test_watches import SHOP
+from tests.support.archives.sources import set_plan, settings_for
+
+pytestmark = pytest.mark.proof
+
+RECENT_ACTS = "SELECT kind FROM events WHERE act IS NOT NULL AND day > '2026-10-01'"
+COUNT_RECENT_ADS = "SELECT count(*) FROM ads WHERE last_shown > now() - interval '3 days'"
+REREADING = 3
+"""Two pages of running ads, and then the first page, which shows that no more ads have moved."""
+
+
+@pytest.fixture
+def site(start):
+    """A shop whose first check has five pages. Its running ads are all on the first two."""
+    site = start(per_month=250)
+    site.shops[SHOP] = [Account(450, 150)]
+    return site
+
+
+def allow(site, searches):
+    """Give the plan some searches, spend them on the shop's check, and return how many it took."""
+    set_plan(site.emulator, per_month=250, left=searches, renews=False)
+    site.read_account(force=True)
+    site.postgres.fetches.request(RefreshRequest(DomainName(SHOP), FetchReason.IMPORT))
+    site.passes(HOUR / 4)
+    return site.billed
+
+
+def wait(site, length):
+    site.passes(length, step=length)
+    assert site.states() == {SHOP: "active"}
+
+
+def assert_running_ads(site, count):
+    assert site.states() == {SHOP: "done"}
+    assert "stopped advertising" not in site.page(SHOP)
+    assert site.postgres.run(RECENT_ACTS) == []
+    assert site.postgres.run(COUNT_RECENT_ADS) == [(count,)]
+
+
+@pytest.mark.parametrize(
+    ("length", "extra"),
+    [
+        (23 * HOUR, 0),
+        (25 * HOUR, REREADING),
+        pytest.param(17 * DAY, REREADING, marks=pytest.mark.quick),
+    ],
+)
+def test_a_first_check_rereads_the_top_only_after_a_day(site, length, extra):
+    allow(site, 2)
+    wait(site, length)
+
+    searches = allow(site, 250)
+
+    assert_running_ads(site, 150)
+    assert searches == 3 + extra
+
+
+@pytest.mark.parametrize(("length", "extra"), [(23 * HOUR, 0), (17 * DAY, REREADING)])
+def test_a_short_check_rereads_the_top_only_after_a_day(site, length, extra):
+    allow(site, 250)
+    site.postgres.fetches.request(RefreshRequest(DomainName(SHOP), FetchReason.IMPORT, force=True))
+    allow(site, 1)
+    wait(site, length)
+
+    searches = allow(site, 250)
+
+    assert site.checks(SHOP) == [("full", "done"), ("refresh", "done")]
+    assert_running_ads(site, 150)
+    assert searches == 1 + extra
+
+
+def test_short_waits_add_up(site):
+    allow(site, 2)
+    wait(site, 13 * HOUR)
+    allow(site, 1)
+    wait(site, 13 * HOUR)
+
+    assert allow(site, 250) == 2 + REREADING
+
+
+def test_the_wait_for_the_first_page_does_not_count(site):
+    allow(site, 0)
+    wait(site, 17 * DAY)
+    allow(site, 2)
+    wait(site, 2 * HOUR)
+
+    assert allow(site, 250) == 3
+
+
+def test_a_check_that_continues_at_google_rereads_the_top(site):
+    allow(site, 2)
+    wait(site, 17 * DAY)
+
+    site.start(**settings_for("google", "http://127.0.0.1:1"), previews=0)
+    site.passes(HOUR)
+
+    assert site.postgres.run("SELECT FROM jobs WHERE checkpoint ? 'restarted'") == []
+    assert_running_ads(site, 150)
