@@ -49,7 +49,7 @@ SELECT c.relname AS name, quote_ident(c.relname) AS quoted,
     has_table_privilege(c.oid, 'SELECT') AS readable,
     string_agg(quote_ident(a.attname), ', ' ORDER BY a.attnum) AS columns
 FROM pg_class c JOIN pg_attribute a ON a.attrelid = c.oid
-WHERE c.relnamespace = current_schema()::regnamespace AND c.relkind IN ('r', 'p')
+WHERE c.relnamespace = quote_ident(current_schema())::regnamespace AND c.relkind IN ('r', 'p')
     AND NOT c.relispartition AND c.relname <> 'alembic_version'
     AND a.attnum > 0 AND NOT a.attisdropped AND a.attgenerated = ''
     AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = c.tableoid AND deptype = 'e')
@@ -77,15 +77,25 @@ WHERE s.schemaname = current_schema() ORDER BY s.sequencename
 _SELECT_FOREIGN_KEYS = text("""
 SELECT conrelid::regclass::text AS on_table, quote_ident(conname) AS name,
     pg_get_constraintdef(oid) AS definition
-FROM pg_constraint WHERE contype = 'f' AND connamespace = current_schema()::regnamespace
+FROM pg_constraint
+WHERE contype = 'f' AND connamespace = quote_ident(current_schema())::regnamespace
 """)
 _SELECT_ANY_RELATION = text("""
 SELECT relname FROM pg_class c
-WHERE relnamespace = current_schema()::regnamespace AND relkind IN ('r', 'p', 'v', 'S')
+WHERE relnamespace = quote_ident(current_schema())::regnamespace AND relkind IN ('r', 'p', 'v', 'S')
     AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = c.tableoid AND deptype = 'e')
 ORDER BY relname LIMIT 1
 """)
 """Ignores objects of extensions, because a new hosted database already has some."""
+_SELECT_CURRENT_SCHEMA = text("SELECT quote_ident(current_schema())")
+# Our tables and views that the current schema lacks, as `other.ads` if the search path finds them.
+_SELECT_ABSENT_TABLES = text("""
+SELECT concat_ws('.', CAST(relnamespace AS regnamespace), name)
+FROM unnest(CAST(:ours AS text[])) AS name LEFT JOIN pg_class ON oid = to_regclass(name)
+WHERE relnamespace IS DISTINCT FROM quote_ident(current_schema())::regnamespace
+    AND name <> 'alembic_version'  -- It is not copied, and older releases may have misplaced it.
+ORDER BY name
+""").bindparams(ours=[*TABLE_PRIVILEGES])
 _SET_SEQUENCE = text("SELECT setval(quote_ident(:name)::regclass, :value)")
 _RENEW_EPOCH = text("UPDATE facts SET value = gen_random_uuid() WHERE name = 'epoch'")
 """The epoch is a random ID that Redis also stores. Changing it makes the workers refill Redis."""
@@ -114,6 +124,7 @@ def back_up(url: str, file: IO[bytes]) -> Backup:
         revision = migrate.revision_of(connection)
         if revision is None:
             raise ConfigurationError("the database has no tables of ppcfetch: nothing to back up")
+        _require_all_tables(connection, revision)
         made_at = datetime.now(UTC).isoformat(timespec="seconds")
         tables, left_out = _partition_tables(connection.execute(_SELECT_TABLES).all(), revision)
         left_out += tuple(connection.scalars(_SELECT_OTHER_RELATIONS))
@@ -146,7 +157,10 @@ def restore(
     the file is not a backup, is damaged, or is from a newer release.
     """
     with _connect(url) as connection:
-        if (relation := connection.scalar(_SELECT_ANY_RELATION)) is not None:
+        relation = connection.scalar(_SELECT_ANY_RELATION)
+        if migrate.revision_of(connection):  # Our tables may be further along the search path.
+            relation = relation or f"{migrate.schema_of(connection)}.page_log"
+        if relation is not None:
             raise ConfigurationError(
                 f"the database is not empty, it has the table {relation}:"
                 " restore into a new database, or into an empty PPCFETCH_DATA_DIR"
@@ -172,6 +186,23 @@ def verify(file: IO[bytes]) -> Backup:
         header = _parse_header(lines.readline(WRITE_BYTES))
         rows, _ = _read_tables(lines, lambda _, blocks: _count_rows(blocks))
     return replace(header, rows=rows)
+
+
+def _require_all_tables(connection: Connection, revision: str) -> None:
+    """Raise ConfigurationError unless our tables are in the one schema that a backup copies."""
+    ours, current = migrate.schema_of(connection), connection.scalar(_SELECT_CURRENT_SCHEMA)
+    if ours != current:
+        raise ConfigurationError(
+            f"ppcfetch's tables are in the schema {ours}, but a backup would copy the schema"
+            f" {current}: put {ours} first on the search_path of our database login"
+        )
+    # Another release's schema may rightly lack tables that this release knows.
+    if revision == migrate.head() and (absent := connection.scalars(_SELECT_ABSENT_TABLES).all()):
+        raise ConfigurationError(
+            f"a backup would copy only the schema {ours}, and would lack {', '.join(absent)}:"
+            f" move them back with ALTER TABLE ... SET SCHEMA {ours}, or restore an older backup"
+            " if they were dropped"
+        )
 
 
 def _partition_tables(

@@ -53,6 +53,15 @@ _HAS_OUR_TABLES = text("""
 SELECT to_regclass('alembic_version') IS NOT NULL AND to_regclass('page_log') IS NOT NULL
 """)
 
+_SELECT_OUR_SCHEMA = text("""
+SELECT CAST(CAST(relnamespace AS regnamespace) AS text) FROM pg_class
+WHERE oid = to_regclass('page_log')
+""")
+# The last argument ends the setting with the transaction, so a pooler's session does not keep it.
+_PUT_SCHEMA_FIRST = text("""
+SELECT set_config('search_path', :schema || ', ' || current_setting('search_path'), true)
+""")
+
 _OUR_NAMES = (*TABLE_PRIVILEGES, "incarnations", "positions")
 """The names of our tables, views and two sequences."""
 _SELECT_TAKEN_NAMES = text("""
@@ -137,6 +146,9 @@ def upgrade_within(
     if current is None:
         # Otherwise Alembic would use another program's table further along the search path.
         config.attributes["version_schema"] = _schema_for_new_tables(connection)
+    else:
+        # New tables go into the path's first schema, which may have been created after ours.
+        connection.execute(_PUT_SCHEMA_FIRST, {"schema": schema_of(connection)})
     if progress is not None:
         config.attributes["after_each"] = _announce_steps(current, to, progress)
     command.upgrade(config, to)
@@ -213,6 +225,11 @@ def revision_of(connection: Connection) -> str | None:
         return None
     current: str | None = connection.scalar(text("SELECT version_num FROM alembic_version"))
     return current
+
+
+def schema_of(connection: Connection) -> str:
+    """Return the quoted name of the schema with our tables, in a database that has a revision."""
+    return cast("str", connection.execute(_SELECT_OUR_SCHEMA).scalar_one())
 
 
 def head() -> str:

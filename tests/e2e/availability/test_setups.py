@@ -47,7 +47,7 @@ def test_everything_works_behind_pgbouncer_and_leaves_nothing(prepare, install, 
 
     visitor.refresh(DOMAIN)
     deployment.wait_for_end(DOMAIN)
-    for command in (["doctor"], ["backup", "copy"], ["export", DOMAIN]):
+    for command in (["db", "upgrade"], ["doctor"], ["backup", "copy"], ["export", DOMAIN]):
         code, output = deployment.run(*command)
         assert code == 0, output
 
