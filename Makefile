@@ -184,12 +184,13 @@ STALE_VENV := $(shell [ ! -e .venv/created.stamp ] \
 FOREIGN_VENV := $(shell [ -e .venv/created.stamp ] || [ -e .venv/creating.stamp ] || ls -A .venv 2>/dev/null)
 VENV_IS_USABLE := import os, sys; \
 	sys.exit(sys.version_info < (3, 11) or not os.path.samefile(sys.prefix, ".venv"))
+PYTHON_FITS := import sys; sys.exit(sys.version_info < (3, 11))
 
 .venv/created.stamp: $(STALE_VENV)
 	@[ ! -L .venv ] || { \
 		echo ".venv is a link, but not to an environment that make has set up for this clone. Remove the link: rm .venv" >&2; \
 		exit 1; }
-	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || { \
+	@$(PYTHON) -c '$(PYTHON_FITS)' || { \
 		echo "ppcfetch needs Python 3.11 or newer as '$(PYTHON)' (make PYTHON=/path/to/python3 ...)." >&2; \
 		exit 1; }
 	@$(PYTHON) -c 'import ensurepip' 2>/dev/null || { \
@@ -211,10 +212,15 @@ ifdef STALE_VENV
 else
 	@echo "Making .venv (first start only) ..."
 endif
+	@# PYTHON may be the one in .venv, so first find the Python from which that one was made.
 	@# The mark stays while the folder is emptied and filled, so an interrupted install starts again.
-	@mkdir -p .venv && touch .venv/creating.stamp && rm -f $@
-	@find .venv -mindepth 1 -maxdepth 1 ! -name creating.stamp -exec rm -rf {} +
-	@$(PYTHON) -m venv .venv
+	@base=$$($(PYTHON) -c 'import sys; print(sys._base_executable)' | tail -n 1); \
+	"$$base" -c '$(PYTHON_FITS)' || { \
+		echo "'$(PYTHON)' comes from '$$base', which is no working Python 3.11 or newer (make PYTHON=/path/to/python3 ...)." >&2; \
+		exit 1; }; \
+	mkdir -p .venv && touch .venv/creating.stamp && rm -f $@ \
+		&& find .venv -mindepth 1 -maxdepth 1 ! -name creating.stamp -exec rm -rf {} + \
+		&& "$$base" -m venv .venv
 endif
 	@touch $@
 

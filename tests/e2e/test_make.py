@@ -28,6 +28,7 @@ exec(sys.argv[1])' "$2"
 """
 REAL_PYTHON = f"PYTHON={shlex.quote(sys.executable)}"
 NEW_PYTHON = r"""#!/bin/sh -e
+case $2 in *_base_executable*) printf 'a greeting\n%s\n' "$PWD/python";; esac
 [ "$2" = venv ] || exit 0
 [ "$3" != --clear ] || rm -rf .venv/*
 mkdir -p .venv/bin
@@ -36,6 +37,7 @@ printf '#!/bin/sh\necho new\n' > .venv/bin/ppcfetch
 chmod +x .venv/bin/*
 """
 INTERRUPTED_PYTHON = """#!/bin/sh
+case $2 in *_base_executable*) echo "$PWD/python";; esac
 [ "$2" = venv ] || exit 0
 mkdir -p .venv/bin .venv/half-written
 touch .venv/bin/python
@@ -270,6 +272,36 @@ def test_no_environment_is_deleted_without_a_python_for_the_next(checkout):
 
     assert "needs Python 3.11" in make(folder, "run", "PYTHON=false").stderr
     assert make(folder.rename(checkout), "run", "PYTHON=false").stdout == "old\n"
+
+
+@pytest.mark.parametrize("arguments", [[], ["PYTHON=.venv/bin/python"]])
+def test_an_activated_environment_is_made_again_with_its_own_python(
+    checkout, monkeypatch, arguments
+):
+    install_stand_in(checkout, "")
+    folder = renamed(checkout)
+    executable(folder / "python3", "#!/bin/sh\necho the system has an old Python >&2; exit 1\n")
+    monkeypatch.setenv("PATH", f"{folder}/.venv/bin:{folder}:{os.environ['PATH']}")
+    before = (folder / ".venv/bin/python").resolve()
+
+    made = make(folder, ".venv/created.stamp", *arguments)
+
+    assert (made.returncode, made.stderr) == (0, "")
+    assert not (folder / ".venv/dev.stamp").exists()
+    assert (folder / ".venv/bin/python").resolve() == before
+
+
+@pytest.mark.parametrize("base", ["", "./gone", "./old"])
+def test_no_environment_is_deleted_if_the_python_behind_it_is_unfit(checkout, base):
+    install_stand_in(checkout, "")
+    folder = renamed(checkout)
+    executable(folder / "old", OLD_PYTHON)
+    executable(folder / "python", f"#!/bin/sh\necho {base}\n")
+
+    refused = make(folder, "run", "PYTHON=./python")
+
+    assert f"comes from '{base}', which is no working Python 3.11" in refused.stderr
+    assert (folder / ".venv/created.stamp").exists()
 
 
 def test_sigterm_to_make_stops_the_product_cleanly(
