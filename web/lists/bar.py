@@ -42,6 +42,7 @@ class ListBar:
     outdated: int
     """Domains that are due for a check, because they have no complete one or it is too old."""
     unread_ads: int = 0
+    is_paused: bool = False
 
     @property
     def is_live(self) -> bool:
@@ -54,7 +55,7 @@ class ListBar:
         return f"{self.total}.{self.done}.{self.read}.{self.failed}.{crc32(self.detail.encode())}"
 
 
-def build_list_bar(
+def build_list_bar(  # noqa: PLR0913 - keywords with defaults
     found: ListRows | Totals,
     window: timedelta,
     backlog: Backlog = _EMPTY_BACKLOG,
@@ -63,6 +64,7 @@ def build_list_bar(
     forecast: timedelta | None = None,
     requests: int = 0,
     waiting: str = "",
+    is_paused: bool = False,
 ) -> ListBar:
     """Build a list's progress bar.
 
@@ -74,19 +76,27 @@ def build_list_bar(
         forecast: the time until the last check ends, if the rate limit determines it.
         requests: how many archive requests will be sent until then, or 0 if unknown.
         waiting: a sentence about checks that wait for a user's consent or search budget.
+        is_paused: whether the pool that runs the checks of lists is paused.
     """
     totals = totals_of(found, window) if isinstance(found, ListRows) else found
     total, running, unchecked = totals.tabs[Tab.ALL], totals.running, totals.unread
     # First the headline. `plural` fills in `{}`, and leaves `{{}}` for the later `format`.
     headline, details = "", []
-    if running and unchecked:
+    if running and is_paused:
+        headline = _("Checks are paused.")
+    elif running and unchecked:
         headline = plural(total, "{{}} of {} domain checked.", "{{}} of {} domains checked.")
         headline = headline.format(number(total - unchecked))
     elif running:
         headline = plural(running, "{} domain is being checked.", "{} domains are being checked.")
     elif total:
         headline = _idle_headline(totals, backlog)
-    if running:
+    if running and is_paused:
+        outlook = plural(
+            running, "{} check continues afterwards.", "{} checks continue afterwards."
+        )
+        details = [outlook, _("You may close this page.")]
+    elif running:
         template = _("Done in about {}.")
         if unchecked:  # The size of an unchecked domain is unknown.
             template = _("Done in about {}, or later if the remaining domains are large.")
@@ -113,6 +123,7 @@ def build_list_bar(
         failed=totals.tabs[Tab.FAILED],
         outdated=totals.outdated,
         unread_ads=backlog.ads,
+        is_paused=is_paused,
     )
 
 

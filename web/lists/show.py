@@ -12,6 +12,8 @@ from werkzeug.wrappers import Response
 
 from ppcfetch.archive.pace import read_pace
 from ppcfetch.catalogue.export import FileFormat
+from ppcfetch.fetching.refresh.postgres.hold import read_any_pause
+from ppcfetch.pool import Pool
 from ppcfetch.reporting.reports.overview import is_list_unfinished
 from ppcfetch.tracking.lists.choice import RowChoice, Tab
 from ppcfetch.tracking.lists.headlines import read_headlines, read_taken_down
@@ -69,8 +71,9 @@ def progress(list_id: int) -> Response:
     """Answer a poll with the new progress bar, or with 204 if it has not changed.
 
     The whole page is replaced (by the htmx headers `FULL_UPDATE_HEADERS`) after the first domain
-    and after the last check. In between, its rows stay in place for the reader. An unfinished
-    overview polls with `part=overview`, and gets the whole page once its ads are read.
+    and after the last check. In between, its rows stay in place for the reader. A pause changes the
+    line under the title too, so its start and end also replace the page. An unfinished overview
+    polls with `part=overview`, and gets the whole page once its ads are read.
     """
     domain_list = services().lists.get(list_id, require_user().id)
     if request.args.get("part") == "overview":
@@ -82,7 +85,8 @@ def progress(list_id: int) -> Response:
     shown_count = request.args.get("shown", 0, type=int)
     has_first_result = not shown_count and bar.read
     has_ended = not bar.is_live and (request.args.get("live") == "1" or bar.read > shown_count)
-    if has_first_result or has_ended:
+    has_pause_changed = bar.is_paused != (request.args.get("paused") == "1")
+    if has_first_result or has_ended or has_pause_changed:
         return _full_update(domain_list)
     if request.args.get("version") == bar.version:
         return make_response("", HTTPStatus.NO_CONTENT)
@@ -124,7 +128,14 @@ def _progress_bar(domain_list: UserDomainList, totals: Totals) -> ListBar:
         )
     max_age = site().stale_window
     return build_list_bar(
-        totals, max_age, backlog, pace, forecast=forecast, requests=requests, waiting=waiting
+        totals,
+        max_age,
+        backlog,
+        pace,
+        forecast=forecast,
+        requests=requests,
+        waiting=waiting,
+        is_paused=services().catalogue.read(read_any_pause, Pool.BULK) is not None,
     )
 
 
@@ -177,7 +188,8 @@ def _bar_context(
     domain_list: UserDomainList, bar: ListBar, *, shown_count: int
 ) -> dict[str, object]:
     """Return the bar's template context. The page has numbers for `shown_count` domains so far."""
-    poll_url = _poll_url(domain_list, shown=shown_count, version=bar.version, live=int(bar.is_live))
+    state = {"version": bar.version, "live": int(bar.is_live), "paused": int(bar.is_paused)}
+    poll_url = _poll_url(domain_list, "bar", shown=shown_count, **state)
     return {
         "kept": domain_list,
         "bar": bar,

@@ -6,6 +6,8 @@ from dataclasses import replace
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.postgres.budget import read_used_up_until
+from ppcfetch.fetching.refresh.postgres.hold import read_any_pause
+from ppcfetch.pool import Pool
 from ppcfetch.tracking.lists.lists import UserDomainList
 from ppcfetch.tracking.lists.rows import domains_of_list
 from ppcfetch.tracking.shares.outlook import read_waiting_reasons
@@ -55,6 +57,8 @@ def next_check_of_list(kept: UserDomainList) -> str:
         schedules.append((kept.user_id, site().schedule_every))
     elif kept.refresh_every:
         schedules.append((kept.user_id, None))
+    if schedules and read(read_any_pause, Pool.BULK) is not None:
+        return _("Automatic checks are paused.")
     domains = read(domains_of_list, kept.id) if schedules else ()
     upcoming = [
         _within_allowance(check, user_id)

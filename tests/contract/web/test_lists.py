@@ -244,6 +244,32 @@ def test_an_open_page_learns_what_has_been_read(site: Site) -> None:
     assert (empty.headers["HX-Retarget"], NAME in words(empty)) == ("#main", True)
 
 
+@pytest.mark.usefixtures("listed")
+def test_a_list_says_that_its_checks_are_paused_also_on_an_open_page(site):
+    def poll(page):
+        return ada.get(BeautifulSoup(page.text, "lxml").select_one("#progress")["hx-get"])
+
+    ada = site.signed_in()
+    send(ada, "/lists/5/watch", "/lists/5")
+    before = ada.get("/lists/5")
+    site.run("INSERT INTO pauses (pool, paused_by) VALUES ('interactive', 'olga')")
+    assert poll(before).status_code == 204
+
+    site.run("UPDATE pauses SET pool = 'bulk'")
+    updated = poll(before)
+    for page in (updated, ada.get("/lists/5")):
+        assert words(page, "#progress").startswith(
+            "Checks are paused. 1 check continues afterwards. You may close this page."
+        )
+        assert words(page, "#next-check") == "Automatic checks are paused."
+        assert poll(page).status_code == 204
+
+    site.run("UPDATE pauses SET ends_at = now()")
+    resumed = poll(updated)
+    assert "paused" not in words(resumed)
+    assert words(resumed, "#next-check") == words(before, "#next-check")
+
+
 @pytest.mark.proof
 @pytest.mark.usefixtures("listed")
 def test_rows_stay_until_the_last_check_ends_even_without_a_result_and_keep_their_filter(site):
