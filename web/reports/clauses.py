@@ -13,6 +13,7 @@ from ppcfetch.reporting.reports.grounds import grounds_of_row
 from ppcfetch.reporting.reports.repeats import contains_phrase
 from ppcfetch.tracking.news.words.clause import Clause
 from ppcfetch.tracking.news.words.line import DOUBT_MARK
+from ppcfetch.words import with_one_full_stop
 from web.rendering.facts import ShownFacts
 
 _MAX_SUMMARY_LENGTH = 190
@@ -53,12 +54,13 @@ def summary_clause(domain: DomainName, row: RivalChange, own_words: str) -> Clau
             (own_words,), [*opening_grounds(domain, row), *quoted_grounds(row, own_words)]
         )
     if line.clause is None:
-        return replace(frame, parts=(row.sentence or f"{line}.",))
+        return replace(frame, parts=(row.sentence or with_one_full_stop(f"{line}."),))
     parts = line.clause.parts
     if row.under and len(row.sentence) > _MAX_SUMMARY_LENGTH:
         # Keep only the first clause. The rival's chapter has the whole sentence.
         parts = (replace(line, rest=line.rest.partition(";")[0]).sentence,)
-    return replace(frame, parts=(*parts, ".", DOUBT_MARK if line.is_doubted else ""))
+    full_stop = "" if str(Clause(parts)).endswith(".") else "."  # A name may end in "Inc.".
+    return replace(frame, parts=(*parts, full_stop, DOUBT_MARK if line.is_doubted else ""))
 
 
 def figures_clause(sentence: str, shown: ShownFacts) -> Clause:

@@ -204,6 +204,18 @@ def test_a_move_keeps_its_payer_when_its_end_is_withdrawn(site):
     assert lead == f"{row}."
 
 
+def test_a_payers_name_that_ends_in_a_full_stop_gets_no_second(site):
+    ada = store_rival(site, ("Oak Furniture", 3, 400, 0), (SALE, 2, 25, 0))
+    site.run("UPDATE advertisers SET name = 'Kite Media, Inc.'")
+    site.run(_PARTNER, domain=LAUNCHER, payer=LAUNCHERS_PAYER, user=ADA.id)
+
+    (in_report,) = texts(site.visitor(), link_of(ada), ".lead")
+    (in_list,) = texts(ada, "/lists/5", "#opening")
+
+    assert in_report.endswith(", paid for by Kite Media, Inc.")
+    assert in_list.endswith(", paid for by Kite Media, Inc.")
+
+
 @pytest.mark.parametrize("look", ["trend down", "dim down", "dim"])
 @pytest.mark.quick
 def test_the_figures_that_0_9_0_has_stored_lose_their_stop_too(look):

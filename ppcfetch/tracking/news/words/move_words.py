@@ -35,7 +35,15 @@ from ppcfetch.tracking.news.words.clause import (
 from ppcfetch.tracking.news.words.line import DOUBT_MARK, EventText, fill_template
 from ppcfetch.tracking.phrases.moves import PRICE_MOVES, UNDIRECTED, MoveKind
 from ppcfetch.tracking.phrases.phrase import QUOTE_JOINER
-from ppcfetch.words import LOCALE, _, isolate_bidi, number, plural, sanitise_text
+from ppcfetch.words import (
+    LOCALE,
+    _,
+    isolate_bidi,
+    number,
+    plural,
+    sanitise_text,
+    with_one_full_stop,
+)
 
 _MINUS = "\N{MINUS SIGN}"
 _BILLING_PERIODS = {"week": _("{} a week"), "month": _("{} a month"), "year": _("{} a year")}
@@ -186,11 +194,11 @@ def _describe_member(member: Event, row: Event) -> Clause:
 def move_sentence(event: Event) -> str:
     """Return a move or an act as a page's opening sentence; "" for a minor move."""
     if event.act:
-        return f"{describe_act(event, event.act, archive_today()).sentence}."
+        return with_one_full_stop(f"{describe_act(event, event.act, archive_today()).sentence}.")
     if not event.move or is_minor(event):
         return ""
     line = describe_move(event, event.latest.day)
-    return f"{line.sentence}.{DOUBT_MARK if line.is_doubted else ''}"
+    return with_one_full_stop(f"{line.sentence}.") + (DOUBT_MARK if line.is_doubted else "")
 
 
 def opening_sentence(biggest: Event | None, rows: Sequence[Event]) -> str:
