@@ -55,8 +55,8 @@ from web.rendering.formatting import (
 )
 from web.rendering.next_check import next_check, next_check_of_list, next_check_of_page
 
-ARCHIVE = _("Google’s public ad archive")
-EMULATOR = _("an emulator of Google’s public ad archive")
+ARCHIVE = _("Google’s public ad archive (the Ads Transparency Center)")
+EMULATOR = _("an emulator of Google’s public ad archive (the Ads Transparency Center)")
 THEMES = frozenset({"light", "dark"})
 
 

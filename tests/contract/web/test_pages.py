@@ -13,7 +13,7 @@ from ppcfetch.text.comparing.index import build_tsvector
 from tests.support.site import ADDRESS, ADVERTISER, DOMAIN, NAME, Site, a_fetch, an_ad, send
 from web.search.views import SEARCH_AD_LIMIT
 
-GOOGLE = "Google’s public ad archive"
+GOOGLE = "Google’s public ad archive (the Ads Transparency Center)"
 
 
 def test_the_start_page_has_a_search_field_domains_and_totals(site: Site) -> None:
