@@ -167,7 +167,7 @@ def _diagnose_privileges_and_encoding(facts: DatabaseFacts) -> Iterator[Diagnosi
             "other roles",
             f"accounts and their secrets are open to {names}, which a data API may publish",
             f"take their rights on our tables away with REVOKE ALL ON ... FROM {names}, also in"
-            " ALTER DEFAULT PRIVILEGES, or install into a schema named after our login",
+            " ALTER DEFAULT PRIVILEGES, or follow docs/install.md#move-out-of-a-shared-schema",
         )
     if facts.encoding != migrate.ENCODING:
         yield bad(
