@@ -88,12 +88,16 @@ ORDER BY relname LIMIT 1
 """)
 """Ignores objects of extensions, because a new hosted database already has some."""
 _SELECT_CURRENT_SCHEMA = text("SELECT quote_ident(current_schema())")
-# Our tables and views that the current schema lacks, as `other.ads` if the search path finds them.
+# Our tables that the current schema lacks, as `other.ads` if the search path finds them elsewhere.
 _SELECT_ABSENT_TABLES = text("""
 SELECT concat_ws('.', CAST(relnamespace AS regnamespace), name)
 FROM unnest(CAST(:ours AS text[])) AS name LEFT JOIN pg_class ON oid = to_regclass(name)
 WHERE relnamespace IS DISTINCT FROM quote_ident(current_schema())::regnamespace
-    AND name <> 'alembic_version'  -- It is not copied, and older releases may have misplaced it.
+    AND name NOT IN (  -- Alembic's table and our views are never copied: a restore creates them.
+        'alembic_version', 'check_sizes', 'complete_checks', 'incomplete_checks', 'owner_accounts',
+        'removals', 'stopped_checks', 'takedowns', 'team_domains', 'undecided_jobs',
+        'watched_domains'
+    )
 ORDER BY name
 """).bindparams(ours=[*TABLE_PRIVILEGES])
 _SET_SEQUENCE = text("SELECT setval(quote_ident(:name)::regclass, :value)")
@@ -158,8 +162,9 @@ def restore(
     """
     with _connect(url) as connection:
         relation = connection.scalar(_SELECT_ANY_RELATION)
-        if migrate.revision_of(connection):  # Our tables may be further along the search path.
-            relation = relation or f"{migrate.schema_of(connection)}.page_log"
+        # Our tables may be further along the search path.
+        if relation is None and migrate.revision_of(connection):
+            relation = f"{migrate.schema_of(connection)}.page_log"
         if relation is not None:
             raise ConfigurationError(
                 f"the database is not empty, it has the table {relation}:"

@@ -95,6 +95,17 @@ def test_alembics_table_may_be_further_along_the_path(database_url, empty_databa
     assert run(empty_database_url, NAMES) == [("Shop",)]
 
 
+def test_missing_views_do_not_fail_the_backup(database_url, empty_database_url):
+    views = "SELECT string_agg(viewname, ', ' ORDER BY viewname) FROM pg_views"
+    views += " WHERE schemaname = 'public'"
+    [(names,)] = run(database_url, views)
+    run(database_url, f"DROP VIEW {names}")
+
+    restore(empty_database_url, backup_of(database_url))
+
+    assert run(empty_database_url, views) == [(names,)]
+
+
 def test_a_second_schema_takes_a_drill_only_if_the_path_hides_our_tables(database_url):
     file = backup_of(database_url)
     run(database_url, ADD_ROW)
