@@ -93,7 +93,7 @@ def build_list_bar(  # noqa: PLR0913 - keywords with defaults
         headline = _idle_headline(totals, backlog)
     if running and is_paused:
         outlook = plural(
-            running, "{} check continues afterwards.", "{} checks continue afterwards."
+            running, "{} check waits until the pause ends.", "{} checks wait until the pause ends."
         )
         details = [outlook, _("You may close this page.")]
     elif running:

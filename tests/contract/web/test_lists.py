@@ -259,7 +259,7 @@ def test_a_list_says_that_its_checks_are_paused_also_on_an_open_page(site):
     updated = poll(before)
     for page in (updated, ada.get("/lists/5")):
         assert words(page, "#progress").startswith(
-            "Checks are paused. 1 check continues afterwards. You may close this page."
+            "Checks are paused. 1 check waits until the pause ends. You may close this page."
         )
         assert words(page, "#next-check") == "Automatic checks are paused."
         assert poll(page).status_code == 204
