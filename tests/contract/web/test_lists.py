@@ -64,6 +64,11 @@ def words(answer: TestResponse, part: str = "main") -> str:
     return found.get_text(" ", strip=True) if found else ""
 
 
+def poll(browser, page):
+    """Send the request with which an open page updates its progress bar."""
+    return browser.get(BeautifulSoup(page.text, "lxml").select_one("#progress")["hx-get"])
+
+
 def names(browser: FlaskClient, choice: str) -> list[str]:
     """Return the domains that a choice shows, without `.example`."""
     page = BeautifulSoup(browser.get(f"/lists/5?{choice}").text, "lxml")
@@ -246,26 +251,23 @@ def test_an_open_page_learns_what_has_been_read(site: Site) -> None:
 
 @pytest.mark.usefixtures("listed")
 def test_a_list_says_that_its_checks_are_paused_also_on_an_open_page(site):
-    def poll(page):
-        return ada.get(BeautifulSoup(page.text, "lxml").select_one("#progress")["hx-get"])
-
     ada = site.signed_in()
     send(ada, "/lists/5/watch", "/lists/5")
     before = ada.get("/lists/5")
     site.run("INSERT INTO pauses (pool, paused_by) VALUES ('interactive', 'olga')")
-    assert poll(before).status_code == 204
+    assert poll(ada, before).status_code == 204
 
     site.run("UPDATE pauses SET pool = 'bulk'")
-    updated = poll(before)
+    updated = poll(ada, before)
     for page in (updated, ada.get("/lists/5")):
         assert words(page, "#progress").startswith(
             "Checks are paused. 1 check waits until the pause ends. You may close this page."
         )
         assert words(page, "#next-check") == "Automatic checks are paused."
-        assert poll(page).status_code == 204
+        assert poll(ada, page).status_code == 204
 
     site.run("UPDATE pauses SET ends_at = now()")
-    resumed = poll(updated)
+    resumed = poll(ada, updated)
     assert "paused" not in words(resumed)
     assert words(resumed, "#next-check") == words(before, "#next-check")
 
@@ -273,14 +275,11 @@ def test_a_list_says_that_its_checks_are_paused_also_on_an_open_page(site):
 @pytest.mark.proof
 @pytest.mark.usefixtures("listed")
 def test_rows_stay_until_the_last_check_ends_even_without_a_result_and_keep_their_filter(site):
-    def poll(page):
-        return ada.get(BeautifulSoup(page.text, "lxml").select_one("#progress")["hx-get"])
-
     ada = site.signed_in()
     send(ada, "/lists/5/check", "/lists/5")
     page = ada.get("/lists/5?q=running&_anchor=x&list_id=6")
     site.store(a_fetch(id=6, domain=DomainName("running.example")), count=3)
-    midway, reloaded = poll(page), ada.get("/lists/5?q=running")
+    midway, reloaded = poll(ada, page), ada.get("/lists/5?q=running")
     send(ada, "/lists/5/cancel", "/lists/5")
 
     assert "Show 1 more" in words(midway, "#progress")
