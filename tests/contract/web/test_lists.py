@@ -284,7 +284,7 @@ def test_rows_stay_until_the_last_check_ends_even_without_a_result_and_keep_thei
 
     assert "Show 1 more" in words(midway, "#progress")
     assert "HX-Retarget" not in midway.headers
-    for ended in map(poll, (midway, reloaded)):
+    for ended in (poll(ada, midway), poll(ada, reloaded)):
         assert ended.headers["HX-Retarget"] == "#main"
         assert words(ended, "tbody th") == "running.example"
 
