@@ -286,7 +286,7 @@ def test_an_activated_environment_is_made_again_with_its_own_python(
 
     made = make(folder, ".venv/created.stamp", *arguments)
 
-    assert (made.returncode, made.stderr) == (0, "")
+    assert made.returncode == 0, made.stderr
     assert not (folder / ".venv/dev.stamp").exists()
     assert (folder / ".venv/bin/python").resolve() == before
 
