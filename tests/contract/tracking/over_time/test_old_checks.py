@@ -16,6 +16,8 @@ RECENT_ACTS = "SELECT kind FROM events WHERE act IS NOT NULL AND day > '2026-10-
 COUNT_RECENT_ADS = "SELECT count(*) FROM ads WHERE last_shown > now() - interval '3 days'"
 REREADING = 3
 """Two pages of running ads, and then the first page, which shows that no more ads have moved."""
+SPENT_ELSEWHERE = 38
+"""Another program's searches, which leave 12 of the hour's 50."""
 
 
 @pytest.fixture
@@ -106,3 +108,40 @@ def test_a_check_that_continues_at_google_rereads_the_top(site):
 
     assert site.postgres.run("SELECT FROM jobs WHERE checkpoint ? 'restarted'") == []
     assert_running_ads(site, 150)
+
+
+@pytest.fixture
+def interrupted(start):
+    """A site that slept for 31 hours during a first check, which then reached its ceiling."""
+    site = start(per_month=250, per_hour=50)
+    site.shops[SHOP] = [Account(1650, 450)]
+    site.billing.charge(SPENT_ELSEWHERE)
+    site.read_account(force=True)
+    site.ada.post("/watch", domains=SHOP)
+    site.passes(HOUR / 4)
+    assert site.states() == {SHOP: "active"}
+    site.passes(31 * HOUR, step=31 * HOUR)
+    site.passes(HOUR / 4)
+    return site
+
+
+@pytest.mark.quick
+def test_an_old_first_check_continues_when_its_watcher_agrees(interrupted):
+    site = interrupted
+
+    assert list(site.agree()) == [SHOP]
+    site.passes(HOUR, step=HOUR / 2)
+
+    assert site.billed - SPENT_ELSEWHERE == 23
+    assert site.checks(SHOP) == [("full", "done")]
+    assert_running_ads(site, 450)
+
+
+def test_the_30_hours_for_agreeing_begin_when_the_check_stops(interrupted):
+    site = interrupted
+
+    site.passes(29 * HOUR, step=29 * HOUR)
+    assert site.billed - SPENT_ELSEWHERE == 20
+
+    site.passes(2 * HOUR)
+    assert site.billed - SPENT_ELSEWHERE == 21, "the newest ads are read again"
