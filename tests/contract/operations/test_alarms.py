@@ -258,6 +258,7 @@ def test_a_redis_that_is_nearly_full(commands: Commands) -> None:
     assert "95% of its memory" in above["redis_away"]
 
 
+@pytest.mark.skipif(not Path("/proc/self").exists(), reason="this system has no /proc")
 def test_a_disk_that_is_nearly_full(commands: Commands) -> None:
     without_room = Path("/proc")
     engine, redis = commands.database.engine, commands.redis.rest

@@ -55,7 +55,7 @@ def libpq(url: str) -> str:
 @contextmanager
 def short_folder() -> Iterator[Path]:
     """Create a temporary folder with a short path that every user can enter."""
-    folder = Path(tempfile.mkdtemp(prefix="ppcfetch-test-"))
+    folder = Path(tempfile.mkdtemp(prefix="ppcfetch-test-")).resolve()  # A Mac's has a link.
     folder.chmod(0o711)
     try:
         yield folder

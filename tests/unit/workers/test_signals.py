@@ -53,10 +53,11 @@ def test_each_signal_is_told() -> None:
 
 @pytest.mark.enable_socket
 def test_systemd_hears_that_we_are_alive(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    monkeypatch.chdir(tmp_path)  # On a Mac, the absolute path is too long for a socket.
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
-        systemd.bind(str(tmp_path / "notify"))
+        systemd.bind("notify")
         notify_systemd()
-        monkeypatch.setenv("NOTIFY_SOCKET", str(tmp_path / "notify"))
+        monkeypatch.setenv("NOTIFY_SOCKET", "notify")
         notify_systemd()
 
         assert systemd.recv(100) == b"WATCHDOG=1"

@@ -186,6 +186,7 @@ def test_a_server_ends_with_its_owner(kind: Kind, folder: Path) -> None:
         wait_until(lambda: not processes_in(folder), describe="the server ended with its owner")
 
 
+@pytest.mark.skipif(not Path("/proc/self").exists(), reason="this system has no /proc")
 def test_a_server_left_behind_is_stopped_before_the_next_start(kind: Kind, folder: Path) -> None:
     with foreign_owner(kind.name, folder, program=kind.program) as (owner, orphan, url):
         kind.put(url, "kept")

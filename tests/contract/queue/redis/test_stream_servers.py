@@ -4,7 +4,6 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from datetime import timedelta
-from pathlib import Path
 from urllib.parse import urlsplit
 
 import pytest
@@ -20,6 +19,7 @@ from ppcfetch.infrastructure.redis.connections import (
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.queue.redis.stream import RedisDeliveries, RedisPublisher
 from tests.contract.queue.redis.stream_rig import INTERACTIVE, LEASE, NOW, RealRig
+from tests.support.servers.embedded import short_folder
 from tests.support.servers.matrix import SPARE
 from tests.support.servers.raw_server import Connection, serving
 from tests.support.waiting import wait_until
@@ -117,11 +117,15 @@ def test_scripts_that_the_server_has_forgotten_are_loaded_again(real: RealRig) -
 
 @pytest.mark.parametrize("serves_stale", ["yes", "no"], ids=["READONLY", "MASTERDOWN"])
 def test_connections_follow_an_address_whose_server_became_a_replica(
-    emptied_redis, real: RealRig, tmp_path: Path, serves_stale: str
+    emptied_redis, real: RealRig, serves_stale: str
 ) -> None:
     old = real.client
-    address = tmp_path / "address"
-    with Redis.from_url(emptied_redis(SPARE)) as new, ExitStack() as stack:
+    with (
+        short_folder() as folder,
+        Redis.from_url(emptied_redis(SPARE)) as new,
+        ExitStack() as stack,
+    ):
+        address = folder / "address"
         for server in (old, new):
             server.acl_setuser("mover", enabled=True, nopass=True, keys=["*"], categories=["+@all"])
             stack.callback(server.acl_deluser, "mover")
