@@ -20,11 +20,17 @@ class Advice(StrEnum):
         " see PPCFETCH_SOURCE in docs/archive.md"
     )
     PREVIEWS_BLOCKED = "wait, since previews come from Google with every source"
-    PROXY = "make sure that the proxy runs, or correct PPCFETCH_PROXIES"
+    PROXY = (
+        "make sure that the proxy runs, or correct PPCFETCH_PROXIES"
+        " (a proxy that inspects TLS also needs SSL_CERT_FILE: see docs/requests.md)"
+    )
     KEY = "correct PPCFETCH_SOURCE_KEY with the key in your account, and restart any workers"
     USED_UP = "buy more searches, or wait if the plan renews"
     HOURLY = "wait for up to an hour, and see whether other programs use the same key"
-    UNREACHED = "if this lasts, check this machine's network, and PPCFETCH_SOURCE_URL if it is set"
+    UNREACHED = (
+        "if this lasts, check this machine's network, and PPCFETCH_SOURCE_URL if it is set"
+        " (an office network may need PPCFETCH_PROXIES or SSL_CERT_FILE: see docs/requests.md)"
+    )
     CONTROL = (
         "set PPCFETCH_ARCHIVE_CONTROL_DOMAIN to a large advertiser in that country and restart any"
         " workers, or try again later if it already is one"

@@ -287,6 +287,9 @@ def _ssl_context(certificates: str, extra_file: str | None) -> ssl.SSLContext:
     """Return a context that trusts both files. Raises: ConfigurationError for a bad extra file."""
     context = ssl.create_default_context(cafile=certificates)
     if extra_file:
+        # Python 3.13 and newer set this flag, which refuses some companies' own authorities, for
+        # example if their basic constraints are not marked critical.
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT
         try:
             context.load_verify_locations(extra_file)
         except OSError as error:

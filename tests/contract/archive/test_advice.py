@@ -61,3 +61,18 @@ def test_only_our_own_words_about_a_source_decide(error, advice):
 
 def test_no_provider_is_advised_for_blocked_previews():
     assert "provider" not in advice_for("the archive redirects us (302)", of_previews=True)
+
+
+@pytest.mark.parametrize(
+    "error",
+    [
+        "the archive at serpapi.com did not answer in time",
+        "the proxy gives no connection: could not connect (certificate verify failed)",
+    ],
+)
+def test_an_unreachable_source_names_the_settings_for_an_office_network(error):
+    advice = advice_for(error)
+
+    assert "PPCFETCH_PROXIES" in advice
+    assert "SSL_CERT_FILE" in advice
+    assert ";" not in advice, "alarms and doctor separate their clauses with semicolons"
