@@ -21,11 +21,12 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from importlib.metadata import version
-from typing import IO, Any
+from typing import IO, Any, cast
 
+import psycopg
 from sqlalchemy import Connection, Row, exc, text
 
-from ppcfetch.errors import ConfigurationError, PpcFetchError
+from ppcfetch.errors import ConfigurationError, DatabaseUnfit, PpcFetchError
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.driver import driver
 from ppcfetch.infrastructure.database.engine import maintenance_engine, translate_db_errors
@@ -100,6 +101,7 @@ WHERE relnamespace IS DISTINCT FROM quote_ident(current_schema())::regnamespace
     )
 ORDER BY name
 """).bindparams(ours=[*TABLE_PRIVILEGES])
+_TURN_OFF_ROW_SECURITY = text("SET LOCAL row_security = off")
 _SET_SEQUENCE = text("SELECT setval(quote_ident(:name)::regclass, :value)")
 _RENEW_EPOCH = text("UPDATE facts SET value = gen_random_uuid() WHERE name = 'epoch'")
 """The epoch is a random ID that Redis also stores. Changing it makes the workers refill Redis."""
@@ -123,8 +125,7 @@ def back_up(url: str, file: IO[bytes]) -> Backup:
     A migration that starts meanwhile waits, without blocking other sessions.
     Raises: DatabaseUnavailable, ConfigurationError; OSError from the file.
     """
-    with _connect(url) as connection, migrate.block_migrations(connection):
-        connection.execution_options(isolation_level="REPEATABLE READ", postgresql_readonly=True)
+    with _connect(url) as connection, migrate.block_migrations(connection), _snapshot(connection):
         revision = migrate.revision_of(connection)
         if revision is None:
             raise ConfigurationError("the database has no tables of ppcfetch: nothing to back up")
@@ -234,6 +235,24 @@ def _connect(url: str) -> Iterator[Connection]:
     with translate_db_errors(), engine.connect() as connection:
         yield connection
         connection.commit()
+
+
+@contextmanager
+def _snapshot(connection: Connection) -> Iterator[None]:
+    """Begin a read-only snapshot, in which a query fails if row-level security could hide rows."""
+    connection.execution_options(isolation_level="REPEATABLE READ", postgresql_readonly=True)
+    connection.execute(_TURN_OFF_ROW_SECURITY)
+    try:
+        yield
+    except exc.ProgrammingError as error:
+        # Any missing privilege has the same SQLSTATE, and the server may translate its message.
+        details = cast("psycopg.Error", error.orig).diag
+        if details.source_function != "check_enable_rls":
+            raise
+        raise DatabaseUnfit(
+            f"{details.message_primary}: use a login with BYPASSRLS,"
+            " or the owner's login unless the table has FORCE ROW LEVEL SECURITY"
+        ) from error
 
 
 @contextmanager
