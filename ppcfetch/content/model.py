@@ -101,8 +101,8 @@ def ocr_install_advice() -> str | None:
     if not has_rapid_wheels():
         return (
             "no OCR engine is installed, and RapidOCR has no wheels for this Python or processor:"
-            " run `apt-get install tesseract-ocr-script-latn` and `pip install '.[read]'` in the"
-            " source folder, or use Python 3.14 on Linux or Apple silicon"
+            " use Python 3.14 on Linux or Apple silicon, or install Tesseract"
+            " (see docs/reading.md#install-an-ocr-engine)"
         )
     advice = "no OCR engine is installed: run `pip install '.[ocr]'` in the source folder"
     if find_spec("tesserocr"):
