@@ -10,7 +10,7 @@ from typing import Any
 from alembic import op
 from sqlalchemy import Connection, RowMapping, text
 
-from ppcfetch.targets import domain_in
+from ppcfetch.domains.targets import domain_in
 
 revision = "0027"
 down_revision = "0026"

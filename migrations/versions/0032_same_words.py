@@ -5,8 +5,8 @@ import json
 import sqlalchemy as sa
 from alembic import op
 
-from ppcfetch.brands.suspects import searches_for
-from ppcfetch.comparing.index import vector_of
+from ppcfetch.text.comparing.index import build_tsvector
+from ppcfetch.tracking.brands.suspects import searches_for
 
 revision = "0032"
 down_revision = "0031"
@@ -47,7 +47,7 @@ def upgrade() -> None:
     after = {"domain": "", "advertiser_id": "", "creative_id": ""}
     while rows := connection.execute(_TEXTS, after).mappings().all():
         indexed = [
-            {**{name: row[name] for name in after}, "search": vector_of(*row["texts"])}
+            {**{name: row[name] for name in after}, "search": build_tsvector(*row["texts"])}
             for row in rows
             if any(row["texts"])
         ]

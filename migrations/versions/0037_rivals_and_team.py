@@ -5,7 +5,7 @@ from pathlib import Path
 from alembic import op
 from sqlalchemy import text
 
-from ppcfetch.prices.offers import is_offer
+from ppcfetch.text.prices.terms import read_terms
 
 revision = "0037"
 down_revision = "0036"
@@ -21,5 +21,6 @@ def upgrade() -> None:
     script = Path(__file__).with_name("0037_rivals_and_team.sql").read_text(encoding="utf-8")
     connection = op.get_bind()
     connection.exec_driver_sql(script, execution_options={"no_parameters": True})
-    offers = [row.id for row in connection.execute(_HEADLINES) if is_offer(row.headline)]
+    events = connection.execute(_HEADLINES)
+    offers = [event.id for event in events if event.headline and read_terms(event.headline)]
     connection.execute(_MARK, {"ids": offers})

@@ -5,7 +5,7 @@ import json
 import sqlalchemy as sa
 from alembic import op
 
-from ppcfetch.comparing.index import vector_of
+from ppcfetch.text.comparing.index import build_tsvector
 
 revision = "0039"
 down_revision = "0038"
@@ -61,7 +61,7 @@ def upgrade() -> None:
     after = {"domain": "", "advertiser_id": "", "creative_id": ""}
     while rows := connection.execute(_TEXTS, {**after, "count": _BATCH}).mappings().all():
         indexed = [
-            {**{name: row[name] for name in after}, "search": vector_of(*row["texts"])}
+            {**{name: row[name] for name in after}, "search": build_tsvector(*row["texts"])}
             for row in rows
         ]
         connection.execute(_INDEX, {"rows": json.dumps(indexed)})

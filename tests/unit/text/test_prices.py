@@ -8,7 +8,6 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ppcfetch.text.prices.amounts import SYMBOLS_FILE, find_amounts
-from ppcfetch.text.prices.offers import is_offer
 from ppcfetch.text.prices.terms import Terms, changed_terms, read_terms
 from tests.support.currencies import symbols
 
@@ -158,11 +157,11 @@ def test_the_words_beside_an_amount_give_it_its_role(text, roles):
             "PHP 8 Hosts",
         ),
         *("Packs of 1.75 L", "Ride 1,000 KM", "Le 5 mai", "CAD 3D Tools", "Euro 2028 Tickets"),
-        *("Rugs 3x2 m", "Since 1984", "", None),
+        *("Rugs 3x2 m", "Since 1984", ""),
     ],
 )
 def test_other_numbers_make_no_offer(headline):
-    assert not is_offer(headline)
+    assert not read_terms(headline)
 
 
 @pytest.mark.parametrize(

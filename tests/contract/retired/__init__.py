@@ -1,1 +1,0 @@
-"""Names that only earlier releases used still work."""

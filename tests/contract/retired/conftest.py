@@ -1,1 +1,0 @@
-from tests.contract.web.conftest import *  # noqa: F403 - the site
