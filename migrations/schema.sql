@@ -62,19 +62,6 @@ BEGIN
 END
 $$;
 
-CREATE FUNCTION cancel_abandoned_check() RETURNS trigger
-    LANGUAGE plpgsql
-    AS $$
-BEGIN
-    NEW.needs_consent := false;
-    NEW.error := NULL;
-    NEW.task := NEW.task - 'abandoned' - 'was_abandoned';
-    RETURN NEW;
-END
-$$;
-
-COMMENT ON FUNCTION cancel_abandoned_check() IS 'Makes a process of release 0.15.0 cancel a check that nobody wants, as later releases do.';
-
 CREATE TABLE ad_content (
     domain text NOT NULL COLLATE "C",
     advertiser_id text NOT NULL COLLATE "C",
@@ -262,15 +249,6 @@ BEGIN
 END
 $$;
 
-CREATE FUNCTION forget_counting_rules() RETURNS trigger
-    LANGUAGE plpgsql
-    AS $$
-BEGIN
-    NEW.rules := 0;
-    RETURN NEW;
-END
-$$;
-
 CREATE FUNCTION guard_second_factor_rule() RETURNS trigger
     LANGUAGE plpgsql
     AS $$
@@ -438,7 +416,6 @@ BEGIN
         title = without_name(title, pattern),
         sender = without_name(sender, pattern),
         client_name = without_name(client_name, pattern),
-        draft = draft_without_name(draft, pattern),
         replaced = to_jsonb(ARRAY(
             SELECT kept || jsonb_build_object('words', without_name(kept ->> 'words', pattern))
             FROM jsonb_array_elements(replaced) kept
@@ -583,37 +560,6 @@ BEGIN
 END
 $$;
 
-CREATE FUNCTION jobs_arrive() RETURNS trigger
-    LANGUAGE plpgsql
-    AS $$
-BEGIN
-    IF NEW.fetch_id IS NULL THEN
-        -- For sites of an earlier release, which look for a fetch's jobs by its number.
-        NEW.fetch_id := (SELECT id FROM fetches WHERE job_id = NEW.id);
-        NEW.domain := NEW.subject;
-    ELSE
-        -- From a site of an earlier release.
-        NEW.subject := NEW.domain;
-        NEW.task := jsonb_build_object('fetch', NEW.fetch_id, 'domain', NEW.domain);
-        NEW.requester := CASE WHEN NEW.asker > 0 THEN 'user:' || NEW.asker ELSE 'command' END;
-        IF NEW.until IS NOT NULL THEN
-            NEW.checkpoint := jsonb_build_object('until', NEW.until);
-        END IF;
-        NEW.turn := next_turn(NEW.pool, NEW.requester, NEW.id);
-    END IF;
-    RETURN NEW;
-END
-$$;
-
-CREATE FUNCTION jobs_have_arrived() RETURNS trigger
-    LANGUAGE plpgsql
-    AS $$
-BEGIN
-    UPDATE fetches SET job_id = NEW.id WHERE id = NEW.fetch_id AND job_id IS NULL;
-    RETURN NULL;
-END
-$$;
-
 CREATE FUNCTION jobs_wait() RETURNS trigger
     LANGUAGE plpgsql
     AS $$
@@ -631,6 +577,15 @@ BEGIN
         0, (SELECT max(position) FROM events), (SELECT max(position) FROM mentions),
         (SELECT max(position) FROM brand_ads), (SELECT max(position) FROM brand_findings)
     );
+END
+$$;
+
+CREATE FUNCTION link_job_to_check() RETURNS trigger
+    LANGUAGE plpgsql
+    AS $$
+BEGIN
+    NEW.fetch_id := (SELECT id FROM fetches WHERE job_id = NEW.id);
+    RETURN NEW;
 END
 $$;
 
@@ -1744,16 +1699,6 @@ COMMENT ON COLUMN domain_advertisers.ads_left IS 'How many of the advertiser''s 
 
 COMMENT ON COLUMN domain_advertisers.came_later IS 'True if the advertiser was first found after the domain''s first complete check.';
 
-CREATE TABLE domain_days (
-    domain text NOT NULL COLLATE "C",
-    day date NOT NULL,
-    delta bigint NOT NULL
-);
-
-COMMENT ON TABLE domain_days IS 'No longer used; ad_days has replaced this table. One row was the change in a domain''s number of ads on one day.';
-
-COMMENT ON COLUMN domain_days.delta IS 'No longer used. It was the number of the domain''s ads that began on this day, minus the number that had just ended.';
-
 CREATE TABLE domain_summaries (
     domain text NOT NULL COLLATE "C",
     fetch_id bigint NOT NULL,
@@ -1952,15 +1897,6 @@ COMMENT ON TABLE hidden_names IS 'One row is a name of an advertiser whose name 
 
 COMMENT ON COLUMN hidden_names.is_removed IS 'True once the name has been removed from the ads and reports that were already stored.';
 
-CREATE SEQUENCE incarnations
-    START WITH 1
-    INCREMENT BY 1
-    NO MINVALUE
-    NO MAXVALUE
-    CACHE 1;
-
-COMMENT ON SEQUENCE incarnations IS 'No longer used. Early releases took numbers from it to tell apart worker processes with the same name.';
-
 CREATE VIEW incomplete_checks AS
  SELECT id,
     domain,
@@ -1976,35 +1912,22 @@ CREATE TABLE jobs (
     fetch_id bigint,
     kind text NOT NULL,
     pool text NOT NULL,
-    domain text COLLATE "C",
-    format smallint,
-    first_day date,
-    last_day date,
     state text DEFAULT 'queued'::text NOT NULL,
     created_at timestamp with time zone DEFAULT now() NOT NULL,
     due_at timestamp with time zone DEFAULT now() NOT NULL,
     fence bigint DEFAULT 0 NOT NULL,
     holder text,
-    incarnation bigint,
     request text,
     starts integer DEFAULT 0 NOT NULL,
     start_given_back boolean DEFAULT false NOT NULL,
     attempts integer DEFAULT 0 NOT NULL,
     pages bigint DEFAULT 0 NOT NULL,
-    cursor text,
-    mark text,
-    oldest timestamp with time zone,
     beat_at timestamp with time zone,
     progressed_at timestamp with time zone,
     finished_at timestamp with time zone,
     error text,
     taken_at timestamp with time zone,
     discarded_at timestamp with time zone,
-    until timestamp with time zone,
-    newest timestamp with time zone,
-    fresh bigint DEFAULT 0 NOT NULL,
-    parent_id bigint,
-    asker bigint DEFAULT 0 NOT NULL,
     admitted boolean DEFAULT true NOT NULL,
     checkpoint jsonb DEFAULT '{}'::jsonb NOT NULL,
     subject text DEFAULT ''::text NOT NULL COLLATE "C",
@@ -2028,19 +1951,11 @@ COMMENT ON TABLE jobs IS 'One row is a job in the workers'' queue, such as fetch
 
 COMMENT ON COLUMN jobs.id IS 'The ID of the job, as shown in logs and commands.';
 
-COMMENT ON COLUMN jobs.fetch_id IS 'The check that the job performs (fetches.id). A trigger fills it in because early releases of ppcfetch read this column; current code uses fetches.job_id. Null for jobs that perform no check, and for some jobs of a cancelled import.';
+COMMENT ON COLUMN jobs.fetch_id IS 'The check that the job performs (fetches.id), filled in by a trigger. A check that was continued has several jobs, and fetches.job_id names the latest. Null for jobs that perform no check, and for some jobs of a cancelled import.';
 
 COMMENT ON COLUMN jobs.kind IS 'The type of work: "walk" (fetch a domain''s list of ads), "previews" (download ad texts and pictures), "countries" (find where ads are shown, or fetch the details of many ads), "details" (fetch one ad''s details), "profile" (fetch an advertiser''s profile), "suggestions" (search by name) or "message" (send a notification).';
 
 COMMENT ON COLUMN jobs.pool IS 'The queue that the job is in: "interactive" for short work that somebody is waiting for, or "bulk" for background work. An interactive job that runs too long moves to "bulk".';
-
-COMMENT ON COLUMN jobs.domain IS 'A copy of jobs.subject, the label that says what the job is about, which is not always a domain. A trigger fills it in because early releases of ppcfetch read this column, and may still be running during an upgrade.';
-
-COMMENT ON COLUMN jobs.format IS 'No longer used. Early releases could limit a job to ads of one format, and stored that format here.';
-
-COMMENT ON COLUMN jobs.first_day IS 'No longer used. Early releases could limit a job to a range of days, and stored its first day here.';
-
-COMMENT ON COLUMN jobs.last_day IS 'No longer used. Early releases could limit a job to a range of days, and stored its last day here.';
 
 COMMENT ON COLUMN jobs.state IS 'The status of the job: "queued", "running", "done", "cancelled" or "dead". The job of a check that stopped at its spending limit is also "cancelled"; see needs_consent. A dead job has failed permanently, and runs again only if an operator retries it.';
 
@@ -2052,8 +1967,6 @@ COMMENT ON COLUMN jobs.fence IS 'A counter that identifies the job''s current ru
 
 COMMENT ON COLUMN jobs.holder IS 'The name of the worker that last took the job, such as bulk.1. Null if no worker has taken it yet.';
 
-COMMENT ON COLUMN jobs.incarnation IS 'No longer used. Early releases stored a number here to tell apart worker processes with the same name.';
-
 COMMENT ON COLUMN jobs.request IS 'The random ID of the job''s latest lease (a worker''s claim on the job). A worker''s writes must match it, so a worker that has lost the job cannot overwrite its successor''s work. Null before the first lease, or if it was cleared to cancel the job.';
 
 COMMENT ON COLUMN jobs.starts IS 'A counter for detecting a job that crashes or hangs its workers; too high a count makes the job fail permanently. Each start adds 1, and an orderly return to the queue subtracts 1. Saved progress or an operator''s retry resets it to 0.';
@@ -2063,12 +1976,6 @@ COMMENT ON COLUMN jobs.start_given_back IS 'True if the job''s latest run does n
 COMMENT ON COLUMN jobs.attempts IS 'How many times the job has been requeued after a failed run. Too many failures make the job fail permanently. Saved progress or an operator''s retry resets the count to 0.';
 
 COMMENT ON COLUMN jobs.pages IS 'How many times the job has saved progress. For a job that fetches a domain''s list of ads, this is the number of result pages stored, including those of earlier jobs that it continues.';
-
-COMMENT ON COLUMN jobs.cursor IS 'No longer used. The cursor of the next result page is now kept in the column checkpoint.';
-
-COMMENT ON COLUMN jobs.mark IS 'No longer used. It held an earlier page cursor for detecting loops, which is now kept in the column checkpoint.';
-
-COMMENT ON COLUMN jobs.oldest IS 'No longer used. It held the oldest last-shown time among the ads that the job had read, which is now kept in the column checkpoint.';
 
 COMMENT ON COLUMN jobs.beat_at IS 'When the job''s worker last sent a heartbeat. Another worker may take over a running job whose heartbeat is too old. If the worker is known to have died, the time is set back to speed up the takeover. Null if the job has never run.';
 
@@ -2081,16 +1988,6 @@ COMMENT ON COLUMN jobs.error IS 'The latest message about why the job failed, st
 COMMENT ON COLUMN jobs.taken_at IS 'When a worker last started to run the job. Null if the job has never run.';
 
 COMMENT ON COLUMN jobs.discarded_at IS 'When an operator dismissed the permanently failed job instead of retrying it. Null if it has not been dismissed, or has been retried since.';
-
-COMMENT ON COLUMN jobs.until IS 'No longer used. It held the time back to which the job had to read ads, which is now kept in the column checkpoint.';
-
-COMMENT ON COLUMN jobs.newest IS 'No longer used. It held the newest last-shown time on the job''s first page of ads, which is now kept in the column checkpoint.';
-
-COMMENT ON COLUMN jobs.fresh IS 'No longer used. Early releases counted here the ads that the job was the first to find within its check.';
-
-COMMENT ON COLUMN jobs.parent_id IS 'No longer used. Early releases split a large job into smaller ones, and stored the ID of the original job here.';
-
-COMMENT ON COLUMN jobs.asker IS 'No longer used. It identified who had requested the job, which is now kept in the column requester.';
 
 COMMENT ON COLUMN jobs.admitted IS 'True once the job has been released to the workers through Redis, and false while it waits for its turn. Only a few jobs are released at a time, so that one user''s many jobs cannot hold up everybody else''s.';
 
@@ -2233,23 +2130,6 @@ COMMENT ON COLUMN mentions.word IS 'The spelling of the client''s name that was 
 COMMENT ON COLUMN mentions.is_news IS 'True if the mention may be reported to users as news. False, for example, if the ad was last shown over 30 days before the mention was found, or if the phrase was already known from the advertiser''s other recent ads.';
 
 COMMENT ON COLUMN mentions."position" IS 'A serial number that is used to decide whether a user has already been told of the mention. It comes from the same sequence as events.position. Null if the mention is not announced to users (is_news is false).';
-
-CREATE TABLE new_wordings (
-    domain text NOT NULL COLLATE "C",
-    advertiser_id text NOT NULL COLLATE "C",
-    creative_id text NOT NULL COLLATE "C",
-    fetch_id bigint NOT NULL,
-    known_at timestamp with time zone NOT NULL,
-    read_ads integer
-);
-
-COMMENT ON TABLE new_wordings IS 'No longer used; the table events has replaced this table. One row was an ad whose text was new for its domain. Remaining rows are deleted together with their checks in fetches.';
-
-COMMENT ON COLUMN new_wordings.fetch_id IS 'No longer used. It was the complete check in which the ad counted as new (fetches.id).';
-
-COMMENT ON COLUMN new_wordings.known_at IS 'No longer used. It was the time at which the ad''s text was recognised as new.';
-
-COMMENT ON COLUMN new_wordings.read_ads IS 'No longer used. It was the number of the domain''s recent ads whose text had been read, or null if all had been read.';
 
 CREATE TABLE offer_ads (
     topic integer NOT NULL,
@@ -2415,7 +2295,6 @@ CREATE TABLE page_log (
     page bigint NOT NULL,
     fence bigint NOT NULL,
     holder text NOT NULL,
-    incarnation bigint DEFAULT 0 NOT NULL,
     cursor_in text,
     cursor_out text,
     ads integer NOT NULL,
@@ -2431,8 +2310,6 @@ COMMENT ON COLUMN page_log.page IS 'The number of the page among those that the 
 COMMENT ON COLUMN page_log.fence IS 'Which run of the job stored the page. It is the value at that time of jobs.fence, a counter that rises whenever a worker takes the job.';
 
 COMMENT ON COLUMN page_log.holder IS 'The name of the worker that stored the page, such as bulk.1.';
-
-COMMENT ON COLUMN page_log.incarnation IS 'No longer used. Early releases stored a number here to tell apart worker processes with the same name.';
 
 COMMENT ON COLUMN page_log.cursor_in IS 'The pagination cursor that the job had saved before this page. Null if the job was at the start of the list.';
 
@@ -2637,7 +2514,6 @@ CREATE TABLE quota (
     ends_at timestamp with time zone,
     left_at_start bigint DEFAULT 0 NOT NULL,
     automatic bigint DEFAULT 0 NOT NULL,
-    was_automatic boolean DEFAULT false NOT NULL,
     read_at timestamp with time zone,
     asked_at timestamp with time zone,
     searched_at timestamp with time zone,
@@ -2671,8 +2547,6 @@ COMMENT ON COLUMN quota.ends_at IS 'The end of the current budget period: the en
 COMMENT ON COLUMN quota.left_at_start IS 'The number of searches that were left in the plan when the current budget period began. It is 0 until the first period has begun.';
 
 COMMENT ON COLUMN quota.automatic IS 'The number of searches used in the current budget period by automatic work, such as the scheduled checks for watches, lists and brand alerts.';
-
-COMMENT ON COLUMN quota.was_automatic IS 'No longer used. It said whether the latest search belonged to an automatic check.';
 
 COMMENT ON COLUMN quota.read_at IS 'When the provider last reported the account''s balance. Null if it never has.';
 
@@ -2724,7 +2598,6 @@ CREATE TABLE report_choices (
     unticked text[] DEFAULT '{}'::text[] NOT NULL COLLATE "C",
     chosen_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
     client_name text DEFAULT ''::text NOT NULL,
-    draft jsonb,
     replaced jsonb DEFAULT '[]'::jsonb NOT NULL,
     submissions text[] DEFAULT '{}'::text[] NOT NULL
 );
@@ -2732,8 +2605,6 @@ CREATE TABLE report_choices (
 COMMENT ON TABLE report_choices IS 'One row holds a user''s latest settings for the reports to one client on a list, such as the title and the competitors. They are used to prefill the report form.';
 
 COMMENT ON COLUMN report_choices.unticked IS 'The items that the user has excluded from this client''s reports, such as news and saved ads. Each is stored as a key, such as "elm.example/event12" for event 12 of the competitor elm.example.';
-
-COMMENT ON COLUMN report_choices.draft IS 'No longer used. Drafts of reports are now stored in the table report_drafts.';
 
 COMMENT ON COLUMN report_choices.replaced IS 'Texts of the report form that were overwritten, as a JSON array, kept so that the user can recover them. A text gets here when the user overwrites it from an outdated browser tab, or by copying another period''s draft.';
 
@@ -3154,7 +3025,6 @@ COMMENT ON VIEW team_domains IS 'One row is a domain on a list that the site''s 
 CREATE TABLE turns (
     name text NOT NULL,
     holder text NOT NULL,
-    incarnation bigint DEFAULT 0 NOT NULL,
     expires_at timestamp with time zone NOT NULL,
     process text
 );
@@ -3165,9 +3035,7 @@ COMMENT ON COLUMN turns.name IS 'The name of the lock, such as "sweeper" for the
 
 COMMENT ON COLUMN turns.holder IS 'The name of the process that last acquired the lock, such as the worker bulk.1.';
 
-COMMENT ON COLUMN turns.incarnation IS 'No longer used. Early releases stored a number here to tell apart worker processes with the same name.';
-
-COMMENT ON COLUMN turns.process IS 'The unique ID of the process that last acquired the lock, which tells apart processes with the same name. Early releases do not write this column, so it may be null or left over from an earlier holder.';
+COMMENT ON COLUMN turns.process IS 'The unique ID of the process that last acquired the lock, which tells apart processes with the same name.';
 
 CREATE VIEW undecided_jobs AS
  SELECT id,
@@ -3314,19 +3182,6 @@ COMMENT ON TABLE watches IS 'One row says that a user watches a domain or an adv
 
 COMMENT ON COLUMN watches.is_rival IS 'True if the user watches the domain as a competitor, false if as a client. Users are not asked to review the advertisers of a domain that is only a competitor to them.';
 
-CREATE VIEW watched_domains AS
- SELECT watches.user_id,
-    watches.domain
-   FROM watches
-UNION
- SELECT list_watches.user_id,
-    list_domains.domain
-   FROM ((list_watches
-     JOIN lists ON (((lists.id = list_watches.list_id) AND (lists.shared OR (lists.user_id = list_watches.user_id)))))
-     JOIN list_domains ON ((list_domains.list_id = lists.id)));
-
-COMMENT ON VIEW watched_domains IS 'No longer used. One row is a user and a domain that the user watches, but the view ignores access to lists through the team. The code uses WATCHED_SQL in ppcfetch/tracking/scope.py instead.';
-
 CREATE TABLE wording_queue (
     id bigint NOT NULL,
     domain text NOT NULL COLLATE "C",
@@ -3384,11 +3239,11 @@ COMMENT ON COLUMN workers.threads IS 'The number of threads with which the worke
 
 COMMENT ON COLUMN workers.lease IS 'How long the worker''s lease on a job stays valid without a heartbeat. Null if it has not reported this setting.';
 
-COMMENT ON COLUMN workers.process_key IS 'The key of the PostgreSQL advisory lock that the worker''s connections hold to show that it is alive. Older releases do not write it, so it may be null or left over from an earlier process.';
+COMMENT ON COLUMN workers.process_key IS 'The key of the PostgreSQL advisory lock that the worker''s connections hold to show that it is alive.';
 
 COMMENT ON COLUMN workers.server_started_at IS 'When the PostgreSQL server on which the worker held its advisory lock (process_key) was started. If the server has restarted since, a missing lock does not mean that the worker has died. Null if no lock was recorded.';
 
-COMMENT ON COLUMN workers.seen_at IS 'When the worker last renewed its registration. Older releases do not write this column, so it may be null or left over from an earlier process.';
+COMMENT ON COLUMN workers.seen_at IS 'When the worker last renewed its registration.';
 
 ALTER TABLE ONLY account_mail
     ADD CONSTRAINT account_mail_change_id_key UNIQUE (change_id);
@@ -3462,9 +3317,6 @@ ALTER TABLE ONLY domain_activity
 ALTER TABLE ONLY domain_advertisers
     ADD CONSTRAINT domain_advertisers_pkey PRIMARY KEY (domain, advertiser_id);
 
-ALTER TABLE ONLY domain_days
-    ADD CONSTRAINT domain_days_pkey PRIMARY KEY (domain, day);
-
 ALTER TABLE ONLY domain_summaries
     ADD CONSTRAINT domain_summaries_pkey PRIMARY KEY (domain);
 
@@ -3530,9 +3382,6 @@ ALTER TABLE ONLY mention_queue
 
 ALTER TABLE ONLY mentions
     ADD CONSTRAINT mentions_pkey PRIMARY KEY (client, rival, advertiser_id, checksum, creative_id);
-
-ALTER TABLE ONLY new_wordings
-    ADD CONSTRAINT new_wordings_pkey PRIMARY KEY (fetch_id, advertiser_id, creative_id);
 
 ALTER TABLE ONLY offer_ads
     ADD CONSTRAINT offer_ads_pkey PRIMARY KEY (creative_id, advertiser_id, domain, topic, first_day);
@@ -3763,8 +3612,6 @@ CREATE INDEX domain_advertisers_by_ads ON domain_advertisers USING btree (domain
 
 CREATE INDEX domain_advertisers_by_advertiser ON domain_advertisers USING btree (advertiser_id, ads DESC, domain);
 
-CREATE INDEX domain_advertisers_by_arrival ON domain_advertisers USING btree (domain, arrived_in) WHERE (arrived_in IS NOT NULL);
-
 CREATE INDEX domains_by_check ON domains USING btree (checked_at) WHERE (checked_at IS NOT NULL);
 
 CREATE INDEX domains_by_piece ON domains USING gin (pieces(COALESCE(title, domain)));
@@ -3841,10 +3688,6 @@ CREATE INDEX jobs_need_permit ON jobs USING btree (pool, requester, turn, id) WH
 
 CREATE INDEX jobs_of_placements ON jobs USING btree (((task ->> 'person'::text)), created_at) WHERE (kind = 'countries'::text);
 
-CREATE INDEX jobs_parts_waiting ON jobs USING btree (fetch_id, id) WHERE ((state = 'queued'::text) AND (NOT admitted) AND (parent_id IS NOT NULL));
-
-CREATE INDEX jobs_waiting ON jobs USING btree (pool, asker, due_at, id) WHERE ((state = 'queued'::text) AND (NOT admitted) AND (parent_id IS NULL));
-
 CREATE INDEX list_alerts_by_alert ON list_alerts USING btree (alert_id);
 
 CREATE INDEX list_domains_by_domain ON list_domains USING btree (domain);
@@ -3852,8 +3695,6 @@ CREATE INDEX list_domains_by_domain ON list_domains USING btree (domain);
 CREATE INDEX list_watches_by_list ON list_watches USING btree (list_id);
 
 CREATE INDEX mentions_in_order ON mentions USING btree ("position");
-
-CREATE INDEX new_wordings_by_time ON new_wordings USING btree (domain, known_at);
 
 CREATE INDEX offer_ads_by_topic ON offer_ads USING btree (domain, topic, advertiser_id, last_day, creative_id);
 
@@ -3943,11 +3784,7 @@ CREATE CONSTRAINT TRIGGER assign_position AFTER INSERT ON events DEFERRABLE INIT
 
 CREATE CONSTRAINT TRIGGER assign_position AFTER INSERT ON mentions DEFERRABLE INITIALLY DEFERRED FOR EACH ROW WHEN (new.is_news) EXECUTE FUNCTION assign_mention_position();
 
-CREATE TRIGGER cancel_abandoned_check BEFORE UPDATE OF needs_consent ON jobs FOR EACH ROW WHEN ((new.task ? 'abandoned'::text)) EXECUTE FUNCTION cancel_abandoned_check();
-
 CREATE TRIGGER drop_picture_of_links AFTER UPDATE ON ad_content FOR EACH ROW WHEN (((old.picture IS NOT NULL) AND (new.picture IS NULL))) EXECUTE FUNCTION drop_picture_of_links();
-
-CREATE TRIGGER forget_counting_rules BEFORE UPDATE OF series ON domain_activity FOR EACH ROW EXECUTE FUNCTION forget_counting_rules();
 
 CREATE TRIGGER guard_second_factor_rule AFTER DELETE OR UPDATE ON facts FOR EACH ROW WHEN ((old.name = 'second factor required'::text)) EXECUTE FUNCTION guard_second_factor_rule();
 
@@ -3967,11 +3804,9 @@ CREATE TRIGGER hide_name BEFORE INSERT OR UPDATE OF advertisers ON suggestions F
 
 CREATE TRIGGER inherit_content AFTER INSERT ON ads REFERENCING NEW TABLE AS added FOR EACH STATEMENT EXECUTE FUNCTION inherit_content();
 
-CREATE TRIGGER jobs_arrive BEFORE INSERT ON jobs FOR EACH ROW EXECUTE FUNCTION jobs_arrive();
-
-CREATE TRIGGER jobs_have_arrived AFTER INSERT ON jobs FOR EACH ROW WHEN ((new.fetch_id IS NOT NULL)) EXECUTE FUNCTION jobs_have_arrived();
-
 CREATE TRIGGER jobs_wait BEFORE UPDATE ON jobs FOR EACH ROW WHEN (((new.state = 'queued'::text) AND (NOT new.admitted) AND (NOT new.needs_permit) AND ((old.state <> 'queued'::text) OR old.admitted OR (old.pool <> new.pool)))) EXECUTE FUNCTION jobs_wait();
+
+CREATE TRIGGER link_job_to_check BEFORE INSERT ON jobs FOR EACH ROW WHEN (((new.kind = 'walk'::text) AND (new.fetch_id IS NULL))) EXECUTE FUNCTION link_job_to_check();
 
 CREATE TRIGGER note_backdated_move AFTER UPDATE OF day ON events FOR EACH ROW WHEN (((new.move IS NOT NULL) AND (new.away_since IS NULL) AND (new.day < (old.day - 7)))) EXECUTE FUNCTION note_revised_event('day:');
 
@@ -4088,9 +3923,6 @@ ALTER TABLE ONLY lists
 
 ALTER TABLE ONLY logos
     ADD CONSTRAINT logos_user_id_fkey FOREIGN KEY (user_id) REFERENCES users(id) ON DELETE CASCADE;
-
-ALTER TABLE ONLY new_wordings
-    ADD CONSTRAINT new_wordings_fetch_id_fkey FOREIGN KEY (fetch_id) REFERENCES fetches(id) ON DELETE CASCADE;
 
 ALTER TABLE ONLY offer_links
     ADD CONSTRAINT offer_links_list_id_fkey FOREIGN KEY (list_id) REFERENCES lists(id) ON DELETE CASCADE;

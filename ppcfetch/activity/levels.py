@@ -11,11 +11,9 @@ from dataclasses import dataclass, field
 from datetime import date, timedelta
 from functools import cached_property
 from itertools import zip_longest
-from statistics import median_high
 
 from ppcfetch.activity.thresholds import (
     BIG_SHARE,
-    CONFIRM_DAYS,
     LAG_DAYS,
     LAUNCH_GROWTH,
     LAUNCH_PACE,
@@ -34,23 +32,6 @@ _MIN_DAYS_BEHIND = 2
 def is_big_difference(one: int, other: int) -> bool:
     """Return whether two numbers of ads differ by enough to be worth reporting."""
     return abs(one - other) >= max(MIN_CHANGE_ADS, BIG_SHARE * max(one, other))
-
-
-@dataclass(frozen=True, slots=True)
-class LevelChange:
-    """The median level of the week before a period, and of the period's last week."""
-
-    before: int
-    after: int
-    is_provisional: bool = False
-    """Whether this is a fall so recent that late-listed ads may still undo it."""
-    is_inferred: bool = False
-    """Whether the earlier week lies before tracking began, where pauses cannot be seen."""
-
-    @property
-    def difference(self) -> int:
-        """The ads gained; negative for a fall."""
-        return self.after - self.before
 
 
 @dataclass(frozen=True)
@@ -204,30 +185,6 @@ class Activity:
         counts = [(ad_format, sum(starts[days])) for ad_format, starts in self.starts.items()]
         return {name: ads for name, ads in sorted(counts, key=lambda item: -item[1]) if ads}
 
-    def change(self, first: date, last: date) -> LevelChange | None:
-        """Return the change in level over a period, for programs. Pages use `comparison`.
-
-        Return None if the period has no level yet, or begins less than a week after `first_day`.
-        """
-        start, end = self._index(first), self._index(min(last, self.last_day)) + 1
-        if start < WEEK or end <= start:
-            return None
-        before, after = (
-            _median_of_week_before(self.regular, start),
-            _median_of_week_before(self.regular, end),
-        )
-        if after < before:  # Removal from the archive does not count as a fall.
-            removed = self.removals(first - timedelta(days=WEEK), last)
-            before = max(after, before - sum(removed.values()))
-        # Add the same rare ads to both sides, so that the figures match the displayed count.
-        rare = _median_of_week_before(self._levels_with_rare, end) - after
-        return LevelChange(
-            before + rare,
-            after + rare,
-            is_provisional=after < before and self._is_unconfirmed_fall(before, after, end),
-            is_inferred=first - timedelta(days=WEEK) < self.tracked_from,
-        )
-
     @cached_property
     def _daily_counts(self) -> Sequence[int | None]:
         """`running_on` for each day up to the check."""
@@ -240,11 +197,6 @@ class Activity:
     def _levels_with_rare(self) -> Sequence[int]:
         return list(map(sum, zip_longest(self.regular, self.rare, fillvalue=0)))
 
-    def _is_unconfirmed_fall(self, before: int, after: int, end: int) -> bool:
-        """Return whether the level was above the fall's midpoint within the last two weeks."""
-        recent_levels = self.regular[len(self.regular) - CONFIRM_DAYS + 1 : end]
-        return any(2 * level > before + after for level in recent_levels)
-
     def _index(self, day: date) -> int:
         return (day - self.first_day).days
 
@@ -256,7 +208,3 @@ class Activity:
         return {
             first + timedelta(days=index): ads for index, ads in enumerate(series, start) if ads
         }
-
-
-def _median_of_week_before(levels: Sequence[int], end: int) -> int:
-    return median_high(levels[end - WEEK : end])

@@ -92,7 +92,7 @@ def read_running(connection: Connection, domain: str) -> RunningAds | None:
     if row is None:
         return None
     running = _RUNNING_ADS_DECODER.decode(row.running)
-    # A worker of an earlier release updates the row but not `running`, which is then stale.
+    # Some stored rows have a `running` that is left over from an earlier count.
     return running if running.fetch_id == row.fetch_id else None
 
 

@@ -15,14 +15,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.activity.store import read_activity
 from ppcfetch.catalogue.absence import read_absences
 from ppcfetch.catalogue.ads import newest_ads
-from ppcfetch.catalogue.figures import (
-    AsOf,
-    end_of,
-    read_as_of,
-    read_back_to,
-    read_figures,
-    read_months,
-)
+from ppcfetch.catalogue.figures import AsOf, read_as_of, read_back_to, read_figures, read_months
 from ppcfetch.catalogue.named_domains import read_named_domains
 from ppcfetch.catalogue.payers import PayingAdvertiser, count_active_payers, read_domain_advertisers
 from ppcfetch.catalogue.running import with_running
@@ -35,7 +28,7 @@ from ppcfetch.catalogue.window import (
     read_matching_outlines,
 )
 from ppcfetch.catalogue.words import describe_cut_list
-from ppcfetch.days import archive_day, start_of
+from ppcfetch.days import archive_day, end_of, start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.postgres.early_counts import read_early_counts
 from ppcfetch.fetching.refresh.postgres.list_end import read_cut_lists

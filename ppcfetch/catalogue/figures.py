@@ -25,10 +25,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.activity.running import ListedAdsFilter, RunningAds
 from ppcfetch.archive.ad import Ad, AdFormat
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
-from ppcfetch.days import ACTIVE_PERIOD as ACTIVE_PERIOD  # noqa: PLC0414 - also imported from here
-from ppcfetch.days import ARCHIVE_LAG, archive_day, start_of
-from ppcfetch.days import RECENT_PERIOD as RECENT_PERIOD  # noqa: PLC0414 - also imported from here
-from ppcfetch.days import end_of as end_of  # noqa: PLC0414 - also imported from here
+from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, RECENT_PERIOD, archive_day, end_of, start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 

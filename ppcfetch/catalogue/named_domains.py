@@ -8,7 +8,8 @@ from datetime import datetime
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.catalogue.figures import AsOf, Shown, end_of
+from ppcfetch.catalogue.figures import AsOf, Shown
+from ppcfetch.days import end_of
 from ppcfetch.domains.domain_name import DomainName
 
 MAX_NAMED_DOMAINS = 50

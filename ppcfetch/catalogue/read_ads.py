@@ -16,10 +16,10 @@ from ppcfetch.archive.ad import Ad, AdFormat, Preview, PreviewKind
 from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS_BY_CODE
 from ppcfetch.archive.content import Words
 from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, STORED_AD_COLUMNS, stored_ads
-from ppcfetch.catalogue.figures import AsOf, end_of
+from ppcfetch.catalogue.figures import AsOf
 from ppcfetch.catalogue.period import IN_PERIOD_SQL
 from ppcfetch.catalogue.views import ContentState, DomainQuery, Outline, StoredAd, StoredContent
-from ppcfetch.days import ACTIVE_PERIOD
+from ppcfetch.days import ACTIVE_PERIOD, end_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 

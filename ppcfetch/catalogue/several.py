@@ -7,14 +7,8 @@ from collections.abc import Iterable, Mapping
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.catalogue.figures import (
-    ACTIVE_PERIOD,
-    ALL_ADVERTISERS,
-    RECENT_COUNTS_SQL,
-    RECENT_PERIOD,
-    Figures,
-)
-from ppcfetch.days import archive_day_sql
+from ppcfetch.catalogue.figures import ALL_ADVERTISERS, RECENT_COUNTS_SQL, Figures
+from ppcfetch.days import ACTIVE_PERIOD, RECENT_PERIOD, archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
 
 # A comparison with `clock_timestamp()`, which is volatile, could not be an index condition.

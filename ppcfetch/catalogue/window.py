@@ -16,7 +16,7 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.placements import PLATFORM_NAMES
 from ppcfetch.catalogue.ads import list_ads, newest_ads, unread_or_young_ads
 from ppcfetch.catalogue.coverage import count_by_format, count_undated
-from ppcfetch.catalogue.figures import AsOf, Bounds, Shown, end_of, new_ad_cutoff, read_figures
+from ppcfetch.catalogue.figures import AsOf, Bounds, Shown, new_ad_cutoff, read_figures
 from ppcfetch.catalogue.payers import read_domain_advertisers
 from ppcfetch.catalogue.read_ads import (
     MAX_DISTINCT_ADS,
@@ -36,7 +36,7 @@ from ppcfetch.catalogue.views import (
     StoredAd,
 )
 from ppcfetch.catalogue.wordings import landing_page
-from ppcfetch.days import archive_day
+from ppcfetch.days import archive_day, end_of
 from ppcfetch.domains.domain_name import DomainName
 
 MAX_PAGE_ADVERTISERS = 50

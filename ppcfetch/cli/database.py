@@ -85,7 +85,7 @@ def upgrade(*, as_json: bool) -> None:
         click.echo(f"The schema is already at the newest revision ({new_revision}).")
     else:
         click.echo(f"Updated the schema from {old_revision or 'nothing'} to {new_revision}.")
-    for advice in advice_after_upgrade(releases, old_revision):
+    for advice in advice_after_upgrade(releases):
         click.echo(advice, err=True)
 
 

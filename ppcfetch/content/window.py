@@ -20,10 +20,9 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.archive.ad import AdFormat, Preview
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE, PREVIEW_KINDS_BY_CODE
-from ppcfetch.catalogue.figures import RECENT_PERIOD
 from ppcfetch.catalogue.read_ads import READ_SINCE_SQL
-from ppcfetch.days import archive_day_sql
-from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.days import RECENT_PERIOD, archive_day_sql
+from ppcfetch.news_kinds import Kind
 from ppcfetch.verdicts.accounts import read_records
 from ppcfetch.words import _
 

@@ -81,7 +81,6 @@ def _run_naive(rig: Rig) -> Figures:
         "pending_that_set_off_the_alarm": queue.overdue(threshold),
         "never_delivered": len(JOBS) - len(queue.started()),
         "consumer_names": len(pending),
-        "archive_pages_asked_again": rig.pages_asked_again(JOBS),
         "lost": len(JOBS) - done_count,
         "doubled": queue.pages_again(),
     }
@@ -126,7 +125,6 @@ def _run_ppcfetch(rig: Rig) -> Figures:
         ),
         "never_delivered": sum(not fetch.leases for fetch in fetches),
         "consumer_names": len(consumers),
-        "archive_pages_asked_again": rig.pages_asked_again(JOBS),
         **losses(rig, JOBS),
     }
 

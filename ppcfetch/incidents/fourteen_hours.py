@@ -68,7 +68,6 @@ def _run_naive(rig: Rig) -> Figures:
         "deliveries_of_the_long_job": deliveries,
         "workers_on_it_at_once": queue.at_once(LONG_JOB_DOMAIN),
         **_wait_figures(rig, waits),
-        "archive_pages_asked_again": rig.pages_asked_again([LONG_JOB_DOMAIN]),
         "lost": job_count - len(queue.finished()),
         "doubled": queue.pages_again(),
     }
@@ -91,7 +90,6 @@ def _run_ppcfetch(rig: Rig) -> Figures:
         "deliveries_of_the_long_job": fetches_of(engine, [LONG_JOB_DOMAIN])[0].leases,
         "workers_on_it_at_once": workers_at_once(engine, LONG_JOB_DOMAIN),
         **_wait_figures(rig, waits),
-        "archive_pages_asked_again": rig.pages_asked_again([LONG_JOB_DOMAIN]),
         **losses(rig, jobs),
     }
 

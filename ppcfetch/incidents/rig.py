@@ -125,21 +125,6 @@ class Rig:
         """Configure the emulator, as with `latency_ms=100`; no arguments restore its defaults."""
         self._call_emulator("PUT", "behaviour", json.dumps(behaviour).encode())
 
-    def pages_asked_again(self, domains: Collection[str]) -> int:
-        """Count repeated page requests for the domains, and clear the emulator's request log.
-
-        First pages are not counted, because ppcfetch reads them twice on purpose.
-        """
-        searches = json.loads(self._call_emulator("GET", "requests"))["searches"]
-        self._call_emulator("DELETE", "requests")
-        pages = [
-            (search["domain"], search["cursor"])
-            for search in searches
-            if search["domain"] in domains
-        ]
-        later_pages = [(domain, cursor) for domain, cursor in pages if cursor]
-        return len(later_pages) - len(set(later_pages))
-
     def truth(self, domain: str) -> set[str]:
         """Return the IDs of all ads that the archive has for a domain."""
         lines = self._call_emulator("GET", f"truth/{domain}").splitlines()

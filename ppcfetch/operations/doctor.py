@@ -159,7 +159,6 @@ def diagnose_recovery(
     outcomes = {
         "sessions": f"within seconds if killed, after {wait} if frozen or without power",
         "pooler": f"after {wait}, since a pooler or missing rights hide database sessions",
-        "release": f"after {wait}, since release 0.9.0 and older leave no evidence of a crash",
     }
     clauses = [
         f"jobs of {', '.join(names)} are taken over {outcome}"

@@ -76,7 +76,6 @@ class JobFilter:
     domain: DomainName | None = None
     after: int | None = None
     """The ID of the last job on the previous page."""
-    with_discarded: bool = True
     error: str | None = None
     """Only jobs whose error contains this text."""
     since: datetime | None = None
@@ -139,8 +138,6 @@ class JobViews:
             # Inlined and joined with OR, so that PostgreSQL can use a partial index for each.
             states = " OR ".join(f"state = '{state}'" for state in sorted(wanted.states))
             conditions.append(f"({states})")
-        if not wanted.with_discarded:
-            conditions.append("discarded_at IS NULL")
         if wanted.only_undecided:
             conditions.append("id IN (SELECT id FROM undecided_jobs)")
         statement = text(

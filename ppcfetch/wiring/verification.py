@@ -147,24 +147,18 @@ def _ask_what_is_due(due: DueVerification, session: ProbeContext, database: Engi
 def open_session(
     settings: Settings,
     journal: Journal,
-    acquire: Acquire | None = None,
     *,
     limiter: PoliteRateLimiter | None = None,
 ) -> Iterator[ProbeContext]:
-    """Yield the clients for the probes, which record their traffic in `journal`.
-
-    Pass `acquire` to share the workers' rate limit; otherwise an in-process limiter is used.
-    """
+    """Yield the clients for the probes, which record their traffic in `journal`."""
     source = find_source(settings)
     clock = SystemClock()
-    if acquire is None:
-        local_limiter = LocalRateLimiter(settings.egresses, settings.requests_per_second, clock)
-        # This process may use the whole configured rate.
-        local_limiter.shared_by(1)
-        acquire = local_limiter.acquire
+    local_limiter = LocalRateLimiter(settings.egresses, settings.requests_per_second, clock)
+    # This process may use the whole configured rate.
+    local_limiter.shared_by(1)
 
     def wait_for_egress() -> str:
-        while not isinstance(permit := acquire(), Permit):
+        while not isinstance(permit := local_limiter.acquire(), Permit):
             clock.sleep(permit.total_seconds())
         return permit.egress
 

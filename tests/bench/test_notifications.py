@@ -8,7 +8,7 @@ from time import perf_counter
 
 from ppcfetch.days import archive_today
 from ppcfetch.infrastructure.database.snapshot import snapshot
-from ppcfetch.reporting.messages.finding import prepare
+from ppcfetch.reporting.messages.finding import prepare_and_hold
 from ppcfetch.reporting.messages.rhythm import Rhythm
 from ppcfetch.reporting.messages.running_ads import with_running_ads
 from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions
@@ -38,7 +38,7 @@ def subscribed(site, case):
 def write_news(engine, subscription):
     """Write the week's news as a daily e-mail, which has no table."""
     daily = replace(subscription, choice=replace(subscription.choice, rhythm=Rhythm.DAILY))
-    notice = prepare(engine, daily, is_test=False).notice
+    notice = prepare_and_hold(engine, daily, is_test=False)[0].notice
     write_text(notice, PLACES)
     write_html(notice, PLACES)
     assert not notice.running

@@ -8,8 +8,6 @@ from zipfile import ZipFile
 import pytest
 
 from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.infrastructure.database.releases import Release
-from tests.e2e.rolling_deploy.sources import check_out
 from tests.support.archives.sources import environment_for
 from tests.support.waiting import wait_until
 
@@ -157,27 +155,6 @@ def test_readers_are_told_once_what_is_counted(deployment, chosen, note):
     assert note in visitor.get(f"/brands/{OAK}").select_one("#searches").text
     no_ads = "lists no ads that were shown in the United Kingdom." if chosen else "only invented"
     assert no_ads in visitor.get("/domains/elm.example").text
-
-
-def test_a_running_worker_of_a_release_without_countries_stores_nothing(deployment, tmp_path):
-    british = add_ads(deployment, "GB", 2)
-    add_ads(deployment, "US", 3)
-    (source := tmp_path / "old").mkdir()
-    check_out(Release("0.10.0", "0072"), source)
-    fork_server, deployment.fork_server = deployment.fork_server, None
-    old = deployment.start_worker(PYTHONPATH=str(source))
-    deployment.fork_server = fork_server
-    deployment.start_worker("bulk", PPCFETCH_ONLY_COUNTRY="GB")
-
-    # That release trusts its last poll for half a second.
-    wait_until(lambda: old.events("pool.paused"), describe="the old worker has noticed")
-    deployment.ask(OAK)
-    deployment.start_worker()
-    deployment.wait_for_end(OAK)
-
-    assert "needs release 0.11.0" in old.events("pool.paused")[0]["reason"]
-    assert old.events("lease.taken") == []
-    assert set(deployment.stored(OAK)) == british
 
 
 def test_a_mistyped_country_stops_only_the_first_check(deployment):

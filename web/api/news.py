@@ -12,15 +12,14 @@ from typing import Any
 from flask import request, url_for
 from pydantic import Field, field_validator
 
+from ppcfetch.news_kinds import Kind, MoveKind
 from ppcfetch.reporting.inbox.news import NewsSelection
 from ppcfetch.reporting.inbox.watched import NewsPage, read_news_page
-from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.selection import EventFilter
 from ppcfetch.tracking.news.rows.act_rows import is_third_party_act
 from ppcfetch.tracking.news.words.act_words import act_data
 from ppcfetch.tracking.news.words.descriptions import describe
-from ppcfetch.tracking.phrases.moves import MoveKind
 from ppcfetch.tracking.watches.watch_list import read_news_start
 from ppcfetch.verdicts import Verdict
 from web.api.answers import Answer, RunningAds

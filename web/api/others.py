@@ -10,6 +10,7 @@ from ppcfetch.catalogue.words import describe_no_ads
 from ppcfetch.domains.targets import parse_advertiser
 from ppcfetch.errors import NotFound
 from ppcfetch.tracking.lists.search import search_for
+from ppcfetch.words import sanitise_text
 from web.api.answers import (
     Ad,
     Advertiser,
@@ -26,7 +27,6 @@ from web.api.answers import (
 from web.api.questions import MAX_API_QUERY_LENGTH, Search
 from web.domain_page.reading import read_domain
 from web.http.visitor import current_user, services, site
-from web.rendering.formatting import sanitise_text
 
 
 def get_advertiser(advertiser: str) -> Advertiser:

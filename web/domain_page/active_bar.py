@@ -18,7 +18,7 @@ from ppcfetch.fetching.refresh.fetch import Fetch
 from ppcfetch.fetching.refresh.postgres.agreement import RemainingCost
 from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS
 from ppcfetch.queue.pause import Pause
-from ppcfetch.words import _, duration, format_moment, number, plural, rough_duration
+from ppcfetch.words import _, duration, format_moment, number, plural, rough_duration, sanitise_text
 from web.domain_page.bar import BarState, FreshnessBar, describe_total, join_details
 from web.domain_page.estimates import (
     PICKUP_TIME,
@@ -31,7 +31,6 @@ from web.rendering.costs import (
     describe_hourly_limit,
     describe_shortfall,
 )
-from web.rendering.formatting import sanitise_text
 
 _LOCAL_WAIT_REASONS = frozenset({*PAYER_LIMITS, WaitReason.DISK_FULL})
 """These reasons would make a job wait even if the archive were reachable."""

@@ -24,14 +24,14 @@ from ppcfetch.catalogue.words import (
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
 from ppcfetch.fetching.refresh.postgres.agreement import RemainingCost
 from ppcfetch.tracking.shares.cost import describe_rest_price
-from ppcfetch.words import _, ago, format_moment, number
+from ppcfetch.words import _, ago, format_moment, number, sanitise_text
 from web.domain_page.bar import EMPTY_HTML, BarState, FreshnessBar, describe_total, join_details
 from web.domain_page.estimates import expected_page_range, format_rough_duration
 from web.rendering.costs import (
     describe_allowance,
     describe_plan_balance,
 )
-from web.rendering.formatting import sanitise_text, time_tag
+from web.rendering.formatting import time_tag
 
 COMPLETE_FRACTION = 0.9
 """The archive's total is rounded, so this fraction of its lower bound counts as complete."""

@@ -22,13 +22,12 @@ from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.catalogue.words import FORMAT_LABELS, count_ads
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.words import _
+from ppcfetch.words import _, sanitise_text
 from web.domain_page.facets import SHOWN_LABELS, Option
 from web.domain_page.selection import parse_enum, period_and_platform, selection_from
 from web.domain_page.unread import reading_form
 from web.domain_page.watching import page_poll_interval
 from web.http.visitor import services
-from web.rendering.formatting import sanitise_text
 
 ADS_ON_PAGE = 24
 MAX_TOKEN_LENGTH = 200

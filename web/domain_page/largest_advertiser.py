@@ -1,6 +1,6 @@
 """Name the advertiser with the most running ads, for the `summary` of a domain's page."""
 
-from flask import has_request_context, url_for
+from flask import url_for
 from markupsafe import Markup, escape
 
 from ppcfetch.catalogue.payers import PayingAdvertiser
@@ -62,8 +62,7 @@ def _name(advertiser: PayingAdvertiser) -> Markup:
     """Return the linked name, with its warning if the advertiser is marked as somebody else."""
     label = advertiser.label if sanitise_text(advertiser.name) else _("an unnamed advertiser")
     name = Markup("<bdi>{}</bdi>").format(label)
-    if has_request_context():  # Other programs can call `summarize` without a site to link to.
-        name = link_tag(url_for("pages.advertiser", advertiser_id=advertiser.advertiser_id), name)
+    name = link_tag(url_for("pages.advertiser", advertiser_id=advertiser.advertiser_id), name)
     if advertiser.verdict is not WARNING_VERDICT:
         return name
     warning = _("marked as somebody else, not the owner")

@@ -12,7 +12,7 @@ from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.views import DomainPage, StoredAd
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.news_kinds import Kind
 from ppcfetch.tracking.lists.roles import read_rivals
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.history import first_day_of, start_of_30_days

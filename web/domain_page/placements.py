@@ -48,7 +48,6 @@ class PlacementEstimate:
     """The number of ads, taken from the most recently shown."""
     is_all: bool
     """Whether these are all of the domain's ads."""
-    most_countries: int = MAX_LOOK_UP_COUNTRIES
     is_recent: bool = False
     """Whether these are exactly the ads of the last 30 days."""
 

@@ -7,8 +7,9 @@ may not browse the site must not learn which other domains were looked up here.
 from collections.abc import Iterable
 from dataclasses import replace
 
-from ppcfetch.catalogue.payers import PayingAdvertiser, VerdictBasis, with_own_verdicts
+from ppcfetch.catalogue.payers import PayingAdvertiser, with_own_verdicts
 from ppcfetch.catalogue.views import DomainPage, DomainQuery
+from ppcfetch.verdicts.rule import VerdictBasis
 from web.domain_page.cache import page_cache
 from web.http.visitor import current_user, may_browse, services
 

@@ -39,6 +39,7 @@ from ppcfetch.reporting.reports.facts import Facts, read_chart_events
 from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.history import describe_wording_limit
+from ppcfetch.verdicts.words import VERDICT_LABELS
 from ppcfetch.words import _
 from web.domain_page.bar import EMPTY_HTML, BarAction, BarState, FreshnessBar, join_details
 from web.domain_page.cache import data_version, page_cache
@@ -57,13 +58,7 @@ from web.domain_page.latest import latest_news_cards
 from web.domain_page.limits import describe_refusal, within_limits
 from web.domain_page.outcome import link_to_outcome
 from web.domain_page.paid_domains import paid_domains
-from web.domain_page.payers import (
-    VERDICT_LABELS,
-    PayerPage,
-    page_of_payers,
-    payer_rows,
-    with_every_warning,
-)
+from web.domain_page.payers import PayerPage, page_of_payers, payer_rows, with_every_warning
 from web.domain_page.placements import country_options, estimate_look_up
 from web.domain_page.places import keep_positions
 from web.domain_page.reading import read_domain

@@ -6,8 +6,8 @@ from http import HTTPStatus
 from flask import Response, make_response, render_template, request, url_for
 
 from ppcfetch.catalogue.domain_page import as_of_page
-from ppcfetch.catalogue.figures import ACTIVE_PERIOD
 from ppcfetch.catalogue.period import Period
+from ppcfetch.days import ACTIVE_PERIOD
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter, NotFound
 from ppcfetch.tracking.news.reading.history import describe_wording_limit, start_of_30_days

@@ -17,9 +17,10 @@ from flask import Response, render_template, request, url_for
 
 from ppcfetch.catalogue.wordings import group_into_cards
 from ppcfetch.errors import NotFound
+from ppcfetch.news_kinds import Kind
 from ppcfetch.reporting.inbox.watched import read_feed_events
 from ppcfetch.tracking.brands.news import BrandNews
-from ppcfetch.tracking.events.kinds import MAX_AD_IDS, Kind
+from ppcfetch.tracking.events.kinds import MAX_AD_IDS
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.feed import FeedEntry, read_feed_page, read_url_id_cutoff
 from ppcfetch.tracking.news.reading.selection import EventFilter, read_events

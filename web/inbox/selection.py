@@ -6,7 +6,7 @@ from datetime import date
 
 from flask import request
 
-from ppcfetch.catalogue.figures import RECENT_PERIOD
+from ppcfetch.days import RECENT_PERIOD
 from ppcfetch.reporting.inbox.news import NewsSelection
 from ppcfetch.tracking.news.reading.selection import EventFilter
 from ppcfetch.tracking.watches.news import read_now

@@ -45,8 +45,6 @@ class ListDraft:
     """The entries that are not valid domains."""
     description: str = ""
     """The format that the input was read as."""
-    beginning: str = ""
-    """The start of the input, for error messages."""
     problem: str | None = None
     """An error message, if the draft cannot become a list."""
     columns: Sequence[DomainColumn] = ()
@@ -88,7 +86,6 @@ def read_draft(content: bytes, columns: Sequence[str] = ()) -> ListDraft:
         repeated=entry_count - len(refused) - len(roles),
         refused=refused,
         description=entries.description,
-        beginning=entries.beginning,
         problem=problem if roles or problem else _explain_no_domains(entries, refused),
         columns=entries.columns,
         notes=entries.notes,

@@ -15,11 +15,11 @@ from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.catalogue.wordings import diff_words
 from ppcfetch.days import archive_today
 from ppcfetch.errors import InvalidFilter
+from ppcfetch.news_kinds import Kind
 from ppcfetch.reporting.reports.facts import read_facts_page
 from ppcfetch.reporting.reports.offers import Offer, OfferState
 from ppcfetch.reporting.reports.overview import ListOverview, read_overview
 from ppcfetch.reporting.reports.period import ReportPeriod
-from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.lists.lists import UserDomainList
 from ppcfetch.tracking.news.reading.history import describe_wording_limit
 from ppcfetch.tracking.news.words.move_words import move_sentence

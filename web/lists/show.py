@@ -22,8 +22,8 @@ from ppcfetch.tracking.lists.rows import backlog_of_list, read_list_rows
 from ppcfetch.tracking.lists.strangers import has_disputed_account
 from ppcfetch.tracking.lists.table import LIST_PAGE_SIZE, ListTable, Totals, read_table
 from ppcfetch.tracking.watches.finishing import describe_waiting_checks, read_last_forecast
+from ppcfetch.verdicts.words import VERDICT_LABELS
 from ppcfetch.words import _
-from web.domain_page.payers import VERDICT_LABELS
 from web.domain_page.views import FULL_UPDATE_HEADERS
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint

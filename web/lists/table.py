@@ -9,7 +9,7 @@ from typing import Any
 
 from flask import url_for
 
-from ppcfetch.catalogue.figures import RECENT_PERIOD
+from ppcfetch.days import RECENT_PERIOD
 from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.tracking.lists.choice import RowChoice, Sort, Tab, filter_and_sort
 from ppcfetch.tracking.lists.rows import (

@@ -3,4 +3,4 @@
 from flask import Blueprint
 
 blueprint = Blueprint("pages", __name__)
-"""Search and feeds use this blueprint too, because their endpoints were released as `pages.…`."""
+"""Search, feeds and the pages of a domain use this blueprint too."""

@@ -37,13 +37,14 @@ from ppcfetch.words import (
     day,
     format_moment,
     number,
+    sanitise_text,
     shown_day,
     with_one_full_stop,
 )
 from web.http.requests import require_feature
 from web.http.visitor import may_browse, require_user, services
 from web.pages import blueprint
-from web.rendering.formatting import ad_text, archive_ad, sanitise_text
+from web.rendering.formatting import ad_text, archive_ad
 from web.rendering.template_globals import archive_name
 
 PLATFORMS: Mapping[Platform, str] = {

@@ -3,7 +3,7 @@
 import re
 from http import HTTPStatus
 
-from flask import current_app, make_response, redirect, render_template, request, url_for
+from flask import make_response, redirect, render_template, request, url_for
 from werkzeug.exceptions import BadRequest
 from werkzeug.wrappers import Response
 
@@ -24,9 +24,7 @@ _CURSOR_PATTERN = re.compile(r"(?:(?P<running>[0-9]{1,18}):)?(?P<domain>[\w.-]{0
 
 @blueprint.get("/domains", endpoint="domain_index")
 def _show() -> Response:
-    """Show a page of the index. With `q`, search instead, so that old search URLs still work."""
-    if "q" in request.args:
-        return make_response(current_app.view_functions["pages.search"]())  # within its rate limit
+    """Show a page of the index."""
     if not may_browse():
         return redirect(url_for("accounts.show_sign_in", next=return_url()), HTTPStatus.SEE_OTHER)
     read, order = services().catalogue.read, "name" if request.args.get("by") == "name" else None

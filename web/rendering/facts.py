@@ -27,9 +27,9 @@ from ppcfetch.activity.levels import Activity, is_big_difference
 from ppcfetch.activity.thresholds import CONFIRM_DAYS, HORIZON
 from ppcfetch.catalogue.words import FORMAT_LABELS, count_ads
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.news_kinds import Kind
 from ppcfetch.reporting.reports.facts import Facts
 from ppcfetch.reporting.reports.period import ReportPeriod
-from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.words.descriptions import describe
 from ppcfetch.words import LOCALE, _, day_in_words, isolate_bidi, number, plural
@@ -63,8 +63,6 @@ class ShownFacts:
     change: str
     rest: str
     chart: ActivityChart
-    is_steady: bool = False
-    """Whether the count and the formats are known to have had no big change."""
     dated: str = ""
     """The first part of `change`: "on average", or the day of an older count."""
     remark: str = ""
@@ -144,7 +142,6 @@ def show_facts(
         qualifier + "".join(endings),
         " ".join(filter(None, sentences)),
         chart,
-        comparison.is_level and not (caveat.is_news or formats),
         dated=qualifier,
         remark=baseline,
         caveat=str(caveat),

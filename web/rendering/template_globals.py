@@ -24,7 +24,17 @@ from ppcfetch.days import archive_day, archive_today
 from ppcfetch.reporting.reports.typed import direction_of
 from ppcfetch.tracking.news.words.line import DOUBT_NOTE
 from ppcfetch.wiring.addresses import is_local_link
-from ppcfetch.words import TRANSLATIONS, _, ago, country, day, duration, number, plural
+from ppcfetch.words import (
+    TRANSLATIONS,
+    _,
+    ago,
+    country,
+    day,
+    duration,
+    number,
+    plural,
+    sanitise_text,
+)
 from web.http.forms import form_token
 from web.http.notes import pop_flash
 from web.http.return_path import return_url
@@ -47,7 +57,6 @@ from web.rendering.formatting import (
     gettext,
     language_tag,
     name_or,
-    sanitise_text,
     shown_tag,
     start_tag,
     time_tag,

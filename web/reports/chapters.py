@@ -9,7 +9,7 @@ from datetime import date
 
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.reports.changes import ChangeKind, RivalChange, RivalChanges
+from ppcfetch.reporting.reports.changes import RivalChange, RivalChanges
 from ppcfetch.reporting.reports.competitor_report import CompetitorReport
 from ppcfetch.reporting.reports.mention_rows import is_mention
 
@@ -51,7 +51,7 @@ def chapters_of(
     ]
     chapters = {}
     for domain in dict.fromkeys((*with_news, *rivals, *included, *offered)):
-        chapter = _client_chapter(included.get(domain) or RivalChanges(domain, (), {}, 0))
+        chapter = _client_chapter(included.get(domain) or RivalChanges(domain, (), 0))
         if choices := offered.get(domain):
             is_group_ticked = choices.key_of_further not in report.left_out
             chapter = _form_chapter(chapter, choices, is_group_ticked=is_group_ticked)
@@ -64,7 +64,7 @@ def chapters_of(
 def _has_only_earlier_removal(changes: RivalChanges, first: date) -> bool:
     """Return whether a rival's rows only repeat that its ads were removed before the period."""
     return not changes.more and all(
-        row.kind is ChangeKind.TAKEDOWN and (row.day or first) < first for row in changes.listed
+        row.is_takedown and (row.day or first) < first for row in changes.listed
     )
 
 

@@ -168,7 +168,8 @@ def read_checkboxes(
     ticked = confirmed.union(form.getlist("ticked"))
     was_ticked = set(form.getlist("was_ticked"))
     opted_in = {target for target, key in opt_in_keys.items() if key in confirmed}
-    # Forms from an earlier release preticked more findings. Ignore those, but record no untick.
+    # A finding may have lost its verdict since the form preticked it. Ignore that tick, but record
+    # no untick.
     suggested = (ticked & uses.keys()) - preticked - opted_in
     ticked = (ticked - suggested) | opted_in
     was_ticked = (was_ticked - suggested) | {

@@ -19,10 +19,9 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.words import AD_KIND_LABELS
 from ppcfetch.days import ARCHIVE_LAG, archive_day
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.news_kinds import NEWS
+from ppcfetch.news_kinds import NEWS, Kind
 from ppcfetch.reporting.reports.brand_use import BrandUse
 from ppcfetch.reporting.reports.changes import (
-    ChangeKind,
     RivalChange,
     keys_of_offers,
     unconfirmed_keys,
@@ -33,7 +32,6 @@ from ppcfetch.reporting.reports.mention_rows import is_mention
 from ppcfetch.reporting.reports.offers import Offer
 from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.reporting.reports.unticked import key_of_ad
-from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.words.clause import Clause
 from ppcfetch.words import LOCALE, _, isolate_bidi, number, plural, sanitise_text
 from ppcfetch.words import day as format_day
@@ -127,7 +125,7 @@ def _grounds_of_example(domain: DomainName, row: RivalChange, words: str) -> str
     An offer's ending is not a ground, since withdrawing the ending leaves the example true.
     """
     quoted = () if row.under else quoted_grounds(row, words)
-    opening = () if row.kind is ChangeKind.ENDED_OFFER else opening_grounds(domain, row)
+    opening = () if row.is_ended_offer else opening_grounds(domain, row)
     return " ".join(quoted or opening or [domain.name])
 
 
@@ -197,7 +195,7 @@ def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
 
 
 def _is_ending(row: RivalChange) -> bool:
-    return row.kind is ChangeKind.TAKEDOWN or row.label == NEWS[Kind.ADS_STOPPED].label
+    return row.is_takedown or row.label == NEWS[Kind.ADS_STOPPED].label
 
 
 def _summary(
@@ -210,7 +208,7 @@ def _summary(
     # Pick each rival's top change and, separately, its top mention of the client.
     biggest: dict[tuple[DomainName, bool], RivalChange] = {}
     for domain, row in rows:
-        is_removal = row.kind is ChangeKind.TAKEDOWN and (row.day or date.min) >= began
+        is_removal = row.is_takedown and (row.day or date.min) >= began
         if (row.sentence and not row.is_only_listed) or is_removal or edits.is_lead(row):
             biggest.setdefault((domain, is_mention(row)), row)
     rivals = list(dict.fromkeys(domain for domain, _is_mention in biggest))

@@ -25,11 +25,10 @@ from ppcfetch.tracking.suggestions.answers import (
     read_search,
     validate_search_text,
 )
-from ppcfetch.words import _, country, number
+from ppcfetch.words import _, country, number, sanitise_text
 from web.http.requests import queue_name_search
 from web.http.visitor import current_user, require_user, services, site
 from web.pages import blueprint
-from web.rendering.formatting import sanitise_text
 
 
 @dataclass(frozen=True, slots=True)

@@ -33,16 +33,12 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import InvalidDomain
 from ppcfetch.tracking.lists.search import search_for
-from ppcfetch.words import _, plural
+from ppcfetch.words import _, plural, sanitise_text
 from web.domain_page.facets import FacetGroup, Option
 from web.domain_page.redirects import with_subdomain_note
 from web.http.visitor import current_user, may_browse, services, site
 from web.pages import blueprint
-from web.rendering.formatting import (
-    ad_text,
-    highlight_matches,
-    sanitise_text,
-)
+from web.rendering.formatting import ad_text, highlight_matches
 from web.search.name_search import name_search_section
 
 MAX_QUERY_CHARS = 200

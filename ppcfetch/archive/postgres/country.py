@@ -20,24 +20,12 @@ SELECT EXISTS (SELECT FROM domains WHERE ads > 0)
 
 _STOP_LEASING = text("LOCK TABLE jobs IN EXCLUSIVE MODE")
 
-# Also raises the oldest release allowed to use the database: older ones would search worldwide. The
-# CASE keeps PostgreSQL from parsing the other rows of the key-value table `facts` as JSON.
 _SET_COUNTRY = text("""
-WITH raised AS (
-    UPDATE facts SET value = '{"version": "0.11.0", "revision": "0073"}'
-    WHERE CASE WHEN name = 'oldest release' THEN CAST(value AS json) ->> 'revision' < '0073' END
-)
 INSERT INTO facts (name, value) VALUES ('only country', :country)
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
 """)
 
-_UNSET_COUNTRY = text("""
-WITH lowered AS (
-    UPDATE facts SET value = '{"version": "0.9.0", "revision": "0068"}'
-    WHERE CASE WHEN name = 'oldest release' THEN CAST(value AS json) ->> 'revision' = '0073' END
-)
-DELETE FROM facts WHERE name = 'only country'
-""")
+_UNSET_COUNTRY = text("DELETE FROM facts WHERE name = 'only country'")
 
 
 def read_only_country(connection: Connection) -> str | None:

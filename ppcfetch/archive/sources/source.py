@@ -102,6 +102,5 @@ class ProviderAccount:
     """None also for credits that never renew."""
     per_hour: int | None = None
     renews_on: date | None = None
-    used_this_hour: int | None = None
     renews_early: bool = False
     """Whether the provider sells another month as soon as the searches are used up."""

@@ -52,7 +52,7 @@ class Checkpoint:
     cursor: str | None = None
     """The cursor of the next page; None for the first page."""
     mark: str | None = None
-    """An earlier cursor of this pass, kept to detect cycles. `repeat` also uses this field."""
+    """An earlier cursor of this pass, kept to detect cycles."""
     oldest: datetime | None = None
     """The oldest last-shown time that this pass has reached."""
     newest: datetime | None = None
@@ -77,6 +77,8 @@ class Checkpoint:
     rejected_after: int = 0
     """How many pages this pass had when its cursor was last rejected."""
     # How to send the next requests.
+    is_repeat: bool = False
+    """Whether the next page is requested a second time, because it came without a cursor."""
     identifies: bool = False
     """Whether the next request asks if the advertiser exists, because its listing was empty."""
     provider: str | None = None
@@ -116,18 +118,6 @@ class Checkpoint:
         """
         is_other_page = not self.restarted or self.lap_pages != self.rejected_after
         return self.cursor is not None and is_other_page and self.restarts < MAX_RESTARTS
-
-    @property
-    def is_repeat(self) -> bool:
-        """Whether the next page has been stored once, but came without a cursor."""
-        return self.mark == self.repeat().mark
-
-    def repeat(self) -> "Checkpoint":
-        """Return the same position, flagged so that its page is requested a second time.
-
-        The flag is stored in `mark`, because release 0.12.0 rejects a checkpoint with a new key.
-        """
-        return replace(self, mark=f"repeat after {self.lap_pages} pages")
 
     def restart(self) -> "Checkpoint":
         """Return the start of the same pass, after the archive has rejected its cursor."""

@@ -140,7 +140,9 @@ def _store_and_repeat(walk: WalkState, page: ArchivePage) -> Store:
     # The newest time on the first stored page decides how far back the next check must read.
     newest = walk.checkpoint.newest if walk.checkpoint.lap_pages else newest_on(page)
     issuer = walk.provider if walk.checkpoint.cursor else None
-    checkpoint = replace(walk.checkpoint.repeat(), newest=newest, is_old=False, provider=issuer)
+    checkpoint = replace(
+        walk.checkpoint, is_repeat=True, newest=newest, is_old=False, provider=issuer
+    )
     return Store(replace(page, warnings=()), checkpoint)
 
 

@@ -96,8 +96,7 @@ FROM unnest(CAST(:ours AS text[])) AS name LEFT JOIN pg_class ON oid = to_regcla
 WHERE relnamespace IS DISTINCT FROM quote_ident(current_schema())::regnamespace
     AND name NOT IN (  -- Alembic's table and our views are never copied: a restore creates them.
         'alembic_version', 'check_sizes', 'complete_checks', 'incomplete_checks', 'owner_accounts',
-        'removals', 'stopped_checks', 'takedowns', 'team_domains', 'undecided_jobs',
-        'watched_domains'
+        'removals', 'stopped_checks', 'takedowns', 'team_domains', 'undecided_jobs'
     )
 ORDER BY name
 """).bindparams(ours=[*TABLE_PRIVILEGES])

@@ -61,13 +61,11 @@ TABLE_PRIVILEGES = {
     "advertisers": Rights(READ, f"{ADD}, UPDATE", WRITE),
     "domain_activity": Rights(READ, READ, WRITE),
     "domain_advertisers": Rights(READ, READ, WRITE),
-    "domain_days": Rights(READ, READ, READ),
     "domain_summaries": Rights(READ, READ, WRITE),
     "domains": Rights(READ, WRITE, WRITE),
     "earlier_pictures": Rights(READ, PRUNE, WRITE),
     "events": Rights(READ, READ, f"{ADD}, UPDATE (position, act, is_undone, {_MOVE_COLUMNS})"),
     "hidden_names": Rights(NONE, WRITE, WRITE),
-    "new_wordings": Rights(READ, READ, READ),
     "offer_ads": Rights(READ, READ, WRITE),
     "offer_queue": Rights(READ, READ, WRITE),
     "offer_runs": Rights(READ, READ, WRITE),
@@ -157,7 +155,6 @@ TABLE_PRIVILEGES = {
     "team_domains": Rights(READ, READ, READ),
     "verdicts": Rights(READ, WRITE, READ),
     "visits": Rights(READ, WRITE, READ),
-    "watched_domains": Rights(READ, READ, READ),
     "watches": Rights(READ, WRITE, READ),
 }
 """Every upgrade applies this list. Tables of other programs in the same schema are left alone."""

@@ -66,11 +66,8 @@ class Keys:
 
     @staticmethod
     def pool_of(name: str) -> Pool | None:
-        """Return the pool of a consumer name such as `bulk.1`, or None if it names no pool.
-
-        Older releases put the name of the host in front.
-        """
-        pool = name.rpartition(".")[0].rpartition(".")[2]
+        """Return the pool of a consumer name such as `bulk.1`, or None if it names no pool."""
+        pool = name.rpartition(".")[0]
         return Pool(pool) if pool in set(Pool) else None
 
     def pace(self, egress: str) -> str:

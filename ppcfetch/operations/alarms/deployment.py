@@ -9,7 +9,11 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.operations.alarms.problem import AlarmProblem
 from ppcfetch.operations.certificate import SiteCertificate
-from ppcfetch.operations.running_releases import RunningReleases, read_running_releases
+from ppcfetch.operations.running_releases import (
+    FINISH_DEPLOY,
+    RunningReleases,
+    read_running_releases,
+)
 
 
 def expiring_certificate(
@@ -29,4 +33,4 @@ def release_problem(
     """Report a problem with the running releases, if the predicate `applies` is true for them."""
     with translate_db_errors(), engine.connect() as connection:
         running = read_running_releases(connection)
-    return AlarmProblem(f"{running.problem}; {running.advice}") if applies(running) else None
+    return AlarmProblem(f"{running.problem}; {FINISH_DEPLOY}") if applies(running) else None

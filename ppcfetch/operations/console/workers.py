@@ -20,7 +20,6 @@ from ppcfetch.operations.jobs import VIEW_COLUMNS, JobView, job_view_from_row
 from ppcfetch.operations.recoveries import Recovery, read_recent_recoveries
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.operations.worker_liveness import SILENT_AFTER_LEASES, Liveness, read_liveness
-from ppcfetch.queue.postgres.presence import process_lock_key
 
 _SELECT_RUNNING_JOBS = text(f"""
 SELECT {VIEW_COLUMNS} FROM jobs WHERE state = 'running' AND admitted ORDER BY taken_at, id
@@ -47,9 +46,9 @@ class Worker:
     lease: timedelta | None = None
     is_absent: bool = False
     """Whether the process is dead: its database sessions are closed, and it is silent in Redis."""
-    evidence: Literal["sessions", "pooler", "release"] | None = None
-    """Whether a crash would show as closed database sessions: "sessions" if so, "pooler" or
-    "release" if a connection pooler or an old release prevents that, and None if unknown."""
+    evidence: Literal["sessions", "pooler"] | None = None
+    """Whether a crash would show as closed database sessions: "sessions" if so, "pooler" if a
+    connection pooler prevents that, and None if unknown."""
     is_cut_off: bool = False
     """Whether the process is alive but has lost its connection to the database."""
 
@@ -132,10 +131,8 @@ def _process_label(row: Any) -> str:
 
 def _with_liveness(worker: Worker, row: Any, liveness: Liveness) -> Worker:
     """Fill in whether a crash is detectable and, if so, whether the worker is dead or cut off."""
-    # A crash shows as the release of the worker's advisory lock, `process_key`. Old releases take
-    # no such lock, and behind a connection pooler the worker leaves `server_started_at` empty.
-    if row.process_key != process_lock_key(row.process):
-        return replace(worker, evidence="release")
+    # A crash shows as the release of the worker's advisory lock, `process_key`. Behind a
+    # connection pooler that lock proves nothing, and the worker leaves `server_started_at` empty.
     if row.server_started_at is None:
         return replace(worker, evidence="pooler")
     key = worker.name, worker.process

@@ -103,6 +103,6 @@ class PostgresPauses:
             return True
 
     def end_expired(self) -> None:
-        """Delete expired pauses, which release 0.9.0 would treat as indefinite."""
+        """Delete expired pauses, and record their end in the audit log."""
         with translate_db_errors(), self._engine.begin() as connection:
             _end_expired(connection)

@@ -59,7 +59,7 @@ SELECT pg_postmaster_start_time() AS started_at,
 """
 
 # Matches the running jobs whose lease may expire early. All of these must hold:
-# - `process_key` was stored with the current lease (number `fence`). Older releases do not do so.
+# - `process_key` was stored with the current lease (number `fence`).
 # - The job has saved progress under this lease (`starts = 0`), or it has one start and was not
 #   taken over from another worker. Otherwise a crash loop would use up its starts in seconds.
 # - The job sends no mail or webhooks, which a wrong guess would send twice.

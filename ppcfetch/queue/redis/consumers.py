@@ -82,7 +82,7 @@ class ConsumerName:
         self._scripts = Scripts(client, QUEUE_SCRIPTS)
         self._keys = [keys.consumer(holder.consumer)]
         lease_ms = round(lease / timedelta(milliseconds=1))
-        self._arguments: list[Argument] = [lock_value(holder.process), lease_ms]
+        self._arguments: list[Argument] = [holder.process, lease_ms]
         self._lock = Lock()
         self._is_released = False
 
@@ -121,16 +121,9 @@ def _release_label() -> str:
     return str(with_folder if is_installed else THIS_RELEASE)
 
 
-def lock_value(process: str) -> str:
-    """Encode the text from `this_process` as an integer, as the previous release requires."""
-    return str(int.from_bytes(process.encode()))
-
-
-def describe_lock_owner(value: str) -> str:
-    """Decode a `lock_value` to host, PID and release; return other numbers unchanged."""
-    number = int(value)
-    text = number.to_bytes((number.bit_length() + 7) // 8).decode(errors="replace")
-    return text.rpartition(" ")[0] or value
+def describe_lock_owner(process: str) -> str:
+    """Return the host, PID and release in a label from `this_process`, without its UUID."""
+    return process.rpartition(" ")[0] or process
 
 
 def lock_consumer_name(

@@ -12,10 +12,10 @@ from sqlalchemy import Connection
 
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.news_kinds import Kind
 from ppcfetch.reporting.inbox.followed import read_domains
 from ppcfetch.reporting.inbox.news import NewsSelection
 from ppcfetch.tracking.brands.news import read_brand_events, read_brand_feed, read_mention_events
-from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.lists.roles import with_roles
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.selection import (

@@ -29,6 +29,7 @@ from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.infrastructure.database.snapshot import snapshot
+from ppcfetch.news_kinds import Kind
 from ppcfetch.reporting.messages.chat import Service, service_of
 from ppcfetch.reporting.messages.coverage import SubscriptionCoverage
 from ppcfetch.reporting.messages.due_rule import REMIND_EVERY
@@ -47,7 +48,7 @@ from ppcfetch.reporting.messages.layout import (
     select_items,
     with_item_text,
 )
-from ppcfetch.reporting.messages.notice import MAX_DOMAINS, MAX_FINDINGS, Notice, isolate_bidi
+from ppcfetch.reporting.messages.notice import MAX_DOMAINS, MAX_FINDINGS, Notice
 from ppcfetch.reporting.messages.rhythm import Rhythm, is_time_zone
 from ppcfetch.reporting.messages.running_ads import with_running_ads
 from ppcfetch.reporting.messages.scope import (
@@ -61,7 +62,6 @@ from ppcfetch.reporting.messages.watch_notes import read_watch_notes
 from ppcfetch.reporting.messages.webhook_data import finding_data, read_domains_data
 from ppcfetch.tracking.brands.alerts import IS_ALERT_FULL_SQL
 from ppcfetch.tracking.brands.news import BrandNews, read_alert_events, read_mention_events
-from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.lateness.stoppages import read_stoppages
 from ppcfetch.tracking.lists.grouping import read_lists_of
 from ppcfetch.tracking.lists.roles import read_rivals, with_roles
@@ -76,7 +76,7 @@ from ppcfetch.tracking.news.reading.selection import (
 from ppcfetch.tracking.news.rows.ranking import is_routine, is_update, is_warning, rank
 from ppcfetch.tracking.watches.news import MAY_BE_FAILING, read_domain_statuses, read_now
 from ppcfetch.verdicts.names import Likeness
-from ppcfetch.words import _, plural, sanitise_text
+from ppcfetch.words import _, isolate_bidi, plural, sanitise_text
 
 TEST_PERIOD = timedelta(days=7)
 """How far back a test notification looks."""
@@ -150,11 +150,6 @@ class Prepared(NamedTuple):
     notice: Notice | None
     now: datetime
     position: int
-
-
-def prepare(database: Engine, subscription: Subscription, *, is_test: bool) -> Prepared:
-    """Return the next notification of a subscription."""
-    return prepare_and_hold(database, subscription, is_test=is_test)[0]
 
 
 def prepare_and_hold(

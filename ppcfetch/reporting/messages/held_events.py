@@ -20,8 +20,9 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.activity.store import read_activity
 from ppcfetch.activity.thresholds import LOOKBACK_DAYS, MIN_CHANGE_ADS
+from ppcfetch.news_kinds import Kind
 from ppcfetch.reporting.messages.scope import COVERED_DOMAINS
-from ppcfetch.tracking.events.kinds import ACT_KINDS, Kind
+from ppcfetch.tracking.events.kinds import ACT_KINDS
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.selection import EventFilter, read_events, read_events_by_id
 from ppcfetch.tracking.news.rows.act_rows import act_window

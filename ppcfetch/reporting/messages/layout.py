@@ -19,7 +19,7 @@ from ppcfetch.catalogue.wordings import DiffSegment, diff_words, landing_page
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import Kind, MoveKind
 from ppcfetch.reporting.messages.notice import (
     MAX_AD_TEXT_LENGTH,
     MAX_DOMAINS,
@@ -30,11 +30,9 @@ from ppcfetch.reporting.messages.notice import (
     NoticeLink,
     NoticeSection,
     SharedRow,
-    isolate_bidi,
 )
 from ppcfetch.tracking.brands.findings import Review
 from ppcfetch.tracking.brands.news import BrandNews
-from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.rows.act_rows import is_third_party_act
 from ppcfetch.tracking.news.rows.ranking import (
@@ -46,11 +44,19 @@ from ppcfetch.tracking.news.rows.ranking import (
     split_biggest,
 )
 from ppcfetch.tracking.news.words.act_words import quoted_launch_move
-from ppcfetch.tracking.news.words.descriptions import EventText, path_of, still_shows
-from ppcfetch.tracking.news.words.line import DOUBT_MARK, DOUBT_NOTE
+from ppcfetch.tracking.news.words.descriptions import path_of, still_shows
+from ppcfetch.tracking.news.words.line import DOUBT_MARK, DOUBT_NOTE, EventText
 from ppcfetch.tracking.news.words.sentences import count_rows, describe_row
 from ppcfetch.verdicts import Verdict
-from ppcfetch.words import _, number, plural, sanitise_text, shorten, with_one_full_stop
+from ppcfetch.words import (
+    _,
+    isolate_bidi,
+    number,
+    plural,
+    sanitise_text,
+    shorten,
+    with_one_full_stop,
+)
 
 _MAX_SUBJECT = 100
 """The length limit of a subject, excluding the list's name and the count of further updates."""

@@ -12,8 +12,7 @@ from typing import Any, Self
 import msgspec
 
 from ppcfetch.catalogue.wordings import DiffSegment
-from ppcfetch.words import _, number
-from ppcfetch.words import isolate_bidi as isolate_bidi  # noqa: PLC0414 - offered here too
+from ppcfetch.words import _, isolate_bidi, number
 
 MAX_DOMAINS = 50
 """The maximum number of domains in a webhook's data, and of rows in a notification."""

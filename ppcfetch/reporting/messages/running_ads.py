@@ -21,13 +21,13 @@ from ppcfetch.activity.change_words import (
 from ppcfetch.activity.comparison import Comparison, compare, measure_difference
 from ppcfetch.activity.levels import Activity
 from ppcfetch.activity.store import read_activity, read_each_activity
-from ppcfetch.catalogue.figures import ACTIVE_PERIOD
 from ppcfetch.catalogue.titles import read_titles
+from ppcfetch.days import ACTIVE_PERIOD
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.messages.notice import Notice, NoticeLink, RunningAdsRow, isolate_bidi
+from ppcfetch.reporting.messages.notice import Notice, NoticeLink, RunningAdsRow
 from ppcfetch.reporting.messages.scope import COVERED_DOMAINS
 from ppcfetch.tracking.lists.grouping import read_every_list_of
-from ppcfetch.words import _, plural, sanitise_text
+from ppcfetch.words import _, isolate_bidi, plural, sanitise_text
 
 _TOP_COUNT = 10
 _MAX_LISTS_PER_DOMAIN = 5

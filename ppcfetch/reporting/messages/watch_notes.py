@@ -13,13 +13,13 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.messages.notice import MAX_NAMES, isolate_bidi
+from ppcfetch.reporting.messages.notice import MAX_NAMES
 from ppcfetch.reporting.messages.scope import covers_brand
 from ppcfetch.tracking.lateness.late_reasons import explain_late
 from ppcfetch.tracking.lateness.lateness import WatchConcern, WatchNotice
 from ppcfetch.tracking.shares.consent import FirstCheck, describe_searches, read_first_checks
 from ppcfetch.tracking.shares.watch_cost import describe_growth
-from ppcfetch.words import _, number, plural
+from ppcfetch.words import _, isolate_bidi, number, plural
 
 # The notices after `told_notice`, the serial number of the last one reported. Cost increases and
 # resolved problems that predate the subscription are skipped.

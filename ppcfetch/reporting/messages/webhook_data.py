@@ -15,11 +15,11 @@ from ppcfetch.catalogue.payers import PayingAdvertiser
 from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.days import RECORDS_BEGIN
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.news_kinds import NEWS, MoveKind
+from ppcfetch.news_kinds import NEWS, Kind, MoveKind
 from ppcfetch.reporting.messages.layout import introduction_event
 from ppcfetch.reporting.messages.notice import MAX_NAMES
 from ppcfetch.tracking.brands.news import BrandNews
-from ppcfetch.tracking.events.kinds import MAX_AD_IDS, Kind
+from ppcfetch.tracking.events.kinds import MAX_AD_IDS
 from ppcfetch.tracking.lists.strangers import read_advertisers_by_key
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.selection import with_details

@@ -15,9 +15,9 @@ from ppcfetch.catalogue.figures import RECENT_COUNTS_SQL
 from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.days import archive_day_sql, start_of
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.news_kinds import Kind
 from ppcfetch.reporting.reports.report import Brief
 from ppcfetch.tracking.brands.findings import FINDINGS, UNCLEARED_SQL, Review, finding_name
-from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.scope import user_alerts_sql
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_accounts

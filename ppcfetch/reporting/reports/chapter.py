@@ -19,8 +19,8 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import group_into_cards
 from ppcfetch.days import end_of, start_of
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.news_kinds import Kind
 from ppcfetch.reporting.reports.period import ReportPeriod
-from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.reading.selection import EventFilter, read_events
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_accounts

@@ -23,8 +23,7 @@ from ppcfetch.reporting.reports.offers import Offer, offers_from_rows
 from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.reporting.reports.pins import select_pinned
 from ppcfetch.reporting.reports.report import MAX_DETAILED_RIVALS, Brief, Report
-from ppcfetch.text.prices.benefits import Benefit as Benefit  # noqa: PLC0414 - offered here too
-from ppcfetch.text.prices.benefits import measure_terms
+from ppcfetch.text.prices.benefits import Benefit, measure_terms
 from ppcfetch.tracking.news.reading.selection import read_tracking_began
 
 # `is_read` means that an empty list of offers can be trusted: the domain has no ads, has stored

@@ -20,11 +20,12 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.news_kinds import MoveKind
 from ppcfetch.reporting.reports.brand_use import read_brand_uses
 from ppcfetch.reporting.reports.changes import RivalChange
 from ppcfetch.reporting.reports.mention_rows import is_mention, read_mention_rows
 from ppcfetch.reporting.reports.report import Brief, read_report_domains
-from ppcfetch.tracking.phrases.moves import CONFIRMED_KINDS, Move, MoveKind
+from ppcfetch.tracking.phrases.moves import CONFIRMED_KINDS, Move
 
 FALL, IDLE = "fall", "idle"
 """The prefixes of the grounds for "ads have dropped" and "no ads since"."""

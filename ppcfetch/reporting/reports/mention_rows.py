@@ -14,7 +14,7 @@ from sqlalchemy import Connection
 
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.reports.changes import ChangeKind, RivalChange, RivalChanges
+from ppcfetch.reporting.reports.changes import RivalChange, RivalChanges
 from ppcfetch.reporting.reports.report import Brief
 from ppcfetch.tracking.brands.mentions import Mention, read_mentions
 from ppcfetch.tracking.news.reading.selection import EventFilter
@@ -70,7 +70,7 @@ def with_mentions(
     others, mentioning = {rival.domain: rival for rival in changes}, []
     for rival in mentions:
         if rows := [row for row in rival.rows if row.key in ticked]:
-            rival_changes = others.pop(rival.domain, RivalChanges(rival.domain, (), {}, 0))
+            rival_changes = others.pop(rival.domain, RivalChanges(rival.domain, (), 0))
             mentioning.append(replace(rival_changes, listed=[*rows, *rival_changes.listed]))
     return [*mentioning, *others.values()]
 
@@ -95,7 +95,6 @@ def _build_row(mention: Mention, name: str) -> RivalChange:
     sentence = _("{who} named you in {ads}: {what}")
     line = fill_template(sentence, f"“{isolate_bidi(quote)}”", who=name, ads=count_ads(mention.ads))
     return RivalChange(
-        ChangeKind.OTHER,
         quote,
         mention.since,
         ad_key=(mention.rival.name, mention.advertiser_id, mention.quote.creative_id),

@@ -17,7 +17,7 @@ from ppcfetch.days import archive_day_sql
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.reporting.reports.period import DAY, ReportPeriod
 from ppcfetch.text.prices.amounts import Amount
-from ppcfetch.text.prices.terms import AmountRole
+from ppcfetch.text.prices.roles import AmountRole
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.selection import read_events_by_id, read_tracking_began
 from ppcfetch.tracking.news.rows.stories import chain_moves

@@ -20,7 +20,8 @@ from ppcfetch.catalogue.titles import read_advertiser_names
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.offer_selection import OfferSelection
 from ppcfetch.text.prices.amounts import Amount
-from ppcfetch.text.prices.terms import AmountRole, OfferTerm, Terms, changed_terms, read_terms
+from ppcfetch.text.prices.roles import AmountRole
+from ppcfetch.text.prices.terms import OfferTerm, Terms, changed_terms, read_terms
 from ppcfetch.tracking.phrases.moves import Move
 from ppcfetch.tracking.phrases.phrase import Phrase
 from ppcfetch.tracking.phrases.postgres.phrase_store import read_phrases_by_key
@@ -47,8 +48,6 @@ class LatestOfferRun(NamedTuple):
 
     since: date | None
     last_day: date
-    unedited_day: date | None
-    """The last day of the ads that still have these words."""
     is_doubted: bool
     """Whether the run began with a change whose new amount may be an OCR error."""
 
@@ -168,9 +167,7 @@ def offers_from_rows(
             move_phrase = phrases.get((row.domain, move.phrase_id)) if move else None
             is_dated = move_phrase and move_phrase.excerpt == offer.headline
             since = detail.day if is_dated else _first_day(ranked[0], row.domain, detail, phrases)
-            offer = replace(
-                offer, run=LatestOfferRun(since, detail.last_day, detail.last_day, is_doubted)
-            )
+            offer = replace(offer, run=LatestOfferRun(since, detail.last_day, is_doubted))
         yield offer
 
 

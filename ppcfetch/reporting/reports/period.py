@@ -3,8 +3,7 @@
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 
-from ppcfetch.catalogue.figures import ACTIVE_PERIOD
-from ppcfetch.days import RECORDS_BEGIN, archive_day, start_of
+from ppcfetch.days import ACTIVE_PERIOD, RECORDS_BEGIN, archive_day, start_of
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.words import _, day
 

@@ -70,7 +70,7 @@ FROM report_choices WHERE {_MATCH_FORM_SQL}
 _UPDATE_CHOICES = text(f"""
 UPDATE report_choices SET rivals = string_to_array(:rival, ' '), title = :title, sender = :sender,
     client_name = :client_name, unticked = CAST(:unticked AS text[]),
-    replaced = CAST(:replaced AS jsonb), chosen_at = DEFAULT, draft = NULL,
+    replaced = CAST(:replaced AS jsonb), chosen_at = DEFAULT,
     submissions = (CAST(:submissions AS text[]) || submissions)[1 : {_MAX_SUBMISSION_IDS}]
 WHERE {_MATCH_FORM_SQL}
 """)

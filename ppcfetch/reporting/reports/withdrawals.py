@@ -22,7 +22,7 @@ from sqlalchemy import Connection, Row, text
 from ppcfetch.activity.thresholds import CONFIRM_DAYS, MONTH, SHORTEST_STOP
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.days import ARCHIVE_LAG, RECENT_PERIOD, archive_day, archive_day_sql, start_of
-from ppcfetch.news_kinds import Kind
+from ppcfetch.news_kinds import Kind, MoveKind
 from ppcfetch.reporting.reports.brand_use import read_brand_uses
 from ppcfetch.reporting.reports.grounds import (
     FALL,
@@ -35,7 +35,7 @@ from ppcfetch.reporting.reports.mention_rows import find_quotation
 from ppcfetch.reporting.reports.report import Brief
 from ppcfetch.reporting.reports.stored_page import StoredPage
 from ppcfetch.tracking.brands.mentions import read_ads_that_said
-from ppcfetch.tracking.phrases.moves import REPLACEMENT_GRACE, REPLACING_KINDS, Move, MoveKind
+from ppcfetch.tracking.phrases.moves import REPLACEMENT_GRACE, REPLACING_KINDS, Move
 from ppcfetch.words import sanitise_text
 
 MENTION, BRAND_USE = "mention", "use"

@@ -6,7 +6,8 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from ppcfetch.text.prices.amounts import Amount
-from ppcfetch.text.prices.terms import AmountRole, OfferKind, Terms
+from ppcfetch.text.prices.roles import AmountRole
+from ppcfetch.text.prices.terms import OfferKind, Terms
 
 
 class Benefit(StrEnum):

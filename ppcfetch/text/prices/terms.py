@@ -19,8 +19,7 @@ from ppcfetch.text.languages.loader import (
     vocab_table,
 )
 from ppcfetch.text.prices.amounts import PERCENT, Amount, find_amounts
-from ppcfetch.text.prices.roles import AmountInContext, is_promise, role_of
-from ppcfetch.text.prices.roles import AmountRole as AmountRole  # noqa: PLC0414 - offered here too
+from ppcfetch.text.prices.roles import AmountInContext, AmountRole, is_promise, role_of
 
 _CONTEXT_CHARS = 40
 """This many characters on each side of an amount are used to classify it."""

@@ -40,8 +40,6 @@ class BrandAccount:
     ads: int
     verdict: Verdict | None
     """The verdict that the user has given, if any."""
-    has_name: bool
-    """Whether it is named like the domain, which an impostor can be too."""
     seen_as: Verdict | None = None
     """The effective verdict for the user, which may also be an operator's or inferred."""
     if_allowed: Verdict = Verdict.PARTNER
@@ -86,7 +84,6 @@ def read_brand_accounts(
                 name=unique_names.get(account_id) or sanitise_text(name) or account_id,
                 ads=ads,
                 verdict=user_verdicts.get(account_id),
-                has_name=has_name,
                 seen_as=account.verdict,
                 if_allowed=Verdict.OWN if is_own else Verdict.PARTNER,
             )

@@ -19,8 +19,13 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.catalogue.figures import ACTIVE_PERIOD, RECENT_PERIOD
-from ppcfetch.days import ARCHIVE_LAG, MAX_LISTING_DELAY, archive_day_sql
+from ppcfetch.days import (
+    ACTIVE_PERIOD,
+    ARCHIVE_LAG,
+    MAX_LISTING_DELAY,
+    RECENT_PERIOD,
+    archive_day_sql,
+)
 from ppcfetch.domains.targets import domain_in
 from ppcfetch.tracking.brands.findings import FINDINGS, Review
 from ppcfetch.tracking.brands.matching import domain_has_word, has_brand_word

@@ -20,6 +20,7 @@ from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.days import PACIFIC, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.news_kinds import Kind
 from ppcfetch.tracking.brands.findings import (
     FINDING_ADS_SQL,
     FINDINGS,
@@ -30,7 +31,6 @@ from ppcfetch.tracking.brands.findings import (
     finding_name,
 )
 from ppcfetch.tracking.brands.mentions import read_mentions
-from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.feed import FEED_PAGE_SIZE
 from ppcfetch.tracking.news.reading.selection import EventFilter

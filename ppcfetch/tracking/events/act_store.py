@@ -18,7 +18,8 @@ from ppcfetch.activity.counts import TODAY_INDEX, ActivityCounts
 from ppcfetch.activity.revision import revise_acts
 from ppcfetch.activity.rules import ongoing_stop
 from ppcfetch.activity.thresholds import LOOKBACK_DAYS, MAX_NEWS_DAYS, WEEK
-from ppcfetch.tracking.events.kinds import ACT_KINDS, MAX_AD_IDS, Kind
+from ppcfetch.news_kinds import Kind
+from ppcfetch.tracking.events.kinds import ACT_KINDS, MAX_AD_IDS
 
 _SELECT_ACTS = text("""
 SELECT id, kind, day, act FROM events

@@ -5,7 +5,7 @@ same for any number of ads. A sweep, a worker's periodic maintenance round, call
 The whole year is counted again, since late-listed and removed ads change the past too.
 
 Each count records the version of its rules. Sweeps recount domains with an earlier version, and
-notify nobody. A count by an older worker is marked with the older version, so it is redone too.
+notify nobody.
 """
 
 import time
@@ -20,9 +20,9 @@ from ppcfetch.activity.store import store_activity
 from ppcfetch.days import archive_day
 from ppcfetch.fetching.refresh.postgres.list_end import read_cut_lists
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.news_kinds import Kind
 from ppcfetch.tracking.events.act_store import CountedCheck, write_acts
 from ppcfetch.tracking.events.day_queue import QueuedDays, process_day_queue, take_step
-from ppcfetch.tracking.events.kinds import Kind
 
 COUNTING_RULES = 1
 """The version of the rules. Increment it to have stored counts and acts recomputed."""

@@ -12,7 +12,7 @@ An event holds IDs, days and numbers, never a user, a name or ad text. Insert it
 that establishes it, and leave `position` empty: the commit assigns it, unless `is_news` is false.
 """
 
-from ppcfetch.news_kinds import Kind as Kind  # noqa: PLC0414 - offered here too
+from ppcfetch.news_kinds import Kind
 
 MAX_AD_IDS = 24
 """The maximum number of ad IDs stored with one event."""

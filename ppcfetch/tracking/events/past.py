@@ -13,8 +13,9 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.days import ACTIVE_PERIOD, archive_day_sql, start_of_sql
+from ppcfetch.news_kinds import Kind
 from ppcfetch.tracking.events.day_queue import QueuedDays, process_day_queue
-from ppcfetch.tracking.events.kinds import MAX_AD_IDS, Kind
+from ppcfetch.tracking.events.kinds import MAX_AD_IDS
 
 _AD_BATCH_SIZE = 20_000
 """Roughly how many ads one transaction reads. Ads that started on the same day are never split."""

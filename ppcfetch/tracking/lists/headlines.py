@@ -9,10 +9,10 @@ from datetime import timedelta
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.catalogue.figures import RECENT_PERIOD
-from ppcfetch.days import ACTIVE_PERIOD, archive_day, archive_today
+from ppcfetch.days import ACTIVE_PERIOD, RECENT_PERIOD, archive_day, archive_today
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.events.kinds import ACT_KINDS, Kind
+from ppcfetch.news_kinds import Kind
+from ppcfetch.tracking.events.kinds import ACT_KINDS
 from ppcfetch.tracking.lists.rows import ListedDomain
 from ppcfetch.tracking.news.reading.biggest_moves import read_biggest_moves
 from ppcfetch.tracking.news.reading.history import (

@@ -17,8 +17,7 @@ from ppcfetch.activity.acts import Act
 from ppcfetch.activity.thresholds import SHORTEST_STOP
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.news_kinds import NEWS, MoveKind, NewsKind
-from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.news_kinds import NEWS, Kind, MoveKind, NewsKind
 from ppcfetch.tracking.phrases.moves import Move
 from ppcfetch.tracking.phrases.phrase import Phrase
 from ppcfetch.verdicts import Verdict

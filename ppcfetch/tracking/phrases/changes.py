@@ -7,9 +7,10 @@ length or bundle of one phrase in an ad.
 from collections.abc import Iterator
 from decimal import Decimal
 
+from ppcfetch.news_kinds import MoveKind
 from ppcfetch.text.prices.amounts import PERCENT
-from ppcfetch.text.prices.terms import AmountRole, OfferKind, Terms, changed_terms
-from ppcfetch.tracking.phrases.moves import MoveKind
+from ppcfetch.text.prices.roles import AmountRole
+from ppcfetch.text.prices.terms import OfferKind, Terms, changed_terms
 
 _LOOKALIKES = {"0": "8", "1": "7", "3": "8", "5": "6", "6": "5", "7": "1", "8": "039", "9": "8"}
 """Maps a digit to the digits that OCR confuses with it."""

@@ -11,10 +11,11 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from ppcfetch.days import RECENT_PERIOD
+from ppcfetch.news_kinds import MoveKind
 from ppcfetch.tracking.phrases.findings import DatedMove, MoveLog, build_move
 from ppcfetch.tracking.phrases.history import AdVersion, PhraseHistory, Sighting
 from ppcfetch.tracking.phrases.judging import MoveDetector
-from ppcfetch.tracking.phrases.moves import CONFIRMED_KINDS, MoveKind
+from ppcfetch.tracking.phrases.moves import CONFIRMED_KINDS
 from ppcfetch.tracking.phrases.offer_keys import variant_hash
 
 

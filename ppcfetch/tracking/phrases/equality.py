@@ -13,7 +13,8 @@ from itertools import pairwise
 
 from ppcfetch.days import ARCHIVE_LAG, RECENT_PERIOD
 from ppcfetch.text.languages.loader import ENGLISH, lower_unaccented, vocab_pattern
-from ppcfetch.text.prices.terms import AmountRole, changed_terms
+from ppcfetch.text.prices.roles import AmountRole
+from ppcfetch.text.prices.terms import changed_terms
 from ppcfetch.tracking.phrases.changes import can_replace
 from ppcfetch.tracking.phrases.history import PhraseHistory, Sighting
 from ppcfetch.tracking.phrases.keys import ocr_key, within_one_edit, without_amounts

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from datetime import date, timedelta
 from itertools import product
 
+from ppcfetch.news_kinds import MoveKind
 from ppcfetch.tracking.phrases.changes import classify_change
 from ppcfetch.tracking.phrases.equality import (
     are_comparable,
@@ -25,7 +26,6 @@ from ppcfetch.tracking.phrases.history import (
     first_seen,
 )
 from ppcfetch.tracking.phrases.levels import AmountSightings
-from ppcfetch.tracking.phrases.moves import MoveKind
 from ppcfetch.tracking.phrases.offer_keys import variant_hash, wording_hash
 from ppcfetch.tracking.phrases.phrase import Phrase, terms_of
 

@@ -10,9 +10,11 @@ from dataclasses import dataclass, replace
 from datetime import date, timedelta
 
 from ppcfetch.days import ACTIVE_PERIOD
-from ppcfetch.text.prices.terms import AmountRole, OfferKind, Terms
+from ppcfetch.news_kinds import MoveKind
+from ppcfetch.text.prices.roles import AmountRole
+from ppcfetch.text.prices.terms import OfferKind, Terms
 from ppcfetch.tracking.phrases.history import Sighting, best_phrase
-from ppcfetch.tracking.phrases.moves import Move, MoveKind
+from ppcfetch.tracking.phrases.moves import Move
 from ppcfetch.tracking.phrases.offer_keys import wording_hash
 from ppcfetch.tracking.phrases.phrase import Phrase
 

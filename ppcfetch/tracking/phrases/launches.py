@@ -11,8 +11,9 @@ from collections.abc import Sequence
 from datetime import date
 
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, RECENT_PERIOD
+from ppcfetch.news_kinds import MoveKind
 from ppcfetch.text.prices.amounts import find_amounts
-from ppcfetch.text.prices.terms import AmountRole
+from ppcfetch.text.prices.roles import AmountRole
 from ppcfetch.tracking.phrases.findings import DatedMove, build_move
 from ppcfetch.tracking.phrases.history import (
     MAX_COUNTED_ADS,
@@ -24,7 +25,7 @@ from ppcfetch.tracking.phrases.history import (
 from ppcfetch.tracking.phrases.keys import content_words, sale_name, without_amounts
 from ppcfetch.tracking.phrases.levels import AmountSightings, strongest_claim
 from ppcfetch.tracking.phrases.messages import are_job_ads
-from ppcfetch.tracking.phrases.moves import MANY, MIN_SPREAD_ADS, MoveKind
+from ppcfetch.tracking.phrases.moves import MANY, MIN_SPREAD_ADS
 from ppcfetch.tracking.phrases.offer_keys import ANY_SALE, benefit_hashes, mentioned_hashes
 from ppcfetch.tracking.phrases.phrase import Phrase, has_long_description, terms_of
 from ppcfetch.tracking.phrases.runs import OfferRun, join_runs

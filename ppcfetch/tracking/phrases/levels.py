@@ -16,10 +16,11 @@ from datetime import date, timedelta
 from typing import NamedTuple
 
 from ppcfetch.days import ARCHIVE_LAG, RECENT_PERIOD
+from ppcfetch.news_kinds import MoveKind
 from ppcfetch.tracking.phrases.changes import classify_change, may_be_reversed, size_of_launch
 from ppcfetch.tracking.phrases.equality import are_comparable, are_equal_ads, names_old_price
 from ppcfetch.tracking.phrases.history import PhraseHistory, Sighting, first_seen, last_seen
-from ppcfetch.tracking.phrases.moves import CONFIRMED_KINDS, MoveKind
+from ppcfetch.tracking.phrases.moves import CONFIRMED_KINDS
 from ppcfetch.tracking.phrases.phrase import terms_of
 
 _MIN_HANDOVER_LEAD = timedelta(days=2)

@@ -8,8 +8,7 @@ affected. A *family* of moves makes one change in similar phrases, such as a cut
 from dataclasses import dataclass
 from datetime import date, timedelta
 
-from ppcfetch.news_kinds import NEWS, Weight
-from ppcfetch.news_kinds import MoveKind as MoveKind  # noqa: PLC0414 - offered here too
+from ppcfetch.news_kinds import NEWS, MoveKind, Weight
 
 SMALL_CHANGE = 0.05
 """Price changes up to this fraction are routine in product feeds; outliers may be OCR errors."""

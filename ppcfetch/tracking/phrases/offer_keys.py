@@ -10,7 +10,8 @@ from zlib import crc32
 
 from ppcfetch.text.languages.loader import lower_unaccented, named_matches
 from ppcfetch.text.prices.amounts import PERCENT, Amount, find_amounts
-from ppcfetch.text.prices.terms import AmountRole, OfferKind, Terms, read_terms
+from ppcfetch.text.prices.roles import AmountRole
+from ppcfetch.text.prices.terms import OfferKind, Terms, read_terms
 from ppcfetch.tracking.phrases.keys import ocr_key, sale_name, without_amounts
 from ppcfetch.tracking.phrases.phrase import Phrase, terms_of
 

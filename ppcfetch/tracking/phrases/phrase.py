@@ -10,7 +10,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import cached_property
 
-from ppcfetch.text.prices.terms import AmountRole, OfferKind, Terms
+from ppcfetch.text.prices.roles import AmountRole
+from ppcfetch.text.prices.terms import OfferKind, Terms
 from ppcfetch.tracking.phrases.keys import (
     content_words,
     digits_of,
@@ -127,11 +128,6 @@ class Phrase:
         words = content_words(text, self.language)
         is_unsure = self.terms and not self.is_exact and len(words) == 1
         return frozenset() if is_unsure and may_be_stop_words(text, self.language) else words
-
-    @property
-    def shape(self) -> str:
-        """The key of the whole quotation without amounts and deadlines."""
-        return (self.name.shape if self.name else "") + self.own_shape
 
     @cached_property
     def own_shape(self) -> str:

@@ -10,13 +10,13 @@ from datetime import date, timedelta
 from functools import cache
 
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, RECENT_PERIOD
+from ppcfetch.news_kinds import MoveKind
 from ppcfetch.tracking.phrases.findings import DatedMove, MoveLog, build_move
 from ppcfetch.tracking.phrases.history import MAX_SIGHTINGS, PhraseHistory, Sighting, last_seen
 from ppcfetch.tracking.phrases.moves import (
     MIN_REACH,
     MIN_SPREAD_ADS,
     REPLACING_KINDS,
-    MoveKind,
     size_for_reach,
     weigh_move,
 )

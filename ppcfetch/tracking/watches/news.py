@@ -7,13 +7,12 @@ shown within 30 days, and has *gone quiet* when it stops being active.
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from datetime import UTC, datetime, tzinfo
+from datetime import UTC, datetime
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.catalogue.figures import ACTIVE_PERIOD, RECENT_PERIOD
 from ppcfetch.catalogue.titles import read_disambiguated_names, read_names
-from ppcfetch.days import archive_day
+from ppcfetch.days import ACTIVE_PERIOD, RECENT_PERIOD, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.tracking.news.words.descriptions import name_day
 from ppcfetch.words import _, sanitise_text
@@ -30,8 +29,8 @@ complete, or found that almost all running ads had vanished (`shrunk`)."""
 
 # One row per domain: its latest complete check, its baseline (ID `base`, time `compared`), and
 # since when checks have failed. The baseline is the last check before `:since` (`choice` 1), or
-# else the first check (`choice` 2). In that case `:with_first` makes `base` 0, which means that no
-# ad was known before, and `is_only` is true if the first check is also the latest.
+# else the first check (`choice` 2). In that case `base` is 0, which means that no ad was known
+# before, and `is_only` is true if the first check is also the latest.
 SELECT_COMPARED_CHECKS = text("""
 SELECT asked.domain, latest.id AS latest, latest.finished_at AS checked_at, base.known AS base,
     base.finished_at AS compared, base.id = latest.id AND base.choice = 2 AS is_only,
@@ -42,7 +41,7 @@ LEFT JOIN LATERAL (
     SELECT id, finished_at FROM complete_checks WHERE domain = asked.domain ORDER BY id DESC LIMIT 1
 ) latest ON true
 LEFT JOIN LATERAL (
-    SELECT id, finished_at, choice, CASE WHEN choice = 2 AND :with_first THEN 0 ELSE id END AS known
+    SELECT id, finished_at, choice, CASE WHEN choice = 2 THEN 0 ELSE id END AS known
     FROM (
         (
             SELECT id, finished_at, 1 AS choice FROM complete_checks
@@ -106,8 +105,6 @@ class DomainStatus:
     """Ads that have gone quiet since the baseline."""
     failing_since: datetime | None = None
     """End of the first incomplete check after the last complete one; None if there is none."""
-    has_first_check: bool = False
-    """Whether the domain's first complete check falls within the reported period."""
     name: str | None = None
     """The advertiser's name, if `domain` holds an advertiser ID."""
     twins: Mapping[str, str] = field(default_factory=dict, hash=False)
@@ -124,17 +121,15 @@ def read_domain_statuses(
     connection: Connection,
     domains: Sequence[DomainName],
     since: datetime,
-    *,
-    with_first: bool = True,
 ) -> Sequence[DomainStatus]:
-    """Return each domain's status. With `with_first`, a first check's results count as changes."""
+    """Return each domain's status. A first check's results count as changes."""
     names = read_names(connection, domains)
     twins = read_disambiguated_names(connection, names)
     return [
         replace(status, name=names.get(status.domain.name), twins=twins) if names else status
         for start in range(0, len(domains), STATUS_BATCH_SIZE)
         for status in _read_status_batch(
-            connection, domains[start : start + STATUS_BATCH_SIZE], since, with_first
+            connection, domains[start : start + STATUS_BATCH_SIZE], since
         )
     ]
 
@@ -145,9 +140,9 @@ def read_now(connection: Connection) -> datetime:
     return now
 
 
-def format_past_day(when: datetime, now: datetime, zone: tzinfo = UTC) -> str:
+def format_past_day(when: datetime, now: datetime) -> str:
     """Format a past day relative to `now`, such as "Thursday" or "10 December"."""
-    return name_day(when.astimezone(zone).date(), now.astimezone(zone).date())
+    return name_day(when.astimezone(UTC).date(), now.astimezone(UTC).date())
 
 
 def describe_failing(when: datetime, now: datetime) -> str:
@@ -161,9 +156,8 @@ def _read_status_batch(
     connection: Connection,
     domains: Sequence[DomainName],
     since: datetime,
-    with_first: bool,  # noqa: FBT001
 ) -> Iterator[DomainStatus]:
-    parameters = {"domains": list(map(str, domains)), "since": since, "with_first": with_first}
+    parameters = {"domains": list(map(str, domains)), "since": since}
     checks = connection.execute(SELECT_COMPARED_CHECKS, parameters).all()
     checked = [row for row in checks if row.latest is not None]
     date_ranges = {
@@ -182,6 +176,5 @@ def _read_status_batch(
             active=ad_counts.active if ad_counts else 0,
             quiet=ad_counts.quiet if ad_counts else 0,
             failing_since=check.failing_since,
-            has_first_check=check.base == 0,
             running_ads=check.running_ads,
         )

@@ -9,7 +9,7 @@ from uuid import UUID
 
 from sqlalchemy import Engine, text
 
-from ppcfetch.catalogue.figures import RECENT_PERIOD
+from ppcfetch.days import RECENT_PERIOD
 from ppcfetch.errors import Unavailable
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 

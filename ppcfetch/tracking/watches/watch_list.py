@@ -6,7 +6,7 @@ from datetime import UTC, date, datetime, time
 
 from sqlalchemy import Connection
 
-from ppcfetch.catalogue.figures import RECENT_PERIOD
+from ppcfetch.days import RECENT_PERIOD
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.watches.news import read_now

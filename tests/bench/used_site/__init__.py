@@ -49,11 +49,10 @@ SELECT copy.* FROM ad_content said,
 WHERE said.advertiser_id = %(domain)s
 """
 
-# What workers would have noted: the jobs of the last two weeks, each with the number of its check,
-# who arrived, and the first ad of each wording.
+# What workers would have noted: the jobs of the last two weeks, each with the number of its check.
 _TRACES = """
-INSERT INTO jobs (id, fetch_id, kind, pool, domain, subject, state, created_at, finished_at, pages)
-SELECT id, id, 'walk', 'bulk', domain, domain, 'done', asked_at, finished_at, pages FROM fetches
+INSERT INTO jobs (id, fetch_id, kind, pool, subject, state, created_at, finished_at, pages)
+SELECT id, id, 'walk', 'bulk', domain, 'done', asked_at, finished_at, pages FROM fetches
 WHERE finished_at > now() - interval '14 days' ORDER BY id;
 UPDATE fetches SET job_id = id WHERE id IN (SELECT id FROM jobs);
 INSERT INTO page_log (job_id, page, fence, holder, ads, new, changed, written_at)
@@ -61,17 +60,6 @@ SELECT id, page, 1, 'bulk.1', 100, 0, 0, finished_at FROM jobs, generate_series(
 INSERT INTO jobs (id, kind, pool, subject, state, finished_at, error)
 SELECT 50000 + complete_fetch_id, 'previews', 'bulk', domain, 'dead', now(), 'no answer'
 FROM domains WHERE ads > 4000;
-UPDATE domain_advertisers held SET arrived_in = (
-    SELECT min(first_fetch_id) FROM ads
-    WHERE domain = held.domain AND advertiser_id = held.advertiser_id
-);
-INSERT INTO new_wordings (domain, advertiser_id, creative_id, fetch_id, known_at)
-SELECT * FROM (
-    SELECT DISTINCT ON (domain, wording) domain, advertiser_id, creative_id, first_fetch_id, read_at
-    FROM ad_content JOIN ads USING (domain, advertiser_id, creative_id)
-    WHERE wording IS NOT NULL ORDER BY domain, wording, first_shown
-) firsts
-WHERE first_fetch_id > %(domains)s ORDER BY read_at
 """
 
 # What only later releases have. Nothing in the queue waits for more ads to be read.

@@ -97,7 +97,7 @@ def _with_choices():
     yield from (f"/brands/{_LARGE}?review=other", f"/compare?domains={'+'.join(DOMAINS[:4])}")
     yield from ("/domains?after=50:", "/domains?by=name", f"/domains?by=name&after={_MEDIUM}")
     yield f"/sitemap-after-{_MEDIUM}.xml"
-    yield from ("/domains?q=zebrafish", "/domains/larkwod.example", "/nothing/here")
+    yield from ("/search?q=zebrafish", "/domains/larkwod.example", "/nothing/here")
 
 
 def _searches(rare):

@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from itertools import count
 
+from ppcfetch.activity.comparison import compare
 from ppcfetch.activity.store import read_activity
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.tracking.events.activity import count_queued
@@ -69,8 +70,9 @@ class Rival(Shop):
     def day(self, number):
         return self.at(number).date()
 
-    def change(self, first=-30, last=0):
-        return self.activity().change(self.day(first), self.day(last))
+    def compared(self, first=-30, last=0):
+        """Compare a period with the one before it, as the pages do."""
+        return compare(self.activity(), self.day(first), self.day(last))
 
     def acts(self):
         """Return kind, day, ads and whether it is news, of each act since the last call."""

@@ -3,7 +3,8 @@
 import pytest
 
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.tracking.events.kinds import ACT_KINDS, Kind
+from ppcfetch.news_kinds import Kind
+from ppcfetch.tracking.events.kinds import ACT_KINDS
 from tests.contract.activity.rival import days
 from tests.contract.tracking.events.events_rig import SHOES
 

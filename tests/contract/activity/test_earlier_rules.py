@@ -12,7 +12,7 @@ SELECT running_ads, rules, CAST(running AS text), id, day, ads, act, creative_id
 FROM domain_activity JOIN events USING (domain) WHERE act IS NOT NULL ORDER BY id
 """
 AS_AN_EARLIER_RELEASE = """
-WITH counted AS (UPDATE domain_activity SET series = series, running_ads = 99, running = NULL)
+WITH counted AS (UPDATE domain_activity SET rules = 0, running_ads = 99, running = NULL)
 UPDATE events SET creative_ids = '{}' WHERE act IS NOT NULL
 """
 LONG = timedelta(days=1)

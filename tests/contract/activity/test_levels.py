@@ -6,7 +6,6 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.activity.counting import count_by_day
-from ppcfetch.activity.levels import LevelChange
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.content.summary import finish_queued, finish_walk
 from ppcfetch.tracking.events.activity import count_if_awaited
@@ -34,8 +33,6 @@ def test_an_ad_counts_until_three_days_after_its_last_showing_on_every_day(rival
     assert activity.counts == {TEXT: [11] * 3 + [2] * 362 + [3], VIDEO: [0] * 355 + [5] * 10 + [1]}
     assert activity.started(rival.day(-900), rival.day(5)) == {VIDEO: 5, TEXT: 1}
     assert [activity.running_on(rival.day(day)) for day in (-366, -1, 0)] == [None, 7, 4]
-    assert rival.change(-358) is not None
-    assert rival.change(-359) is None
 
 
 def test_a_domain_that_was_not_checked_lately_keeps_its_count_and_shows_no_fall(rival):
@@ -44,8 +41,8 @@ def test_a_domain_that_was_not_checked_lately_keeps_its_count_and_shows_no_fall(
     activity = rival.checked(-60, -20)
 
     assert (activity.running_ads, activity.checked_on) == (8, rival.day(-20))
-    assert rival.change(-30) == LevelChange(8, 8)
-    assert rival.change(-19) is None
+    assert (rival.compared(-30, -20).before, rival.compared(-30, -20).direction) == (8, 0)
+    assert rival.compared(-19).is_outdated
 
 
 def test_a_replacement_on_the_last_day_is_no_change(rival):
@@ -53,7 +50,7 @@ def test_a_replacement_on_the_last_day_is_no_change(rival):
     rival.runs(20, days(-1))
 
     assert rival.checked(0).totals[-2:] == [20, 40]
-    assert rival.change() == LevelChange(20, 20, is_inferred=True)
+    assert rival.compared().direction == 0
 
 
 @pytest.mark.parametrize(("age", "is_provisional"), [(13, True), (14, False)])
@@ -63,7 +60,8 @@ def test_a_young_fall_is_provisional(rival, age, is_provisional):
 
     rival.checked(-50, 0)
 
-    assert rival.change() == LevelChange(20, 10, is_provisional)
+    numbers = rival.compared()
+    assert (numbers.before, numbers.ads, numbers.is_provisional) == (20, 10, is_provisional)
 
 
 def run_a_long_tail(rival, seed, *, is_halved):
@@ -79,9 +77,9 @@ def test_an_unchanged_shop_with_a_long_tail_stays_within_a_tenth(rival, seed):
     run_a_long_tail(rival, seed, is_halved=False)
 
     for day in (-28, -21, -7, 0):
-        activity, change = rival.checked(day), rival.change(day - 30, day)
+        activity, numbers = rival.checked(day), rival.compared(day - 30, day)
 
-        assert change.after == pytest.approx(change.before, rel=0.1)
+        assert numbers.ads == pytest.approx(numbers.before, rel=0.1)
         assert activity.totals[-1] >= 0.9 * max(activity.totals)
         assert activity.totals[-1] == pytest.approx(activity.running_ads, rel=0.1)
     assert rival.acts() == []
@@ -91,10 +89,11 @@ def test_an_unchanged_shop_with_a_long_tail_stays_within_a_tenth(rival, seed):
 def test_a_shop_with_a_long_tail_shows_that_it_has_halved_its_ads(rival, seed):
     run_a_long_tail(rival, seed, is_halved=True)
 
-    regular, change = rival.checked(0).regular, rival.change()
+    regular, numbers = rival.checked(0).regular, rival.compared()
 
-    assert change.difference == pytest.approx(-regular[-31] / 2, rel=0.25)
-    assert change.after < 0.7 * change.before, "the rare ads that still run are on both sides"
+    assert regular[-1] == pytest.approx(regular[-31] / 2, rel=0.25)
+    assert numbers.direction == -1
+    assert numbers.ads < 0.7 * numbers.before, "the rare ads that still run are on both sides"
 
 
 def test_a_pause_that_checks_have_seen_outlasts_the_return_of_the_ads(rival):
@@ -104,7 +103,7 @@ def test_a_pause_that_checks_have_seen_outlasts_the_return_of_the_ads(rival):
     activity = rival.checked(-7, 0)
 
     assert activity.totals[-281:] == [8] * 5 + [2] * 272 + [8] * 4
-    assert rival.change().difference == 6
+    assert (rival.compared().before, rival.compared().ads) == (2, 8)
 
 
 def test_a_vanished_account_keeps_its_past_and_makes_no_fall(rival):
@@ -125,7 +124,7 @@ def test_a_vanished_account_keeps_its_past_and_makes_no_fall(rival):
     counts = [gone.running_on(rival.day(day)) for day in (-100, -27, -26, -11, -10)]
     assert counts == [40, 40, None, None, 10]
     assert gone.removals(gone.first_day, gone.checked_on) == {rival.day(-10): 30}
-    assert rival.change(-35, -10).difference == rival.change(-130, -100).difference == 0
+    assert rival.compared(-35, -10).direction == rival.compared(-130, -100).direction == 0
     assert set(rival.checked(0).totals[-35:]) == {40}
     assert rival.acts() == []
 

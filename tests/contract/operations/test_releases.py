@@ -6,11 +6,9 @@ import pytest
 from ppcfetch.accounts.account_mail import AccountMail
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.errors import ReleaseOutdated
-from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.engine import maintenance_engine
 from ppcfetch.infrastructure.database.releases import (
     THIS_RELEASE,
-    Release,
     read_oldest_release,
     with_release,
 )
@@ -31,7 +29,9 @@ NEEDS_A_LATER_RELEASE = """
 INSERT INTO facts VALUES ('oldest release', '{"version": "99.0.0", "revision": "9999"}')
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
 """
-NEEDS_0_9 = NEEDS_A_LATER_RELEASE.replace("99.0.0", "0.9.0").replace("9999", "0068")
+NEEDS_0_17 = NEEDS_A_LATER_RELEASE.replace("99.0.0", "0.17.0").replace("9999", "0084")
+NEEDS_0_16 = NEEDS_A_LATER_RELEASE.replace("99.0.0", "0.16.3").replace("9999", "0083")
+OLDER = "0.16.3 schema 0083"
 OURS = LeaseHolder("bulk.1", this_process("alder"))
 
 
@@ -44,16 +44,16 @@ def start(commands, *workers):
         register_worker(commands.database.engine, worker, LEASE)
 
 
-def site(url, name=SITE_CONNECTION):
-    """Connect as a site does; by default, as one of 0.9.0 or older."""
+def site(url, name=f"{SITE_CONNECTION} {OLDER} birch"):
+    """Connect as a site does; by default, as one of an older release."""
     return psycopg.connect(libpq(url), application_name=name)
 
 
 @pytest.mark.quick
-def test_the_schema_still_lets_0_9_0_work(databases):
+def test_the_schema_needs_0_17_0(databases):
     url = databases.migrated()
     with maintenance_engine(url).connect() as connection:
-        assert read_oldest_release(connection) == Release("0.9.0", "0068")
+        assert read_oldest_release(connection).version == "0.17.0"
     databases.drop(url)
 
 
@@ -67,7 +67,8 @@ def test_one_release_is_no_problem_whatever_folder_it_is_in(commands):
 
 
 def test_a_rollback_of_all_processes_is_not_mixed(commands):
-    start(commands, worker_of("0.9.0-514fcc31"))
+    commands.database.run(NEEDS_0_16)
+    start(commands, worker_of("0.16.3-342f52e3 schema 0083"))
     with site(commands.database_url):
         assert commands.findings()["releases"]["verdict"] == "good"
 
@@ -79,12 +80,13 @@ def test_status_and_doctor_name_an_old_site_beside_new_workers(commands):
 
     assert (status.exit_code, finding["verdict"]) == (0, "warn")
     for said in (status.stderr, finding["found"]):
-        assert "0.9.0 or older (site" in said
+        assert f"{OLDER} (site on birch" in said
         assert f"{THIS_RELEASE} (worker bulk.1 on alder pid " in said
 
 
 def test_mixed_releases_become_an_alarm_after_a_day(commands):
-    database, old = commands.database, worker_of("0.9.0")
+    database, old = commands.database, worker_of(OLDER)
+    database.run(NEEDS_0_16)
     alarms = Alarms(database.engine, all_causes(commands), patience=LEASE)
     start(commands, OURS, old)
     assert list(problems(commands)) == ["mixed_releases"]
@@ -96,7 +98,7 @@ def test_mixed_releases_become_an_alarm_after_a_day(commands):
 
     assert after("0 hours") == after("23 hours") == []
     [message] = after("1 hour")
-    assert "0.9.0 (worker bulk.2 on birch pid 7)" in message
+    assert f"{OLDER} (worker bulk.2 on birch pid 7)" in message
     with database.engine.connect() as connection:
         assert not read_status(connection).has_alarm, "checks take no longer"
 
@@ -107,12 +109,10 @@ def test_mixed_releases_become_an_alarm_after_a_day(commands):
 @pytest.mark.parametrize(
     ("needs", "release", "advice", "is_alarm"),
     [
-        (NEEDS_0_9, "0.9.0", "keep working on this schema: 0.9.0 (worker bulk.2 on birch", False),
-        (NEEDS_0_9, "0.8.0", "Stop these processes now: 0.8.0 (worker bulk.2 on birch", True),
-        (NEEDS_A_LATER_RELEASE, "0.9.0", "Stop these processes now: 0.9.0 (worker", True),
-        (NEEDS_A_LATER_RELEASE, str(THIS_RELEASE), "Workers wait and sites answer 503", True),
+        (NEEDS_0_16, OLDER, f"keep working on this schema: {OLDER} (worker bulk.2", False),
+        (NEEDS_0_17, OLDER, "Workers wait and sites answer 503", True),
     ],
-    ids=["previous", "too old", "cannot stand aside", "stands aside"],
+    ids=["previous", "too old"],
 )
 @pytest.mark.quick
 def test_an_upgrade_says_what_to_do_about_a_process(commands, needs, release, *, advice, is_alarm):
@@ -124,16 +124,6 @@ def test_an_upgrade_says_what_to_do_about_a_process(commands, needs, release, *,
     assert upgrade.exit_code == 0
     assert advice in upgrade.stderr
     assert ("outdated_release" in problems(commands)) == is_alarm
-
-
-def test_a_site_from_before_0_9_0_is_known_by_the_schema_that_it_had(commands, empty_database_url):
-    migrate.upgrade(empty_database_url, to="0064")
-    commands.database_url = empty_database_url
-    with site(empty_database_url):
-        upgrade = commands.run("db", "upgrade", "--json")
-
-    assert upgrade.exit_code == 0
-    assert "Stop these processes now: 0.9.0 or older (site" in upgrade.stderr
 
 
 def test_an_outdated_site_neither_sends_nor_deletes_mail_about_accounts(commands):
@@ -149,7 +139,7 @@ def test_an_outdated_site_neither_sends_nor_deletes_mail_about_accounts(commands
             chore(sent.append, "http://localhost")
     assert (sent, database.run("SELECT attempts FROM account_mail")) == ([], [(0,), (0,)])
 
-    database.run(NEEDS_0_9)
+    database.run(NEEDS_0_17)
     queue.work(sent.append, "http://localhost")
     assert (len(sent), database.run("SELECT attempts FROM account_mail")) == (1, [])
 

@@ -24,6 +24,18 @@ RECOUNTED = {"ad_days"}
 """Counters that migrations compute again from the ads."""
 ENDED = {"sessions", "password_links"}
 """Tables that a restore empties."""
+DROPPED_TABLES = ("domain_days", "new_wordings")
+DROPPED = {
+    "jobs": (
+        *("domain", "format", "first_day", "last_day", "incarnation", "cursor", "mark", "oldest"),
+        *("until", "newest", "fresh", "parent_id", "asker"),
+    ),
+    "page_log": ("incarnation",),
+    "turns": ("incarnation",),
+    "quota": ("was_automatic",),
+    "report_choices": ("draft",),
+}
+"""What only older processes used. Earlier migrations have moved what users had stored there."""
 RENEWED = {
     "facts": {"value"},
     "jobs": {"task"},
@@ -44,7 +56,8 @@ def tables(content):
 
 
 def values(name, columns, rows):
-    kept = [place for place, column in enumerate(columns) if column not in RENEWED.get(name, ())]
+    ignored = {*RENEWED.get(name, ()), *DROPPED.get(name, ())}
+    kept = [place for place, column in enumerate(columns) if column not in ignored]
     return {tuple(row.split("\t")[place] for place in kept) for row in rows}
 
 
@@ -60,11 +73,12 @@ def assert_every_row_is_stored(connection, content, *, but, empty=(), hidden="")
         is_erased = hidden and name in {"reports", "report_choices"}
         rows = [one.replace(hidden, "[…]") for one in written] if is_erased else written
         assert rows or name in empty, name
-        if name not in {*but, *ENDED}:
-            query = f"SELECT {', '.join(columns)} FROM {name}"  # noqa: S608 - our own
+        if name not in {*but, *ENDED, *DROPPED_TABLES}:
+            kept = [column for column in columns if column not in DROPPED.get(name, ())]
+            query = f"SELECT {', '.join(kept)} FROM {name}"  # noqa: S608 - our own
             with connection.cursor().copy(f"COPY ({query}) TO STDOUT") as copy:
                 stored = [bytes(row).decode()[:-1] for row in copy]
-            assert values(name, columns, rows) - values(name, columns, stored) == set(), name
+            assert values(name, columns, rows) - values(name, kept, stored) == set(), name
 
 
 def test_every_row_is_restored_and_shown(empty_database_url, redis_url):

@@ -11,7 +11,7 @@ from ipaddress import ip_network
 from pathlib import Path
 from threading import Thread
 
-from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.news_kinds import Kind
 from tests.contract.reporting.messages.messages_rig import Reader, new_ad, says
 from tests.contract.tracking.over_time.year.installation import Receiver
 from tests.support.stored_events import store_event

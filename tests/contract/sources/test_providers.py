@@ -65,7 +65,7 @@ def test_the_account_is_free_and_follows_the_searches(client, server):
     set_plan(server, per_month=250, left=2, renews_on=date(2999, 1, 4))
     client.page(SHOP, None)
 
-    assert client.account() == client.account() == ProviderAccount(1, 250, 50, date(2999, 1, 4), 1)
+    assert client.account() == client.account() == ProviderAccount(1, 250, 50, date(2999, 1, 4))
 
 
 def test_credits_that_never_renew_have_no_month(client, server):

@@ -8,7 +8,7 @@ from bs4 import BeautifulSoup
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.days import archive_day
-from ppcfetch.reporting.messages.finding import prepare
+from ppcfetch.reporting.messages.finding import prepare_and_hold
 from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions, Subscriptions
 from ppcfetch.reporting.messages.writing import write_html, write_json, write_text
 from tests.contract.activity.rival import Rival, days
@@ -42,7 +42,7 @@ def ada(site):
 
 def next_notice(site):
     [subscription] = Subscriptions(site.engine, Bell(), window=8).of(ADA.id)
-    return prepare(site.engine, subscription, is_test=False).notice
+    return prepare_and_hold(site.engine, subscription, is_test=False)[0].notice
 
 
 def read_everywhere(site, ada):

@@ -105,7 +105,7 @@ def test_an_unlisted_domain_keeps_its_page_and_can_be_listed_again(site):
         for feed in (f"{ADDRESS}/new.atom", f"{ADDRESS}/new.json"):
             assert (browser.get(feed).headers.get("X-Robots-Tag") == "noindex") is unlisted
         assert NAME in browser.get(ADDRESS).text
-        assert ADDRESS in browser.get("/domains?q=blue").text
+        assert ADDRESS in browser.get("/search?q=blue").text
 
 
 def test_a_hidden_name_leaves_every_list_at_once(site):
@@ -123,12 +123,8 @@ def test_a_site_that_is_not_public_lists_domains_only_after_signing_in(site, clo
     site.store(a_fetch(), ads=[an_ad(1)], count=1)
     private = site.variant(**closed)
 
-    for path in (*LISTS, "/domains?q=blue", "/sitemap-after-a.xml"):
+    for path in (*LISTS, "/search?q=blue", "/sitemap-after-a.xml"):
         page = private.visitor().get(path, follow_redirects=True).text
         assert str(DOMAIN) not in page
         assert 'href="/domains"' not in page
     assert str(DOMAIN) in private.signed_in().get("/domains").text
-
-
-def test_strangers_still_open_a_domain_through_the_old_address_of_the_search(site):
-    assert site.variant(public=False).visitor().get(f"/domains?q={DOMAIN}").location == ADDRESS

@@ -6,7 +6,7 @@ import pytest
 from bs4 import BeautifulSoup
 
 from ppcfetch.news_kinds import NEWS, Kind, MoveKind, Weight
-from ppcfetch.reporting.messages.finding import prepare
+from ppcfetch.reporting.messages.finding import prepare_and_hold
 from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions, Subscriptions
 from ppcfetch.reporting.messages.writing import NoticeUrls, write_html, write_json, write_text
 from ppcfetch.tracking.news.reading.selection import REPORTED_KINDS
@@ -103,7 +103,7 @@ def test_a_kind_reaches_every_reader(site, ada, kind):
     subscriptions.add(ADA.id, SubscriptionOptions())
     key = {"Authorization": f"Bearer {site.services.keys.create(ADA.id, 't', may_request=False)}"}
 
-    notice = prepare(site.engine, subscriptions.of(ADA.id)[0], is_test=True).notice
+    notice = prepare_and_hold(site.engine, subscriptions.of(ADA.id)[0], is_test=True)[0].notice
     mail, hook = (
         write_html(notice, PLACES),
         json.loads(write_json(notice, PLACES, "program.example")),

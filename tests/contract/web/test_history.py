@@ -10,7 +10,7 @@ from fixtures.emulator.added import NewAd
 from ppcfetch.catalogue.views import DomainQuery
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.news_kinds import Kind
 from tests.contract.archive.paced_rig import PacedWorker
 from tests.contract.database_rig import RealRig
 from tests.support.domain_page import latest_news, option_counts

@@ -11,7 +11,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.reporting.inbox.waiting import read_pending_decisions
 from ppcfetch.reporting.messages.due_facts import read_due_facts
-from ppcfetch.reporting.messages.finding import prepare
+from ppcfetch.reporting.messages.finding import prepare_and_hold
 from ppcfetch.reporting.messages.subscriptions import read_subscription
 from ppcfetch.tracking.brands.alerts import Alerts
 from ppcfetch.tracking.brands.chore import update_alerts
@@ -91,7 +91,7 @@ def test_it_makes_a_subscription_due_and_is_sent(site, ada):
         assert read_due_facts(connection, [key])[key].has_untold
         subscription = read_subscription(connection, key)
 
-    [finding] = prepare(site.engine, subscription, is_test=False).notice.findings
+    [finding] = prepare_and_hold(site.engine, subscription, is_test=False)[0].notice.findings
 
     assert (finding["rival"], finding["quote"]) == (RIVAL, SAID)
 

@@ -12,9 +12,9 @@ from ppcfetch.accounts.administration import change_user
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
+from ppcfetch.news_kinds import Kind
 from ppcfetch.reporting.reports.report import MAX_COMPARED
 from ppcfetch.tracking.events.activity import count_queued
-from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.words import day
 from tests.contract.pages_rig import ad, fetched
 from tests.support.past import ago

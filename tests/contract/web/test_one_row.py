@@ -8,10 +8,10 @@ import pytest
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.news_kinds import Kind
 from ppcfetch.reporting.messages.writing import write_text
 from ppcfetch.reporting.reports.changes import read_changes
 from ppcfetch.reporting.reports.period import ReportPeriod
-from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.words import day as format_day
 from tests.contract.activity.rival import days
 from tests.contract.tracking.events.events_rig import SHOES

@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.days import archive_today
-from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.news_kinds import Kind
 from ppcfetch.tracking.news.reading.selection import (
     EventFilter,
     read_events,

@@ -22,7 +22,9 @@ def upgrade():
 
 def previous_release(ours=THIS_RELEASE):
     """Return the newest listed release that differs from ours in its version or its schema."""
-    versions = sorted((file.stem for file in RELEASES.glob("*.names")), key=Version, reverse=True)
+    # A name such as `0.5.0-agency.backup` is a further backup of a release.
+    names = (file.stem for file in RELEASES.glob("*.backup") if "-" not in file.stem)
+    versions = sorted(names, key=Version, reverse=True)
     listed = (_read_release(name) for name in versions if Version(name) <= Version(ours.version))
     return next(release for release in listed if release != ours)
 
@@ -36,8 +38,8 @@ def check_out(release, folder):
     if pinned.exists():
         commit = pinned.read_bytes()
     else:
-        names = pinned.with_suffix(".names")
-        commit = _git("log", "-1", "--diff-filter=A", "--format=%H", "--", names)
+        backup = pinned.with_suffix(".backup")
+        commit = _git("log", "-1", "--diff-filter=A", "--format=%H", "--", backup)
     assert commit, f"release {release} is listed, but no commit has added its files"
     archive = _git("archive", commit.strip(), *PACKAGES)
     subprocess.run([shutil.which("tar"), "-xC", folder], input=archive, check=True)

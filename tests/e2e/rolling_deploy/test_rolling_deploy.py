@@ -3,7 +3,8 @@
 import pytest
 
 from ppcfetch.days import archive_today
-from ppcfetch.infrastructure.database.releases import Release
+from ppcfetch.infrastructure.database.engine import maintenance_engine
+from ppcfetch.infrastructure.database.releases import Release, read_oldest_release
 from ppcfetch.tracking.events.activity import COUNTING_RULES
 from tests.e2e.fork_server import open_fork_server
 from tests.e2e.loopback import ask
@@ -31,6 +32,7 @@ STORED = {
     "drafts": "SELECT client, first_day, last_day, draft FROM report_drafts ORDER BY first_day",
 }
 
+ADDS_A_COLUMN = "ALTER TABLE jobs ADD COLUMN note text"
 # The next release counts one more figure. Its migration queues the recount, and nothing else does.
 QUEUES_WORK = """
 ALTER TABLE domain_activity ADD COLUMN dozens bigint;
@@ -104,10 +106,23 @@ def both_ways(databases, redis_url, tmp_path_factory, fork_server):
     return outcomes
 
 
-def test_deploy_rollback_and_deploy_end_as_an_upgrade_with_a_stop(both_ways, fork_server, tmp_path):
-    check_out(previous_release(), tmp_path)
-    with open_fork_server(tmp_path) as previous:
-        rolling, stopped = both_ways(previous, fork_server, previous, fork_server)
+@pytest.fixture
+def old_and_new(database_url, fork_server, tmp_path):
+    """The previous release and this one or, if they cannot run together, this one and a next."""
+    previous = previous_release()
+    with maintenance_engine(database_url).connect() as connection:
+        may_run_together = previous.revision >= read_oldest_release(connection).revision
+    if may_run_together:
+        check_out(previous, tmp_path)
+    else:
+        invent_next_release(tmp_path, ADDS_A_COLUMN)
+    with open_fork_server(tmp_path) as other:
+        yield (other, fork_server) if may_run_together else (fork_server, other)
+
+
+def test_deploy_rollback_and_deploy_end_as_an_upgrade_with_a_stop(both_ways, old_and_new):
+    old, new = old_and_new
+    rolling, stopped = both_ways(old, new, old, new)
 
     for name in stopped:
         assert rolling[name] == stopped[name], name

@@ -5,7 +5,7 @@ from collections import Counter
 from lxml import html
 
 from ppcfetch.days import archive_day
-from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.news_kinds import Kind
 from ppcfetch.tracking.news.reading.selection import (
     REPORTED_KINDS,
     EventFilter,

@@ -7,7 +7,7 @@ import pytest
 from tests.support.source import ROOT
 
 OWNERS = {
-    "lists|list_domains|list_watches|watches|watched_domains|visits": {
+    "lists|list_domains|list_watches|watches|visits": {
         "ppcfetch/tracking",  # scope.py
         "ppcfetch/tracking/lists",
         "ppcfetch/tracking/watches",

@@ -6,13 +6,13 @@ import pytest
 from flask import Flask
 from jinja2 import UndefinedError
 
+from ppcfetch.words import sanitise_text
 from web.rendering import template_globals
 from web.rendering.formatting import (
     ad_text,
     exact_time_tag,
     language_tag,
     name_or,
-    sanitise_text,
     time_tag,
     video_address,
 )

@@ -114,7 +114,6 @@ class _Credits(msgspec.Struct):
 
 
 class _Usage(msgspec.Struct):
-    searches_this_hour: int | None = None
     hourly_rate_limit: int | None = None
 
 
@@ -189,7 +188,6 @@ def read_account(body: bytes) -> ProviderAccount:
         per_month=clamp_count(plan.monthly_allowance) or None,
         per_hour=clamp_count(usage.hourly_rate_limit) or None,
         renews_on=renews_on,
-        used_this_hour=clamp_count(usage.searches_this_hour),
         renews_early=bool(plan.has_automatic_early_renewal_enabled),
     )
 

@@ -114,7 +114,6 @@ class _AccountResponse(Envelope):
     searches_per_month: int | None = None
     account_rate_limit_per_hour: int | None = None
     plan_renewal_date: str | None = None
-    this_hour_searches: int | None = None
 
 
 def read_page(body: bytes, *, now: datetime, query: Query | None = None) -> ArchivePage:
@@ -206,7 +205,6 @@ def read_account(body: bytes) -> ProviderAccount:
         per_month=clamp_count(account.searches_per_month) or None,
         per_hour=clamp_count(account.account_rate_limit_per_hour) or None,
         renews_on=parse_utc_day(account.plan_renewal_date),
-        used_this_hour=clamp_count(account.this_hour_searches),
     )
 
 

@@ -60,7 +60,7 @@ SET task = task || jsonb_build_object('wanted_by', CAST(:parties AS jsonb) -> CA
 WHERE id = ANY(CAST(:jobs AS bigint[]))
 """)
 
-# Unlike `wanted_by`, this flag outlives the job, and it is all that older releases read.
+# Unlike `wanted_by`, this flag outlives the job.
 _MARK_ALSO_WANTED = text("""
 WITH wanted AS (
     SELECT id FROM fetches WHERE id = ANY(CAST(:ids AS bigint[])) AND NOT also_wanted
@@ -187,7 +187,7 @@ def _background_parties(row: Row[Any]) -> tuple[str, ...]:
     if row.wanted_by is not None:
         return tuple(row.wanted_by)
     queued_by = _queued_by(row)
-    # Older releases set `also_wanted` for a repeated import too, which is not another party.
+    # Stored imports may have `also_wanted` from a repeated import, which is not another party.
     has_others = row.is_promoted_by_command if queued_by == IMPORT else row.also_wanted
     parties = (queued_by,) if queued_by else ()
     return (*parties, UNKNOWN) if has_others else parties

@@ -55,11 +55,6 @@ CROSS JOIN LATERAL (
 WHERE advertiser_id IS NOT NULL
 """)
 
-_SELECT_ALL_MOVE_IDS = text(f"""
-SELECT id
-FROM unnest(CAST(:domains AS text[]), CAST(:first_days AS date[])) AS asked (name, first_day)
-JOIN events ON {_IN_PERIOD_SQL}
-""")
 
 # Ranks each domain's *stories*: the moves of one offer, such as a price cut and its end. Each of
 # the top stories gets a row with its event `ids`. Rows without `ids` count the remaining stories.
@@ -182,14 +177,13 @@ class _BiggestMoves:
     """The domains that have made any move, if only a minor one."""
 
 
-def read_biggest_moves(  # noqa: PLR0913 - its released arguments stay
+def read_biggest_moves(  # noqa: PLR0913 - options with defaults
     connection: Connection,
     first_days: Mapping[DomainName, date],
     last_day: date,
     viewer: int | None,
     *,
     of_each: int,
-    in_all: int = 0,
     with_explained: bool = False,
     beside: Sequence[Event] = (),
     of_any_reach: bool = False,
@@ -197,7 +191,6 @@ def read_biggest_moves(  # noqa: PLR0913 - its released arguments stay
     """Return the domain owners' biggest moves from `first_days` to `last_day`, confirmed first.
 
     - `of_each`: for how many news rows per domain to load moves.
-    - `in_all`: if non-zero, load every move instead.
     - `with_explained`: include offers that ended only because all ads stopped.
     - `beside`: events already loaded. Moves under their acts do not count towards `of_each`.
     - `of_any_reach`: include moves of little reach too, except small price changes.
@@ -205,9 +198,8 @@ def read_biggest_moves(  # noqa: PLR0913 - its released arguments stay
     names = list(map(str, first_days))
     values = {"domains": names, "first_days": list(first_days.values()), "last": last_day}
     advertisers = connection.execute(_SELECT_ADVERTISERS, values).all() if first_days else ()
-    if in_all or not advertisers:
-        ids = connection.scalars(_SELECT_ALL_MOVE_IDS, values).all() if advertisers else ()
-        return _BiggestMoves([*beside, *read_events_by_id(connection, ids, viewer)])
+    if not advertisers:
+        return _BiggestMoves([*beside])
     owners = _read_owner_accounts(connection, names, advertisers, viewer)
     values |= {"owners": owners, "of_each": of_each, "of_feed": MANY, **_kind_parameters()}
     values["of_any_reach"] = of_any_reach

@@ -9,9 +9,10 @@ from datetime import datetime
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.news_kinds import Weight
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.selection import with_details
-from ppcfetch.tracking.news.rows.ranking import Weight, group_events, is_warning, merge, rank, weigh
+from ppcfetch.tracking.news.rows.ranking import group_events, is_warning, merge, rank, weigh
 
 FEED_PAGE_SIZE = 50
 """The number of entries on a page of a feed."""

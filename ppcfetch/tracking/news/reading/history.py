@@ -16,11 +16,12 @@ from sqlalchemy import Connection, text
 from ppcfetch.activity.acts import FALL_KINDS
 from ppcfetch.days import ACTIVE_PERIOD, archive_day
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.news_kinds import Kind, Weight
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.selection import with_details
-from ppcfetch.tracking.news.rows.ranking import Weight, is_warning, merge, weigh
-from ppcfetch.tracking.news.words.descriptions import EventText, describe
+from ppcfetch.tracking.news.rows.ranking import is_warning, merge, weigh
+from ppcfetch.tracking.news.words.descriptions import describe
+from ppcfetch.tracking.news.words.line import EventText
 from ppcfetch.words import LOCALE, _, day, number
 
 MAX_HEADLINE_AGE = timedelta(days=14)

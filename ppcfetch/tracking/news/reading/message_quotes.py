@@ -5,9 +5,9 @@ from collections.abc import Iterable, Mapping
 from sqlalchemy import Connection
 
 from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.news_kinds import MoveKind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.phrases.messages import quote_message
-from ppcfetch.tracking.phrases.moves import MoveKind
 from ppcfetch.tracking.phrases.postgres.phrase_store import read_phrases_by_key
 from ppcfetch.words import sanitise_text
 

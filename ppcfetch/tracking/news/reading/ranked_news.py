@@ -16,7 +16,8 @@ from itertools import chain, islice
 from sqlalchemy import Connection
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.events.kinds import ACT_KINDS, Kind
+from ppcfetch.news_kinds import Kind
+from ppcfetch.tracking.events.kinds import ACT_KINDS
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.act_reading import without_third_parties
 from ppcfetch.tracking.news.reading.biggest_moves import read_biggest_moves

@@ -25,7 +25,8 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.days import start_of_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.tracking.events.kinds import ACT_KINDS, MAX_AD_IDS, MAX_EXPANDED, Kind
+from ppcfetch.news_kinds import Kind
+from ppcfetch.tracking.events.kinds import ACT_KINDS, MAX_AD_IDS, MAX_EXPANDED
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.act_reading import (
     attribute_acts,

@@ -11,7 +11,7 @@ from sqlalchemy import Connection
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.news_kinds import Kind
 from ppcfetch.tracking.news.event import Event
 
 _SELECT_TAKEDOWNS = planned_once("""

@@ -17,7 +17,8 @@ from ppcfetch.catalogue.figures import read_as_of, read_figures
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.events.kinds import MAX_AD_IDS, Kind
+from ppcfetch.news_kinds import Kind
+from ppcfetch.tracking.events.kinds import MAX_AD_IDS
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.history import (
     HistoryRow,

@@ -12,11 +12,11 @@ from dataclasses import replace
 from datetime import date
 
 from ppcfetch.days import RECENT_PERIOD
-from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.news_kinds import Kind, MoveKind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.rows.reach import has_little_reach, reach_of
 from ppcfetch.tracking.news.rows.stories import assign_change_ids, join_steps
-from ppcfetch.tracking.phrases.moves import MANY, Move, MoveKind
+from ppcfetch.tracking.phrases.moves import MANY, Move
 
 
 def fold_wordings(events: Sequence[Event]) -> Iterator[Event]:

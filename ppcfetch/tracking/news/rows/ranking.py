@@ -18,8 +18,7 @@ from typing import TypeVar
 
 from ppcfetch.days import ACTIVE_PERIOD
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.news_kinds import Weight as Weight  # noqa: PLC0414 - offered here too
-from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.news_kinds import Kind, MoveKind, Weight
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.rows.act_rows import (
     fold_corrections,
@@ -35,7 +34,6 @@ from ppcfetch.tracking.news.rows.move_rows import (
     fold_wordings,
 )
 from ppcfetch.tracking.news.rows.reach import has_little_reach, reach_of
-from ppcfetch.tracking.phrases.moves import MoveKind
 from ppcfetch.verdicts import Verdict
 
 _Key = TypeVar("_Key", bound=Hashable)

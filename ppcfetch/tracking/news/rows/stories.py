@@ -10,8 +10,9 @@ from dataclasses import replace
 from itertools import pairwise
 
 from ppcfetch.days import RECENT_PERIOD
+from ppcfetch.news_kinds import MoveKind
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.phrases.moves import REPLACING_KINDS, Move, MoveKind
+from ppcfetch.tracking.phrases.moves import REPLACING_KINDS, Move
 
 CUTS = frozenset({MoveKind.PRICE_CUT, MoveKind.LOWER_PRICE})
 

@@ -16,12 +16,11 @@ from babel.dates import format_date
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import RECENT_PERIOD, archive_day, archive_today
-from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.news_kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.rows.ranking import is_price_feed, is_summary, is_warning
 from ppcfetch.tracking.news.words.act_words import describe_act
-from ppcfetch.tracking.news.words.line import EventText as EventText  # noqa: PLC0414 - offered here too
-from ppcfetch.tracking.news.words.line import fill_template
+from ppcfetch.tracking.news.words.line import EventText, fill_template
 from ppcfetch.tracking.news.words.move_words import describe_move, with_folded
 from ppcfetch.tracking.phrases.keys import ocr_key
 from ppcfetch.verdicts import Verdict

@@ -18,8 +18,9 @@ from babel.dates import format_date
 from ppcfetch.catalogue.wordings import diff_words
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import RECORDS_BEGIN, archive_today
-from ppcfetch.news_kinds import NEWS, NewsKind
-from ppcfetch.text.prices.terms import AmountRole, OfferKind, OfferTerm, changed_terms, read_terms
+from ppcfetch.news_kinds import NEWS, MoveKind, NewsKind
+from ppcfetch.text.prices.roles import AmountRole
+from ppcfetch.text.prices.terms import OfferKind, OfferTerm, changed_terms, read_terms
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.rows.ranking import is_minor, is_price_feed, is_summary
 from ppcfetch.tracking.news.rows.stories import CUTS
@@ -33,7 +34,7 @@ from ppcfetch.tracking.news.words.clause import (
     wrap_clause,
 )
 from ppcfetch.tracking.news.words.line import DOUBT_MARK, EventText, fill_template
-from ppcfetch.tracking.phrases.moves import PRICE_MOVES, UNDIRECTED, MoveKind
+from ppcfetch.tracking.phrases.moves import PRICE_MOVES, UNDIRECTED
 from ppcfetch.tracking.phrases.phrase import QUOTE_JOINER
 from ppcfetch.words import (
     LOCALE,

@@ -13,7 +13,7 @@ from babel.lists import format_list
 
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import archive_day
-from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.news_kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.rows.ranking import is_minor, is_routine, is_update
 from ppcfetch.tracking.news.words.descriptions import (

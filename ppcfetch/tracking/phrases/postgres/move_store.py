@@ -10,9 +10,10 @@ from typing import Any
 import msgspec
 from sqlalchemy import Connection, text
 
-from ppcfetch.tracking.events.kinds import MAX_AD_IDS, Kind
+from ppcfetch.news_kinds import Kind, MoveKind
+from ppcfetch.tracking.events.kinds import MAX_AD_IDS
 from ppcfetch.tracking.phrases.findings import DatedMove
-from ppcfetch.tracking.phrases.moves import ENDINGS, Move, MoveKind
+from ppcfetch.tracking.phrases.moves import ENDINGS, Move
 from ppcfetch.tracking.phrases.phrase import Phrase
 
 _MOVE_DECODER = msgspec.json.Decoder(Move)

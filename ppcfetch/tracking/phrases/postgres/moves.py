@@ -14,14 +14,13 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, archive_day
+from ppcfetch.news_kinds import Kind, MoveKind
 from ppcfetch.tracking.events.checks import BACKFILL_PERIOD, PHRASE_END_AGE
 from ppcfetch.tracking.events.day_queue import QueuedDays
-from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.phrases.claims import correct_claims
 from ppcfetch.tracking.phrases.findings import DatedMove
 from ppcfetch.tracking.phrases.history import AdVersion, PhraseHistory
 from ppcfetch.tracking.phrases.judging import MoveDetector
-from ppcfetch.tracking.phrases.moves import MoveKind
 from ppcfetch.tracking.phrases.postgres import offer_store, rules_upgrade, sightings
 from ppcfetch.tracking.phrases.postgres.move_store import insert_moves, update_moves
 from ppcfetch.tracking.phrases.postgres.older_ads import read_all_older, read_newest_unread

@@ -13,12 +13,12 @@ from itertools import accumulate
 from typing import NamedTuple
 
 from ppcfetch.days import ARCHIVE_LAG, RECENT_PERIOD
+from ppcfetch.news_kinds import MoveKind
 from ppcfetch.tracking.phrases.moves import (
     MIN_REACH,
     REPLACEMENT_GRACE,
     REPLACING_KINDS,
     Move,
-    MoveKind,
     weigh_move,
 )
 from ppcfetch.tracking.phrases.runs import OfferRun, join_runs

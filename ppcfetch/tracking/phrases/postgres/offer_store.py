@@ -16,9 +16,10 @@ import msgspec
 from sqlalchemy import Connection, text
 
 from ppcfetch.days import ARCHIVE_LAG, RECENT_PERIOD, archive_day_sql
+from ppcfetch.news_kinds import MoveKind
 from ppcfetch.text.prices.benefits import Benefit, measure_terms
 from ppcfetch.text.prices.terms import Terms
-from ppcfetch.tracking.phrases.moves import Move, MoveKind
+from ppcfetch.tracking.phrases.moves import Move
 from ppcfetch.tracking.phrases.postgres.offer_runs import AdDays, OfferMove, rows_of_offer
 from ppcfetch.tracking.phrases.postgres.phrase_store import extend_idle_timeout, read_phrases
 from ppcfetch.tracking.phrases.runs import OfferRun

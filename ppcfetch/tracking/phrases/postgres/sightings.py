@@ -13,15 +13,9 @@ import msgspec
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
-from ppcfetch.days import archive_day, archive_day_sql, start_of
+from ppcfetch.days import ARCHIVE_LAG, archive_day, archive_day_sql, start_of
 from ppcfetch.tracking.events.checks import PHRASE_END_AGE
-from ppcfetch.tracking.phrases.history import (
-    ARCHIVE_LAG,
-    AdVersion,
-    PhraseHistory,
-    index_keys,
-    last_seen,
-)
+from ppcfetch.tracking.phrases.history import AdVersion, PhraseHistory, index_keys, last_seen
 from ppcfetch.tracking.phrases.launches import day_of_end
 from ppcfetch.tracking.phrases.postgres.older_ads import FAR_FUTURE
 from ppcfetch.tracking.phrases.postgres.phrase_store import phrase_columns

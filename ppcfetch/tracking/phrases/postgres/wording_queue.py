@@ -15,9 +15,17 @@ from typing import Any
 
 from sqlalchemy import Connection, Engine, Row, text
 
-from ppcfetch.catalogue.figures import ACTIVE_PERIOD, RECENT_PERIOD, new_ad_cutoff
-from ppcfetch.days import ARCHIVE_LAG, archive_day, first_new_day, start_of
+from ppcfetch.catalogue.figures import new_ad_cutoff
+from ppcfetch.days import (
+    ACTIVE_PERIOD,
+    ARCHIVE_LAG,
+    RECENT_PERIOD,
+    archive_day,
+    first_new_day,
+    start_of,
+)
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.news_kinds import Kind
 from ppcfetch.tracking.events.day_queue import (
     BACKOFF,
     IS_DUE,
@@ -26,7 +34,6 @@ from ppcfetch.tracking.events.day_queue import (
     process_day_queue,
     take_step,
 )
-from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.phrases.postgres.moves import write_moves
 from ppcfetch.tracking.phrases.postgres.phrase_store import NewWords, ReportingMode, record_words
 from ppcfetch.tracking.phrases.postgres.rules_upgrade import read_rules

@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.errors import NameLost
-from ppcfetch.queue.redis.consumers import describe_lock_owner, lock_value, this_process
+from ppcfetch.queue.redis.consumers import describe_lock_owner, this_process
 from tests.contract.queue.redis.stream_rig import Rig
 from tests.support.waiting import wait_until
 
@@ -47,16 +47,8 @@ def test_no_two_processes_have_the_same_text() -> None:
     texts = this_process(), this_process()
 
     assert len(set(texts)) == 2
-    assert {describe_lock_owner(lock_value(text)) for text in texts} == {
-        texts[0].rpartition(" ")[0]
-    }
+    assert {describe_lock_owner(text) for text in texts} == {texts[0].rpartition(" ")[0]}
     assert f" pid {os.getpid()} release " in texts[0]
-
-
-def test_releases_can_read_the_locks_of_each_other() -> None:
-    """During a deploy both run; the previous one locks names with small numbers."""
-    assert int(lock_value("web-1 pid 7 uuid")) > 0
-    assert describe_lock_owner("17") == "17"
 
 
 def test_a_name_that_is_not_kept_becomes_free_after_a_lease(rig: Rig) -> None:

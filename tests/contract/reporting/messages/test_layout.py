@@ -8,11 +8,11 @@ import pytest
 from bs4 import BeautifulSoup
 
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.news_kinds import Kind
 from ppcfetch.reporting.messages.chat import service_of
-from ppcfetch.reporting.messages.finding import prepare
+from ppcfetch.reporting.messages.finding import prepare_and_hold
 from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions
 from ppcfetch.reporting.messages.writing import NoticeUrls, write_html, write_json, write_text
-from ppcfetch.tracking.events.kinds import Kind
 from tests.contract.reporting.messages.messages_rig import SITE, new_ad, says
 from tests.support.chats import CHATS
 from tests.support.stored_events import store_event
@@ -38,7 +38,7 @@ def mark(reader, domain, ad):
 
 
 def next_notice(reader):
-    return prepare(reader.postgres.engine, reader.subscription, is_test=False).notice
+    return prepare_and_hold(reader.postgres.engine, reader.subscription, is_test=False)[0].notice
 
 
 def channels(notice):

@@ -89,7 +89,6 @@ def test_every_cut_has_whole_rows_in_order_and_counts_the_rest(shop, seed, with_
         read = partial(read_biggest_moves, connection, {DomainName(SHOES): first}, last, None)
         major = [one for one in every if not is_minor(one)]
         cuts = {most: read(of_each=most, beside=acts) for most in range(1, len(major) + 1)}
-        assert merge(read(of_each=0, in_all=1, beside=acts).events) == every
 
     [feed] = filter(is_price_feed, every)
     assert feed.count > 3

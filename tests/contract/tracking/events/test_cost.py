@@ -4,10 +4,10 @@ import pytest
 from sqlalchemy import text
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.news_kinds import Kind, MoveKind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.restored_prices import with_restored_prices
-from ppcfetch.tracking.phrases.moves import Move, MoveKind
+from ppcfetch.tracking.phrases.moves import Move
 from ppcfetch.tracking.phrases.postgres.move_store import read_topic_moves
 
 pytestmark = pytest.mark.proof

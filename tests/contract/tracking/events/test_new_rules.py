@@ -2,7 +2,7 @@
 
 import pytest
 
-from ppcfetch.tracking.phrases.moves import MoveKind
+from ppcfetch.news_kinds import MoveKind
 from ppcfetch.tracking.phrases.postgres.rules_upgrade import queue_outdated
 from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.test_readings import major_moves

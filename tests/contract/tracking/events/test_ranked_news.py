@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.news_kinds import Kind
 from ppcfetch.tracking.news.reading.ranked_news import AllEvents, BiggestEvents, read_ranked_news
 from ppcfetch.tracking.news.reading.selection import EventFilter
 from tests.contract.tracking.events.events_rig import SHOES

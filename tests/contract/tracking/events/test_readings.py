@@ -2,8 +2,8 @@
 
 import pytest
 
+from ppcfetch.news_kinds import MoveKind
 from ppcfetch.tracking.news.reading.selection import EventFilter, read_events, with_details
-from ppcfetch.tracking.phrases.moves import MoveKind
 from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.events_rig import SHOES
 from tests.support.tiers import first_only

@@ -4,10 +4,10 @@ from datetime import timedelta
 
 import pytest
 
+from ppcfetch.news_kinds import MoveKind
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from ppcfetch.tracking.news.reading.selection import EventFilter, read_events
 from ppcfetch.tracking.news.rows.ranking import merge
-from ppcfetch.tracking.phrases.moves import MoveKind
 from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.events_rig import SHOES
 

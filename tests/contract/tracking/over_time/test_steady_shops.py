@@ -6,6 +6,7 @@ from random import Random
 import pytest
 
 from fixtures.emulator.market.steady import Quirk, SteadyShop
+from ppcfetch.activity.comparison import compare
 from ppcfetch.activity.store import read_activity
 from tests.support.replay.player import open_player
 from tests.support.tiers import sample
@@ -27,8 +28,9 @@ def check_days(turn, cut_on, random):
 
 def change_of_a_month(player, domain, day):
     with player.site.engine.connect() as connection:
-        change = read_activity(connection, [domain])[domain].change(day - timedelta(29), day)
-    return change.after / change.before - 1
+        activity = read_activity(connection, [domain])[domain]
+    numbers = compare(activity, day - timedelta(29), day)
+    return numbers.ads / numbers.before - 1
 
 
 @pytest.mark.parametrize("seed", range(sample(1, soak=20)))

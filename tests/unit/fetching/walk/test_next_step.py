@@ -75,9 +75,8 @@ def describe(step):
         # A page without a cursor.
         (at(TOP), NO_CURSOR, "store, repeat"),
         (at(LATER, 5), NO_CURSOR, "store, repeat"),
-        (at(LATER.repeat()), NO_CURSOR, "store, end"),
-        (at(LATER.repeat()), PAGE, "store"),
-        (at(replace(LATER, mark=TOP.repeat().mark)), NO_CURSOR, "store, repeat"),
+        (at(replace(LATER, is_repeat=True)), NO_CURSOR, "store, end"),
+        (at(replace(LATER, is_repeat=True)), PAGE, "store"),
         (at(LATER), replace(NO_CURSOR, is_full=False), "store, end"),
         (at(LATER), replace(NO_CURSOR, total=None), "store, end"),
         (at(LATER), replace(NO_CURSOR, total=TotalRange(100, 200)), "store, end"),

@@ -6,6 +6,7 @@ from datetime import UTC, date, datetime, timedelta
 import pytest
 
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.news_kinds import Kind
 from ppcfetch.reporting.messages.coverage import SubscriptionCoverage
 from ppcfetch.reporting.messages.layout import NotificationItem, lay_out, with_item_text
 from ppcfetch.reporting.messages.notice import Notice
@@ -13,7 +14,6 @@ from ppcfetch.reporting.messages.rhythm import Rhythm
 from ppcfetch.reporting.messages.writing import NoticeUrls, write_json, write_text
 from ppcfetch.tracking.brands.findings import Review
 from ppcfetch.tracking.brands.news import BrandNews
-from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.verdicts import Verdict
 

@@ -37,7 +37,7 @@ from ppcfetch.queue.postgres.kinds import JobStepStore
 from ppcfetch.reporting.messages.delivery import NotificationSender, send_message
 from ppcfetch.reporting.messages.due import MESSAGE, queue_due
 from ppcfetch.reporting.messages.due_rule import MAX_WAIT
-from ppcfetch.reporting.messages.finding import prepare
+from ppcfetch.reporting.messages.finding import prepare_and_hold
 from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions
 from ppcfetch.settings import Settings
 from ppcfetch.tracking.brands.chore import update_alerts
@@ -194,7 +194,9 @@ class Installation:
         """Return a test notification about all that a person follows."""
         subscriptions = self.site.services.subscriptions
         subscriptions.add(person.id, SubscriptionOptions(), self.webhook("test"))
-        notice = prepare(self.engine, subscriptions.of(person.id)[-1], is_test=True).notice
+        notice = prepare_and_hold(self.engine, subscriptions.of(person.id)[-1], is_test=True)[
+            0
+        ].notice
         self.run("DELETE FROM subscriptions WHERE address = :to", to=self.webhook("test"))
         return notice
 
