@@ -1,6 +1,5 @@
 """`ppcfetch setup` with a real database, an emulated provider and a real mail server."""
 
-import json
 import sys
 from dataclasses import dataclass
 from pathlib import Path
@@ -244,22 +243,17 @@ def test_beside_an_account_of_ones_own_the_demo_account_is_disabled(folder):
 
 
 def stored_country(folder):
-    """Return the database's country and oldest release, and the saved setting."""
+    """Return the database's country, and the saved setting."""
     facts = dict(map(tuple, folder.commands.database.run("SELECT name, value FROM facts")))
-    oldest = json.loads(facts["oldest release"])["version"]
-    return facts.get("only country"), oldest, load_settings().only_country
+    return facts.get("only country"), load_settings().only_country
 
 
 @pytest.mark.proof
 def test_the_country_can_be_changed_until_the_first_check(folder):
-    folder.commands.database.run(
-        "INSERT INTO facts VALUES ('oldest release', :release) ON CONFLICT DO NOTHING",
-        release='{"version": "0.9.0", "revision": "0068"}',
-    )
     assert "Unset" not in folder.script(**SCRIPT, only_country="Germany").output
-    assert stored_country(folder) == ("DE", "0.11.0", "DE")
+    assert stored_country(folder) == ("DE", "DE")
     folder.script("--only-country", "all")
-    assert stored_country(folder) == (None, "0.9.0", None)
+    assert stored_country(folder) == (None, None)
     assert "the choice is final" in folder.type("", "", "UK", "", "").output
     folder.commands.database.run("INSERT INTO domains (domain, ads) VALUES ('oak.com', 3)")
 
@@ -269,7 +263,7 @@ def test_the_country_can_be_changed_until_the_first_check(folder):
     again = folder.type("", "", "", "")
 
     assert (again.exit_code, "Country" in again.output) == (0, False)
-    assert stored_country(folder) == ("GB", "0.11.0", "GB")
+    assert stored_country(folder) == ("GB", "GB")
 
 
 @pytest.mark.proof

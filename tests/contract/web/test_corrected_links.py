@@ -320,21 +320,3 @@ def test_a_misread_use_of_the_brand_is_corrected(site):
     correction = "yew Ltd had not used your brand in its ads. We had misread a picture."
     assert corrections(site, link) == corrections_in(ada.get(FORM).text) == [correction]
     assert "brand" not in " ".join(read(site, link))
-
-
-def test_the_cuts_of_the_release_before_can_serve_a_new_link(site, monkeypatch):
-    cuts = [
-        (f"{things} From £{price}", 3, *days)
-        for things in ("Cots", "Beds", "Rugs")
-        for price, *days in ((80, 400, 26), (60, 25, 0))
-    ]
-    link = link_of(store_rival(site, *cuts, (SALE, 18, 10, 0)))
-    monkeypatch.setattr("ppcfetch.reporting.reports.corrections.has_clauses", lambda _body: False)
-
-    for key, false in site.run(_PHRASES):
-        site.run("UPDATE events SET is_withdrawn = id = :id", id=key)
-
-        assert site.visitor().get(link).status_code == 200
-        words = " ".join(read(site, link))
-        assert "18 text ads" in words
-        assert false not in words

@@ -92,7 +92,7 @@ def is_told(kind, text):
             row.label.lower().removesuffix("s") in text.lower()
             or IN_A_ROW.get(kind, row.label) in text
         )
-    sentences = (one.replace("{who}", "Oak") for one in (row.sentence, row.named) if one)
+    sentences = (one.replace("{who}", "Oak") for one in [row.sentence] if one)
     return any(one.partition("{")[0] in text for one in sentences)
 
 

@@ -8,11 +8,9 @@ import psycopg
 import pytest
 
 from ppcfetch.archive.ad import ArchivePage
-from ppcfetch.errors import LeaseLost
 from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.fetching.walk.checkpoint import Checkpoint
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.queue.job import JobState
 from tests.contract.database_rig import RealRig, an_ad
 from tests.support.servers.embedded import libpq
 
@@ -78,40 +76,6 @@ VALUES
 """
 """What release 0003 leaves when its workers are stopped."""
 
-# What the site and the import of release 0003 run. Both may run while the database is upgraded.
-OLD_REQUEST = """
-INSERT INTO fetches (domain, reason, asked_at, kind, until)
-VALUES (:domain, 'person', clock_timestamp(), :kind, :until)
-ON CONFLICT (domain) WHERE state = 'active' DO NOTHING
-RETURNING id
-"""
-OLD_JOB = """
-INSERT INTO jobs (fetch_id, kind, pool, domain, until, asker, admitted, created_at, due_at)
-VALUES (:fetch, 'walk', 'interactive', :domain, :until, 7, false, clock_timestamp(),
-    clock_timestamp())
-"""
-OLD_IMPORT = """
-WITH added AS (
-    INSERT INTO fetches (domain, reason, asked_at, kind)
-    SELECT domain, 'import', clock_timestamp(), 'full' FROM domains
-    WHERE domain LIKE 'listed%' ORDER BY domain
-    ON CONFLICT (domain) WHERE state = 'active' DO NOTHING
-    RETURNING id, domain, until
-)
-INSERT INTO jobs (fetch_id, kind, pool, domain, until, asker, admitted, created_at, due_at)
-SELECT id, 'walk', 'bulk', domain, until, -1, false, clock_timestamp(), clock_timestamp()
-FROM added ORDER BY id
-"""
-OLD_CANCEL = """
-WITH active AS (
-    SELECT id FROM jobs WHERE fetch_id = :fetch AND state IN ('queued', 'running')
-    ORDER BY id
-    FOR UPDATE
-)
-UPDATE jobs SET state = 'cancelled', fence = jobs.fence + 1, finished_at = clock_timestamp()
-FROM active WHERE jobs.id = active.id
-RETURNING jobs.id
-"""
 
 CONTINUES = {
     "split": Checkpoint(whole=True),
@@ -199,44 +163,3 @@ def read_to_its_end(rig: RealRig, fetch_id: int) -> None:
     assert rig.fetch_id(job_id) == fetch_id
     rig.step(rig.lease(job_id, pool=job.pool), ArchivePage((an_ad(1),), None, None))
     assert rig.fetches.get(fetch_id).state is FetchState.DONE
-
-
-def test_what_a_site_that_is_not_upgraded_requests_is_read_to_its_end(upgraded: RealRig) -> None:
-    add_domains(upgraded, "old.example", "older.example")
-    until = NOON - HOUR
-
-    whole = old_request(upgraded, "old.example")
-    refresh = old_request(upgraded, "older.example", until)
-
-    checkpoint = upgraded.row(job_of(upgraded, refresh)).checkpoint
-    assert Checkpoint.from_json(checkpoint) == Checkpoint(until=until)
-    for fetch in (whole, refresh):
-        read_to_its_end(upgraded, fetch)
-
-
-def test_what_an_import_that_is_not_upgraded_adds_is_read_to_its_end(upgraded: RealRig) -> None:
-    add_domains(upgraded, "listed1.example", "listed2.example")
-
-    upgraded.run(OLD_IMPORT)
-
-    fetches = upgraded.run("SELECT id FROM fetches WHERE domain LIKE 'listed%' ORDER BY id")
-    assert len(fetches) == 2
-    for (fetch,) in fetches:
-        read_to_its_end(upgraded, fetch)
-
-
-@pytest.mark.parametrize("requested_by", ["old site", "new site"])
-def test_a_site_that_is_not_upgraded_can_stop_a_fetch(upgraded: RealRig, requested_by: str) -> None:
-    add_domains(upgraded, "stopped.example")
-    if requested_by == "old site":
-        fetch = old_request(upgraded, "stopped.example")
-    else:
-        fetch = upgraded.ask("stopped.example").fetch.id
-    job_id = job_of(upgraded, fetch)
-    lease = upgraded.lease(job_id)
-
-    assert upgraded.run(OLD_CANCEL, fetch=fetch) == [(job_id,)]
-
-    with pytest.raises(LeaseLost):
-        upgraded.write(lease, last=True)
-    assert upgraded.row(job_id).state is JobState.CANCELLED

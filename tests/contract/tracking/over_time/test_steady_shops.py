@@ -29,8 +29,7 @@ def check_days(turn, cut_on, random):
 def change_of_a_month(player, domain, day):
     with player.site.engine.connect() as connection:
         activity = read_activity(connection, [domain])[domain]
-    numbers = compare(activity, day - timedelta(29), day)
-    return numbers.ads / numbers.before - 1
+    return compare(activity, day - timedelta(29), day)
 
 
 @pytest.mark.parametrize("seed", range(sample(1, soak=20)))
@@ -55,5 +54,6 @@ def test_only_the_shop_that_halves_its_ads_shows_a_change(empty_database_url, re
         halved, acts = change_of_a_month(player, HALVED, days[-1]), player.site.run(ACTS)
 
     assert [one for one in acts if one[:2] != (HALVED, "ads_cut_back")] == []
-    assert max(map(abs, unchanged)) <= 0.1
-    assert -0.65 <= halved <= -0.35
+    assert {numbers.difference for numbers in unchanged} == {0}
+    assert halved.direction == -1
+    assert 0.35 <= halved.ads / halved.before <= 0.65
