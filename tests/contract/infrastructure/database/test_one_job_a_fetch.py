@@ -137,18 +137,6 @@ def test_every_fetch_continues_with_one_job_to_its_end(upgraded: RealRig) -> Non
     assert upgraded.run("SELECT DISTINCT ads FROM domains") == [(3,)]
 
 
-def add_domains(rig: RealRig, *names: str) -> None:
-    rig.run("INSERT INTO domains (domain) SELECT unnest(CAST(:names AS text[]))", names=list(names))
-
-
-def old_request(rig: RealRig, domain: str, until: datetime | None = None) -> int:
-    """Request a domain as the site before did; return the fetch."""
-    kind = "refresh" if until else "full"
-    [(fetch,)] = rig.run(OLD_REQUEST, domain=domain, kind=kind, until=until)
-    rig.run(OLD_JOB, fetch=fetch, domain=domain, until=until)
-    return int(fetch)
-
-
 def job_of(rig: RealRig, fetch_id: int) -> int:
     """Return the job of a fetch, which must have one."""
     job_id = rig.fetches.get(fetch_id).job_id
