@@ -1,53 +1,16 @@
 """Collect the names that programs rely on, by looking at the product from outside."""
 
-import json
 import re
-from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
+from collections.abc import Iterator
 
 import click
-import psycopg
-from click.testing import CliRunner
-from redis import Redis
 
 from ppcfetch.cli import entry
 from ppcfetch.settings import Settings
-from tests.support.waiting import wait_until
+from tests.contract.cli.commands_rig import Commands
 
-ANSWER = Path(__file__).parents[3] / "fixtures/answers/hostile-names.json"
 DOMAIN = "shop.example"
-EMAIL = "zoe@mail.example"
-END = """
-UPDATE jobs SET state = 'dead', finished_at = now(), error = 'broken' WHERE state = 'queued';
-UPDATE fetches SET state = 'failed', finished_at = now(), total_lower = 1, total_upper = 2
-"""
-WHILE_QUEUED = (
-    "db upgrade",
-    f"fetch {DOMAIN}",
-    "pause bulk",
-    "status",
-    "status --egresses",
-    "status --fetches",
-    "resume bulk",
-    "doctor",
-    "jobs",
-    f"explain {DOMAIN}",
-    f"show {DOMAIN}",
-    "consumers list",
-    "consumers remove bulk.1",
-    f"user add {EMAIL}",
-    "user list",
-    *(f"user {verb} {EMAIL}" for verb in ("password", "operator", "disable", "enable")),
-    f"user delete {EMAIL} --yes",
-)
-WHEN_DEAD = (
-    "dead list",
-    "dead discard {job} --reason=old",
-    "dead show {job}",
-    "dead retry {job}",
-    "import {folder}/list.txt",
-    "backup {folder}/backup",
-)
+_KILL_JOBS = "UPDATE jobs SET state = 'dead', finished_at = now(), error = 'broken'"
 
 
 def commands(command=entry, path="ppcfetch"):
@@ -105,48 +68,9 @@ def of_site(site):
     yield from (f"metric {found}" for found in re.findall(r"(?m)^# TYPE (.*)", metrics))
 
 
-def json_keys(database_url, redis_url, folder):
-    """Follow a job to its death with `--json`, and yield the keys of what the commands print."""
-    runner = CliRunner(env={"PPCFETCH_DATABASE_URL": database_url, "PPCFETCH_REDIS_URL": redis_url})
-    (folder / "list.txt").write_text("other.example\nwrong..example\n")
-
-    def run(line, **values):
-        arguments = [word.format(**values) for word in line.split()]
-        result = runner.invoke(entry, [*arguments, "--json"], input="nine calm herons\n" * 2)
-        printed = json.loads(result.stdout.splitlines()[-1]) if result.stdout else None
-        name = " ".join(word for word in line.split() if re.fullmatch("[a-z-]+", word))
-        return [f"json {name}: {key}" for key in keys(printed)]
-
-    with (
-        Redis.from_url(redis_url) as redis,
-        psycopg.connect(database_url.replace("+psycopg", ""), autocommit=True) as database,
-        ThreadPoolExecutor(1) as beside,
-    ):
-        redis.xgroup_create("{ppcfetch}:bulk", "workers", "0", mkstream=True)
-        redis.xgroup_createconsumer("{ppcfetch}:bulk", "workers", "bulk.1")
-        for line in WHILE_QUEUED:
-            yield from run(line)
-        redis.flushall()
-        yield from run("status --ledger")
-        waiting = beside.submit(run, "fetch waited.example --wait")
-        wait_until(
-            lambda: database.execute("SELECT FROM fetches").rowcount == 2,
-            describe="the second fetch is stored",
-        )
-        database.execute(END)
-        yield from waiting.result()
-        (job,) = database.execute("SELECT min(id) FROM jobs").fetchone()
-        for line in WHEN_DEAD:
-            yield from run(line, job=job, folder=folder)
-    read = runner.invoke(entry, ["archive", "read", str(ANSWER)]).stdout.splitlines()[0]
-    yield from (f"json archive read: {key}" for key in keys(json.loads(read)))
-
-
-def keys(value, path=""):
-    if isinstance(value, list):
-        for item in value:
-            yield from keys(item, f"{path}[]")
-    elif isinstance(value, dict):
-        for name, item in value.items():
-            yield f"{path}.{name}"
-            yield from keys(item, f"{path}.{name}")
+def json_keys(command_line: Commands) -> Iterator[str]:
+    """Yield the keys of the commands whose JSON the manual shows."""
+    command_line.run("fetch", DOMAIN)
+    command_line.database.run(_KILL_JOBS)
+    [job] = command_line.json("dead", "list")
+    yield from (f"json dead list: {key}" for key in job)
