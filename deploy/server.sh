@@ -1,5 +1,5 @@
 # The steps of `deploy/install --site`, which sets $source, $site, $backup and $acme_server, and
-# has the functions for settings and apt.
+# has the functions for settings, apt and the new release's commands.
 # Each step first looks at what is there, so a second run continues where the first has stopped.
 # shellcheck shell=sh disable=SC2154
 
@@ -12,6 +12,7 @@ NGINX_SITE=/etc/nginx/sites-enabled/zz-ppcfetch
 CHALLENGES=/var/www/ppcfetch
 REDIS_CONFIG=/etc/redis/redis-ppcfetch.conf
 REDIS_PORT=6380
+SITE="ppcfetch-web.socket ppcfetch-web"
 WORKERS="ppcfetch-worker@interactive ppcfetch-worker@bulk"
 
 step() { printf '\n== %s\n' "$*"; }
@@ -267,19 +268,52 @@ the ports 80 and 443 are open to the internet, then run this again."
     nginx_site | put_nginx_site
 }
 
+# A breaking upgrade shuts the old release out, so the only way back is a backup. Every attempt
+# makes a new one, because the old release may have run again since the last attempt.
+# shellcheck disable=SC2086
+upgrade_if_breaking() {
+    upgrade_backup=''
+    has_tables || return 0
+    plan=$(new_ppcfetch db upgrade --dry-run --json) ||
+        fail "The current release stays, because the database cannot be read."
+    is_breaking "$plan" || return 0
+
+    step "Stopping the services, because the old release cannot use the new schema"
+    trap 'fail_while_stopped "The upgrade was interrupted."' HUP INT TERM
+    systemctl stop $SITE 'ppcfetch-worker@*' ppcfetch-transcribe
+
+    step "Saving a backup"
+    while upgrade_backup=/var/backups/ppcfetch-before-upgrade-$(date -u +%Y%m%d-%H%M%S) &&
+        [ -e "$upgrade_backup" ]; do sleep 1; done
+    new_ppcfetch backup "$upgrade_backup" ||
+        fail_while_stopped "The backup failed, so the upgrade was not tried."
+
+    step "Upgrading the schema"
+    new_ppcfetch db upgrade || fail_while_stopped "The upgrade failed. The backup is $upgrade_backup."
+    trap - HUP INT TERM
+}
+
+fail_while_stopped() {
+    way_back="    systemctl start $SITE $WORKERS"
+    # An earlier run without --site has already switched to the new release.
+    [ "$previous" != "$release" ] || way_back="    git -C $source checkout OLDER-COMMIT
+    $source/deploy/install
+$way_back"
+    fail "
+$1
+The services are stopped. Remove the cause and run this again. An unfinished upgrade changes no
+data, so you can also return to the old release without a restore:
+
+$way_back"
+}
+
 # shellcheck disable=SC2086
 update_running_site() {
     has_tables || return 0
     step "Updating the database"
-    # Releases before 0.9.0 cannot work on a newer schema, and do not notice one.
-    stopped=''
-    if [ "$(echo "SELECT version_num < '0068' FROM alembic_version" | sql ppcfetch)" = t ]; then
-        ! systemctl is-active --quiet ppcfetch-web.socket || stopped='ppcfetch-web.socket ppcfetch-web'
-        systemctl stop $stopped $WORKERS
-    fi
     systemctl start ppcfetch-upgrade || fail "That failed: see 'journalctl -u ppcfetch-upgrade'."
     systemctl try-restart ppcfetch-web
-    [ -z "$stopped" ] || systemctl start $stopped
+    ! systemctl is-enabled --quiet ppcfetch-web || systemctl start $SITE
     systemctl try-restart $WORKERS
     ! systemctl is-enabled --quiet ppcfetch-worker@bulk || systemctl start $WORKERS
 }
@@ -294,7 +328,7 @@ sys.exit(site.getresponse().status != 200)' 2>/dev/null
 # shellcheck disable=SC2086
 start_services() {
     step "Starting the services"
-    systemctl enable --quiet --now ppcfetch-web.socket ppcfetch-web $WORKERS ppcfetch-backup.timer
+    systemctl enable --quiet --now $SITE $WORKERS ppcfetch-backup.timer
     deadline=$(($(date +%s) + 120))
     until is_ready; do
         [ "$(date +%s)" -lt $deadline ] ||
@@ -323,4 +357,5 @@ ppcfetch is running at https://$site
   Look for faults   ppcfetch doctor
   Backups           /var/backups/ppcfetch-*, every night; copy them to another machine
 END
+    [ -z "$upgrade_backup" ] || echo "  The way back      $upgrade_backup; see docs/upgrade.md"
 }

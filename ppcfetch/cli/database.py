@@ -56,15 +56,19 @@ def db() -> None:
 
 
 @db.command()
+@click.option("--dry-run", is_flag=True, help="Only say whether the old release must stop first.")
 @json_option
-def upgrade(*, as_json: bool) -> None:
+def upgrade(*, dry_run: bool, as_json: bool) -> None:
     """Update the schema to the newest revision. Safe to repeat, even from several machines.
 
-    The previous release can keep running. The command lists that release's processes on standard
-    error, and says what to do about them.
+    The previous release can normally keep running. The command lists that release's processes on
+    standard error, and says what to do about them.
     """
     url = find_addresses(load_settings()).database
     old_revision = migrate.revision(url)
+    if dry_run:
+        _print_upgrade_plan(old_revision, as_json=as_json)
+        return
     # Show progress only for an older schema, not for an empty or up-to-date database.
     if old_revision in migrate.revisions()[:-1]:
         _upgrade_with_progress(url)
@@ -120,6 +124,19 @@ def _kind(kind: str | None, reason: str | None, *, as_json: bool) -> None:
         )
     if warning:
         click.echo(warning, err=True)
+
+
+def _print_upgrade_plan(revision: str | None, *, as_json: bool) -> None:
+    is_breaking = migrate.is_breaking_upgrade(revision)
+    if as_json:
+        print_json({"before": revision, "is_breaking": is_breaking})
+    elif is_breaking:
+        click.echo(
+            "This is a breaking upgrade: the old release cannot use the new schema. First stop the"
+            " site, the workers and the transcriber, and make a backup. See docs/upgrade.md."
+        )
+    else:
+        click.echo("This is no breaking upgrade: nothing needs to be stopped for it.")
 
 
 def _upgrade_with_progress(url: str) -> None:

@@ -1,15 +1,17 @@
 """Prepare the database before `ppcfetch up` starts the workers.
 
 `up` runs this module as a subprocess, so that it need not keep the application's code in memory.
-With the argument `upgrade`, it migrates the schema. Without arguments, it records the source of ads
-(Google, a paid provider or the demo's emulator) and creates the demo's account and example domains.
-Both modes wait for a slow or locked database.
+With the argument `upgrade`, it migrates the schema, after saving a backup if that is the only way
+back. Without arguments, it records the source of ads (Google, a paid provider or the demo's
+emulator) and creates the demo's account and example domains. Both modes wait for a slow or locked
+database.
 """
 
 import json
 import secrets
 import sys
-from datetime import timedelta
+from collections.abc import Callable
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import click
@@ -21,6 +23,7 @@ from ppcfetch.archive.postgres.origin import AdKind
 from ppcfetch.cli import EXIT_CONFIGURATION, EXIT_FAILED
 from ppcfetch.cli.database import upgrade
 from ppcfetch.cli.up import DEMO_LOGIN
+from ppcfetch.cli.upgrade_backup import back_up_before_upgrade
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ConfigurationError, PpcFetchError
 from ppcfetch.fetching.refresh.fetch import FetchReason
@@ -116,15 +119,19 @@ def _request_examples(services: CommandServices, domains: tuple[str, ...]) -> No
 
 
 def _main(arguments: list[str]) -> None:
-    def step() -> None:
-        if arguments == ["upgrade"]:
-            upgrade.main([], standalone_mode=False)
-        else:
-            _prepare(load_settings())
+    def retry(step: Callable[[], object]) -> None:
+        retry_while_busy(step, patience=timedelta(seconds=READY_SECONDS), say=click.echo)
 
     logs.configure(level=logs.WARNING)
     try:
-        retry_while_busy(step, patience=timedelta(seconds=READY_SECONDS), say=click.echo)
+        settings = load_settings()
+        if arguments == ["upgrade"]:
+            url = find_addresses(settings).database
+            # These are two steps, so that a migration that waits for a lock repeats no backup.
+            retry(lambda: back_up_before_upgrade(url, settings.data_dir, datetime.now(UTC)))
+            retry(lambda: upgrade.main([], standalone_mode=False))
+        else:
+            retry(lambda: _prepare(settings))
     except PpcFetchError as error:
         click.echo(error, err=True)
         sys.exit(EXIT_CONFIGURATION if isinstance(error, ConfigurationError) else EXIT_FAILED)

@@ -2,7 +2,7 @@
 # Follow docs/install.md on a fresh Debian in a container, and check the site that results.
 # Pebble issues the certificate and the emulator is the provider. It tries the last commit.
 # SUITE=trixie takes Debian 13 instead of 12. FROM=COMMIT installs that older release first, updates
-# it, and rolls back to it in the end.
+# it, and returns to it by a backup in the end. A breaking upgrade is first made to fail.
 #
 # Run it with `make trial`; CI does not. It needs root, Debian's debootstrap and systemd-container,
 # access to Debian's and Python's packages (MIRROR and PIP_INDEX_URL choose other servers), and 2 GB.
@@ -13,7 +13,7 @@ cd "$(dirname "$0")/../.."
 
 ports='80 443 5432 6379 6380 8000 12525 14000 15000'
 site=ppc.agency.example email=operator@agency.example password=long-enough-for-a-trial
-suite=${SUITE:-bookworm} checkout=source
+suite=${SUITE:-bookworm} source=/opt/ppcfetch/source
 acme=https://localhost:14000/dir
 
 fail() { echo "FAILED: $*" >&2 && exit 1; }
@@ -30,13 +30,13 @@ wait_for() {
 }
 
 # An empty model makes the installer skip both OCR engines.
-run_installer() {
+as_operator() {
     inside TESSDATA_PREFIX=/root/ocr PIP_CERT=/etc/ssl/certs/ca-certificates.crt \
         ${PIP_INDEX_URL:+"PIP_INDEX_URL=$PIP_INDEX_URL"} \
         PPCFETCH_SOURCE=serpapi PPCFETCH_SOURCE_URL="$archive" PPCFETCH_SOURCE_KEY=any-key \
-        PPCFETCH_USER_EMAIL=$email PPCFETCH_USER_PASSWORD=$password \
-        /opt/ppcfetch/$checkout/deploy/install --site $site --acme-server $acme "$@" </dev/null
+        PPCFETCH_USER_EMAIL=$email PPCFETCH_USER_PASSWORD=$password "$@" </dev/null
 }
+run_installer() { as_operator $source/deploy/install --site $site --acme-server $acme "$@"; }
 
 check_site() {
     inside rm -f /root/cookies
@@ -59,6 +59,20 @@ drop_database() {
 refuses_backup() {
     ! run_installer --restore "$1" >"$work/restore.log" 2>&1 || fail "$1 counts as restored"
     grep "$2" "$work/restore.log" || fail "$(tail "$work/restore.log")"
+}
+
+schema() { sql ppcfetch -c 'SELECT version_num FROM alembic_version'; }
+ads() { sql ppcfetch -c 'SELECT count(*) FROM ads'; }
+# Expect the installer to fail with the given words, and then return as it advises.
+upgrade_fails() {
+    ! run_installer >"$work/upgrade.log" 2>&1 || fail "the upgrade went ahead"
+    cat "$work/upgrade.log"
+    grep -q "$1" "$work/upgrade.log" || fail "the installer does not say: $1"
+    [ "$(schema)" = "$old_schema" ] || fail "the schema has changed"
+    ! inside systemctl is-active ppcfetch-web.socket ppcfetch-web 'ppcfetch-worker@*' ppcfetch-transcribe ||
+        fail "a service still runs"
+    as_operator sh -ec "$(sed -n '/^The services are stopped/,$ s/^    //p' "$work/upgrade.log" |
+        sed "s/OLDER-COMMIT/$older/")"
 }
 
 # Lines that systemd and a shell would each read in their own way.
@@ -116,7 +130,7 @@ trap 'exit 1' HUP INT TERM
 step "Making a fresh Debian $suite"
 debootstrap --variant=minbase --include=systemd-sysv,dbus,iproute2,ca-certificates,curl,git,pebble \
     "$suite" "$root" ${MIRROR:+"$MIRROR"} >"$work/debootstrap.log" 2>&1 || fail "$(tail "$work/debootstrap.log")"
-git clone --quiet --depth 1 "file://$PWD" "$root/opt/ppcfetch/source"
+git clone --quiet "file://$PWD" "$root$source"
 install -D /dev/null "$root/root/ocr/Latin.traineddata"
 echo "127.0.0.1 localhost trial $site" >"$root/etc/hosts"
 # Reach packages as this machine does, and trust Pebble's own address.
@@ -146,8 +160,12 @@ archive=$(grep -om1 'http://127.0.0.1:[0-9]*' "$work/emulator.log")
 
 if [ -n "${FROM:-}" ]; then
     step "Installing $FROM"
-    git archive --prefix older-source/ "$FROM" | tar -xC "$root/opt/ppcfetch"
-    (checkout=older-source && run_installer older) || fail "the older installer failed"
+    older=$(git rev-parse "$FROM")
+    inside git -C $source checkout --quiet "$older"
+    run_installer || fail "the older installer failed"
+    inside git -C $source checkout --quiet -
+    inside timeout 200 ppcfetch fetch --wait ads-20.example || fail "nothing is checked"
+    old_schema=$(schema)
 else
     step "Refusing a system without a recent PostgreSQL"
     printf 'Package: postgresql\nPin: version *\nPin-Priority: -1\n' >"$root/etc/apt/preferences"
@@ -162,6 +180,31 @@ else
 fi
 check_site
 
+is_breaking=''
+if [ -n "${FROM:-}" ] && git diff "$FROM" HEAD -- migrations/versions | grep -q "^+.*'oldest release'"; then
+    is_breaking=yes
+    step "Failing to save the backup for a breaking upgrade"
+    inside mount -t tmpfs -o size=4k full /var/backups
+    upgrade_fails 'The backup failed'
+    inside umount /var/backups
+    check_site
+
+    step "Failing to upgrade the schema"
+    sql ppcfetch -c "ALTER TABLE alembic_version ADD CONSTRAINT stays CHECK (version_num = '$old_schema')"
+    upgrade_fails 'The upgrade failed'
+    sql ppcfetch -c 'ALTER TABLE alembic_version DROP CONSTRAINT stays'
+    check_site
+    inside timeout 200 ppcfetch fetch --wait ads-7.example || fail "the old release checks nothing"
+
+    step "Failing again, after an installation without --site"
+    as_operator $source/deploy/install | grep 'breaking upgrade' || fail "the installer gives no warning"
+    sql ppcfetch -c "ALTER TABLE alembic_version ADD CONSTRAINT stays CHECK (version_num = '$old_schema')"
+    upgrade_fails 'checkout OLDER-COMMIT'
+    sql ppcfetch -c 'ALTER TABLE alembic_version DROP CONSTRAINT stays'
+    inside git -C $source checkout --quiet -
+    check_site
+fi
+
 step "Installing again, after its owner's edits and a change of Python"
 edit_settings
 mkfifo "$root/root/pipe"
@@ -169,7 +212,8 @@ nginx_site=$root/etc/nginx/sites-enabled/zz-ppcfetch
 sed -i '/proxy_http_version/d; s/visitors 50;/visitors 77;/' "$nginx_site"
 [ -n "${FROM:-}" ] || inside sh -c 'cd /opt/ppcfetch/current/lib && mv python3.* python3.0'
 cp "$root/etc/ppcfetch/settings" "$work/settings"
-run_installer || fail "the second run failed"
+run_installer >"$work/second.log" || fail "the second run failed"
+cat "$work/second.log"
 cmp "$root/etc/ppcfetch/settings" "$work/settings" || fail "the second run changed the settings"
 [ "$(grep -c 'proxy_http_version 1.1\|visitors 77' "$nginx_site")" = 2 ] || fail "$(cat "$nginx_site")"
 ! inside nginx -t 2>&1 | grep warn || fail "nginx warns"
@@ -231,12 +275,18 @@ for _ in 1 2; do restore_by_manual /root/backup || fail "the restore failed"; do
 check_site
 
 if [ -n "${FROM:-}" ]; then
-    step "Rolling back to $FROM and its backup"
-    drop_database
-    inside ln -sfn older /opt/ppcfetch/current
-    inside runuser -u postgres -- createdb -O ppcfetch -T template0 -E UTF8 -l C.UTF-8 ppcfetch
-    inside ppcfetch restore /root/backup
-    inside systemctl start ppcfetch-web.socket ppcfetch-web ppcfetch-worker@interactive ppcfetch-worker@bulk
+    step "Returning to $FROM as the manual says"
+    way_back=/root/backup
+    [ -z "$is_breaking" ] || way_back=$(grep -om1 '/var/backups/ppcfetch-before-upgrade-[0-9-]*' "$work/second.log")
+    as_operator sh -ec "$(sed -n "/^git -C .*OLDER-COMMIT/,/deploy.install/ { s/OLDER-COMMIT/$older/; p }" docs/upgrade.md)"
+    restore_by_manual "$way_back" || fail "the restore failed"
+    [ "$(schema)" = "$old_schema" ] || fail "the schema is not the old one"
+    if [ -n "$is_breaking" ]; then
+        [ "$(ads)" = 27 ] || fail "the backup does not hold the ads from just before the upgrade"
+        [ "$(find "$root/var/backups" -name 'ppcfetch-before-upgrade-*' | wc -l)" = 3 ] ||
+            fail "an attempt has not kept a backup of its own"
+    fi
+    inside timeout 200 ppcfetch fetch --wait ads-5.example || fail "the old release checks nothing"
     check_settings
     check_site
 fi

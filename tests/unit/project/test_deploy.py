@@ -188,7 +188,7 @@ def test_a_line_that_is_not_read_stops_the_site_only_if_that_opens_it(tmp_path, 
     (tmp_path / "settings").touch()
     (tmp_path / file).write_text(f"# The site\nPPCFETCH_{line}\n")
     unit = (UNITS / "ppcfetch-web.service").read_text("utf-8").replace("\\\n", " ")
-    command = re.findall(r"(?m)^ExecStartPre=\+(.*)", unit)[-1].replace("$$", "$")
+    command = re.findall(r"(?m)^ExecStartPre=\+(.*)", unit)[-1]
     command = command.replace("/opt/ppcfetch/current/bin", str(Path(sys.executable).parent))
     command = command.replace("/etc/ppcfetch", str(tmp_path))
 

@@ -1,0 +1,148 @@
+"""Before a breaking upgrade, `ppcfetch up` saves a backup that the old release can restore."""
+
+import resource
+import subprocess
+import sys
+from datetime import UTC, datetime
+from pathlib import Path
+
+import psycopg
+import pytest
+from click.testing import CliRunner
+
+from ppcfetch.cli import entry
+from ppcfetch.cli.upgrade_backup import back_up_before_upgrade
+from ppcfetch.infrastructure.database import migrate
+from ppcfetch.infrastructure.database.backup import verify
+from ppcfetch.infrastructure.database.engine import maintenance_engine
+from ppcfetch.infrastructure.database.releases import Release, read_oldest_release
+from tests.bench.baseline import run_release
+from tests.contract.cli.commands_rig import NOWHERE
+from tests.contract.releases.test_data import assert_every_row_is_stored, tables
+from tests.e2e.rolling_deploy.sources import RELEASES, check_out
+from tests.support.servers.embedded import libpq
+
+OLD_REVISION = "0083"
+"""The schema of 0.16.3."""
+
+
+@pytest.fixture
+def old_database(empty_database_url):
+    migrate.upgrade(empty_database_url, to=OLD_REVISION)
+    execute(empty_database_url, "INSERT INTO facts VALUES ('a note', 'to keep')")
+    return empty_database_url
+
+
+def execute(url, statement):
+    with psycopg.connect(libpq(url)) as connection:
+        connection.execute(statement)
+
+
+def upgrade(url, folder, **options):
+    """Run the step of `ppcfetch up` that upgrades the database."""
+    settings = {"PPCFETCH_DATABASE_URL": url, "PPCFETCH_REDIS_URL": NOWHERE}
+    return subprocess.run(
+        [sys.executable, "-B", "-m", "ppcfetch.cli.preparation", "upgrade"],
+        env=settings | {"PPCFETCH_DATA_DIR": str(folder)},
+        cwd=folder,
+        capture_output=True,
+        text=True,
+        check=False,
+        **options,
+    )
+
+
+def revision_in(file: Path) -> str:
+    with file.open("rb") as content:
+        return verify(content).revision
+
+
+def test_an_upgrade_is_breaking_if_the_schema_is_older_than_the_oldest_release(database_url):
+    with maintenance_engine(database_url).connect() as connection:
+        oldest = read_oldest_release(connection).revision
+    revisions = migrate.revisions()
+
+    breaking = [revision for revision in revisions if migrate.is_breaking_upgrade(revision)]
+
+    assert breaking == [revision for revision in revisions if revision < oldest]
+    assert OLD_REVISION in breaking
+    assert not migrate.is_breaking_upgrade(None)
+
+
+def test_only_the_start_that_makes_the_breaking_upgrade_saves_a_backup(old_database, tmp_path):
+    first, second = upgrade(old_database, tmp_path), upgrade(old_database, tmp_path)
+
+    [file] = tmp_path.iterdir()
+    assert (first.returncode, second.returncode) == (0, 0)
+    assert f"The backup is {file}\n" in first.stdout
+    assert (revision_in(file), file.stat().st_mode & 0o777) == (OLD_REVISION, 0o600)
+    assert migrate.revision(old_database) == migrate.head()
+
+
+@pytest.mark.proof
+def test_nothing_is_upgraded_if_the_backup_cannot_be_written(old_database, tmp_path):
+    def limit_file_size():
+        resource.setrlimit(resource.RLIMIT_FSIZE, (100, 100))
+
+    result = upgrade(old_database, tmp_path, preexec_fn=limit_file_size)
+
+    assert (result.returncode, list(tmp_path.iterdir())) == (1, [])
+    assert "nothing was upgraded" in result.stderr
+    assert "File too large" in result.stderr
+    assert migrate.revision(old_database) == OLD_REVISION
+
+
+@pytest.mark.proof
+def test_a_second_attempt_keeps_the_first_backup_and_removes_an_unfinished_one(
+    old_database, tmp_path
+):
+    moment = datetime(2027, 1, 5, 12, tzinfo=UTC)
+    back_up_before_upgrade(old_database, tmp_path, moment)
+    [first] = tmp_path.iterdir()
+    content = first.read_bytes()
+    first.with_name(f"{first.name}.killed.part").touch()
+    execute(old_database, "DELETE FROM facts WHERE name = 'a note'")
+
+    back_up_before_upgrade(old_database, tmp_path, moment)
+
+    older, newer = sorted(tmp_path.iterdir())
+    assert older.read_bytes() == content != newer.read_bytes()
+    assert revision_in(newer) == OLD_REVISION
+
+
+def test_a_dry_run_changes_nothing(old_database, redis_url):
+    runner = CliRunner(env={"PPCFETCH_DATABASE_URL": old_database, "PPCFETCH_REDIS_URL": redis_url})
+
+    def dry_run(*options):
+        return runner.invoke(entry, ["db", "upgrade", "--dry-run", *options]).stdout
+
+    assert "This is a breaking upgrade" in dry_run()
+    assert '"is_breaking": true' in dry_run("--json"), "deploy/install looks for this text"
+    assert migrate.revision(old_database) == OLD_REVISION
+
+    migrate.upgrade(old_database)
+    assert '"is_breaking": false' in dry_run("--json")
+
+
+@pytest.mark.proof
+def test_the_old_release_restores_every_table_of_the_backup(
+    empty_database_url, databases, tmp_path_factory
+):
+    source, folder = tmp_path_factory.mktemp("source"), tmp_path_factory.mktemp("data")
+    check_out(Release("0.16.3", OLD_REVISION), source)
+    released = RELEASES / "0.16.3.backup"
+    run_release(
+        source, "-m", "ppcfetch", "restore", released, PPCFETCH_DATABASE_URL=empty_database_url
+    )
+
+    assert upgrade(empty_database_url, folder).returncode == 0
+    [file] = folder.iterdir()
+    way_back = databases.empty()
+    run_release(source, "-m", "ppcfetch", "restore", file, PPCFETCH_DATABASE_URL=way_back)
+
+    assert migrate.revision(way_back) == OLD_REVISION
+    content = released.read_bytes()
+    with psycopg.connect(libpq(way_back)) as connection:
+        empty = {name for name, _, rows in tables(content) if not rows}
+        assert_every_row_is_stored(connection, content, but=(), empty=empty)
+    databases.drop(way_back)
