@@ -4,6 +4,7 @@ import resource
 import subprocess
 import sys
 from datetime import UTC, datetime
+from io import BytesIO
 from pathlib import Path
 
 import psycopg
@@ -13,12 +14,12 @@ from click.testing import CliRunner
 from ppcfetch.cli import entry
 from ppcfetch.cli.upgrade_backup import back_up_before_upgrade
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.infrastructure.database.backup import verify
+from ppcfetch.infrastructure.database.backup import back_up, verify
 from ppcfetch.infrastructure.database.engine import maintenance_engine
 from ppcfetch.infrastructure.database.releases import Release, read_oldest_release
 from tests.bench.baseline import run_release
 from tests.contract.cli.commands_rig import NOWHERE
-from tests.contract.releases.test_data import assert_every_row_is_stored, tables
+from tests.contract.releases.test_data import tables
 from tests.e2e.rolling_deploy.sources import RELEASES, check_out
 from tests.support.servers.embedded import libpq
 
@@ -55,6 +56,11 @@ def upgrade(url, folder, **options):
 def revision_in(file: Path) -> str:
     with file.open("rb") as content:
         return verify(content).revision
+
+
+def tables_in(file: Path) -> list[tuple]:
+    """Return a backup's tables, except `facts`, in which the command `backup` notes its run."""
+    return [table for table in tables(file.read_bytes()) if table[0] != "facts"]
 
 
 def test_an_upgrade_is_breaking_if_the_schema_is_older_than_the_oldest_release(database_url):
@@ -125,24 +131,26 @@ def test_a_dry_run_changes_nothing(old_database, redis_url):
 
 
 @pytest.mark.proof
-def test_the_old_release_restores_every_table_of_the_backup(
+def test_the_backup_equals_that_of_the_old_release_which_restores_it(
     empty_database_url, databases, tmp_path_factory
 ):
     source, folder = tmp_path_factory.mktemp("source"), tmp_path_factory.mktemp("data")
     check_out(Release("0.16.3", OLD_REVISION), source)
-    released = RELEASES / "0.16.3.backup"
-    run_release(
-        source, "-m", "ppcfetch", "restore", released, PPCFETCH_DATABASE_URL=empty_database_url
-    )
 
+    def run_old(url, *arguments):
+        run_release(source, "-m", "ppcfetch", *arguments, PPCFETCH_DATABASE_URL=url)
+
+    run_old(empty_database_url, "restore", RELEASES / "0.16.3.backup")
+    run_old(empty_database_url, "backup", source / "own.backup")
     assert upgrade(empty_database_url, folder).returncode == 0
     [file] = folder.iterdir()
     way_back = databases.empty()
-    run_release(source, "-m", "ppcfetch", "restore", file, PPCFETCH_DATABASE_URL=way_back)
+    run_old(way_back, "restore", file)
 
     assert migrate.revision(way_back) == OLD_REVISION
-    content = released.read_bytes()
-    with psycopg.connect(libpq(way_back)) as connection:
-        empty = {name for name, _, rows in tables(content) if not rows}
-        assert_every_row_is_stored(connection, content, but=(), empty=empty)
+    assert tables_in(file) == tables_in(source / "own.backup")
     databases.drop(way_back)
+
+
+def test_a_view_that_the_upgrade_drops_does_not_count_as_somebody_elses(old_database):
+    assert back_up(old_database, BytesIO()).left_out == ()

@@ -64,7 +64,7 @@ WHERE relkind IN ('r', 'p', 'v', 'm', 'f') AND NOT relispartition
     AND (nspname <> current_schema() OR relkind NOT IN ('r', 'p') AND relname <> ALL(:ours))
     AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = c.tableoid AND deptype = 'e')
 ORDER BY nspname, relname
-""").bindparams(ours=[*TABLE_PRIVILEGES])
+""").bindparams(ours=[*migrate.OUR_NAMES])
 # One row per sequence, with the table whose serial ('a') or identity ('i') column owns it, if any.
 _SELECT_SEQUENCES = text("""
 SELECT s.sequencename AS name, s.last_value AS value, owner.relname AS of_table
