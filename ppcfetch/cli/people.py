@@ -1,9 +1,10 @@
 """`ppcfetch user` manages user accounts, and `ppcfetch hide` hides an advertiser's name.
 
-An *operator* administers the site; a *colleague* may edit the team's domain lists. Passwords should
-come from a prompt or standard input, because other users of the machine can see arguments.
+An *operator* administers the site; a *colleague* may edit the team's domain lists. No option takes
+a password, because other users of the machine can see arguments.
 """
 
+import os
 import sys
 from datetime import timedelta
 
@@ -78,16 +79,10 @@ def list_users(*, as_json: bool) -> None:
     help="Make the user an operator, who can stop others' checks and check up-to-date domains.",
 )
 @click.option("--colleague", is_flag=True, help="Let the user edit the team's lists.")
-@click.option(
-    "--password",
-    envvar="PPCFETCH_USER_PASSWORD",
-    help="The password (PPCFETCH_USER_PASSWORD). Local users may see it, so prefer standard input.",
-)
 @link_option
 @json_option
 def add(
     email: str,
-    password: str | None = None,
     *,
     operator: bool,
     link: bool,
@@ -98,19 +93,10 @@ def add(
 
     You are asked for a password. If you give none, the command prints a link with which the user
     can set a password. Repeat the command to get a new link. Scripts pass the password as a line on
-    standard input.
+    standard input, or in PPCFETCH_USER_PASSWORD.
     """
     settings = load_settings()
-    if link:
-        password = None
-    elif password is None:
-        password = _ask_for_password()
-    else:
-        click.echo(
-            "ppcfetch: others on this machine may see --password and PPCFETCH_USER_PASSWORD;"
-            " pass the password on standard input instead",
-            err=True,
-        )
+    password = None if link else os.environ.get("PPCFETCH_USER_PASSWORD") or _ask_for_password()
     with open_commands(settings) as services:
         action = audit_entry(AuditAction.ADD_USER, None)
         added = create_account(

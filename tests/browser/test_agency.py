@@ -70,9 +70,10 @@ def join(window, market, email):
     page = window(base_url=market.deployment.site)
     page.set_viewport_size({"width": 1280, "height": 800})
     reader = Reader(page, market.settle)
-    for command in (("add", email, "--password", PASSWORD), ("colleague", email)):
-        code, output = market.deployment.run("user", *command)
-        assert code == 0, output
+    adding = market.deployment.command(
+        "user", "add", email, "--colleague", PPCFETCH_USER_PASSWORD=PASSWORD
+    )
+    assert adding.wait() == 0, adding.log.read_text()
     sign_in(reader, email)
     return reader
 

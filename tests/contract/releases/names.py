@@ -31,7 +31,8 @@ def commands(command=entry, path="ppcfetch"):
 
 
 def settings():
-    return (f"setting PPCFETCH_{name.upper()}" for name in Settings.model_fields)
+    yield from (f"setting PPCFETCH_{name.upper()}" for name in Settings.model_fields)
+    yield "setting PPCFETCH_USER_PASSWORD"  # `user add` reads it, but has no option for it.
 
 
 def routes(app):
