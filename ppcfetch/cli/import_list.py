@@ -69,8 +69,7 @@ def import_list(
     """Request a background check of every outdated domain in FILE.
 
     FILE is a table (CSV, xlsx, xls, ods, JSON Lines) or any text with domains in it. Give - to read
-    standard input, where text has to be UTF-8. Entries that are not domains are reported and
-    skipped.
+    standard input. It may have up to 32 MiB. Entries that are not domains are reported and skipped.
 
     If the import is interrupted, run the same command again. It skips domains that are up to date
     or being checked.
@@ -83,7 +82,7 @@ def import_list(
     with open_domain_file(file, column) as entries, open_commands(settings) as services:
         # Let the parser look up which domains are already in the database.
         entries.stored = services.imports.stored
-        # The file is streamed, unless a size check or a cost estimate needs all of it first.
+        # Entries are parsed in batches, unless a size check or a cost estimate needs them all.
         all_entries = () if name is None else _read_all(entries)
         target = _prepare_target(services, name, email, all_entries, role=role, dry_run=dry_run)
         request = BulkRequest(
@@ -98,7 +97,6 @@ def import_list(
         if is_billed:
             all_entries = all_entries or list(entries)
             _print_cost(services, all_entries, request)
-        size = None if str(file) == "-" else file.stat().st_size
         run_import = partial(
             import_domains,
             entries if name is None and not is_billed else all_entries,
@@ -108,7 +106,7 @@ def import_list(
             keep=target.keep,
             dry_run=dry_run,
         )
-        report, stop_reason = _run_with_progress(run_import, entries, size, quiet=as_json)
+        report, stop_reason = _run_with_progress(run_import, entries, quiet=as_json)
     _print_report(report, stop_reason, entries, dry_run=dry_run, as_json=as_json)
     if stop_reason:
         sys.exit(EXIT_INTERRUPTED if stop_reason == STOPPED_BY_HAND else 1)
@@ -128,17 +126,17 @@ def _print_cost(
 
 
 def _run_with_progress(
-    run_import: Callable[..., ImportResult], entries: DomainList, size: int | None, *, quiet: bool
+    run_import: Callable[..., ImportResult], entries: DomainList, *, quiet: bool
 ) -> tuple[ImportResult, str | None]:
     """Import with a progress bar. Return the result, and the reason if it stopped early."""
     report = ImportResult()
     with progress_bar("{task.fields[line]:,} lines", quiet=quiet) as bar:
-        task = bar.add_task("importing", total=size, line=0)
+        task = bar.add_task("importing", total=None, line=0)
 
         def on_progress(latest_report: ImportResult) -> None:
             nonlocal report
             report = latest_report
-            bar.update(task, completed=entries.text.size, line=report.lines)
+            bar.update(task, total=entries.line_count, completed=report.lines, line=report.lines)
 
         try:
             run_import(told=on_progress)
@@ -243,7 +241,7 @@ def open_domain_file(file: Path, column: str | Sequence[str] | None = None) -> I
         if str(file) == "-":
             if not sys.stdin:  # Closed before the process started.
                 raise PpcFetchError("standard input is closed")
-            yield DomainList(sys.stdin.buffer, column, is_utf8=True)
+            yield DomainList(sys.stdin.buffer, column)
             return
         with prefix_errors(file):
             source = file.open("rb")

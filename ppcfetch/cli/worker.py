@@ -79,14 +79,9 @@ def worker(pool: str, threads: int, alive_file: Path | None, *, check: bool) -> 
 
 def _data_dir() -> Path:
     """Return `Settings.data_dir` without importing the settings, which takes ten times as long."""
-    from dotenv import dotenv_values
+    from ppcfetch.settings.parsing import data_folder, read_env_variables
 
-    from ppcfetch.settings.parsing import ENV_FILE, data_folder, encoding_of
-
-    variables = [
-        *os.environ.items(),
-        *dotenv_values(ENV_FILE, encoding=encoding_of(ENV_FILE)).items(),
-    ]
+    variables = [*os.environ.items(), *read_env_variables().items()]
     folders = (value for name, value in variables if value and name.upper() == "PPCFETCH_DATA_DIR")
     return data_folder(Path(next(folders, "var")))
 

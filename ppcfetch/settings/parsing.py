@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from io import StringIO
 from pathlib import Path
 
+from dotenv import dotenv_values
 from dotenv.parser import parse_stream
 from dotenv.variables import Variable, parse_variables
 
@@ -22,8 +23,8 @@ from ppcfetch.settings.server_settings import (
     COMMENT,
     EnvFileEntry,
     UnreadableSettings,
-    detect_encoding,
     read_entries,
+    read_text,
 )
 
 ENV_FILE = Path(".env")
@@ -60,10 +61,17 @@ class SettingLine:
     """The value as typed, if a variable in it is not set and was left out."""
 
 
-def encoding_of(file: Path) -> str:
-    """Return a file's encoding. Raises: ConfigurationError if its values cannot be decoded."""
+def read_env_variables() -> dict[str, str | None]:
+    """Return the variables in `.env`, which need not exist. Raises: ConfigurationError, OSError."""
+    # A password manager may serve the file as a named pipe.
+    if not (ENV_FILE.is_file() or ENV_FILE.is_fifo()):
+        return {}
+    return dotenv_values(stream=_open_env_file(ENV_FILE))
+
+
+def _open_env_file(file: Path) -> StringIO:
     try:
-        return detect_encoding(file)
+        return StringIO(read_text(file), newline=None)
     except UnreadableSettings as error:
         raise ConfigurationError(str(error)) from None
 
@@ -76,7 +84,7 @@ def entries_of(file: Path, *, is_of_server: bool) -> list[EnvFileEntry]:
     except UnreadableSettings as error:
         raise ConfigurationError(str(error)) from None
     entries = []
-    for binding in parse_stream(StringIO(file.read_text(encoding_of(file)))):
+    for binding in parse_stream(_open_env_file(file)):
         # dotenv includes preceding blank lines in a binding; give them a separate entry.
         raw_text, line = binding.original
         whitespace = raw_text.removesuffix(text := raw_text.lstrip())

@@ -14,10 +14,10 @@ rollback. It therefore imports only the standard library, and is also a program:
     dropped FILE...             name the lines that systemd alone would drop
 """
 
+import json
 import os
 import re
 import sys
-from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
@@ -55,29 +55,23 @@ class EnvFileEntry(NamedTuple):
     is_dropped_by_systemd: bool = False
 
 
-def detect_encoding(file: Path) -> str:
-    """Return a file's encoding. Raises: UnreadableSettings."""
-    content = file.read_bytes() if file.is_file() else b""
-    encoding = "utf-8"
-    if content.startswith((BOM_UTF16_LE, BOM_UTF16_BE)):
-        encoding = "utf-16"
-    elif b"\0" in content[:2]:
-        encoding = "utf-16-le" if content[0] else "utf-16-be"
-    try:
-        content.decode(encoding)
-    except UnicodeDecodeError:
-        # An unknown encoding is harmless if only comments have non-ASCII characters.
-        for number, line in enumerate(content.splitlines(), 1):
-            if not COMMENT.sub("", line.decode("latin-1")).isascii():
-                problem = f"{file} is not UTF-8 in line {number}: save it as UTF-8"
-                raise UnreadableSettings(problem) from None
-        return "latin-1"
-    return encoding
+def read_text(file: Path) -> str:
+    """Return the text of a file in UTF-8 or UTF-16. Raises: UnreadableSettings, OSError.
+
+    Comments may be in any other encoding, such as Notepad's "ANSI".
+    """
+    content = file.read_bytes()
+    # A byte order mark of UTF-8 stays in the text, because it makes systemd drop the first line.
+    text = content.decode(json.detect_encoding(content).removesuffix("-sig"), "replace")
+    for number, line in enumerate(re.split(r"\r\n?|\n", text), 1):
+        if "\ufffd" in COMMENT.sub("", line):
+            raise UnreadableSettings(f"{file} is not UTF-8 in line {number}: save it as UTF-8")
+    return text
 
 
 def read_entries(file: Path) -> list[EnvFileEntry]:
     """Return all lines of a file. Raises: UnreadableSettings, OSError."""
-    entries = list(_parse_entries(file.read_bytes().decode(detect_encoding(file)), file))
+    entries = list(_parse_entries(read_text(file), file))
     # Changing the secret key would sign all users out, so prefer the key that systemd reads.
     keys = [entry for entry in entries if entry.name == _SECRET_KEY_NAME]
     if any(key.value and not key.is_dropped_by_systemd for key in keys):

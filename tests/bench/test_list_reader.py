@@ -51,4 +51,4 @@ def test_ten_times_the_lines(form, tmp_path):
         f" ({long:.1f} s) and {large / small:.1f} times the memory ({large:.0f} MiB)"
     )
     assert long / short < 1.5 * MANY / FEW
-    assert large < (MAX_WORKBOOK_MIB if form == "xlsx" else 1.25 * small)
+    assert large < (MAX_WORKBOOK_MIB if form == "xlsx" else 2 * small)

@@ -9,6 +9,7 @@ import re
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from functools import cached_property
 from itertools import islice
 from math import inf
 from typing import BinaryIO
@@ -20,7 +21,7 @@ from ppcfetch.domains.domain_list.rows import SEPARATORS, Row
 from ppcfetch.domains.domain_list.sources import FileContents, InputTable, open_source
 from ppcfetch.domains.domain_list.table import Layout, header_key
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.domains.list_text import WINDOWS_1252, NotText, TextLines
+from ppcfetch.domains.list_text import NotText, read_content
 from ppcfetch.words import _, number, plural
 
 EVERYTHING = "*"
@@ -81,16 +82,15 @@ class DomainList:
         source: BinaryIO,
         column: str | Sequence[str] | None = None,
         *,
-        is_utf8: bool = False,
         most: float = inf,
         stored: Stored = lambda _domains: (),
     ) -> None:
-        """Wrap an open binary file. `is_utf8` rules out the encoding Windows-1252.
+        """Wrap an open binary file.
 
         `column` selects columns by name or number. More than `most` domain-like words raise
         TooManyCells. A domain with an unknown top-level domain is accepted if `stored` returns it.
         """
-        self.text = TextLines(source, is_utf8=is_utf8)
+        self._file = source
         self.stored = stored
         self.columns: list[DomainColumn] = []
         self._requested = [column] if isinstance(column, str) else list(column or ())
@@ -104,7 +104,7 @@ class DomainList:
 
     def __iter__(self) -> Iterator[ListEntry]:
         """Yield the entries, without empty lines and comments."""
-        self._source = open_source(self.text, self._requested)
+        self._source = open_source(read_content(self._file), self._requested)
         results = self._scan_tables() if self._source.tables else self._scan_lines()
         while batch := list(islice(results, BATCH)):
             # A name with an unknown ending is accepted if already stored. Ask once per batch.
@@ -117,11 +117,16 @@ class DomainList:
                 self._rival_count += bool(entry.domain and entry.is_rival)
                 yield entry
 
+    @cached_property
+    def line_count(self) -> int | None:
+        """How many lines a text file has, or None for another format. Iterate first."""
+        return self._source.text.text.count("\n") or None
+
     @property
     def description(self) -> str:
         """The detected format and the columns used, as text for the user."""
         source = self._source
-        kind = source.kind or _("{} text").format(self.text.encoding)
+        kind = source.kind or _("{} text").format(source.text.encoding)
         names = [column.name for column in self.columns if column.taken]
         if source.heading:
             names = [short_excerpt(source.heading[1][0].strip())]
@@ -162,7 +167,8 @@ class DomainList:
                 "The file does not name its encoding, so {} was guessed. Check the spelling of {};"
                 " if it is wrong, save the list as UTF-8."
             )
-            notes.append(message.format(WINDOWS_1252, _quote_names([*self._guessed_names])))
+            names = _quote_names([*self._guessed_names])
+            notes.append(message.format(self._source.text.encoding, names))
         if self._commented_count:
             notes.append(
                 plural(
@@ -284,20 +290,13 @@ class DomainList:
         if comment:
             self._commented_count += len(self._domains(comment))
         self._enforce_word_limit(text)
-        if self.text.encoding == WINDOWS_1252 and not text.isascii():
+        if self._source.text.is_guessed and not text.isascii():
             self._record_guessed_names(text)
         for item in free_text.scan_domains(text):
             needs_domain = False
             if len(self._warnings) <= MAX_NAMES:
                 self._warn_if_misread(line, text, item)
-            if "\ufffd" in item.word and item.reason and (byte := self.text.wrong_byte(line)):
-                message = _("Byte {} of the file is not {}: save the list as UTF-8.")
-                yield (
-                    line,
-                    DomainCandidate("", reason=message.format(number(byte), self.text.encoding)),
-                )
-            else:
-                yield line, item
+            yield line, item
         if needs_domain and any(char.isalnum() for char in text):
             yield line, free_text.no_domain_result(text)
 

@@ -7,7 +7,7 @@ user has requested, if any.
 
 import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from itertools import chain
 
 from ppcfetch.domains.domain_list import documents
@@ -15,11 +15,11 @@ from ppcfetch.domains.domain_list.free_text import short_excerpt
 from ppcfetch.domains.domain_list.rows import SEPARATORS, Line, Row, csv_rows
 from ppcfetch.domains.domain_list.table import Layout, find_layout, header_key
 from ppcfetch.domains.domain_list.workbook import is_workbook, read_sheets
-from ppcfetch.domains.list_text import TextLines
+from ppcfetch.domains.list_text import ListText, decode_list
 from ppcfetch.words import _
 
-MAX_FILE = 32 << 20
-"""The size limit in bytes for formats that are loaded whole: workbooks, e-mails and web pages."""
+_SIGNATURE_BYTES = 8192
+"""How many bytes at the start of a file are inspected to recognise its format."""
 MAX_HEADER_LENGTH = 10_000
 """How many characters of each line are inspected to find the columns."""
 SAMPLE_LINES, SAMPLE_SIZE = 500, 200_000
@@ -59,21 +59,24 @@ class FileContents:
     """The header line of a single-column list, such as "Website"."""
     attachments: Sequence[str] = ()
     """Names of an e-mail's files, which are not read."""
+    text: ListText = field(default_factory=ListText)
+    """The decoded file; empty for a workbook, an e-mail or a web page."""
 
 
-def open_source(text: TextLines, wanted: Collection[str]) -> FileContents:
-    """Detect a file's format, reading only as much as necessary. Raises: NotText."""
-    beginning = text.peek()
+def open_source(content: bytes, wanted: Collection[str]) -> FileContents:
+    """Detect a file's format, and return its tables or lines. Raises: NotText."""
+    beginning = content[:_SIGNATURE_BYTES]
     if is_workbook(beginning):
-        return _open_workbook(text.read(MAX_FILE), wanted)
+        return _open_workbook(content, wanted)
     if documents.is_mail(beginning):
-        body, attached = documents.read_mail(text.read(MAX_FILE))
+        body, attached = documents.read_mail(content)
         source = _open_text(enumerate(body.splitlines(), 1), wanted, _("the text of an e-mail"))
         return replace(source, attachments=[*map(short_excerpt, attached)])
     if documents.is_html(beginning):
-        lines = documents.html_text(text.read(MAX_FILE)).splitlines()
+        lines = documents.html_text(content).splitlines()
         return _open_text(enumerate(lines, 1), wanted, _("a web page"))
-    return _open_text(enumerate(text, 1), wanted)
+    text = decode_list(content)
+    return replace(_open_text(enumerate(text.lines(), 1), wanted), text=text)
 
 
 def _open_workbook(content: bytes, wanted: Collection[str]) -> FileContents:
@@ -110,10 +113,10 @@ def _open_text(
     beginning = [text for _line, text in head if text.strip()][:SHOWN_LINES]
     if _JSON_START_PATTERN.match(head[0][1].strip()[:100]):
         is_jsonl = documents.json_object(head[0][1]) is not None
-        document = head if is_jsonl else head + _take_lines(stream, MAX_FILE, MAX_FILE)
+        document = head if is_jsonl else [*head, *stream]
         records = documents.json_records("\n".join(text for _line, text in document))
         if not records and not is_jsonl:
-            return FileContents(kind, beginning, lines=chain(document, stream))
+            return FileContents(kind, beginning, lines=document)
         sample = (records or head)[:SAMPLE_LINES]
         layout = find_layout([*documents.json_rows(sample, sample)], wanted)
         rows = documents.json_rows(chain(records or head, stream), sample)

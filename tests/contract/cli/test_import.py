@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.list_text import MAX_FILE_BYTES
 from ppcfetch.pool import Pool
 from tests.contract.cli.commands_rig import Commands
 from tests.support.workbooks import xlsx
@@ -113,20 +114,19 @@ def test_an_unknown_column_is_named(commands: Commands, listed: str) -> None:
     assert "no column 'rival'" in result.stderr
 
 
-def test_standard_input_is_utf_8_whatever_the_terminal_says(commands: Commands) -> None:
-    """A wrong byte costs only its own line, and is named at its right place."""
-    content = b"b\xc3\xbccher.example\n" + b"a.example\n" * 2000 + b"caf\xe9.example\nz.example\n"
+@pytest.mark.parametrize("codec", ["utf-8", "utf-16", "cp1252"])
+def test_standard_input_is_decoded_like_a_file(commands: Commands, codec: str) -> None:
+    report = commands.json("import", "-", content="a.example\nbücher.example\n".encode(codec))
 
-    report = commands.json("import", "-", content=content)
+    assert [subject for subject, _ in jobs(commands)] == ["a.example", "xn--bcher-kva.example"]
+    assert bool(report["notes"]) is (codec == "cp1252")
 
-    assert [subject for subject, _ in jobs(commands)] == [
-        "a.example",
-        "xn--bcher-kva.example",
-        "z.example",
-    ]
-    assert report["refused"] == [
-        {"line": 2002, "reason": "Byte 20,020 of the file is not UTF-8: save the list as UTF-8."}
-    ]
+
+def test_a_file_that_is_too_large_requests_nothing(commands: Commands) -> None:
+    result = commands.run("import", "-", content=b"a.example".ljust(MAX_FILE_BYTES + 1, b"\n"))
+
+    assert (result.exit_code, jobs(commands)) == (1, [])
+    assert "at most 32 MiB" in str(result.exception)
 
 
 @pytest.mark.proof

@@ -1,14 +1,13 @@
 """Lists of domains as people keep them."""
 
 from io import BytesIO
-from itertools import islice
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from ppcfetch.domains.domain_list import DomainList, TooManyCells, UnknownColumn
-from ppcfetch.domains.list_text import NotText
+from ppcfetch.domains.list_text import MAX_FILE_BYTES, NotText
 
 
 def understood(content: bytes | str, column: str | None = None) -> list[str]:
@@ -55,8 +54,7 @@ IN_TABLE = ["blau.example", "xn--mller-kva.example"]
         (TABLE.format("\t"), IN_TABLE),
         (TABLE.format(";").encode("utf-8-sig"), IN_TABLE),
         (TABLE.format("\t").encode("utf-16"), IN_TABLE),
-        (TABLE.format("\t").encode("utf-16-le"), IN_TABLE),
-        (TABLE.format("\t").encode("utf-16-be"), IN_TABLE),
+        (("\N{BOM}" + TABLE.format("\t")).encode("utf-16-be"), IN_TABLE),
         (TABLE.format(";").encode("cp1252"), IN_TABLE),
     ],
 )
@@ -74,8 +72,6 @@ def test_lists_are_read_as_programs_and_people_write_them(
         ("a.example\nada@b.example\n", 2, "did you mean b.example?"),
         ("name,domain\nonly a name\nx,a.example\n", 2, "There is no domain"),
         ('name,domain\n"a\nb","c d\ne f"\nx,a.example\n', 2, "There is no domain in “c d e f”"),
-        (b"\xc3\xbc.example\n" + b"a.example\n" * 9000 + b"b\xff.example\n", 9002, "Byte 90,013"),
-        (b"a.example\nb\xff.example\n", 2, "Byte 12 of the file is not UTF-8"),
     ],
 )
 def test_what_is_refused_has_its_line_and_the_reason(
@@ -142,13 +138,27 @@ def test_no_text_ends_a_list_early(lines: list[str]) -> None:
     assert understood(text)[-1:] == ["last.example"]
 
 
-def test_a_list_is_read_while_it_arrives() -> None:
-    """So a list of any length needs little memory."""
+def test_a_file_beyond_the_size_limit_is_refused_whole() -> None:
+    largest = (b"a.example\n" * 1000).ljust(MAX_FILE_BYTES, b"\n")
 
-    class Endless(BytesIO):
-        def readinto(self, buffer: object) -> int:
-            view = memoryview(buffer)  # type: ignore[arg-type]  # what readers pass
-            view[:10] = b"a.example\n"
-            return 10
+    assert next(iter(DomainList(BytesIO(largest)))).line == 1
+    with pytest.raises(NotText, match="at most 32 MiB"):
+        next(iter(DomainList(BytesIO(largest + b"\n"))))
 
-    assert len(list(islice(DomainList(Endless()), 1000))) == 1000
+
+@pytest.mark.parametrize("codec", ["utf-16-le", "utf-16-be"])
+def test_utf16_without_a_byte_order_mark_is_refused_with_advice(codec: str) -> None:
+    with pytest.raises(NotText, match="Save it as UTF-8"):
+        understood("a.example".encode(codec))
+
+
+def test_bytes_that_fit_no_usual_encoding_are_not_guessed_by_statistics() -> None:
+    entries = DomainList(BytesIO(b"b\xfccherstube.example # \x81"))
+
+    assert [str(entry.domain) for entry in entries] == ["xn--bcherstube-9db.example"]
+    assert "ISO-8859-1 was guessed" in entries.notes[0]
+
+
+@pytest.mark.parametrize("codec", ["utf-8", "utf-8-sig"])
+def test_an_empty_file_logs_no_warning(codec: str, caplog: pytest.LogCaptureFixture) -> None:
+    assert (understood("".encode(codec)), caplog.records) == ([], [])

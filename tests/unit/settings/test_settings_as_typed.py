@@ -139,3 +139,10 @@ def test_what_is_wrong_or_would_do_harm_is_refused_with_file_and_line(text, said
 def test_a_value_in_an_unknown_encoding_is_not_guessed():
     with pytest.raises(ConfigurationError, match=r"\.env is not UTF-8 in line 3"):
         read("PPCFETCH_DATA_DIR=/srv/büro", "cp1252")
+
+
+@pytest.mark.parametrize(("variable", "port"), [("8002", 8002), ("", 8001)])
+def test_a_variable_overrides_the_file_unless_it_is_empty(monkeypatch, variable, port):
+    monkeypatch.setenv("PPCFETCH_PORT", variable)
+
+    assert read("PPCFETCH_PORT=8001").port == port

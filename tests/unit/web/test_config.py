@@ -22,7 +22,7 @@ def settings_of(folder: Path, **given: object) -> Settings:
         "redis_url": "redis://localhost",
         "secret_key": "x" * 32,
     }
-    return Settings(_env_file=None, **(values | given))  # type: ignore[arg-type]  # pydantic checks them
+    return Settings(**(values | given))  # type: ignore[arg-type]  # pydantic checks them
 
 
 @pytest.mark.parametrize(
