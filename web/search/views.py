@@ -5,6 +5,7 @@ URL from Google's ad archive, normally redirects straight to the matching page. 
 see what others have looked up (`may_browse`) can only open a domain by its name.
 """
 
+import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -16,7 +17,8 @@ from werkzeug.wrappers import Response as BaseResponse
 
 from ppcfetch.catalogue.search.ads import AdHits, ad_text_matches
 from ppcfetch.catalogue.search.names import AdvertiserHit, DomainHit, find_parts
-from ppcfetch.catalogue.search.query import IN_TEXT, ArchiveReference, SearchWords
+from ppcfetch.catalogue.search.query import IN_TEXT, SearchWords
+from ppcfetch.catalogue.search.reference import ArchiveReference
 from ppcfetch.catalogue.search.results import (
     Results,
     find_intended_domain,
@@ -49,6 +51,10 @@ CARDS, MORE_CARDS = 12, 60
 MAX_FACET_VALUES = 10
 """The maximum number of values listed for each filter."""
 SUGGEST_CACHE_CONTROL = "public, max-age=60"
+_LINK_PATTERN = re.compile(
+    r"""["'<]?(?:https?://)?\w[\w.-]*\.[^\W\d][\w-]*(?::\d+)?[/?#]\S*""", re.IGNORECASE
+)
+"""Matches a domain with a path, query or fragment, such as `oak.example?campaign=big%20sale`."""
 
 
 @blueprint.get("/search")
@@ -56,20 +62,11 @@ def search() -> str | BaseResponse:
     """Redirect to the domain, advertiser or ad that the query names, or show search results."""
     query = request.args.get("q", "")
     # A pasted URL from the archive may be much longer than an ordinary query.
-    reference = ArchiveReference.parse(query[: MAX_QUERY_CHARS * 4])
+    reference = ArchiveReference.parse(query[: MAX_QUERY_CHARS * 4], request.host)
     if not may_browse():
         return _open_domain((reference and reference.domain) or query)
     catalogue = services().catalogue
-    parsed_query = SearchWords.parse(sanitise_text(query, MAX_QUERY_CHARS))
-    # Search ad texts if the query has a % or currency symbol, or search syntax. Symbols and parser
-    # warnings (`notes`) do not count in a query with a slash, which is probably a URL.
-    has_price_symbol = signs_in(query[:MAX_QUERY_CHARS]) and "/" not in query
-    if (
-        has_price_symbol
-        or parsed_query.filters
-        or parsed_query.excluded
-        or (parsed_query.notes and "/" not in query)
-    ):
+    if _has_search_syntax(query):
         return _render_results(_run_search(query), check=None, why="")
     if reference is not None:
         return _open_reference(reference, sanitise_text(query, MAX_QUERY_CHARS))
@@ -87,6 +84,17 @@ def search() -> str | BaseResponse:
         return _redirect_to_domain(domain, query)
     results = _run_search(query)
     return _render_results(results, check=domain or _guess_domain(results), why=domain_error)
+
+
+def _has_search_syntax(query: str) -> bool:
+    """Return whether a query has filters, operators, or a percent or currency symbol."""
+    if _LINK_PATTERN.fullmatch(query.strip()):
+        return False
+    words = SearchWords.parse(sanitise_text(query, MAX_QUERY_CHARS))
+    if words.filters or words.excluded:
+        return True
+    # Symbols and unknown operators (`notes`) do not count beside a slash, which suggests a URL.
+    return "/" not in query and bool(signs_in(query[:MAX_QUERY_CHARS]) or words.notes)
 
 
 def _redirect_to_domain(domain: DomainName, query: str) -> BaseResponse:

@@ -8,7 +8,8 @@ from sqlalchemy import Connection
 
 from ppcfetch.archive.regions import parse_country
 from ppcfetch.catalogue.search.names import find_advertisers, find_domains
-from ppcfetch.catalogue.search.query import FILTERS, ArchiveReference, SearchWords
+from ppcfetch.catalogue.search.query import FILTERS, SearchWords
+from ppcfetch.catalogue.search.reference import ArchiveReference
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, InvalidFilter
 from ppcfetch.words import _

@@ -18,7 +18,8 @@ from ppcfetch.catalogue.search.names import (
     find_domains,
     similar_domains,
 )
-from ppcfetch.catalogue.search.query import ArchiveReference, SearchWords
+from ppcfetch.catalogue.search.query import SearchWords
+from ppcfetch.catalogue.search.reference import ArchiveReference
 from ppcfetch.catalogue.search.signs import signs_in
 from ppcfetch.catalogue.search.spelling import correct_spelling
 from ppcfetch.catalogue.views import StoredAd

@@ -6,7 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ppcfetch.catalogue.search.query import ArchiveReference, SearchWords
+from ppcfetch.catalogue.search.query import SearchWords
+from ppcfetch.catalogue.search.reference import ArchiveReference
 from ppcfetch.text.folding import edit_distance, fold_text, folded_words
 
 
@@ -95,6 +96,15 @@ def test_folded_words_are_found_where_they_stand(text: str) -> None:
             "https://adstransparency.google.com/?region=anywhere&domain=shop.example",
             (None, None, "shop.example"),
         ),
+        ("(CR98765432).", (None, "CR98765432", None)),
+        (
+            "See <adstransparency.google.com/?domain=ar20240001.example",
+            (None, None, "ar20240001.example"),
+        ),
+        (
+            "google.com/url?q=https%3A%2F%2Fadstransparency.google.com%2Fadvertiser%2FAR012345678",
+            ("AR012345678", None, None),
+        ),
     ],
 )
 def test_ids_and_addresses_of_the_archive_are_recognized(
@@ -104,7 +114,16 @@ def test_ids_and_addresses_of_the_archive_are_recognized(
 
 
 @pytest.mark.parametrize(
-    "typed", ["ar15 rifle", "shop.example", "CARS", "google.com/?domain=x.example"]
+    "typed",
+    [
+        "ar15 rifle",
+        "shop.example",
+        "CARS",
+        "google.com/?domain=x.example",
+        "tent AR20240001",
+        "ar20240001.example",
+        "oak.example/?from=adstransparency.google.com/?domain=x.example",
+    ],
 )
 def test_other_texts_are_no_references(typed: str) -> None:
     assert ArchiveReference.parse(typed) is None
