@@ -5,7 +5,6 @@ archive), and to see the changes in the inbox.
 """
 
 import csv
-import re
 from collections.abc import Sequence
 from datetime import datetime
 from http import HTTPStatus
@@ -17,6 +16,7 @@ from werkzeug.wrappers import Response as BaseResponse
 from ppcfetch.catalogue.export import escape_csv_cell
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.entries import describe_doubt, split_entries
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import InvalidDomain, NotAllowedNow
 from ppcfetch.reporting.inbox.watched import WatchedDomainNews, read_news_page
@@ -36,7 +36,6 @@ COLUMNS = (
     *("domain", "what_is_new", "new", "gone_quiet", "active"),
     *("checked_at", "not_read_completely_since", "also_new", "tracked_since", "running_ads"),
 )
-_SEPARATOR_PATTERN = re.compile(r"[\s,;]+")
 
 
 blueprint = Blueprint("watch_list", __name__)
@@ -141,8 +140,10 @@ def _csv_row(watched: WatchedDomainNews, now: datetime) -> Sequence[object]:
 
 def _domains_in_form() -> Sequence[DomainName]:
     """Return the submitted domains without duplicates. Raises: InvalidDomain, NotAllowedNow."""
-    entries = filter(None, _SEPARATOR_PATTERN.split(request.form.get("domains", "")))
-    domains = list(dict.fromkeys(map(parse_target, entries)))
+    typed = request.form.get("domains", "")
+    if doubt := describe_doubt(typed):
+        raise InvalidDomain(doubt)
+    domains = list(dict.fromkeys(map(parse_target, split_entries(typed))))
     if not domains:
         raise InvalidDomain(_("Type a domain, such as example.com."))
     if len(domains) > inbox.MAX_FORM_DOMAINS:

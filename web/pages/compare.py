@@ -4,7 +4,6 @@ It also lists the advertisers ("payers") that the domains share, and suggests ot
 their advertisers pay for.
 """
 
-import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -19,6 +18,7 @@ from ppcfetch.catalogue.wordings import SameAds, group_into_cards
 from ppcfetch.catalogue.words import FORMAT_LABELS
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.entries import describe_doubt, split_entries
 from ppcfetch.errors import InvalidDomain
 from ppcfetch.words import _, number
 from web.domain_page.figures import Figure, figures_of
@@ -28,12 +28,11 @@ from web.pages import blueprint
 
 MAX_COMPARED_DOMAINS = 4
 """The maximum number of domains that fit side by side."""
-MAX_TYPED = 1_000  # characters of input
+MAX_TYPED = 5_000  # characters of input, enough for four long links
 RELATED = 8  # suggested domains
 CARDS = 2  # example ads per domain
 ROWS = (_("Shown in the last 30 days"), _("Their advertisers"), _("New"))
 """The row labels, in the order of the first figures that `figures_of` returns."""
-_SEPARATOR_PATTERN = re.compile(r"[\s,;]+")
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,7 +62,7 @@ class SharedPayer:
 @blueprint.get("/compare")
 def compare() -> str:
     """Show up to four domains beside each other."""
-    domains, problems = _parse_domains(request.args.get("domains", "")[:MAX_TYPED])
+    domains, problems = _parse_domains(request.args.get("domains", ""))
     columns = [_build_column(domain, domains) for domain in domains]
     pages = [column.page for column in columns]
     return render_template(
@@ -87,9 +86,11 @@ def compare() -> str:
 
 def _parse_domains(text: str) -> tuple[Sequence[DomainName], Sequence[str]]:
     """Parse user input into (distinct domains, error messages)."""
+    if len(text) > MAX_TYPED:
+        return [], [_("That is too long: at most {} characters.").format(number(MAX_TYPED))]
     domains: list[DomainName] = []
-    problems: list[str] = []
-    for part in filter(None, _SEPARATOR_PATTERN.split(text)):
+    problems = [doubt] if (doubt := describe_doubt(text)) else []
+    for part in split_entries(text):
         try:
             domains.append(DomainName.parse(part))
         except InvalidDomain as error:

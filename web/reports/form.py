@@ -6,7 +6,6 @@ to include. `views` passes in three lists of checkbox keys: `ticked` has the ord
 when the form was rendered.
 """
 
-import re
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from hashlib import sha256
@@ -17,7 +16,8 @@ from werkzeug.datastructures import MultiDict
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.errors import NotAllowedNow, NotFound
+from ppcfetch.domains.entries import describe_doubt, split_entries
+from ppcfetch.errors import InvalidDomain, NotAllowedNow, NotFound
 from ppcfetch.reporting.reports.brand_use import BrandUse, read_brand_uses
 from ppcfetch.reporting.reports.choices import Choices, ReportChoices
 from ppcfetch.reporting.reports.edits import Edits, parse_edits, require_few_pins
@@ -117,6 +117,8 @@ def prefill_form(
 
 def parse_brief(list_id: int, form: MultiDict[str, str]) -> Brief:
     """Return a brief without saved ads and findings. Raises: InvalidDomain, NotAllowedNow."""
+    if doubt := describe_doubt(form.get("rivals", "")):
+        raise InvalidDomain(doubt)
     client = DomainName.parse(form.get("client", ""))
     period = ReportPeriod.parse(form.get("from", ""), form.get("to", ""), archive_today())
     return Brief(
@@ -135,7 +137,7 @@ def parse_brief(list_id: int, form: MultiDict[str, str]) -> Brief:
 
 def rivals_in(form: MultiDict[str, str]) -> Sequence[str]:
     """Return the rivals from the checkboxes (`rival`) and from the text area (`rivals`)."""
-    return re.findall(r"[^\s,;]+", " ".join(form.getlist("rival") + form.getlist("rivals")))
+    return split_entries(" ".join(form.getlist("rival") + form.getlist("rivals")))
 
 
 def read_checkboxes(
