@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from ppcfetch.domains.domain_name import MAX_LENGTH, DomainName
-from ppcfetch.domains.link_wrappers import embedded_urls, unwrapped
+from ppcfetch.domains.link_wrappers import embedded_urls, innermost_link, unwrapped
 from ppcfetch.errors import InvalidDomain
 from ppcfetch.words import _
 
@@ -18,11 +18,16 @@ COMMENT = "#"
 MAX_NAME_LENGTH = 40
 """The maximum length of user input quoted in a message."""
 MAX_LINK_LENGTH = 8192
-PROFILE_SITES = frozenset(
-    f"{name}.com"
-    for name in ("linkedin", "facebook", "instagram", "x", "twitter", "xing", "crunchbase")
+_PROFILE_SITE_PATTERN = re.compile(
+    r"""
+    (?:linkedin|facebook|instagram|x|twitter|xing|youtube|tiktok|snapchat|reddit|vimeo)\.com
+    | youtu\.be | linktr\.ee | threads\.(?:com|net) | (?:t|wa)\.me
+    | (?:apple|etsy)\.com  # app stores and marketplaces
+    | (?:crunchbase|trustpilot|g2|similarweb)\.com | wikipedia\.org  # directories
+    | (?:google|amazon|ebay|pinterest|yelp|tripadvisor)\.[a-z.]+  # with a domain in each country
+    """,
+    re.VERBOSE,
 )
-"""Sites with pages about companies."""
 
 # The full stop, and its ideographic, full-width and half-width forms.
 _DOTS = ".\u3002\uff0e\uff61"
@@ -91,12 +96,17 @@ def domains_in(text: str) -> Sequence[DomainName]:
     return [result.domain for result in scan_domains(text) if result.domain]
 
 
+def is_profile_site(domain: str) -> bool:
+    """Return whether a site has pages about other companies, as Facebook and Google Play do."""
+    return bool(_PROFILE_SITE_PATTERN.fullmatch(domain))
+
+
 def may_be_misread(text: str, found: DomainCandidate) -> bool:
-    """Return whether the domain came from a social profile, a short link or a split name."""
+    """Return whether the domain came from a profile page, a short link or a split name."""
     if found.domain is None:
         return False
-    if found.domain.name in PROFILE_SITES:
-        return f"{found.domain}/" in found.word
+    if is_profile_site(found.domain.name):
+        return f"{found.domain}/" in innermost_link(found.word).lower()
     if _SHORT_LINK_PATTERN.fullmatch(found.word):
         return True
     return len(text) < MAX_LENGTH and bool(_SPLIT_NAME_PATTERN.fullmatch(text.strip()))

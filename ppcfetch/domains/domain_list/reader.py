@@ -21,6 +21,7 @@ from ppcfetch.domains.domain_list.rows import SEPARATORS, Row
 from ppcfetch.domains.domain_list.sources import FileContents, InputTable, open_source
 from ppcfetch.domains.domain_list.table import Layout, header_key
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.entries import domains_inside_links
 from ppcfetch.domains.list_text import NotText, read_content
 from ppcfetch.words import _, number, plural
 
@@ -99,6 +100,7 @@ class DomainList:
         self._guessed_names: dict[str, None] = {}
         self._warnings: list[str] = []
         self._commented_count = 0
+        self._hidden_count = 0
         self._rival_count = 0
         self._roles = RoleReader()
 
@@ -169,6 +171,14 @@ class DomainList:
             )
             names = _quote_names([*self._guessed_names])
             notes.append(message.format(self._source.text.encoding, names))
+        if self._hidden_count:
+            notes.append(
+                plural(
+                    self._hidden_count,
+                    "{} domain is left out because its row is hidden or filtered out.",
+                    "{} domains are left out because their rows are hidden or filtered out.",
+                )
+            )
         if self._commented_count:
             notes.append(
                 plural(
@@ -194,7 +204,12 @@ class DomainList:
             tally = _ColumnTally()
             self._roles.begin_table(table, is_read=selected is None or bool(selected))
             for row in table.rows:
-                yield from self._scan_row(row, table, selected, tally)
+                if row[0] in table.hidden_lines:
+                    # The row is still scanned, because it may be a heading such as "Competitors".
+                    hidden = self._scan_row(row, table, selected, _ColumnTally())
+                    self._hidden_count += sum(bool(item.domain) for _line, item in hidden)
+                else:
+                    yield from self._scan_row(row, table, selected, tally)
             indexes = sorted({*(selected or ()), *tally.counts})[:MAX_COLUMNS]
             self.columns += [
                 DomainColumn(
@@ -297,6 +312,9 @@ class DomainList:
             if len(self._warnings) <= MAX_NAMES:
                 self._warn_if_misread(line, text, item)
             yield line, item
+        if len(self._warnings) <= MAX_NAMES and (domain := next(domains_inside_links(text), None)):
+            warning = _("Check line {}: {} was read as a domain, but may be part of a link.")
+            self._warnings.append(warning.format(number(line), domain.unicode))
         if needs_domain and any(char.isalnum() for char in text):
             yield line, free_text.no_domain_result(text)
 

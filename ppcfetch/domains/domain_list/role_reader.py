@@ -77,6 +77,12 @@ class RoleReader:
         # With a role column or yes/no columns, each row states its own role.
         if layout.roles is not None or layout.marks:
             return
+        for name in map(layout.name_of, layout.unclear_roles):
+            message = _(
+                "Check the column “{}”: it may say which domains are rivals, but was not"
+                " understood. Write “client” or “rival” in it."
+            )
+            self._warn(name, message.format(name))
         if self._title_role is None:
             self._warn_if_role_ignored(_("the name of the sheet"), table.title)
         for column, name in enumerate(layout.names):

@@ -6,6 +6,7 @@ rival, False for a client, and None if unclear.
 """
 
 import re
+from collections.abc import Sequence
 from unicodedata import normalize
 
 _MAX_LENGTH = 200
@@ -27,6 +28,11 @@ _RIVAL_HINT = re.compile(
     r"\b(?:Them|THEM|(?i:theirs|comp\.? ?\d|comps))(?![\w.-])|(?:^|\.\w+ )them$"
 )
 """Words that may mean rivals. They can cause a warning, but never assign the role."""
+_ROLE_HINT_PATTERN = re.compile(
+    r"(?:(?:is|ist) )?(?:this )?(?:us|we|ours?|mine|me|self|you|wir|nous|them|theirs"
+    r"|indire[ck]t\w{0,2}|peers?|benchmark)(?: (?:brand|company|domain|(?:web)?site|shop))?"
+)
+"""A whole cell or header that hints at a role, such as "Us", "Indirect" or "is ours"."""
 _PLURAL = re.compile(r"(?:competitor|rival|concurrent|competidore)s\b|(?:konk|conc)urrenten")
 _URL_PATTERN = re.compile(r"\S+\.[^\W\d]\S*")
 _QUALIFIER_PATTERN = re.compile(r"\s(?:of|to|for|von|de)\s|[(,:]|\s[-–]\s")
@@ -81,6 +87,21 @@ def mentions_client(text: str) -> bool:
     """Return whether a text refers to a client or to its own writer, ignoring URLs."""
     prose = _URL_PATTERN.sub(" ", text[:_MAX_LENGTH])
     return bool(_CLIENT_WORD.search(_normalise(prose)) or _SELF_WORD.search(prose))
+
+
+def may_state_roles(header: str, cells: Sequence[str]) -> bool:
+    """Return whether a column hints at roles: "Us, Direct, Indirect", or yes and no under `is_us`.
+
+    Such words are too vague to assign a role. For example, "us" may be a country.
+    """
+    if any(says_yes(cell) is not None for cell in cells) and _hints_at_role(header):
+        return True
+    has_country_codes = len({cell for cell in cells if re.fullmatch("[a-z]{2}", cell)}) > 1
+    return not has_country_codes and any(map(_hints_at_role, cells))
+
+
+def _hints_at_role(text: str) -> bool:
+    return text.strip() != "US" and bool(_ROLE_HINT_PATTERN.fullmatch(_normalise(text)))
 
 
 def role_of_cell(text: str) -> bool | None:

@@ -43,6 +43,8 @@ class InputTable:
     """The sheet's name, only if the workbook has several sheets."""
     title: str = ""
     """The sheet's name, even if it is the only sheet."""
+    hidden_lines: Collection[int] = ()
+    """The numbers of a sheet's rows that a filter or the user has hidden."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,7 +97,8 @@ def _open_workbook(content: bytes, wanted: Collection[str]) -> FileContents:
         length = 0 if layout.is_named else -layout.listed
         rank = (not layout.has_domains, sheet.is_hidden, is_cover, not layout.is_named, length)
         name = short_excerpt(sheet.name)
-        ranked.append((rank, InputTable(sheet.rows, layout, name if sheets[1:] else "", name)))
+        table = InputTable(sheet.rows, layout, name if sheets[1:] else "", name, sheet.hidden_lines)
+        ranked.append((rank, table))
     beginning = [
         " ".join(cells) for first in sheets[:1] for _line, cells in first.rows[:SHOWN_LINES]
     ]

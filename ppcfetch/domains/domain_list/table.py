@@ -12,13 +12,13 @@ from dataclasses import dataclass, field
 from functools import cache, cached_property
 
 from ppcfetch.domains.domain_list.free_text import (
-    PROFILE_SITES,
     is_comment,
+    is_profile_site,
     scan_domains,
     short_excerpt,
     words,
 )
-from ppcfetch.domains.domain_list.roles import role_of_label, says_rival, says_yes
+from ppcfetch.domains.domain_list.roles import may_state_roles, role_of_label, says_rival, says_yes
 from ppcfetch.domains.domain_list.rows import Row
 
 DOMAIN_HEADERS = (
@@ -74,6 +74,8 @@ class Layout:
     """For each yes/no column such as "Competitor?", by index: whether yes means a rival."""
     with_domains: Collection[int] = ()
     """The indexes of all columns with domains, chosen or not."""
+    unclear_roles: Collection[int] = ()
+    """The indexes of columns that may tell clients from rivals, but use no word for either."""
 
     @property
     def names(self) -> Sequence[str]:
@@ -171,6 +173,11 @@ def find_layout(rows: Sequence[Row], wanted: Collection[str] = ()) -> Layout:
         roles=_find_role_column(names, other_texts),
         marks=_find_yes_no_columns(names, other_texts),
         with_domains=frozenset(col for _cells, domains in body for col in domains),
+        unclear_roles=[
+            col
+            for col, texts in other_texts.items()
+            if may_state_roles("".join(names[col : col + 1]), texts)
+        ],
     )
 
 
@@ -310,7 +317,7 @@ def _choose_domain_columns(
 
 def _are_profiles(cells: Sequence[_DomainCell]) -> bool:
     """Return whether a column links to company profiles on a third-party site like LinkedIn."""
-    if 2 * sum(bool(cell.page) and cell.domain in PROFILE_SITES for cell in cells) > len(cells):
+    if 2 * sum(bool(cell.page) and is_profile_site(cell.domain) for cell in cells) > len(cells):
         return True
     pages = {cell.page for cell in cells}
     return len({cell.domain for cell in cells}) == 1 and None not in pages and len(pages) > 1

@@ -58,6 +58,7 @@ class Sheet:
     name: str
     is_hidden: bool
     rows: Sequence[Row]
+    hidden_lines: frozenset[int]
 
 
 def is_workbook(beginning: bytes) -> bool:
@@ -88,15 +89,17 @@ def read_sheets(content: bytes) -> Sequence[Sheet]:
         raise _error_for_exit_code(result.returncode, result.stderr)
     if result.stdout.count(b"\n") > MAX_SHEETS:
         raise _too_large(_("{} sheets").format(MAX_SHEETS))
-    sheets = (_build_sheet(*json.loads(line)) for line in result.stdout.splitlines())
+    sheets = (_build_sheet(**json.loads(line)) for line in result.stdout.splitlines())
     return [sheet for sheet in sheets if sheet.rows]
 
 
 def _build_sheet(
+    *,
     name: str,
-    is_hidden: bool,  # noqa: FBT001 - in the order of the program's output
+    is_hidden: bool,
     rows: Sequence[tuple[int, list[str]]],
     links: Sequence[tuple[int, int, str]],
+    hidden_lines: Sequence[int],
 ) -> Sheet:
     """Build a sheet, replacing a linked cell's text with its URL unless the text has a domain.
 
@@ -112,7 +115,7 @@ def _build_sheet(
         )
         if not is_header and not may_have_domain(text):
             cells[line][column] = link
-    return Sheet(name, is_hidden, rows)
+    return Sheet(name, is_hidden, rows, frozenset(hidden_lines))
 
 
 def _validate_zip(content: bytes) -> None:

@@ -2,10 +2,10 @@
 
 `workbook` runs it for uploaded lists of domains. It is a separate process because the parser,
 calamine, allocates a sheet's whole rectangle and aborts if it cannot: two cells in opposite corners
-are enough. It imports nothing from ppcfetch, so that it starts quickly. Hyperlinks and single-file
-XML workbooks are parsed here, because calamine does not support them.
+are enough. It imports nothing from ppcfetch, so that it starts quickly. Hyperlinks, hidden rows
+and single-file XML workbooks are parsed here, because calamine does not support them.
 
-Not supported: `HYPERLINK` formulas in xls, and links of any kind in xlsb.
+Not supported: `HYPERLINK` formulas in xls, and links and hidden rows in xlsb.
 """
 
 import json
@@ -45,10 +45,12 @@ class _Link(NamedTuple):
     """From a `HYPERLINK` formula. Exporters often omit the result, so the cell may look empty."""
     is_merged: bool = False
     """Marks a merged range instead of a link. Only its top cell has the text."""
+    is_hidden: bool = False
+    """Marks rows that a filter or the user has hidden, instead of a link."""
 
 
 def main(rows_left: int, text_left: int, memory: int) -> int:
-    """Print `[name, is_hidden, rows, links]` for each sheet, and return the exit code.
+    """Print a JSON object for each sheet, and return the exit code.
 
     The arguments limit the total rows, the total characters, and the memory in bytes.
     """
@@ -76,8 +78,13 @@ def main(rows_left: int, text_left: int, memory: int) -> int:
                 text_left -= len(url) + 8 * column
                 if text_left < 0:
                     return TOO_MUCH_TEXT
-            cells_with_links = [(*cell, url) for cell, url in url_by_cell.items()]
-            sheet = [name, is_hidden, sorted(rows.items()), cells_with_links]
+            sheet = {
+                "name": name,
+                "is_hidden": is_hidden,
+                "rows": sorted(rows.items()),
+                "links": [(*cell, url) for cell, url in url_by_cell.items()],
+                "hidden_lines": _hidden_lines(rows, links),
+            }
             sys.stdout.write(json.dumps(sheet) + "\n")
     except BaseException as error:  # noqa: BLE001 - a panic of calamine is no Exception
         return _exit_code(error)
@@ -158,15 +165,26 @@ def _cell_links(rows: dict[int, list[str]], links: list[_Link]) -> Iterator[tupl
                 yield from ((line, column, link.address) for column in filled)
 
 
+def _hidden_rows(first: int, count: int = 1) -> _Link:
+    return _Link(range(first, first + count), range(0), "", is_hidden=True)
+
+
+def _hidden_lines(rows: dict[int, list[str]], links: list[_Link]) -> list[int]:
+    """Return the numbers of the rows that are hidden and not empty."""
+    lines, hidden = sorted(rows), set[int]()
+    for area in (link.lines for link in links if link.is_hidden):
+        hidden.update(lines[bisect_left(lines, area.start) : bisect_left(lines, area.stop)])
+    return sorted(hidden)
+
+
 def _zipped_links(content: bytes) -> dict[str, list[_Link]]:
     """Return an xlsx or ods file's links by sheet name. Other zip formats give no links."""
     links_by_sheet = {}
     with ZipFile(BytesIO(content)) as zip_file, suppress(KeyError, ET.ParseError):
         if "content.xml" in zip_file.namelist():
-            # Parse an ods file a second time only if it has links or vertically merged cells.
-            if re.search(
-                rb'<text:a |HYPERLINK|rows-spanned="(?!1")', xml := zip_file.read("content.xml")
-            ):
+            # Parse an ods file again only for links, vertically merged cells or hidden rows.
+            xml = zip_file.read("content.xml")
+            if re.search(rb'<text:a |HYPERLINK|rows-spanned="(?!1")|:visibility=', xml):
                 links_by_sheet = {name: links for name, _, _, links in _xml_sheets(xml)}
             return links_by_sheet
         parts = _relationships(zip_file, "xl/workbook.xml")
@@ -179,14 +197,17 @@ def _zipped_links(content: bytes) -> dict[str, list[_Link]]:
 
 def _xlsx_links(zip_file: ZipFile, part: str) -> Iterator[_Link]:
     xml = zip_file.read(part)
-    if b"hyperlink" not in xml and b"HYPERLINK" not in xml:
+    if not re.search(rb"""hyperlink|HYPERLINK|hidden=["'][1t]""", xml):
         return
-    urls_by_id = _relationships(zip_file, part)
+    urls_by_id, line = _relationships(zip_file, part), 0
     for element in _elements(xml, "row", "hyperlink"):
         if _tag_name(element) == "hyperlink":
             if cells := _parse_range(_attribute(element, "ref")):
                 yield _Link(*cells, urls_by_id.get(_attribute(element, "id"), ""))
             continue
+        line = _int_attribute(element, "r", line + 1)
+        if _attribute(element, "hidden") in {"1", "true"}:
+            yield _hidden_rows(line)
         for cell in element:
             url = _formula_url(cell.findtext("{*}f"))
             if url and (cells := _parse_range(_attribute(cell, "r"))):
@@ -229,8 +250,9 @@ def _xls_links(content: bytes) -> dict[str, list[_Link]]:
                 for link in sheet.hyperlink_list
                 if link.type == "url"
             ]
+            + [_hidden_rows(index + 1) for index, row in sheet.rowinfo_map.items() if row.hidden]
             for sheet in xlrd.open_workbook(
-                file_contents=content, logfile=StringIO(), ragged_rows=True
+                file_contents=content, logfile=StringIO(), ragged_rows=True, formatting_info=True
             ).sheets()
         }
     return {}
@@ -252,6 +274,9 @@ def _xml_sheets(xml: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Link]]]:
             lines = range(line, line + _int_attribute(element, "number-rows-repeated", 1))
             if cells := _xml_cells(element, lines, links):
                 rows.append((lines, cells))
+            is_filtered = _attribute(element, "visibility") in {"filter", "collapse"}
+            if is_filtered or _attribute(element, "Hidden") == "1":
+                links.append(_hidden_rows(line, len(lines)))
             line = lines.stop
         else:
             is_hidden = _attribute(element, "style-name") in hidden_styles

@@ -161,6 +161,33 @@ def test_a_link_with_another_sites_address_in_it_is_pointed_out(rest, is_doubtfu
     assert read.list.notes == ([note] if is_doubtful else [])
 
 
+@pytest.mark.parametrize(
+    "page",
+    [
+        "https://play.google.com/store/apps/details?id=example.oak",
+        "https://apps.apple.com/gb/app/oak/id123",
+        "https://www.YouTube.com/@oak",
+        "youtu.be/oak",
+        "https://www.tiktok.com/@oak",
+        "https://www.amazon.co.uk/stores/oak",
+        safe_link("https://www.facebook.com/oak"),
+    ],
+)
+def test_a_companys_page_on_another_site_is_pointed_out(page):
+    read = Read(page)
+
+    (note,) = read.list.notes
+    assert note.endswith(f"was read as {read.domains[0]}.")
+    assert not Read(f"https://{read.domains[0]}/").list.notes
+
+
+def test_a_domain_that_may_be_part_of_a_link_is_pointed_out():
+    assert Read("https://fir.example/?from=ad,oak.test").list.notes == [
+        "Check line 1: oak.test was read as a domain, but may be part of a link."
+    ]
+    assert not Read("https://fir.example/sale, oak.test,elm.example").list.notes
+
+
 def test_a_link_that_may_be_a_short_one_is_pointed_out():
     read = Read("https://fir.example/aB3dE5\nhttps://oak.test/Shop2026")
 

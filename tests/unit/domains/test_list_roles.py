@@ -2,10 +2,12 @@
 
 import json
 from io import BytesIO
+from pathlib import Path
 
 import pytest
 
 from ppcfetch.domains.domain_list import DomainList
+from tests.support.tiers import first_only
 from tests.support.workbooks import excel_xml, ods, xlsx
 
 CLIENT, RIVALS = "fir.example", ["oak.example", "elm.example"]
@@ -95,6 +97,12 @@ def test_false_in_json_is_a_no():
         ("Website,Main competitor?\n{},no", "line 2: “no”"),
         ("Website,Competitors\n{},1\n{},0", "line 2: “1”"),
         ("Client,Comp 1,Comp 2\n{},{},{}", "the header: “Comp 1”"),
+        ("Website,is_us\n{},TRUE\n{},FALSE", "the column “is_us”"),
+        ("Website,Ours?\n{},x\n{},", "the column “Ours?”"),
+        ("Website,Type\n{},Us\n{},Direct\n{},Indirect", "the column “Type”"),
+        ("Name,Website,Tier\nFir,{},\nOak,{},Direct\nElm,{},Indirect", "the column “Tier”"),
+        ("{},me\n{},other", "the column “2”"),
+        ('{{"url": "{}", "isSelf": true}}\n{{"url": "{}", "isSelf": false}}', "column “isSelf”"),
         ("Website,Side\n{},Us\n{},Them", "line 3: “Them”"),
         ("Competitors ({}): {} and {}", "line 1: “Competitors and”"),
         ("Wettbewerber {}: {}", "line 1: “Wettbewerber”"),
@@ -111,7 +119,16 @@ def test_what_is_not_understood_is_named_and_makes_no_rival(text, named):
 
 
 @pytest.mark.parametrize(
-    "text", ["Name,Website\nFir,competitor.example", "rival.example\n{}", "Client,Site\nFir,{}"]
+    "text",
+    [
+        "Name,Website\nFir,competitor.example",
+        "rival.example\n{}",
+        "Client,Site\nFir,{}",
+        "Site,Country\n{},US\n{},DE",
+        "Site,Market\n{},us\n{},de",
+        "Site,US,UK\n{},yes,no",
+        "Site,Channel\n{},Direct\n{},Organic",
+    ],
 )
 def test_a_list_without_rivals_gets_no_note(text):
     assert read(text) == ([], [])
@@ -266,3 +283,54 @@ def merged_xml():
 @pytest.mark.parametrize("write", [merged_xlsx, merged_ods, merged_xml])
 def test_a_merged_cell_counts_for_each_of_its_rows(write):
     assert read(write()) == (RIVALS, [COUNT])
+
+
+TWO_CLIENTS = [["Website"], ["ash.example"], [CLIENT], ["Rivals"], ["yew.example"], [RIVALS[0]]]
+HIDDEN_ROWS = [1, 3, 4]
+
+
+def filtered_xlsx():
+    from xlsxwriter import Workbook
+
+    file = BytesIO()
+    with Workbook(file, {"in_memory": True}) as book:
+        sheet = book.add_worksheet()
+        for number, row in enumerate(TWO_CLIENTS):
+            sheet.write_row(number, 0, row)
+            sheet.set_row(number, options={"hidden": number in HIDDEN_ROWS})
+    return file.getvalue()
+
+
+def filtered_ods():
+    from odfdo import Document
+
+    file, book = BytesIO(), Document(BytesIO(ods(Sheet=TWO_CLIENTS)))
+    rows = book.body.get_elements("//table:table-row")
+    for number in HIDDEN_ROWS:
+        rows[number].set_attribute("table:visibility", "filter")
+    book.save(file)
+    return file.getvalue()
+
+
+def filtered_xml():
+    start, *rows = excel_xml(Sheet=TWO_CLIENTS).split(b"<Row>")
+    tags = (b'<Row ss:Hidden="1">' if n in HIDDEN_ROWS else b"<Row>" for n in range(len(rows)))
+    return start + b"".join(tag + row for tag, row in zip(tags, rows, strict=True))
+
+
+def filtered_xls():
+    return Path(__file__).with_name("filtered.xls").read_bytes()
+
+
+@pytest.mark.parametrize(
+    "write", first_only([filtered_xlsx, filtered_ods, filtered_xml, filtered_xls])
+)
+def test_hidden_rows_are_left_out_and_counted_but_a_hidden_heading_applies(write):
+    found = DomainList(BytesIO(write()))
+
+    assert [(str(entry.domain), entry.is_rival) for entry in found] == [
+        (CLIENT, None),
+        (RIVALS[0], True),
+    ]
+    assert "2 domains are left out because their rows are hidden or filtered out." in found.notes
+    assert [column.domains for column in found.columns] == [2]
