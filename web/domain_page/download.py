@@ -12,7 +12,7 @@ from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.partial import read_partly_read
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.errors import NotAllowedNow
+from ppcfetch.errors import InvalidFilter, NotAllowedNow
 from ppcfetch.words import _
 from web.domain_page.every_ad import list_query
 from web.domain_page.selection import selection_from
@@ -30,6 +30,8 @@ def download_ads(domain: DomainName, file_format: FileFormat) -> Response:
     """Stream the ads that match the URL's filters. Raises: InvalidFilter, NotAllowedNow."""
     page_selection = selection_from(domain, {"shown": Shown.ALL, **request.args}, archive_today())
     query, ad_ids = page_selection.query, None
+    if query.on:
+        raise InvalidFilter(_("A download cannot look back at a past day. Use “from” and “to”."))
     if query.country or query.place:  # country and landing page are known only for some ads
         outlines = services().catalogue.domain_page(query, outlined=True).choice.outlines
         ad_ids = [ad_id for outline in outlines for ad_id in outline.ids]

@@ -8,7 +8,7 @@ that started or ended on given days, such as those of one launch.
 from collections.abc import Iterator
 from dataclasses import replace
 
-from flask import render_template, request, url_for
+from flask import g, render_template, request, url_for
 
 from ppcfetch.archive.placements import PLATFORM_NAMES
 from ppcfetch.catalogue.backlog import describe_ad_backlog
@@ -22,6 +22,7 @@ from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.catalogue.words import FORMAT_LABELS, count_ads
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.errors import InvalidFilter
 from ppcfetch.words import _, sanitise_text
 from web.domain_page.facets import SHOWN_LABELS, Option
 from web.domain_page.selection import parse_enum, period_and_platform, selection_from
@@ -35,11 +36,18 @@ SORTS = {AdSort.LAST_SHOWN: _("Last shown"), AdSort.FIRST_SHOWN: _("Newest")}
 
 
 def render(domain: DomainName) -> str:
-    """Render one page of the list. Raises: InvalidFilter; other invalid arguments are ignored."""
-    url_query = selection_from(domain, request.args, archive_today()).query
-    shown = parse_enum(Shown, request.args.get("shown")) or Shown.ALL
-    # This list cannot filter by country, landing page (`place`) or a past day (`on`).
-    domain_query = replace(url_query, shown=shown, country=None, place=None, on=None)
+    """Render one page of the list. Raises: InvalidFilter."""
+    selection = selection_from(domain, request.args, archive_today())
+    if not selection.can_list:
+        g.back = selection.url("ads")
+        raise InvalidFilter(
+            _(
+                "The list of every ad cannot be filtered by country, by landing page or by a past"
+                " day. The main page can: press “Back to the page” to see it with your filters."
+            )
+        )
+    shown = selection.query.shown if request.args.get("shown") else Shown.ALL
+    domain_query = replace(selection.query, shown=shown)
     after = _page_token("after")
     query = replace(
         list_query(domain_query, parse_enum(AdSort, request.args.get("sort"))),

@@ -6,6 +6,7 @@ is a category such as running or new, `place` a landing page, `on` a past day to
 """
 
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, fields, replace
 from datetime import date
 from enum import StrEnum
@@ -19,7 +20,7 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.placements import parse_platform
 from ppcfetch.archive.regions import parse_country
 from ppcfetch.catalogue.figures import Shown
-from ppcfetch.catalogue.period import Period
+from ppcfetch.catalogue.period import Period, parse_day
 from ppcfetch.catalogue.views import DomainQuery
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
@@ -67,7 +68,7 @@ class PageSelection:
     whole: PageSection | None = None
     """The section that is expanded to its full length, if any. The URL calls it `all`."""
     problem: str = ""
-    """The error message if the URL's date range, platform or country was invalid and ignored."""
+    """The error message if one of the URL's filters was invalid and ignored."""
     is_bare: bool = False
     """Whether the URL has no options, so that the page picks the default view."""
     payer_page: int = 1
@@ -160,23 +161,23 @@ def _url_suffix(anchor: str | None, **arguments: object) -> str:
 
 
 _QUERY_FIELDS = frozenset(field.name for field in fields(DomainQuery))
-_STRICT_FILTERS = (("from", "to"), ("platform",), ("country",))
+_STRICT_FILTERS = (("from", "to"), ("platform",), ("country",), ("format",), ("shown",), ("on",))
 """The filters, as groups of argument names, for which an invalid value is an error."""
-_ARGUMENTS = {"shown", "format", "advertiser", "place", "on", "sort", "all"}.union(*_STRICT_FILTERS)
+_ARGUMENTS = {"advertiser", "place", "sort", "all"}.union(*_STRICT_FILTERS)
 
 
 def selection_from(domain: DomainName, arguments: Mapping[str, str], today: date) -> PageSelection:
-    """Parse URL arguments, ignoring most invalid values.
+    """Parse URL arguments, ignoring an invalid order, section or page.
 
-    Raises: InvalidFilter for a bad date range, platform or country, because unfiltered ads would be
-    mistaken for matches.
+    Raises: InvalidFilter for an invalid filter, because unfiltered ads would be mistaken for
+    matches.
     """
     period = Period.parse(arguments.get("from"), arguments.get("to"))
     platform, country = arguments.get("platform"), arguments.get("country", "").strip()
     query = DomainQuery(
         domain=domain,
-        shown=parse_enum(Shown, arguments.get("shown")) or _default_shown(period),
-        format=parse_enum(AdFormat, arguments.get("format")),
+        shown=_parse_choice(Shown, arguments, "shown") or _default_shown(period),
+        format=_parse_choice(AdFormat, arguments, "format"),
         advertiser_id=arguments.get("advertiser", "")[:MAX_ID_LENGTH] or None,
         country=parse_country(country) if country else None,
         place=arguments.get("place", "")[:MAX_PLACE_LENGTH] or None,
@@ -208,10 +209,11 @@ def selection_or_problem(
     domain: DomainName, arguments: Mapping[str, str], today: date
 ) -> PageSelection:
     """Parse URL arguments, dropping invalid filters and reporting them in `problem`."""
-    try:
-        return selection_of_page(domain, arguments, today)
-    except InvalidFilter:
-        accepted, problems = dict(arguments.items()), []
+    accepted, problems = dict(arguments.items()), []
+    if "started" in arguments or "ended" in arguments:
+        problems.append(_("The filters “started” and “ended” work only in the list of every ad."))
+    with suppress(InvalidFilter):
+        return replace(selection_of_page(domain, arguments, today), problem=" ".join(problems))
     # Try each filter on its own, to keep the valid ones and report every invalid one.
     for names in _STRICT_FILTERS:
         filter_args = {name: accepted.pop(name) for name in names if name in accepted}
@@ -253,9 +255,18 @@ def parse_enum(kinds: type[_Kind], text: str | None) -> _Kind | None:
     return next((member for member in kinds if member == text), None)
 
 
+def _parse_choice(kinds: type[_Kind], arguments: Mapping[str, str], name: str) -> _Kind | None:
+    """Return the value of the filter `name`, or None if it is empty. Raises: InvalidFilter."""
+    text = arguments.get(name, "").strip().lower()
+    choice = parse_enum(kinds, text)
+    if text and choice is None:
+        raise InvalidFilter(_("The filter “{}” must be one of: {}.").format(name, ", ".join(kinds)))
+    return choice
+
+
 def _parse_past_day(text: str, today: date) -> date | None:
-    try:
-        day = date.fromisoformat(text)
-    except ValueError:
-        return None
-    return day if EARLIEST <= day < today else None
+    """Return the day to look back at, or None for the present. Raises: InvalidFilter."""
+    day = parse_day(text)
+    if day and day < EARLIEST:
+        raise InvalidFilter(_("The archive has no ads from before {}.").format(EARLIEST.year))
+    return day if day and day < today else None

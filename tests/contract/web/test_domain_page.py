@@ -220,7 +220,7 @@ def test_an_external_name_cannot_affect_the_page(site: Site) -> None:
     assert not set(page) & set("\u202e\u0007\u200b")
 
 
-def test_filters_are_in_the_address_and_ignored_if_invalid(site: Site) -> None:
+def test_filters_are_in_the_address_and_dropped_if_invalid(site: Site) -> None:
     ads = [an_ad(n, format=AdFormat.TEXT if n % 5 else AdFormat.VIDEO) for n in range(20)]
     site.store(a_fetch(), ads=ads, count=20)
     for ad in ads:
@@ -245,7 +245,7 @@ def test_every_single_ad_can_be_reached(site: Site) -> None:
     assert older
 
     second = browser.get(older[1].replace("&amp;", "&")).text
-    invalid = browser.get(f"{ADDRESS}/ads?format=hologram&sort=money&after=x").text
+    invalid = browser.get(f"{ADDRESS}/ads?sort=money&after=x").text
 
     assert [page.count('<li class="ad"') for page in (first, second, invalid)] == [24, 8, 24]
     assert "Newer ads" in second
