@@ -3,6 +3,7 @@
 import socket
 from contextlib import suppress
 
+import httpx
 import pytest
 
 from tests.e2e.deployment import Deployment
@@ -74,3 +75,12 @@ def test_hundreds_of_slow_connections_stop_no_page(deployment: Deployment) -> No
     )
     for visitor in (*slow, honest):
         visitor.close()
+
+
+@pytest.mark.proof
+def test_a_long_search_gets_its_page(deployment: Deployment) -> None:
+    deployment.start_site()
+
+    page = httpx.get(f"{deployment.site}/search", params={"q": "帐" * 1000}, trust_env=False)
+
+    assert (page.status_code, "Only the first 200 characters" in page.text) == (200, True)

@@ -8,6 +8,10 @@ from pydantic import BaseModel, Field, ValidationError
 from ppcfetch.errors import PpcFetchError
 
 PROBLEM_MIME_TYPE = "application/problem+json"
+MAX_ERRORS = 100
+"""A response lists at most this many invalid values, and counts the others."""
+MAX_NAME_LENGTH = 100
+"""An unknown key is quoted up to this length."""
 
 
 class WrongValue(BaseModel):
@@ -31,9 +35,15 @@ class InvalidQuestion(PpcFetchError):
     """The query string or the body is not as documented."""
 
     def __init__(self, *errors: WrongValue) -> None:
-        """Store the errors, and join them into the exception's message."""
-        super().__init__("; ".join(f"{error.name}: {error.problem}" for error in errors))
-        self.errors = list(errors)
+        """Store the first errors, and join them into the exception's message."""
+        self.errors = [
+            WrongValue(name=error.name[:MAX_NAME_LENGTH], problem=error.problem)
+            for error in errors[:MAX_ERRORS]
+        ]
+        parts = [f"{error.name}: {error.problem}" for error in self.errors]
+        if len(errors) > MAX_ERRORS:
+            parts.append(f"and {len(errors) - MAX_ERRORS:,} more")
+        super().__init__("; ".join(parts))
 
     @classmethod
     def of(cls, invalid: ValidationError) -> "InvalidQuestion":

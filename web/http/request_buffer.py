@@ -62,7 +62,7 @@ class RequestBuffer:
             if head_end is None:
                 if self.received < MAX_HEAD_BYTES:
                     return None
-                reason = f"The headers may have at most {MAX_HEAD_BYTES:,} bytes."
+                reason = f"The address and headers may have at most {MAX_HEAD_BYTES:,} bytes."
                 raise RequestRefused(HTTPStatus.REQUEST_HEADER_FIELDS_TOO_LARGE, reason)
             # A request without a body needs no parsing here.
             if not _FRAMING_PATTERN.search(data, 0, head_end.start()):
