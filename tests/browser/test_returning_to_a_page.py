@@ -56,3 +56,35 @@ def test_a_tab_that_is_shown_without_a_network_catches_up_when_it_is_back(window
     page.context.set_offline(False)
 
     expect(page.get_by_role("region", name="Freshness")).to_contain_text("Checked 6 days ago.")
+
+
+def open_outdated_page(page, site, address, respond):
+    """Open a page whose automatic request is handled by `respond`, and not by the site."""
+    check(site, *RUNNING)
+    read(site, *RUNNING)
+    site.run("DELETE FROM preview_backlog")
+    site.run(BACKDATE_CHECK)
+    sign_in(page, address)
+    page.route("**/refresh", respond, times=1)
+    page.evaluate("url => { location.href = url }", address + PAGE)
+
+
+def test_an_automatic_request_that_did_not_arrive_is_sent_again(window, site, address):
+    page = window()
+    with page.expect_event("framenavigated", lambda frame: "chrome-error" in frame.url):
+        open_outdated_page(page, site, address, lambda route: route.abort())
+
+    page.goto(address + PAGE)
+
+    expect(page.get_by_role("button", name="Stop and keep results")).to_be_visible()
+
+
+def test_an_automatic_request_that_was_answered_is_not_repeated(window, site, address):
+    page, back = window(), {"Location": f"{PAGE}?format=video"}
+    open_outdated_page(page, site, address, lambda route: route.fulfill(status=303, headers=back))
+    page.wait_for_url(re.compile("format=video"))
+
+    page.reload()
+
+    expect(page.get_by_role("button", name="Check now")).to_be_visible()
+    assert not site.run("SELECT FROM fetches WHERE state = 'active'")

@@ -25,9 +25,22 @@
     if (last && Date.now() - last < Number(form.dataset.window) * 1000) return false;
     // Without storage it would repeat the request after every refusal, so only the button is left.
     if (!memory.set(key, String(Date.now()))) return false;
+    memory.set("unanswered", key);
     form.action += location.hash; // The redirect back to the page inherits it.
     form.requestSubmit(form.elements.visit);
     return true;
+  };
+
+  // A request counts only if the site answered it, which it does with a redirect. If the next page
+  // has come in another way, or was opened later, the request was lost and may be sent again.
+  const MAX_SUBMIT_DELAY_MS = 5000;
+  const forgetLostRefresh = () => {
+    const key = memory.get("unanswered");
+    if (!key) return;
+    const delay = Date.now() - performance.now() - Number(memory.get(key));
+    const isDirect = performance.getEntriesByType("navigation")[0]?.redirectCount === 0;
+    if (isDirect || delay > MAX_SUBMIT_DELAY_MS) memory.set(key, "");
+    memory.set("unanswered", "");
   };
 
   // A tab that is shown again would still say "Checked just now", so its page is brought up to date.
@@ -212,6 +225,7 @@
     if (chooser) { chooser.hidden = false; theme(doc.dataset.theme); }
     offerButtons();
     announce();
+    forgetLostRefresh();
     refresh();
   };
   if (document.readyState === "loading") document.addEventListener("DOMContentLoaded", begin);
