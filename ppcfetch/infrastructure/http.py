@@ -25,7 +25,7 @@ import certifi
 import httpx
 from socksio import SOCKSError
 
-from ppcfetch.errors import ConfigurationError
+from ppcfetch.infrastructure.tls import client_context
 
 MAX_CONNECT_SECONDS = 10
 """The connect timeout where there may be a fallback: another proxy or another IP address."""
@@ -37,6 +37,8 @@ NAME_LOOKUPS = 64
 _POLL_SECONDS = 0.25
 
 T = TypeVar("T")
+
+_ssl_context = cache(client_context)  # Loading the public authorities is slow.
 
 # At the DEBUG level, httpcore logs proxy passwords.
 logging.getLogger("httpcore").setLevel(logging.WARNING)
@@ -280,24 +282,6 @@ def _translate_error(error: Exception, *, connected: bool) -> RequestFailed:
         case _:
             reason = "the address is not valid"
     return RequestFailed(reason, connected=connected, timed_out=timed_out)
-
-
-@cache
-def _ssl_context(certificates: str, extra_file: str | None) -> ssl.SSLContext:
-    """Return a context that trusts both files. Raises: ConfigurationError for a bad extra file."""
-    context = ssl.create_default_context(cafile=certificates)
-    if extra_file:
-        # Python 3.13 and newer set this flag, which refuses some companies' own authorities, for
-        # example if their basic constraints are not marked critical.
-        context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-        try:
-            context.load_verify_locations(extra_file)
-        except OSError as error:
-            why = "no certificate in PEM format" if isinstance(error, ssl.SSLError) else None
-            raise ConfigurationError(
-                f"SSL_CERT_FILE: {extra_file}: {why or error.strerror}"
-            ) from None
-    return context
 
 
 def _run_on_loop(

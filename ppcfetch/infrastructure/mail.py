@@ -4,6 +4,7 @@ A password is only sent over TLS, or to this machine. Certificates are checked, 
 server on this machine that needs no password: a stock Postfix or Exim signs its own.
 """
 
+import os
 import re
 import selectors
 import smtplib
@@ -26,7 +27,8 @@ from urllib.parse import unquote, urlsplit
 
 import idna
 
-from ppcfetch.errors import MessageNotSent, MessageRefused
+from ppcfetch.errors import ConfigurationError, MessageNotSent, MessageRefused
+from ppcfetch.infrastructure.tls import client_context
 
 if TYPE_CHECKING:
     from jinja2 import Environment
@@ -253,6 +255,8 @@ def send(server: MailServer, mail: Mail, *, within: timedelta = DEADLINE) -> Non
         raise _refusal(server, refused.smtp_code, refused.smtp_error, may_be_final=True) from None
     except smtplib.SMTPResponseException as refused:  # our login or sender is misconfigured
         raise _refusal(server, refused.smtp_code, refused.smtp_error, may_be_final=False) from None
+    except ConfigurationError as error:  # The mail can go once the operator has corrected it.
+        raise MessageNotSent(str(error)) from None
     except ssl.SSLCertVerificationError as cause:
         raise MessageNotSent(
             f"the certificate of the mail server {server.host} is not valid: {cause.verify_message}"
@@ -370,11 +374,12 @@ class _SmtpSession(smtplib.SMTP):
 
     def _tls_context(self) -> ssl.SSLContext:
         server = self._server
-        context = ssl.create_default_context(cafile=server.certificates)
         if _is_loopback(server.host) and not (server.user or server.certificates):
+            context = ssl.create_default_context()
             context.check_hostname = False
             context.verify_mode = ssl.CERT_NONE
-        return context
+            return context
+        return client_context(server.certificates, os.environ.get("SSL_CERT_FILE"))
 
     def _get_socket(self, host: str, port: int, timeout: float) -> socket.socket:
         sock = _connect(host, port, timeout)

@@ -1,13 +1,18 @@
-"""Which certificates HTTPS requests accept, with and without an authority in SSL_CERT_FILE."""
+"""Which certificates HTTPS and mail accept, with and without an authority in SSL_CERT_FILE."""
 
 import shutil
 import ssl
 from contextlib import closing
+from dataclasses import replace
 from datetime import timedelta
 
+import certifi
 import pytest
 
+from ppcfetch.errors import MessageNotSent
 from ppcfetch.infrastructure import http
+from ppcfetch.infrastructure.mail import Mail, MailServer, send
+from tests.support.servers.mail import PASSWORD, USER, mailbox
 from tests.support.servers.raw_server import serving
 from tests.support.source import ROOT
 
@@ -77,3 +82,52 @@ def test_a_bad_certificate_is_refused_despite_ssl_cert_file(
 
     with pytest.raises(http.RequestFailed, match=reason):
         status_from(certificate)
+
+
+def test_ssl_cert_file_may_hold_an_intermediate_authority(monkeypatch):
+    monkeypatch.setenv("SSL_CERT_FILE", str(CERTIFICATES / "intermediate.pem"))
+
+    assert status_from("from-intermediate.pem") == 200
+
+
+def send_mail_to(box):
+    """Send with a login, without which a local server's certificate is not verified."""
+    server = MailServer.parse(f"smtp://localhost:{box.port}", USER)
+    send(replace(server, user=USER, password=PASSWORD), Mail("ann@agency.example", "News", "Text"))
+
+
+@pytest.mark.parametrize(
+    ("certificate", "trusted"),
+    [("good.pem", "authority.pem"), ("from-intermediate.pem", "intermediate.pem")],
+)
+def test_mail_trusts_ssl_cert_file(monkeypatch, certificate, trusted):
+    monkeypatch.setenv("SSL_CERT_FILE", str(CERTIFICATES / trusted))
+
+    with mailbox(starttls=True, auth=True, certificate=CERTIFICATES / certificate) as box:
+        send_mail_to(box)
+
+    assert box.encrypted == [True]
+
+
+def test_mail_still_trusts_the_public_authorities_beside_ssl_cert_file(monkeypatch):
+    monkeypatch.setenv("SSL_CERT_FILE", str(CERTIFICATES / "intermediate.pem"))
+    monkeypatch.setattr(certifi, "where", lambda: str(CERTIFICATES / "authority.pem"))
+
+    with mailbox(starttls=True, auth=True, certificate=CERTIFICATES / "good.pem") as box:
+        send_mail_to(box)
+
+    assert box.encrypted == [True]
+
+
+@pytest.mark.parametrize(
+    ("trusted", "reason"),
+    [("intermediate.pem", "is not valid"), ("missing.pem", "SSL_CERT_FILE: .*No such file")],
+)
+def test_mail_waits_if_ssl_cert_file_does_not_fit(monkeypatch, trusted, reason):
+    monkeypatch.setenv("SSL_CERT_FILE", str(CERTIFICATES / trusted))
+
+    with (
+        mailbox(starttls=True, auth=True, certificate=CERTIFICATES / "good.pem") as box,
+        pytest.raises(MessageNotSent, match=reason),
+    ):
+        send_mail_to(box)

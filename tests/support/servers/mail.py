@@ -66,11 +66,16 @@ def _sign_in(_server: SMTP, _session: Session, _envelope: Envelope, _how: str, d
 
 @contextmanager
 def mailbox(
-    *, starttls: bool = False, tls: bool = False, auth: bool = False, utf8: bool = True
+    *,
+    starttls: bool = False,
+    tls: bool = False,
+    auth: bool = False,
+    utf8: bool = True,
+    certificate: Path = CERTIFICATE,
 ) -> Iterator[Mailbox]:
     """Receive mail until the block ends."""
     context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
-    context.load_cert_chain(CERTIFICATE)
+    context.load_cert_chain(certificate, keyfile=CERTIFICATE)
     box, listener = Mailbox(), socket.create_server(("127.0.0.1", 0))
     box.port = listener.getsockname()[1]
     controller = _Controller(
