@@ -29,6 +29,8 @@ from ppcfetch.settings.server_settings import (
 
 ENV_FILE = Path(".env")
 
+_LIBRARY_VARIABLES = ("SSL_CERT_FILE", "TESSDATA_PREFIX")
+"""Paths that are no settings of ours, but that a settings file may give for OpenSSL and OCR."""
 _QUOTES = "\"'`“”„\u2018’«» \t"
 _SETTING_NAME_PATTERN = re.compile(r"PPCFETCH_(\w+)", re.IGNORECASE | re.ASCII)
 _MENTION_PATTERN = re.compile(
@@ -96,7 +98,7 @@ def entries_of(file: Path, *, is_of_server: bool) -> list[EnvFileEntry]:
 
 def read_lines(file: Path, *, is_of_server: bool = False) -> list[SettingLine]:
     """Return every mention of a setting outside comments. Raises: ConfigurationError."""
-    if not (os.access(file, os.R_OK) and file.is_file()):
+    if not _is_readable(file):
         return []
     lines, variables = [], dict(os.environ)
     for entry in entries_of(file, is_of_server=is_of_server):
@@ -116,6 +118,23 @@ def read_lines(file: Path, *, is_of_server: bool = False) -> list[SettingLine]:
             mentions[:1] = [assignment]
         lines += mentions
     return lines
+
+
+def export_library_variables(file: Path, *, is_of_server: bool) -> None:
+    """Copy the file's SSL_CERT_FILE and TESSDATA_PREFIX into the environment, unless set there.
+
+    Raises: ConfigurationError.
+    """
+    if not _is_readable(file):
+        return
+    values = {entry.name: entry.value for entry in entries_of(file, is_of_server=is_of_server)}
+    for name in _LIBRARY_VARIABLES:
+        if values.get(name) and not os.environ.get(name):
+            os.environ[name] = str(expand_folder(Path(values[name])).absolute())
+
+
+def _is_readable(file: Path) -> bool:
+    return os.access(file, os.R_OK) and file.is_file()
 
 
 def _find_mentions(file: Path, entry: EnvFileEntry) -> Iterator[SettingLine]:

@@ -42,6 +42,8 @@ from ppcfetch.wiring.connections import open_client
 
 REAL_SOURCES = [name for name, source in SOURCES.items() if not source.is_invented]
 _SOURCE_SETTINGS = ("source", "source_key", "source_url")
+_TESTED_TOO = ("proxies", "archive_control_domain")
+"""No question asks for these, but the source is tested with them, so they are saved with it."""
 _MAIL_SETTINGS = ("mail_url", "mail_from", "alarm_mail")
 _NO_MAIL = "none"
 _T = TypeVar("_T")
@@ -171,6 +173,7 @@ class Questions:
                 raise ConfigurationError(f"{SOURCES[name].title} needs a key, and none was given.")
         trial = {"source": name, "source_key": key and key.strip()}
         trial["source_url"] = self._current_value("source_url")
+        trial |= {setting: self.given[setting] for setting in _TESTED_TOO if setting in self.given}
         settings = self.settings(**trial)
         try:
             click.echo(_contact_source(settings))

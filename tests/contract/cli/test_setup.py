@@ -17,7 +17,7 @@ from ppcfetch.wiring.addresses import DEMO_EMAIL
 from tests.contract.cli.commands_rig import Commands
 from tests.support.archives.emulated import running_emulator
 from tests.support.archives.sources import KEY, PROVIDERS, billed, set_plan
-from tests.support.servers import mail
+from tests.support.servers import mail, proxies
 
 pytestmark = pytest.mark.filterwarnings("ignore:Requiring AUTH")
 
@@ -94,6 +94,18 @@ def test_a_script_sets_everything_up_without_a_billed_search(folder, provider, s
     assert folder.file.read_text().startswith(f"{before}\n")
     assert PASSWORD not in folder.file.read_text()
     assert folder.file.stat().st_mode & 0o777 == 0o600
+
+
+def test_the_settings_with_which_the_source_was_tested_are_saved(folder):
+    with proxies.running(proxies.forward) as [proxy]:
+        tested = {"proxies": proxy.address(), "archive_control_domain": "ads-40.example"}
+        done = folder.script(**SCRIPT | tested | {"source": "google"})
+        assert folder.script().exit_code == 0  # A second run keeps them.
+
+    settings = load_settings()
+    assert (done.exit_code, proxy.asked) == (0, 2)
+    assert (settings.egresses, settings.archive_control_domain) == ((proxy.name,), "ads-40.example")
+    assert proxies.PASSWORD not in done.output
 
 
 @pytest.mark.proof

@@ -146,3 +146,32 @@ def test_a_variable_overrides_the_file_unless_it_is_empty(monkeypatch, variable,
     monkeypatch.setenv("PPCFETCH_PORT", variable)
 
     assert read("PPCFETCH_PORT=8001").port == port
+
+
+@pytest.mark.parametrize("name", ["SSL_CERT_FILE", "TESSDATA_PREFIX"])
+@pytest.mark.parametrize(
+    ("typed", "exported", "expected"),
+    [
+        ("~/own", "", "home/own"),
+        ("${HOME}/own", "", "home/own"),
+        ("own", "", "own"),
+        ("own", "/exported", "/exported"),
+    ],
+)
+def test_a_library_gets_its_path_from_the_file(monkeypatch, *, name, typed, exported, expected):
+    monkeypatch.setenv(name, exported)
+
+    read(f"{name}={typed}")
+
+    assert os.environ[name] == str(Path.cwd() / expected)
+
+
+def test_a_library_gets_its_path_from_the_file_of_a_server(monkeypatch):
+    Path("settings").write_text("SSL_CERT_FILE=/etc/office.pem\nOTHER=1\n")
+    monkeypatch.setenv("PPCFETCH_SETTINGS_FILE", "settings")
+    monkeypatch.setenv("SSL_CERT_FILE", "")
+    monkeypatch.delenv("OTHER", raising=False)
+
+    load_settings()
+
+    assert (os.environ["SSL_CERT_FILE"], os.environ.get("OTHER")) == ("/etc/office.pem", None)
