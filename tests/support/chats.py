@@ -18,6 +18,7 @@ def teams(body):
     (attachment,) = sent["attachments"]
     assert sent["type"] == "message"
     assert attachment["contentType"] == "application/vnd.microsoft.card.adaptive"
+    assert attachment["contentUrl"] is None
     assert len(body) <= 28 * 1024
     card = attachment["content"]
     runs = [run["text"] for block in card["body"] for run in block["inlines"]]

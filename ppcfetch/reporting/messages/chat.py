@@ -220,7 +220,11 @@ def _teams_payload(message: ChatMessage) -> tuple[_Json, bool]:
             {"type": "Action.OpenUrl", "title": label, "url": url} for label, url in message.links
         ],
     }
-    attachment = {"contentType": "application/vnd.microsoft.card.adaptive", "content": card}
+    attachment = {
+        "contentType": "application/vnd.microsoft.card.adaptive",
+        "contentUrl": None,  # Microsoft's format has this key, and a workflow may insist on it.
+        "content": card,
+    }
     payload = {"type": "message", "attachments": [attachment]}
     return payload, len(json.dumps(payload)) <= TEAMS_CARD_BYTES
 

@@ -54,6 +54,10 @@ _GLOBAL_UNICAST = IPv6Network("2000::/3")
 _PATH_KEY_PATTERN = re.compile(r"[^/]{16,}")
 # Matches a query's values and bare parameters: "abc" and "xyz" in "key=abc&xyz".
 _QUERY_VALUE_PATTERN = re.compile(r"(?<==)[^&]+|(?<![^&])[^&=]+(?![^&])")
+_APPS_SCRIPT_OUTPUT_PATTERN = re.compile(r"(?:https?://[^/]+)?/(?:macros|a/macros/[^/]+)/echo\?")
+"""Matches the URL of a Google Apps Script's output, to which Google redirects after running it.
+
+The path is `/macros/echo`, or `/a/macros/agency.example/echo` in a Google Workspace."""
 
 Network = IPv4Network | IPv6Network
 
@@ -192,9 +196,12 @@ def send_json(
 
 
 def _raise_for_status(url: str, response: http.Response) -> None:
-    """Raise MessageRefused (permanent) or MessageNotSent (retryable) unless the status is 2xx."""
+    """Raise MessageRefused (permanent) or MessageNotSent (retryable) if the delivery failed."""
     host, status = urlsplit(url).hostname, response.status
     if HTTPStatus.OK <= status < HTTPStatus.MULTIPLE_CHOICES:
+        return
+    location = response.headers.get("location", "")
+    if status == HTTPStatus.FOUND and _APPS_SCRIPT_OUTPUT_PATTERN.match(location):
         return
     if HTTPStatus.MULTIPLE_CHOICES <= status < HTTPStatus.BAD_REQUEST:
         raise MessageRefused(

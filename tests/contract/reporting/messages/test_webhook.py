@@ -15,6 +15,7 @@ from tests.support.servers.raw_server import Connection, serving
 LOOPBACK = (ip_network("127.0.0.0/8"),)
 SECRET = new_secret()
 BODY = b'{"text": "Somebody else pays"}'
+SCRIPTS = "https://scripts.example"
 
 
 def answer(status: str, *headers: str, body: bytes = b"") -> bytes:
@@ -47,6 +48,10 @@ def test_a_message_is_signed_as_its_receivers_expect() -> None:
     [
         (answer("200 OK", body=b"x" * 1_000_000), None),
         (answer("302 Found", "location: http://127.0.0.1/"), MessageRefused),
+        (answer("302 Found", f"location: {SCRIPTS}/macros/echo?user_content_key=a"), None),
+        (answer("302 Found", f"location: {SCRIPTS}/a/macros/agency.example/echo?lib=a"), None),
+        (answer("302 Found", f"location: {SCRIPTS}/login?next=/macros/echo?a"), MessageRefused),
+        (answer("302 Found"), MessageRefused),
         (answer("410 Gone"), MessageRefused),
         (answer("404 Not Found"), MessageNotSent),
         (answer("429 Too Many Requests"), MessageNotSent),
