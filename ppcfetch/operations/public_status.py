@@ -29,7 +29,8 @@ SELECT clock_timestamp() AS now,
     EXISTS (
         SELECT FROM alarms WHERE began_at IS NOT NULL AND ended_at IS NULL
             AND name NOT IN ('backup_fails', 'certificate_expires', 'mixed_releases')
-    ) AS has_alarm
+    ) AS has_alarm,
+    EXISTS (SELECT FROM workers WHERE expires_at > clock_timestamp()) AS has_workers
 """)
 
 _COUNT_ENDED_CHECKS = text("""
@@ -59,6 +60,7 @@ class PublicStatus:
     pauses: Sequence[str]
     """The operators' reasons for pausing checks, or ppcfetch's own; empty if nothing is paused."""
     has_alarm: bool
+    has_workers: bool
     verification: Verification | None
     """The last test of whether the archive behaves as expected; None if never tested."""
     pace: Pace = field(default_factory=Pace)
@@ -90,6 +92,7 @@ def read_status(connection: Connection) -> PublicStatus:
         pauses=[problem] if problem else sorted({pause.reason for pause in pauses}),
         is_only_bulk_paused=not problem and [pause.pool for pause in pauses] == [Pool.BULK],
         has_alarm=facts.has_alarm,
+        has_workers=facts.has_workers,
         verification=last_verification(connection),
         pace=read_pace(connection),
         look_ups_wait=bool(read_pace(connection, pool=Pool.INTERACTIVE).wait),

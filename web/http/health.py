@@ -52,6 +52,13 @@ class Health:
     """The database accepts writes. Otherwise the site is read-only."""
     outdated: str = ""
     """Why this release is too old for the schema; normally empty."""
+    is_stream_slow: bool = False
+    """Whether `stream` is false only because its probe has not ended, as on a busy machine."""
+
+    @property
+    def stops_jobs(self) -> bool:
+        """Whether a server is known to keep jobs from running. A slow probe proves nothing."""
+        return not self.takes_writes or not (self.stream or self.is_stream_slow)
 
     @property
     def is_ready(self) -> bool:
@@ -90,6 +97,7 @@ class HealthChecker:
         self._latest_probes: dict[str, tuple[Future[Any], float]] = {}
         self._lock = Lock()
         self._timeout = patience.total_seconds()
+        self._timeout_error = f"no answer within {self._timeout:g} s"
         self._now = now
         self._warned_at: float | None = None
 
@@ -106,6 +114,7 @@ class HealthChecker:
             stream=not errors["stream"],
             takes_writes=facts is None or facts.takes_writes,
             outdated="" if facts is None else facts.outdated,
+            is_stream_slow=errors["stream"] == self._timeout_error,
         )
         if facts is not None and not facts.is_fit:
             errors["database"] = f"schema at {facts.revision}, the code wants {facts.head}"
@@ -128,7 +137,7 @@ class HealthChecker:
         try:
             future.result(timeout=max(0.0, deadline - time.monotonic()))
         except FutureTimeoutError:
-            return f"no answer within {self._timeout:g} s"
+            return self._timeout_error
         except Unavailable as error:
             return str(error) or type(error).__name__
         return ""
@@ -141,9 +150,15 @@ class HealthChecker:
 
 
 def install(app: Flask, services: Services) -> None:
-    """Attach the health checker to the app. Nothing is probed until `/readyz` is requested."""
+    """Attach the health checker to the app. Nothing is probed until `read_health` is called."""
     checker = HealthChecker(services.database_facts, services.probe_stream)
     app.extensions["ppcfetch.health"] = checker
+
+
+def read_health() -> Health:
+    """Probe the servers of the site that is handling the current request."""
+    checker: HealthChecker = current_app.extensions["ppcfetch.health"]
+    return checker()
 
 
 @blueprint.get("/livez")
@@ -158,7 +173,7 @@ def readyz() -> Response:
 
     If only writing or Redis fails, pages can still be read: that is degraded, not unavailable.
     """
-    health: Health = current_app.extensions["ppcfetch.health"]()
+    health = read_health()
     parts = {"database": health.database, "schema": health.schema, "stream": health.stream}
     if not health.reason:
         return _uncached(jsonify(status="ok", **parts), HTTPStatus.OK)

@@ -5,6 +5,7 @@ from flask import render_template
 from ppcfetch.catalogue.backlog import describe_ad_backlog, read_backlog
 from ppcfetch.operations.public_status import MAX_COUNTED_CHECKS, PublicStatus, read_status
 from ppcfetch.words import _
+from web.http.health import Health, read_health
 from web.http.visitor import services, site
 from web.pages import blueprint
 
@@ -18,13 +19,15 @@ def status() -> str:
         "pages/status.html",
         status=site_status,
         backlog=backlog,
-        sentence=sentence_of(site_status),
+        sentence=sentence_of(site_status, read_health()),
         most=MAX_COUNTED_CHECKS,
     )
 
 
-def sentence_of(status: PublicStatus) -> str:
+def sentence_of(status: PublicStatus, health: Health) -> str:
     """Summarise whether checks (downloads of ads) work. A look-up is a check that a user awaits."""
+    if health.stops_jobs or not status.has_workers:
+        return _("Checks are not running at the moment. Stored pages can be read as usual.")
     if status.is_only_bulk_paused and not status.look_ups_wait:
         return _("Lists, scheduled checks and long look-ups are paused; short look-ups still run.")
     if status.pauses:
@@ -37,7 +40,7 @@ def sentence_of(status: PublicStatus) -> str:
     if status.mostly_fails:
         return _("Most checks are failing at the moment. Stored pages can be read as usual.")
     if status.has_alarm:
-        return _("Checks are running, but may take longer. The operators have been told.")
+        return _("The site has a problem that may delay checks.")
     return status.pace.sentence or _("Checks are running as usual.")
 
 

@@ -126,8 +126,9 @@ def test_a_signed_in_person_can_find_out_where_an_ad_was_shown(site: Site) -> No
         (
             FetchState.DONE,
             "INSERT INTO alarms (name, message, began_at) VALUES ('idle', 'secret', now())",
-            "The operators have been told",
+            '"lead">The site has a problem that may delay checks.</p>',
         ),
+        (FetchState.DONE, "UPDATE workers SET expires_at = now()", "Checks are not running"),
         (
             FetchState.DONE,
             "INSERT INTO pauses (pool, paused_by, reason) VALUES ('bulk', 'ann', 'new disks')",
@@ -139,6 +140,7 @@ def test_the_status_page_says_whether_checks_work(
     site: Site, state: FetchState, change: str, words: str
 ) -> None:
     site.store(a_fetch(state))
+    site.run("INSERT INTO workers VALUES ('bulk.1', 'p', 'infinity')")
     site.run(change or "SELECT 1")
 
     page = site.visitor().get("/status").text
@@ -254,6 +256,7 @@ def test_the_chosen_colours_are_part_of_the_page(site: Site) -> None:
 
 
 def test_the_status_page_tells_which_checks_are_paused(site):
+    site.run("INSERT INTO workers VALUES ('bulk.1', 'p', 'infinity')")
     for pool, sentence in (("bulk", "look-ups are paused"), ("interactive", "Checks are paused")):
         site.run("INSERT INTO pauses (pool, paused_by) VALUES (:pool, 'ada')", pool=pool)
         assert sentence in site.visitor().get("/status").text

@@ -113,3 +113,13 @@ def test_the_log_says_why_the_site_is_not_ready_but_not_at_every_check() -> None
         "schema at 0002, the code wants 0003",
     ]
     assert [log["stream"] for log in logs] == ["no answer", "no answer", ""]
+
+
+def test_a_slow_probe_does_not_show_that_jobs_are_stopped() -> None:
+    released = Event()
+
+    health = HealthChecker(lambda: FACTS, released.wait, patience=A_MOMENT)()
+    released.set()
+
+    assert (health.stream, health.stops_jobs) == (False, False)
+    assert HealthChecker(lambda: FACTS, silent)().stops_jobs
