@@ -13,11 +13,12 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from functools import cache, partial
 from typing import Any
 
 from sqlalchemy import Engine, Row, text
 
-from ppcfetch.archive.pace import Lane, read_pace, read_pace_limits
+from ppcfetch.archive.pace import Lane, Pace, read_pace, read_pace_limits
 from ppcfetch.catalogue.backlog import Backlog, read_backlog
 from ppcfetch.content.request import PREVIEWS
 from ppcfetch.domains.domain_name import DomainName
@@ -28,6 +29,7 @@ from ppcfetch.fetching.refresh.postgres.parties import STOPPED_BY_USER
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.jobs import VIEW_COLUMNS, JobView, job_view_from_row
+from ppcfetch.operations.plan import diagnose_plan
 from ppcfetch.operations.rate_limits import describe_rate
 from ppcfetch.operations.servers import Diagnosis
 from ppcfetch.operations.stream_inspector import MessageLocation, RedisInspector
@@ -47,6 +49,9 @@ PUBLISHING_CHORES = frozenset({"rebuilt", "admitted", "published"})
 """If one of these sweep tasks fails, a job may stay unpublished."""
 _MAX_JOBS_AHEAD = 1000
 """The maximum number of jobs that are counted to find a job's queue position."""
+
+Reason = tuple[str, str]
+"""Two clauses: why a job is delayed, and what will end the delay."""
 
 # One row per job, with its `JobView` columns and two computed ones.
 #
@@ -127,6 +132,8 @@ class Situation:
     """Whether the job recently lost a worker. Each worker runs only one such job at a time."""
     living: frozenset[str] = frozenset()
     """The consumer names of the workers that are alive."""
+    hold: Reason | None = None
+    """Why the provider's plan or the daily budget allows none of the job's requests, if so."""
 
     @property
     def beat(self) -> datetime:
@@ -159,10 +166,8 @@ class Explanation:
     forecast: Forecast | None = None
     """Set, like `upcoming`, only by `explain_job` for a job that waits for the rate limit."""
     upcoming: Sequence[Upcoming] = ()
-
-
-Reason = tuple[str, str]
-"""Two clauses: why a job is delayed, and what will end the delay."""
+    is_held: bool = False
+    """Whether the job waits for the provider's plan or the daily budget, not the rate limit."""
 
 
 def explain_job(
@@ -183,7 +188,7 @@ def explain_job(
     if row is None:
         raise NotFound(f"no job of {what} is stored" if domain else f"there is no job {what}")
     [explanation] = _explain_rows(engine, inspector, settings, [row], broken=broken)
-    if row.needs_permit and explanation.job.state is JobState.QUEUED:
+    if row.needs_permit and explanation.job.state is JobState.QUEUED and not explanation.is_held:
         explanation = _with_forecast(engine, explanation)
     if (
         explanation.job.state in {JobState.QUEUED, JobState.RUNNING}
@@ -211,14 +216,21 @@ def _explain_rows(
     broken: Sequence[Diagnosis] = (),
 ) -> list[Explanation]:
     """Explain job rows, reading shared facts once and waiting for at most one Redis timeout."""
+    jobs = [job_view_from_row(row) for row in rows]
     with translate_db_errors(), engine.connect() as connection:
         pauses = {pool: read_any_pause(connection, pool) for pool in Pool}
+        pace_of = cache(partial(read_pace, connection))
+        holds = {
+            job.id: _hold_reason(pace_of(_lane_of(job), job.pool))
+            for job, row in zip(jobs, rows, strict=True)
+            if _waits_for_requests(job, needs_permit=row.needs_permit)
+        }
     errors = tuple(
         str(failure) for failure in failed_chores(engine) if failure.chore in PUBLISHING_CHORES
     )
     situations = [
         Situation(
-            job_view_from_row(row),
+            job,
             row.now,
             settings.limits,
             max_sweep_gap(settings.sweep_every),
@@ -229,8 +241,9 @@ def _explain_rows(
             errors,
             needs_permit=row.needs_permit,
             is_suspect=row.is_suspect,
+            hold=holds.get(job.id),
         )
-        for row in rows
+        for job, row in zip(jobs, rows, strict=True)
     ]
     with suppress(StreamUnavailable):
         # Add what Redis knows. `owners` maps each worker's name, such as `bulk.1`, to its process.
@@ -254,6 +267,26 @@ def _explain_rows(
             for situation in situations
         ]
     return list(map(explain, situations))
+
+
+def _lane_of(job: JobView) -> Lane:
+    return Lane.PICTURES if job.kind == PREVIEWS else Lane.SEARCHES
+
+
+def _waits_for_requests(job: JobView, *, needs_permit: bool) -> bool:
+    """Return whether the job's progress depends on when it may next send a request."""
+    return needs_permit or job.kind == PREVIEWS or job.wait_reason == WaitReason.RATE_LIMIT
+
+
+def _hold_reason(pace: Pace) -> Reason | None:
+    """Return why the provider's plan or the daily budget allows no request; None if both do."""
+    if pace.quota and pace.hold:
+        diagnosis = diagnose_plan(pace.quota, is_automatic=False)
+        return diagnosis.found, diagnosis.advice
+    if pace.per_day and not pace.left_today:
+        why = "today's budget of requests for this work is used up (PPCFETCH_REQUESTS_PER_DAY)"
+        return why, "it continues when the budget renews, at midnight UTC"
+    return None
 
 
 def _with_forecast(engine: Engine, explanation: Explanation) -> Explanation:
@@ -283,13 +316,13 @@ def _with_rate_limit(
 ) -> Explanation:
     """Add an outage of the archive, or else the rate limit that the job waits for."""
     job = explanation.job
-    lane = Lane.PICTURES if job.kind == PREVIEWS else Lane.SEARCHES
+    lane = _lane_of(job)
     with translate_db_errors(), engine.connect() as connection:
         plan, outage = read_pace_limits(connection), read_pace(connection, lane, job.pool).outage
     if outage:
         why = "all requests to the archive fail; ppcfetch status --egresses shows the last error"
         return replace(explanation, why=(why, *explanation.why))
-    is_limited = needs_permit or lane.is_preview or job.wait_reason == WaitReason.RATE_LIMIT
+    is_limited = _waits_for_requests(job, needs_permit=needs_permit) and not explanation.is_held
     if is_limited and plan and plan.rates.get(lane):
         return replace(explanation, why=(*explanation.why, describe_rate(plan, lane)))
     return explanation
@@ -337,7 +370,8 @@ def _explain_queued(facts: Situation) -> Explanation:
     reasons = list(_obstacles(facts))
     if is_due and facts.needs_permit and not facts.admitted:
         then = "it is published when its turn comes; those who wait come first, and take turns"
-        reasons.append(("it waits for the rate limit, without a thread", then))
+        if facts.hold is None:
+            reasons.append(("it waits for the rate limit, without a thread", then))
     elif is_due and not facts.admitted:
         # A job has no message until it is admitted.
         why = f"it waits for its turn; jobs ahead of it: {facts.ahead:,}"
@@ -347,7 +381,12 @@ def _explain_queued(facts: Situation) -> Explanation:
         reasons.append(_queue_position_reason(facts))
     since = job.due_at if is_due else facts.beat
     return Explanation(
-        job, _describe_location(facts), since, tuple(why for why, _ in reasons), reasons[0][1]
+        job,
+        _describe_location(facts),
+        since,
+        tuple(why for why, _ in reasons),
+        reasons[0][1],
+        is_held=facts.hold is not None,
     )
 
 
@@ -381,6 +420,8 @@ def _obstacles(facts: Situation) -> Iterator[Reason]:
         yield f"no worker of the pool {job.pool} is alive", then
     if facts.pause is not None:
         yield _describe_pause(facts.pause), _describe_pause_end(facts.pause)
+    if facts.hold is not None:
+        yield facts.hold
     if job.state is JobState.QUEUED and job.due_at > facts.now:
         due = f"it is due at {format_utc_time(job.due_at)}"
         yield (
@@ -420,7 +461,7 @@ def _describe_postponement(facts: Situation) -> str:
         return f"{until}; {_describe_cooldown(facts)}{error}"
     if job.attempts:
         return f"{until}; failed attempts since the last page: {job.attempts}{error}"
-    return f"{until}: the archive or our rate limit asked us to wait{error}"
+    return f"{until}{error}"
 
 
 def _queue_position_reason(facts: Situation) -> Reason:

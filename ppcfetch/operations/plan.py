@@ -11,14 +11,17 @@ from ppcfetch.operations.servers import Diagnosis, good, warn
 _CHECK_NAME = "plan"
 
 
-def diagnose_plan(quota: Quota) -> Diagnosis:
-    """Report how many searches are left, or why the quota blocks work and what to do about it."""
+def diagnose_plan(quota: Quota, *, is_automatic: bool = True) -> Diagnosis:
+    """Report how many searches are left, or why the quota blocks work and what to do about it.
+
+    Clear `is_automatic` to disregard the share of the plan that limits only automatic checks.
+    """
     provider = SOURCES[quota.source].title if quota.source in SOURCES else quota.source
     renewal = f"; it renews on {quota.renews_on}" if quota.renews_on else ""
     remaining = f"searches left at {provider}: {quota.searches_left:,}"
     advice: str
-    # `hold` is the reason why automatic checks of domains must wait, if there is one.
-    match hold := quota.hold(is_automatic=True):
+    # `hold` is the reason why checks of domains must wait, if there is one.
+    match hold := quota.hold(is_automatic=is_automatic):
         case QuotaHold.KEY:
             summary = f"{provider} does not accept the key, so checks wait"
             advice = Advice.KEY

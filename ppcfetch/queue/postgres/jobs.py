@@ -87,7 +87,8 @@ WITH asked AS (
     UPDATE jobs SET state = 'queued', admitted = false,
         due_at = clock_timestamp() + interval '1 minute', wait_reason = NULL,
         error = format(
-            'no worker runs jobs of the kind %%s; a newer release may have written it', jobs.kind)
+            'a worker did not know the kind %%s; a newer release or a custom worker may run it',
+            jobs.kind)
     FROM found WHERE jobs.id = found.id AND found.verdict = 'unknown kind'
 ), recovered AS (
     -- Recorded with the lease: a job that kills its workers leaves them no time to count it.

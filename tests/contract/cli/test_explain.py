@@ -6,10 +6,14 @@ from typing import Any
 import pytest
 
 from ppcfetch.archive.ad import ArchivePage
+from ppcfetch.archive.egress import DIRECT
+from ppcfetch.archive.pace import Lane, PaceLimits, record_pace_limits
+from ppcfetch.archive.postgres.quota import choose_provider
+from ppcfetch.archive.postgres.request_count import count_request, database_time
 from ppcfetch.content.ocr.engine import Transcript
 from ppcfetch.content.transcribe import transcribe_next
 from ppcfetch.errors import NotFound
-from ppcfetch.queue.outcome import Postpone, Stopped
+from ppcfetch.queue.outcome import Postpone, Stopped, WaitForPermit
 from tests.contract.cli.commands_rig import NOWHERE, Commands
 from tests.contract.content.content_rig import Content, image, text_ad
 from tests.contract.database_rig import an_ad
@@ -66,6 +70,51 @@ def test_a_check_that_waits_for_consent_says_who_can_give_it(commands: Commands)
     *_, why = explained(commands, "shop.example")["why"]
 
     assert why.startswith("there are many more ads; `ppcfetch fetch shop.example --read-all` does")
+
+
+def waiting_for_a_permit(commands: Commands, limits: PaceLimits) -> int:
+    """Return a job that has asked to send a search under these limits."""
+    with commands.database.engine.begin() as connection:
+        record_pace_limits(connection, limits)
+        choose_provider(connection, "serpapi" if limits.is_billed else None)
+    lease = commands.database.lease(commands.database.ask().jobs[0][0])
+    commands.database.jobs.settle([(lease, WaitForPermit())])
+    commands.start_worker()
+    return lease.job.id
+
+
+@pytest.mark.parametrize(
+    ("quota", "why", "what_next"),
+    [
+        ("ends_at = NULL", "account at SerpApi has not been read", "the workers' logs"),
+        ("refusal = 'key'", "does not accept the key", "PPCFETCH_SOURCE_KEY"),
+        ("ends_at = now() + interval '9 days'", "is used up", "buy more searches"),
+    ],
+)
+def test_a_job_that_waits_for_the_provider_does_not_blame_the_rate_limit(
+    commands: Commands, quota: str, why: str, what_next: str
+) -> None:
+    job_id = waiting_for_a_permit(commands, PaceLimits((DIRECT,), {}, is_billed=True))
+    commands.database.run(f"UPDATE quota SET {quota}")  # noqa: S608 -- our own text
+
+    found = explained(commands, job_id)
+
+    assert [why in reason for reason in found["why"]] == [True], found["why"]
+    assert what_next in found["next"]
+
+
+def test_a_job_blames_the_rate_limit_only_until_the_daily_budget_is_used(
+    commands: Commands,
+) -> None:
+    job_id = waiting_for_a_permit(commands, PaceLimits((DIRECT,), {Lane.SEARCHES: 0.2}, per_day=1))
+    limited = explained(commands, job_id)
+    with commands.database.engine.begin() as connection:
+        count_request(connection, database_time(connection))
+
+    [why] = explained(commands, job_id)["why"]
+
+    assert "waits for the rate limit" in limited["why"][0]
+    assert "PPCFETCH_REQUESTS_PER_DAY" in why
 
 
 def test_without_redis_it_says_what_the_rows_say(commands: Commands) -> None:

@@ -158,7 +158,7 @@ class FakeJobs(Tables):
         if why is None and row.job.kind not in self.runs:
             why = RefusalReason.UNKNOWN_KIND
             row.change(
-                state=JobState.QUEUED, error=f"no worker runs jobs of the kind {row.job.kind}"
+                state=JobState.QUEUED, error=f"a worker did not know the kind {row.job.kind}"
             )
             row.admitted, row.due_at = False, self.moment() + timedelta(minutes=1)
         has_starts = row.job.starts < self.limits.max_starts

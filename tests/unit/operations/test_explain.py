@@ -77,7 +77,8 @@ def explained(job: JobView, **changes: Any) -> Explanation:
         ({"pause": PAUSE}, ["11:00:00 UTC by ann: archive is being", "no message"], "resume bulk"),
         ({"pause": QUIET}, ["is paused since 2026-11-30", "no message"], "resume bulk"),
         ({"rest": REST}, ["to the archive until 2026-11-30 12:10", "no message"], "requeues it"),
-        ({"due_at": LATER}, ["our rate limit asked us to wait"], "due at 2026-11-30 12:00:30 UTC"),
+        ({"due_at": LATER}, ["not due until"], "due at 2026-11-30 12:00:30 UTC"),
+        ({"due_at": LATER, "error": "a new kind"}, ["12:00:30 UTC: a new kind"], "it is due at"),
         ({"due_at": LATER, "workers": None}, ["Redis does not", "not due until"], "start Redis"),
         ({"due_at": LATER, "rest": REST, "error": "429"}, ["12:10:00 UTC: 429"], "it is due at"),
         (
