@@ -1,5 +1,9 @@
 """A custom kind of job, which sums numbers. This queues one and runs until you stop it.
 
+This program is a worker of the bulk pool. Workers are handed jobs of any kind, so it runs the
+built-in kinds too. Run it in place of `ppcfetch worker --pool bulk`: a worker that does not know a
+job's kind postpones the job for a minute.
+
 A kind has a `Handler`, which yields wherever it can safely stop, and optionally `JobKindHooks`,
 which update other rows when the job ends.
 
@@ -22,7 +26,7 @@ from ppcfetch.queue.postgres.kinds import JobStepStore, enqueue_jobs
 from ppcfetch.queue.worker_ports import Handler, JobRun
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.addresses import find_addresses
-from ppcfetch.wiring.worker import Tools, open_worker
+from ppcfetch.wiring.worker import Tools, build_handlers, open_worker
 from workers.main import run_worker
 
 
@@ -39,7 +43,7 @@ def add_up(run: JobRun, *, steps: JobStepStore) -> Iterator[None]:
 
 def handlers(tools: Tools) -> dict[str, Handler]:
     """Return the kinds of jobs that this worker can run."""
-    return {"sum": partial(add_up, steps=tools.steps)}
+    return {**build_handlers(tools), "sum": partial(add_up, steps=tools.steps)}
 
 
 settings = load_settings()
@@ -48,5 +52,5 @@ with database.begin() as connection:
     enqueue_jobs(
         connection, [NewJob("sum", {"numbers": [3, 4, 5]}, "three numbers", "me", Pool.BULK)]
     )
-opening = partial(open_worker, make_handlers=handlers, kinds={})
+opening = partial(open_worker, make_handlers=handlers)
 run_worker(settings, pool=Pool.BULK, threads=1, opening=opening)

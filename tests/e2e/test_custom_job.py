@@ -8,6 +8,7 @@ from pathlib import Path
 import psycopg
 import pytest
 
+from ppcfetch.fetching.refresh.fetch import FetchReason
 from tests.e2e.deployment import Deployment
 from tests.support.servers.embedded import libpq
 from tests.support.source import ROOT
@@ -15,7 +16,9 @@ from tests.support.waiting import wait_until
 
 
 @pytest.mark.proof
-def test_the_program_runs_its_own_kind_of_job(deployment: Deployment, tmp_path: Path) -> None:
+def test_the_program_runs_its_own_kind_of_job_and_checks(
+    deployment: Deployment, tmp_path: Path
+) -> None:
     file, output = ROOT / "docs" / "custom_job.py", tmp_path / "output"
 
     with (
@@ -24,8 +27,12 @@ def test_the_program_runs_its_own_kind_of_job(deployment: Deployment, tmp_path: 
             [sys.executable, str(file)], cwd=tmp_path, env=deployment.environment(), stdout=written
         ) as running,
     ):
-        wait_until(lambda: "3 of 3: 12" in output.read_text(), describe="the sum")
-        running.send_signal(signal.SIGTERM)
+        try:
+            wait_until(lambda: "3 of 3: 12" in output.read_text(), describe="the sum")
+            deployment.ask("ads-40.example", reason=FetchReason.IMPORT)
+            deployment.wait_for_end("ads-40.example")
+        finally:
+            running.send_signal(signal.SIGTERM)
 
     with psycopg.connect(libpq(deployment.database)) as connection:
         row = connection.execute("SELECT state, checkpoint FROM jobs WHERE kind = 'sum'").fetchone()
