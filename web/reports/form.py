@@ -2,8 +2,8 @@
 
 The author ticks the news rows, saved ads and findings (third parties that used the client's brand)
 to include. `views` passes in three lists of checkbox keys: `ticked` has the ordinary boxes,
-`confirmed` the opt-in boxes for unverified content, and `was_ticked` the boxes that were ticked
-when the form was rendered.
+`confirmed` the opt-in boxes for content that is unverified or reveals an unticked rival, and
+`was_ticked` the boxes that were ticked when the form was rendered.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -21,6 +21,7 @@ from ppcfetch.errors import InvalidDomain, NotAllowedNow, NotFound
 from ppcfetch.reporting.reports.brand_use import BrandUse, read_brand_uses
 from ppcfetch.reporting.reports.choices import Choices, ReportChoices
 from ppcfetch.reporting.reports.edits import Edits, parse_edits, require_few_pins
+from ppcfetch.reporting.reports.hidden_domains import read_revealing
 from ppcfetch.reporting.reports.mention_rows import read_mentions_of_client
 from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.reporting.reports.report import (
@@ -159,10 +160,15 @@ def read_checkboxes(
         }
         all_uses = [use for use in all_uses if use.to_client or use.target not in rivals]
     uses = {use.target: use for use in all_uses[:_MAX_FINDINGS]}
-    opt_in_keys = {target: _finding_key(brief.client, target) for target in uses}
+    # Whatever reveals an unticked rival needs a tick under a key of its own, so that no tick counts
+    # which was given while the report still named the rival.
+    revealing = read(read_revealing, brief, list(uses.values()), list(saved.values()))
+    opt_in_keys = {target: _opt_in_key(brief.client, "use", target) for target in uses}
+    opt_in_keys |= {target: _opt_in_key(brief.client, "hidden", target) for target in revealing}
     # Findings accuse somebody, so only those marked "somebody else" are ticked by default.
-    preticked = {use.target for use in all_uses[:_MAX_PRETICKED] if use.is_other}
-    _confirm_new_ticks(form, {target: opt_in_keys[target] for target in uses.keys() - preticked})
+    preticked = {use.target for use in all_uses[:_MAX_PRETICKED] if use.is_other} - revealing
+    opt_ins = {target: key for target, key in opt_in_keys.items() if target not in preticked}
+    _confirm_new_ticks(form, opt_ins)
     # Read the ticks. An opt-in finding arrives under its key, and is mapped back to its target.
     confirmed = set(filter(ROW_KEY.fullmatch, form.getlist("confirmed")))
     if len(confirmed) > _MAX_KEYS:
@@ -170,20 +176,14 @@ def read_checkboxes(
     ticked = confirmed.union(form.getlist("ticked"))
     was_ticked = set(form.getlist("was_ticked"))
     opted_in = {target for target, key in opt_in_keys.items() if key in confirmed}
-    # A finding may have lost its verdict since the form preticked it. Ignore that tick, but record
-    # no untick.
-    suggested = (ticked & uses.keys()) - preticked - opted_in
+    # Since the form preticked a box, its finding may have lost its verdict, or its rival may have
+    # been unticked. Ignore that tick, but record no untick.
+    suggested = (ticked & opt_ins.keys()) - opted_in
     ticked = (ticked - suggested) | opted_in
     was_ticked = (was_ticked - suggested) | {
         target for target, key in opt_in_keys.items() if key in was_ticked
     }
-    for box in (field for field in form if field.endswith("/further")):
-        # `oak.example/further` is the checkbox for all of a rival's collapsed rows, whose keys the
-        # field of that name lists. Toggle each row too, so that none can surface in a link later.
-        if box in was_ticked - ticked:
-            ticked -= set(form.getlist(box))
-        elif box in ticked - was_ticked:
-            ticked |= set(form.getlist(box))
+    ticked = _with_collapsed_rows(form, ticked, was_ticked)
     rows = set(filter(ROW_KEY.fullmatch, was_ticked)).difference(opt_in_keys.values())
     # Left out: unticked earlier or in this submission, and not ticked again.
     left_out = {*unticked, *was_ticked & {*saved, *uses, *rows}} - ticked
@@ -194,7 +194,15 @@ def read_checkboxes(
         recent = {
             key for key, ad in saved.items() if _fits_period(ad, ads.get(ad.key), brief.period)
         }
-        ticked |= (recent | preticked) - left_out
+        ticked |= (recent | preticked) - left_out - revealing
+
+    def build_box(target: str, name: str, detail: str) -> Box:
+        if target in revealing:
+            detail += _(", linked to a company that this report does not name")
+        if target in opt_ins or target in opted_in:
+            return Box(opt_in_keys[target], name, detail, target in ticked, "confirmed")
+        return Box(target, name, detail, target in ticked)
+
     return CheckboxState(
         brief=replace(
             brief,
@@ -204,16 +212,11 @@ def read_checkboxes(
             ticked=confirmed,
         ),
         saved=[
-            Box(key, title_of(ads[ad.key]), ad.domain.unicode, key in ticked)
+            build_box(key, title_of(ads[ad.key]), ad.domain.unicode)
             for key, ad in saved.items()
             if ad.key in ads
         ],
-        findings=[
-            _finding_box(use, target, "ticked", ticked)
-            if target in preticked and target not in opted_in
-            else _finding_box(use, opt_in_keys[target], "confirmed", ticked)
-            for target, use in uses.items()
-        ],
+        findings=[build_box(target, use.name, _describe_use(use)) for target, use in uses.items()],
         more_findings=len(all_uses) - len(uses),
         other_saved=len(all_saved) - len(saved),
         unticked=left_out,
@@ -251,21 +254,36 @@ def _suggested_name(client: str, clients: Sequence[DomainName]) -> str:
     return report_choices().suggest_name(match) if match else ""
 
 
-def _finding_key(client: DomainName, target: str) -> str:
-    """Return the opt-in key of a finding, shaped like a row key so that drafts can store it."""
-    return f"{client.name}/use{sha256(target.encode()).hexdigest()[:16]}"
+def _opt_in_key(client: DomainName, kind: str, target: str) -> str:
+    """Return the key of an opt-in box, shaped like a row key so that drafts can store it."""
+    return f"{client.name}/{kind}{sha256(target.encode()).hexdigest()[:16]}"
 
 
 def _confirm_new_ticks(form: MultiDict[str, str], keys: Mapping[str, str]) -> None:
-    """Add to `confirmed` the findings that a script or a URL has newly sent as `ticked`."""
+    """Add to `confirmed` the opt-in boxes that a script or a URL has newly sent as `ticked`."""
     new = set(form.getlist("ticked")).difference(form.getlist("was_ticked"))
     for target in new & keys.keys():
         form.add("confirmed", keys[target])
 
 
-def _finding_box(use: BrandUse, key: str, field: str, ticked: Collection[str]) -> Box:
-    detail = plural(use.ads, "{} ad", "{} ads") if use.ads else _("only its name")
-    return Box(key, use.name, detail, use.target in ticked, field)
+def _with_collapsed_rows(
+    form: MultiDict[str, str], ticked: set[str], was_ticked: set[str]
+) -> set[str]:
+    """Return the ticked keys, with each collapsed row following a change of its group's checkbox.
+
+    `oak.example/further` is the checkbox for all of a rival's collapsed rows, whose keys the field
+    of that name lists. Each row is toggled too, so that none can surface in a link later.
+    """
+    for box in (field for field in form if field.endswith("/further")):
+        if box in was_ticked - ticked:
+            ticked = ticked.difference(form.getlist(box))
+        elif box in ticked - was_ticked:
+            ticked = ticked.union(form.getlist(box))
+    return ticked
+
+
+def _describe_use(use: BrandUse) -> str:
+    return plural(use.ads, "{} ad", "{} ads") if use.ads else _("only its name")
 
 
 def _fits_period(saved: SavedAd, stored: StoredAd | None, period: ReportPeriod) -> bool:

@@ -174,6 +174,7 @@ def _handle_form(
                     save_ticks(ticks, form, unticked)
                     saved = read_saved_form(ticks, links)
     edits = edits_in(form)
+    box_keys = [box.key for box in (*ticks.findings, *ticks.saved)] if ticks else []
     page = render_template(
         "reports/compose.html",
         kept=domain_list,
@@ -188,7 +189,7 @@ def _handle_form(
         latest_day=archive_today() + DAY,
         early_end=describe_early_end(form["to"], report.brief.period) if report else "",
         typed=edits,
-        unshown=unshown_fields(form, report, [box.key for box in ticks.findings] if ticks else ()),
+        unshown=unshown_fields(form, report, box_keys),
         search=report and search_offers(report, form.get("find_in", ""), search_text, edits.pins),
         is_withheld=is_rejected,
         logo=logo,

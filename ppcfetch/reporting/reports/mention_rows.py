@@ -34,6 +34,8 @@ class MentionRows:
     domain: DomainName
     rows: Sequence[RivalChange]
     more: int
+    unticked: Collection[str] = ()
+    """The quotations that the author has not ticked, including the omitted ones."""
 
 
 def read_mentions_of_client(connection: Connection, brief: Brief) -> Sequence[Mention]:
@@ -58,8 +60,9 @@ def read_mention_rows(
         rows = [_build_row(mention, names[rival.name]) for mention in mentions]
         # Keep only the first row of each excerpt.
         rows = list({row.key: row for row in reversed(rows)}.values())[::-1]
+        unticked = [row.words for row in rows if row.key not in (brief.ticked or ())]
         rows[_MAX_ROWS:] = [row for row in rows[_MAX_ROWS:] if row.key in (brief.ticked or ())]
-        result.append(MentionRows(rival, rows, len(mentions) - len(rows)))
+        result.append(MentionRows(rival, rows, len(mentions) - len(rows), unticked))
     return result
 
 

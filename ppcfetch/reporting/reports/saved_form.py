@@ -91,8 +91,8 @@ DELETE FROM report_drafts WHERE {_MATCH_FORM_SQL} AND first_day = :first AND las
 """)
 
 _SELECT_PRESETS = text(f"""
-SELECT domain, name, pins FROM report_presets JOIN ({listed_domains_sql(":user")}) listed
-USING (list_id, domain) WHERE list_id = :list
+SELECT domain, name, pins FROM report_presets
+WHERE list_id = :list AND list_id IN (SELECT id FROM ({editable_lists_sql(":user")}) edited)
 """)
 
 _UPSERT_PRESET = text(f"""
@@ -177,7 +177,7 @@ def read_form(connection: Connection, key: FormKey) -> SavedForm:
     # List editors share names and pins as presets. Other users keep their own in the draft.
     if draft:
         can_edit = connection.scalar(_CAN_EDIT, key.values)
-        fields = (fields if can_edit else {}) | _draft_fields(draft.fields, can_edit=can_edit)
+        fields |= _draft_fields(draft.fields, can_edit=can_edit)
     if row:
         fields |= {field: getattr(row, field) for field in CLIENT_FIELDS}
     texts = {entry.id: entry.words for entry in replaced}
@@ -244,7 +244,7 @@ def _write_draft(connection: Connection, key: FormKey, draft: ReportDraft) -> No
 
 
 def read_presets(connection: Connection, list_id: int, user_id: int) -> Edits:
-    """Return a list's display names and pinned offers, if the user can see the list."""
+    """Return a list's display names and pinned offers, if the user may edit the list."""
     rows = connection.execute(_SELECT_PRESETS, {"list": list_id, "user": user_id}).all()
     names = {row.domain: row.name for row in rows if row.name}
     return Edits(names, frozenset(key for row in rows for key in row.pins))

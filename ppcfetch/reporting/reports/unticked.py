@@ -6,7 +6,7 @@ Rows, offers and ads are unticked by key, such as `elm.example/event12`; a row a
 """
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Any
 
@@ -113,6 +113,8 @@ class Unticked:
     keys: Collection[str]
     changes: Sequence[RivalChanges]
     acts: Sequence[Event] = ()
+    quotes: Mapping[DomainName, Collection[str]] = field(default_factory=dict)
+    """By rival: the texts that name the client, and that the author has not ticked."""
 
     def hides_act(self, act: Event) -> bool:
         """Return whether the row of a launch, a stop or the like is left out."""
@@ -123,6 +125,7 @@ class Unticked:
 
     def sift(self, connection: Connection, ads: Sequence[StoredAd]) -> Sequence[StoredAd]:
         """Return the ads that show no excluded offer or phrase, and are in no excluded launch."""
+        ads = [stored for stored in ads if not self._names_client(stored)]
         if not self.keys:
             return ads
         keys = [
@@ -195,6 +198,13 @@ class Unticked:
             ]
             for rival in self.changes
         }
+
+    def _names_client(self, stored: StoredAd) -> bool:
+        """Return whether an ad shows one of its rival's unticked `quotes`."""
+        words = stored.content.words
+        texts = filter(None, (words.headline, words.description, stored.content.picture_text))
+        ad_text = ocr_key(" ".join(texts))
+        return any(ocr_key(quote) in ad_text for quote in self.quotes.get(stored.domain, ()))
 
     def _is_quoted(self, stored: StoredAd) -> bool:
         """Return whether an ad contains the old or new phrase of an excluded row."""

@@ -200,7 +200,7 @@ def test_sharing_says_who_will_see_the_list_before_it_acts(site, ada):
 
     section = page.select_one("[name=shared]").find_parent("section").text
 
-    assert "everybody who signs in here sees its name and all its domains" in section
+    assert "everybody who signs in here sees its name, its clients and its rivals" in section
     assert "Anybody can create an account" in section
 
 
