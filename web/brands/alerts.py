@@ -108,7 +108,8 @@ def save(domain: str) -> Response:
             user_id, brand, request.form.get("words", ""), _submitted_verdicts(accounts)
         )
         if "mail" in request.form and _offers_mail(brand):
-            services().subscriptions.add(user_id, SubscriptionOptions(rhythm=Rhythm.AT_ONCE))
+            at_once = SubscriptionOptions(rhythm=Rhythm.AT_ONCE)
+            services().subscriptions.add_or_resume_mail(user_id, at_once)
     except (NotAllowedNow, InvalidAdvertiser) as error:
         return _render_form(brand, str(error))
     return _redirect_with_note(url_for("brands.show", domain=brand.name), _("Saved."))

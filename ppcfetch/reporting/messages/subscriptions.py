@@ -141,6 +141,18 @@ SELECT true FROM subscriptions
 WHERE user_id = :user AND next_at IS NOT NULL AND {covers_brand(":domain")} LIMIT 1
 """)  # noqa: S608 -- our own text
 
+_SELECT_ADDRESS = text("SELECT address FROM subscriptions WHERE id = :id AND user_id = :user")
+
+# The user's subscriptions that send the same news to the same place at the same time. `address` is
+# empty for e-mail. A weekday or an hour that the rhythm does not use makes no difference.
+_SELECT_SAME = text("""
+SELECT id FROM subscriptions
+WHERE user_id = :user AND list_id IS NOT DISTINCT FROM :list_id AND address = :address
+    AND rhythm = :rhythm AND (rhythm = 'at once' OR hour = :hour)
+    AND (rhythm <> 'weekly' OR weekday = :weekday)
+ORDER BY id
+""")
+
 _INSERT_WITHIN_LIMIT = text("""
 INSERT INTO subscriptions (user_id, list_id, channel, address, secret, rhythm, weekday, hour,
     even_if_nothing, stop_token, next_at)
@@ -258,15 +270,33 @@ class Subscriptions:
                 "token": secrets.token_urlsafe(TOKEN_BYTES),
                 "most": MAX_SUBSCRIPTIONS,
             }
+            if connection.scalar(_SELECT_SAME, parameters):
+                raise _already_subscribed()
             if connection.scalar(_INSERT_WITHIN_LIMIT, parameters) is None:
                 sentence = _("You already have {} subscriptions, the maximum.")
                 raise NotAllowedNow(sentence.format(number(MAX_SUBSCRIPTIONS)))
         return secret
 
+    def add_or_resume_mail(self, user: int, choice: SubscriptionOptions) -> None:
+        """Subscribe by e-mail, or resume the same subscription. Raises: NotAllowedNow."""
+        with translate_db_errors(), self._engine.connect() as connection:
+            parameters = self._parameters(connection, user, choice) | {"address": ""}
+            same_id = connection.scalar(_SELECT_SAME, parameters)
+        if same_id:
+            self.resume(user, same_id)
+        else:
+            self.add(user, choice)
+
     def change(self, user: int, subscription_id: int, choice: SubscriptionOptions) -> None:
         """Change what is sent, and when. Raises: NotAllowedNow with the reason."""
         with translate_db_errors(), self._engine.begin() as connection:
+            lock_user_limits(connection, user)
             parameters = {**self._parameters(connection, user, choice), "id": subscription_id}
+            parameters["address"] = connection.scalar(_SELECT_ADDRESS, parameters)
+            # Duplicates that an earlier release has stored can still be edited.
+            same_ids = connection.scalars(_SELECT_SAME, parameters).all()
+            if same_ids and subscription_id not in same_ids:
+                raise _already_subscribed()
             _require_found(connection.scalar(_UPDATE_OPTIONS, parameters))
 
     def pause(self, user: int, subscription_id: int) -> None:
@@ -361,6 +391,10 @@ def describe_rhythm(choice: SubscriptionOptions) -> str:
     if choice.rhythm is Rhythm.DAILY:
         return _("every day at {}:00").format(choice.hour)
     return _("every {} at {}:00").format(WEEKDAY_NAMES[choice.weekday - 1], choice.hour)
+
+
+def _already_subscribed() -> NotAllowedNow:
+    return NotAllowedNow(_("You already have this subscription. If it is paused, press “Resume”."))
 
 
 def _require_found(result: object) -> None:

@@ -177,3 +177,52 @@ def test_a_chat_gets_no_secret_to_copy(site: Site) -> None:
     answer = send(site.signed_in(), PAGE, channel="webhook", webhook=slack, time="daily")
 
     assert (answer.status_code, len(site.run("SELECT FROM subscriptions"))) == (303, 1)
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "count"),
+    [
+        ({"time": "1"}, {"time": "1", "quiet": "skip"}, 1),
+        ({"time": "at once"}, {"time": "at once", "hour": "17"}, 1),
+        ({"channel": "webhook", "webhook": HOOK}, {"channel": "webhook", "webhook": HOOK}, 1),
+        ({"time": "1"}, {"time": "4"}, 2),
+        ({"time": "daily"}, {"time": "daily", "hour": "17"}, 2),
+        ({"time": "1"}, {"time": "1", "list": "5"}, 2),
+        ({"time": "1"}, {"channel": "webhook", "webhook": HOOK}, 2),
+    ],
+)
+def test_the_same_subscription_is_not_added_twice(site: Site, first, second, count) -> None:
+    store_list(site, DOMAIN.name)
+    ada = site.signed_in()
+    send(ada, PAGE, **first)
+
+    page = send(ada, PAGE, **second).text
+
+    assert len(site.run("SELECT FROM subscriptions")) == count
+    assert ("You already have this subscription" in page) == (count == 1)
+    assert send(site.signed_in(BOB), PAGE, **first).status_code < 400
+
+
+def test_a_change_makes_no_duplicate_but_a_stored_duplicate_can_be_changed(site: Site) -> None:
+    ada = site.signed_in()
+    for weekday in "12":
+        added(site, time=weekday)
+    second = site.services.subscriptions.of(ADA.id)[1].id
+
+    send(ada, f"{PAGE}/{second}/change", PAGE, time="1")
+    assert site.run("SELECT weekday FROM subscriptions ORDER BY id") == [(1,), (2,)]
+
+    site.run("UPDATE subscriptions SET weekday = 1")
+    send(ada, f"{PAGE}/{second}/change", PAGE, time="1")
+    assert site.run("SELECT even_if_nothing FROM subscriptions ORDER BY id") == [(True,), (False,)]
+    assert ada.get(PAGE).text.count("every Monday at 8:00") == 2
+
+
+def test_a_brand_alerts_box_resumes_a_paused_subscription(site: Site) -> None:
+    added(site, time="at once")
+    site.run("UPDATE subscriptions SET next_at = NULL")
+    ada = site.variant(sends_mail=True).signed_in()
+
+    send(ada, f"/brands/{DOMAIN}/settings", words="Bluebird", mail="on")
+
+    assert site.run("SELECT next_at IS NOT NULL FROM subscriptions") == [(True,)]

@@ -119,8 +119,8 @@ def test_other_notifications_have_no_table(site, ada, fields):
 def test_only_a_new_weekly_mail_comes_without_news_unless_the_form_says_otherwise(site):
     ada = site.signed_in()
     forms = ({}, {"quiet": "skip"}, {"time": "daily"}, {"time": "daily", "quiet": "send"}, HOOK)
-    for fields in forms:
-        send(ada, "/messages", **fields)
+    for hour, fields in enumerate(forms):
+        send(ada, "/messages", hour=str(hour), **fields)
     skipping = site.services.subscriptions.of(ADA.id)[1]
     send(ada, f"/messages/{skipping.id}/change", "/messages", time="3")
 
