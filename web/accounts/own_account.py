@@ -22,7 +22,7 @@ blueprint = Blueprint("own_account", __name__)
 
 @blueprint.post("/account/keys")
 def create_key() -> BaseResponse:
-    """Create an API key and display it. It cannot be displayed again."""
+    """Create an API key, and show it once. The redirect keeps a reload from creating another."""
     user = require_user()
     may_request = "may_request" in request.form
     try:
@@ -31,7 +31,10 @@ def create_key() -> BaseResponse:
     except NotAllowedNow as error:
         return account_page(str(error))
     structlog.get_logger().info("key.created", user=user.id)
-    return account_page(new_key=key)
+    response = redirect(url_for("accounts.show"), HTTPStatus.SEE_OTHER)
+    note = _("Your new API key is ready. Copy it now; it will not be shown again:")
+    set_flash(response, FlashMessage(note, secret=key))
+    return response
 
 
 @blueprint.post("/account/keys/<int:key_id>/delete")

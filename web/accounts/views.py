@@ -216,13 +216,12 @@ def _render_form(template: str, status: int, problem: str | None) -> Response:
     return make_response(page, status)
 
 
-def account_page(problem: str | None = None, new_key: str | None = None) -> Response:
-    """Render the account page, optionally with an error message or a newly created API key."""
+def account_page(problem: str | None = None) -> Response:
+    """Render the account page, optionally with an error message."""
     page = render_template(
         "accounts/account.html",
         problem=problem,
         done=ACCOUNT_CONFIRMATIONS.get(request.args.get("done", "")),
-        new_key=new_key,
         sends_mail=services().send_mail is not None,
         codes_left=second_factors().recovery_codes_left(require_user().id),
         keys=services().keys.of(require_user().id),

@@ -4,7 +4,7 @@ A view attaches the message to its redirect in a signed cookie, and the next pag
 """
 
 from contextlib import suppress
-from dataclasses import astuple, dataclass
+from dataclasses import astuple, dataclass, field
 from datetime import timedelta
 
 from flask import Flask, Response, g, request
@@ -25,6 +25,8 @@ class FlashMessage:
     text: str
     more: str | None = None
     is_refusal: bool = False
+    secret: str | None = field(default=None, repr=False)
+    """Something for the user to copy, such as a new API key."""
 
 
 def set_flash(response: BaseResponse, note: FlashMessage) -> None:

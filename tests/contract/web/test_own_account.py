@@ -85,8 +85,10 @@ def test_an_old_link_does_not_work(site: Site) -> None:
 def test_a_key_is_shown_once_and_can_be_deleted(site: Site) -> None:
     ada, bob = site.signed_in(), site.signed_in(BOB)
 
-    page = send(ada, "/account/keys", "/account", name="Reports <1>", may_request="1")
-    found = re.search(r"ppcfetch_[\w-]{43}", page.text)
+    sent = send(ada, "/account/keys", "/account", name="Reports <1>", may_request="1")
+    assert (sent.status_code, sent.location) == (303, "/account"), "a reload sends no form"
+    above_heading = ada.get("/account").text.partition("<h1>")[0]
+    found = re.search(r"ppcfetch_[\w-]{43}", above_heading)
     assert found
     later = ada.get("/account").text
     [row] = site.run("SELECT * FROM api_keys")
