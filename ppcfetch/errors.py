@@ -42,6 +42,7 @@ PpcFetchError
 ├── InvalidDomain               → 400, with what was wrong
 ├── InvalidFilter               → 400, with what was wrong
 ├── NotAllowedNow               → 409 or 429, with the reason
+│   └── UnacceptedLosses           the page says what would be lost, and asks
 ├── NotFound                    → 404
 └── ConfigurationError          → exit with code 2, naming every wrong setting
 
@@ -50,7 +51,7 @@ for pages in `web.http.errors`, for exit codes in `cli`, and for egresses in
 `archive.rate_limit.shared`.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from enum import StrEnum
 from typing import ClassVar
@@ -275,6 +276,14 @@ class InvalidFilter(PpcFetchError, ValueError):
 
 class NotAllowedNow(PpcFetchError):
     """The request is not allowed now; the message says why."""
+
+
+class UnacceptedLosses(NotAllowedNow):
+    """A change would lose something, and the user has not been told. `losses` are sentences."""
+
+    def __init__(self, losses: Sequence[str]) -> None:
+        super().__init__(" ".join(losses))
+        self.losses = losses
 
 
 class NotFound(PpcFetchError):

@@ -215,7 +215,7 @@ ROUTES: Mapping[str, Route] = {
         *("domains", "fetches", "jobs", "list_domains", "mention_queue"),
         domains="new.example",
     ),
-    "lists.remove": private("/lists/5/remove", "list_domains", domains=BUSY),
+    "lists.remove": private("/lists/5/remove", "list_domains", domains=BUSY, accept_losses="yes"),
     "lists.download_offers": Route("/lists/5/offers.csv", is_private=True),
     "lists.load_offers": Route("/reports/secret/offers.csv"),
     "lists.revoke_address": private("/lists/5/addresses/revoke", "reports", kind="report", key="3"),

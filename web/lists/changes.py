@@ -9,8 +9,10 @@ from http import HTTPStatus
 from flask import redirect, request, url_for
 from werkzeug.wrappers import Response
 
+from ppcfetch.errors import UnacceptedLosses
 from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest
 from ppcfetch.words import _, plural
+from web.http.confirmation import accepts_losses, ask_to_accept
 from web.http.notes import FlashMessage, set_flash
 from web.http.requests import check_service
 from web.http.visitor import require_user, services
@@ -54,7 +56,12 @@ def watch(list_id: int) -> Response:
     """Start or stop watching a list."""
     user = require_user()
     if request.form.get("watch") == "no":
-        services().lists.unwatch(list_id, user.id)
+        try:
+            services().lists.unwatch(list_id, user.id, accepts_losses=accepts_losses())
+        except UnacceptedLosses as error:
+            question = _("Stop watching this list for the whole team?")
+            back = url_for("lists.show", list_id=list_id)
+            return ask_to_accept(error, question=question, button=_("Unwatch all"), back=back)
     else:
         services().lists.watch(list_id, user.id)
         record_form_consent()  # Records the user's consent to the cost that the form showed.
@@ -66,15 +73,23 @@ def change(list_id: int) -> Response:
     """Update a list's name, sharing or check interval. Fields missing from the form stay."""
     user, form = require_user(), request.form
     current = services().lists.get(list_id, user.id)
-    services().lists.change(
-        list_id,
-        user.id,
-        name=form.get("name", current.name),
-        shared=form["shared"] == "yes" if "shared" in form else current.shared,
-        refresh_every=REFRESHES.get(form["refresh"])
-        if "refresh" in form
-        else current.refresh_every,
-    )
+    try:
+        services().lists.change(
+            list_id,
+            user.id,
+            name=form.get("name", current.name),
+            shared=form["shared"] == "yes" if "shared" in form else current.shared,
+            refresh_every=REFRESHES.get(form["refresh"])
+            if "refresh" in form
+            else current.refresh_every,
+            accepts_losses=accepts_losses(),
+        )
+    except UnacceptedLosses as error:
+        question, button = _("Stop checking this list for the whole team?"), _("Stop checking")
+        if "shared" in form:
+            question, button = _("Stop sharing this list?"), _("Stop sharing")
+        back = url_for("lists.edit", list_id=list_id)
+        return ask_to_accept(error, question=question, button=button, back=back)
     is_shared = form.get("shared") == "yes"
     return _redirect_to_list(list_id, SHARED if is_shared else None)
 
@@ -82,7 +97,18 @@ def change(list_id: int) -> Response:
 @blueprint.post("/lists/<int:list_id>/remove")
 def remove(list_id: int) -> Response:
     """Remove the submitted domains from a list."""
-    removed = services().lists.remove(list_id, require_user().id, submitted_draft().domains)
+    user, domains = require_user(), submitted_draft().domains
+    try:
+        removed = services().lists.remove(
+            list_id, user.id, domains, accepts_losses=accepts_losses()
+        )
+    except UnacceptedLosses as error:
+        named = domains[0].unicode
+        if len(domains) > 1:
+            named = plural(len(domains), "{} domain", "{} domains")
+        question = _("Remove {} from the list?").format(named)
+        back = url_for("lists.edit", list_id=list_id)
+        return ask_to_accept(error, question=question, button=_("Remove"), back=back)
     note = plural(removed, "{} domain was removed.", "{} domains were removed.")
     return _redirect_to_list(
         list_id, note, "lists.edit" if "edit" in request.form else "lists.show"

@@ -13,7 +13,7 @@ from werkzeug.wrappers import Response
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
-from ppcfetch.errors import NotFound
+from ppcfetch.errors import NotFound, UnacceptedLosses
 from ppcfetch.reporting.reports.list_addresses import AddressKind, ListAddresses
 from ppcfetch.tracking.lists.attached_alerts import read_list_alerts
 from ppcfetch.tracking.lists.rivalries import MAX_SOUGHT_CLIENTS, read_shows_mentions
@@ -21,6 +21,7 @@ from ppcfetch.tracking.lists.roles import Role, read_rivals, read_roles
 from ppcfetch.words import _, plural
 from web.deciding.rows import requested_page_number
 from web.domain_page.selection import parse_enum
+from web.http.confirmation import accepts_losses, ask_to_accept
 from web.http.notes import FlashMessage, set_flash
 from web.http.targets import submitted_role
 from web.http.visitor import require_user, services
@@ -86,9 +87,16 @@ def set_role_everywhere() -> Response:
 def set_for_team(list_id: int) -> Response:
     """Open a list to the colleagues and operators, or close it to them."""
     for_team = request.form.get("team") == "yes"
-    services().lists.set_for_team(list_id, require_user().id, for_team=for_team)
+    user, back = require_user(), url_for("lists.edit", list_id=list_id)
+    try:
+        services().lists.set_for_team(
+            list_id, user.id, for_team=for_team, accepts_losses=accepts_losses()
+        )
+    except UnacceptedLosses as error:
+        question = _("Close this list to the team?")
+        return ask_to_accept(error, question=question, button=_("Close it to the team"), back=back)
     note = _("Your team can edit this list now.") if for_team else _("The list is closed again.")
-    return _redirect_with_note(url_for("lists.edit", list_id=list_id), note)
+    return _redirect_with_note(back, note)
 
 
 @blueprint.post("/lists/<int:list_id>/alerts")

@@ -26,6 +26,7 @@ from ppcfetch.infrastructure.database.places import lock_user_limits
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.lateness.standstills import record_standstill
 from ppcfetch.tracking.lists.cancelling import cancel_orphans
+from ppcfetch.tracking.lists.losses import require_no_paid_check
 from ppcfetch.tracking.lists.roles import SET_WATCH_ROLE, Role
 from ppcfetch.tracking.scope import WANTED_DOMAINS_SQL, WATCHED_SQL
 from ppcfetch.tracking.shares.attempts import record_attempts
@@ -175,9 +176,14 @@ class PostgresWatches:
         with translate_db_errors(), self._writing.begin() as connection:
             record_standstill(connection)
 
-    def remove(self, user_id: int, domain: DomainName) -> None:
-        """End a user's watch of a domain, and withdraw that watch from a check in progress."""
+    def remove(self, user_id: int, domain: DomainName, *, accepts_losses: bool = True) -> None:
+        """End a user's watch of a domain, and withdraw that watch from a check in progress.
+
+        Raises: UnacceptedLosses if that check has paid pages, and `accepts_losses` is false.
+        """
         with translate_db_errors(), self._writing.begin() as connection:
+            if not accepts_losses:
+                require_no_paid_check(connection, user_id, domain)
             connection.execute(_DELETE_WATCH, {"user": user_id, "domain": domain.name})
         cancel_orphans(self._writing, user_id, [domain.name])
 

@@ -221,7 +221,7 @@ def revoke(site, user=BOB):
 
 def set_shared(site, *answers):
     for shared in answers:
-        send(site.signed_in(), "/lists/5/change", FORM, shared=shared)
+        send(site.signed_in(), "/lists/5/change", FORM, shared=shared, accept_losses="yes")
 
 
 ENDS = {

@@ -26,7 +26,7 @@ def change(site, user, action):
 
 
 def post(site, user, path, **fields):
-    return send(site.signed_in(user), path, "/account", **fields)
+    return send(site.signed_in(user), path, "/account", accept_losses="yes", **fields)
 
 
 def say(site, user, verdict, domain=DOMAIN):

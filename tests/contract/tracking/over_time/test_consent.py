@@ -222,7 +222,7 @@ def test_an_agreed_rest_that_does_not_fit_is_told_and_the_agreement_ends_with_th
     assert live(site, 3).count(f"The full check of {SHOP} is postponed") == 1
     assert site.billed == 3 + 3
 
-    site.ada.post(f"/domains/{SHOP}/unwatch")
+    site.ada.post(f"/domains/{SHOP}/unwatch", accept_losses="yes")
     site.schedule()
     site.watch([SHOP])
     assert list(site.agree()) == [SHOP]

@@ -92,7 +92,7 @@ class Crowd:
         self.watchers.add(person)
 
     def unwatch(self, person):
-        person.post(f"{ADDRESS}/unwatch")
+        person.post(f"{ADDRESS}/unwatch", accept_losses="yes")
         self.watchers.discard(person)
         self._withdraw_unless_following(person)
 

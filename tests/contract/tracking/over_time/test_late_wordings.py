@@ -191,5 +191,5 @@ def test_a_list_that_is_only_subscribed_to_is_in_the_inbox_while_it_is_shared(pr
     ada.check(OLD, Ad(2, "Harbor", 0, 0))
     assert "new advertiser" in bob.get("/").text
 
-    ada.post(f"/lists/{rivals}/change", shared="no", refresh="")
+    ada.post(f"/lists/{rivals}/change", shared="no", refresh="", accept_losses="yes")
     assert "Harbor" not in bob.get("/").text

@@ -2,6 +2,7 @@
 
 import pytest
 
+from ppcfetch.domains.domain_name import DomainName
 from tests.contract.tracking.over_time.billed_rig import DAY, HOUR
 from tests.contract.tracking.over_time.shops import Account
 from tests.contract.tracking.over_time.test_watches import ASKS_AT_3, SHOP, SMALL, live
@@ -75,3 +76,57 @@ def test_the_rest_that_a_former_user_agreed_to_is_read_only_for_a_watcher(start,
     assert site.checks(SHOP) == [("full", "done" if is_watched else "partial")]
     spent = "SELECT sum(searches) FROM spending WHERE user_id IS DISTINCT FROM :ada"
     assert site.postgres.run(spent, ada=site.ada.id) == [(3,)]
+
+
+def wait_at_the_monthly_allowance(site, person):
+    """Press "Read all" a day and a half after a look-up; return the ID of the waiting check."""
+    site.press(SHOP, person)
+    site.worker.work()
+    site.passes(36 * HOUR, step=36 * HOUR)
+    site.press(SHOP, person)
+    site.worker.work()
+    assert "Waiting for an allowance." in person.get(f"/domains/{SHOP}").text
+    return active_checks(site)
+
+
+def active_checks(site):
+    return site.postgres.run("SELECT id FROM fetches WHERE state = 'active'")
+
+
+@pytest.mark.proof
+@pytest.mark.parametrize("was_checked", [False, True])
+def test_a_watch_spares_a_waiting_read_all_for_a_day_after_its_last_page(start, was_checked):
+    site = start("serpapi", ASKS_AT_3, per_month=60, per_hour=3000)
+    ben = colleague(site)
+    if was_checked:
+        site.shops[SHOP] = [Account(50, 50)]
+        site.look_up(SHOP)
+        site.postgres.run("UPDATE domains SET walked_at = walked_at - interval '40 days'")
+        site.passes(2 * DAY, step=2 * DAY)
+    site.shops[SHOP] = [Account(9000, 50)]
+    waiting = wait_at_the_monthly_allowance(site, ben)
+    site.watch([SHOP])
+
+    site.passes(28 * HOUR, step=7 * HOUR)
+    assert active_checks(site) == waiting
+
+    site.passes(12 * DAY, step=DAY)
+    assert active_checks(site) != waiting, "the watcher is not starved"
+
+
+@pytest.mark.proof
+def test_unwatching_or_removing_says_first_that_paid_pages_are_at_stake(start):
+    site = start("serpapi", ASKS_AT_3, per_month=60, per_hour=3000)
+    site.shops[SHOP] = [Account(9000, 50)]
+    waiting = wait_at_the_monthly_allowance(site, site.ada)
+    site.watch([SHOP])
+    list_id = site.site.services.lists.create(site.ada.id, "Shops", [DomainName(SHOP)])
+
+    for path in (f"/domains/{SHOP}/unwatch", f"/lists/{list_id}/remove"):
+        assert "have to be paid for again" in site.ada.post(path, domains=SHOP).text
+    for page in (f"/domains/{SHOP}", f"/lists/{list_id}"):
+        assert "the next one pays for its pages again" in site.ada.get(page).text
+
+    assert active_checks(site) == waiting
+    assert site.ada.post(f"/domains/{SHOP}/unwatch", accept_losses="yes").status_code == 303
+    assert site.postgres.run("SELECT FROM watches") == []

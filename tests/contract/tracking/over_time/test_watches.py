@@ -417,7 +417,7 @@ def test_a_team_is_told_when_its_list_stops_with_the_owner_s_account(start):
 )
 def test_watch_shows_the_cost_the_limit_and_the_effect_on_other_watches(start, plan, effect):
     site = watched(start, Account(800, 500), plan=plan)
-    site.ada.post(f"/domains/{SHOP}/unwatch")
+    site.ada.post(f"/domains/{SHOP}/unwatch", accept_losses="yes")
     site.look_up(SMALL)
     assert "watch-cost" not in site.page(SMALL)
     site.ada.post(f"/domains/{SMALL}/watch")

@@ -73,7 +73,7 @@ class Corrections(Stage):
             self._judge_again("%")
             self.links_only_lose()
             self._judge_link()
-            sent.author.post(f"/lists/{sent.list_id}/remove", domains=ELM)
+            sent.author.post(f"/lists/{sent.list_id}/remove", domains=ELM, accept_losses="yes")
             sent.corrections.remove(NOT_STOPPED)
             self._judge_link()
             form = sent.author.get(f"/lists/{sent.list_id}/report").text

@@ -52,7 +52,7 @@ class Stage(RuleBasedStateMachine):
         """Send a form; return whether the model has to follow."""
         if who in self.model.disabled:
             return False
-        status = self.people[who].post(path, **fields).status_code
+        status = self.people[who].post(path, accept_losses="yes", **fields).status_code
         if may is not None:
             expect("a form works for those who may send it", status == 303, may)
         return may
