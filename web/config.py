@@ -4,8 +4,9 @@ Views read it through `web.http.visitor.site()`. The archive is Google's ad arch
 emulator replaces in demos and tests. A check (or fetch) is one update of a domain's ads from it.
 """
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import timedelta
+from typing import TypedDict
 from urllib.parse import urlsplit
 
 from ppcfetch.accounts.registration import Registration
@@ -22,6 +23,14 @@ from ppcfetch.wiring.addresses import (
 )
 
 LOOPBACK_NAMES = ("localhost", "127.0.0.1", "[::1]")
+
+
+class SiteAccess(TypedDict):
+    """The fields of `SiteConfig` that say what a visitor without an account may do."""
+
+    registration: Registration
+    signed_in_only: bool
+    public: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,8 +78,8 @@ class SiteConfig:
     """How the archive is read (directly or through a provider), and the features available."""
     ask_above_pages: int | None = None
     """After this many pages, a domain's first check waits for consent; None if it never does."""
-    is_public_as_demo: bool = False
-    """Whether `public` is true only because that is the default with the emulator."""
+    access_to_real_ads: SiteAccess | None = None
+    """The access if the database holds real ads, whatever the source; None if it is the same."""
     source_problem: str = ""
     """Why no checks can run, for example because real and sample ads would mix; normally empty."""
     source_advice: str = ""
@@ -83,6 +92,10 @@ class SiteConfig:
     """Why this release is too old for the schema and serves no pages; normally empty."""
     only_country: str | None = None
     """The country that the database is restricted to; None for all countries."""
+
+    def without_demo_access(self) -> "SiteConfig":
+        """Return this configuration without the access that only the demo's defaults allow."""
+        return replace(self, **self.access_to_real_ads) if self.access_to_real_ads else self
 
     @property
     def prefix(self) -> str:
@@ -112,9 +125,8 @@ def build_site_config(settings: Settings, limiter_storage: str) -> SiteConfig:
         trusted_hosts=configured_hosts or _default_trusted_hosts(settings.host),
         proxy_hops=settings.proxy_hops,
         address=settings.links_to,
-        registration=Registration.parse(settings.registration),
-        signed_in_only=settings.readers == "signed-in",
-        public=invented if settings.public is None else settings.public,
+        **decide_access(settings, is_demo=invented),
+        access_to_real_ads=decide_access(settings, is_demo=False),
         stale_window=settings.stale_after,
         reach=settings.reach,
         limiter_storage=limiter_storage,
@@ -129,8 +141,21 @@ def build_site_config(settings: Settings, limiter_storage: str) -> SiteConfig:
         schedule_every=settings.schedule_every,
         source=source,
         ask_above_pages=settings.ask_above_pages,
-        is_public_as_demo=invented and settings.public is None,
         previews=settings.previews,
+    )
+
+
+def decide_access(settings: Settings, *, is_demo: bool) -> SiteAccess:
+    """Return what visitors may do. Only the demo is open to them, unless a setting says otherwise.
+
+    PPCFETCH_PUBLIC=true invites visitors to browse, so by default it also lets them read.
+    """
+    registration = settings.registration or ("open" if is_demo else "closed")
+    readers = settings.readers or ("everyone" if is_demo or settings.public else "signed-in")
+    return SiteAccess(
+        registration=Registration.parse(registration),
+        signed_in_only=readers == "signed-in",
+        public=is_demo if settings.public is None else settings.public,
     )
 
 

@@ -90,8 +90,11 @@ def describe_harm(slip: LikelyMistake, settings: Mapping[str, Any], *, is_real: 
         return None
     actual = settings[slip.name]
     if slip.name in _OPEN_VALUES:
-        # `public` is None when unset, which opens the site unless its ads are real.
-        is_open = str(actual).lower() in _OPEN_VALUES[slip.name] or (actual is None and not is_real)
+        # An unset value is None; `web.config.decide_access` says what it means.
+        is_open_if_unset = not is_real or (slip.name == "readers" and settings["public"])
+        is_open = (
+            is_open_if_unset if actual is None else str(actual).lower() in _OPEN_VALUES[slip.name]
+        )
         wants_open = slip.meant.lower() in _OPEN_VALUES[slip.name]
         return "The site would be open to strangers." if is_open and not wants_open else None
     if slip.name in _RETENTION_SETTINGS:

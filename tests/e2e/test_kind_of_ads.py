@@ -38,10 +38,11 @@ def test_a_restored_backup_of_real_ads_waits_for_its_source(
     assert deployment.run("restore", "ads.backup")[0] == 0
 
     worker = deployment.start_worker()
+    deployment.start_site(PPCFETCH_REGISTRATION="open")
     visitor = deployment.visitor()
     visitor.refresh(WANTED)
     page = visitor.get(f"/domains/{WANTED}").text
-    strangers = ask(f"{deployment.site}/").text
+    strangers = ask(f"{deployment.site}/domains/{READ}")
     wait_until(lambda: worker.events("alarm.began"), describe="the worker has looked for alarms")
     resumed, doctor = deployment.run("resume", "interactive"), deployment.run("doctor")
 
@@ -49,7 +50,7 @@ def test_a_restored_backup_of_real_ads_waits_for_its_source(
     assert "holds real ads" in page
     assert "Checks are paused" in page
     assert "All data on this site is invented." not in page
-    assert READ not in strangers
+    assert strangers.headers["Location"].startswith("/login")
     assert [one["alarm"] for one in worker.events("alarm.began")] == ["wrong_source"]
     assert (resumed[0], doctor[0]) == (0, 1)
     assert "ppcfetch db kind invented" in doctor[1]

@@ -27,6 +27,8 @@ _HEALTH_PATHS = frozenset({"/livez", "/readyz"})
 def install(app: Flask, catalogue: Catalogue) -> None:
     """Add the hook that updates the configuration. Call this before adding hooks that read it."""
     initial: SiteConfig = app.extensions["ppcfetch.site"]
+    # Any database may hold real ads, until it has said otherwise.
+    app.extensions["ppcfetch.site"] = initial.without_demo_access()
     lock = Lock()
     recheck_at = 0.0
 
@@ -62,9 +64,6 @@ def _apply_origin(initial: SiteConfig, origin: DataOrigin) -> SiteConfig:
     if origin.kind is AdKind.INVENTED:
         return replace(config, invented=True, archive_site=None)
     if origin.kind is AdKind.REAL:
-        # Real data must not become public merely through the demo's default.
-        public = initial.public and not initial.is_public_as_demo
-        return replace(
-            config, invented=False, archive_site=PUBLIC_ARCHIVE, examples=(), public=public
-        )
+        closed = config.without_demo_access()
+        return replace(closed, invented=False, archive_site=PUBLIC_ARCHIVE, examples=())
     return config
