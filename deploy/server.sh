@@ -168,15 +168,10 @@ END
 
 set_up_postgres() {
     step "Setting up PostgreSQL and Redis"
-    # The readers' role is made here, so that our login needs no right over other roles.
-    has_role ppcfetch_reader || echo "CREATE ROLE ppcfetch_reader NOLOGIN" | sql
     has_role ppcfetch || sql <<END
 SET log_statement = none;
 SET log_min_error_statement = panic;
-BEGIN;
 CREATE ROLE ppcfetch LOGIN PASSWORD '$(password_in DATABASE_URL)';
-GRANT ppcfetch_reader TO ppcfetch WITH ADMIN OPTION; -- which 'ppcfetch db grant' needs
-COMMIT;
 END
     has_database || create_database
 }

@@ -23,10 +23,34 @@ BEGIN
     END LOOP;
     -- LIKE copies the comments of the columns, but not that of the table.
     EXECUTE format('COMMENT ON TABLE ads_parted IS %L', obj_description('ads'::regclass, 'pg_class'));
-    BEGIN
-        GRANT SELECT ON ads_parted TO ppcfetch_reader;
-    EXCEPTION WHEN undefined_object THEN NULL; -- the reader role is optional
-    END;
+END
+$$;
+
+-- Give the new table the same rights as ads, instead of the server's default privileges.
+DO $$
+DECLARE
+    statement text;
+BEGIN
+    FOR statement IN
+        SELECT DISTINCT format('REVOKE ALL ON %s FROM %s', relid,
+            coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
+        FROM pg_partition_tree('ads_parted') JOIN pg_class ON oid = relid, aclexplode(relacl)
+        WHERE grantee <> relowner
+    LOOP
+        EXECUTE statement;
+    END LOOP;
+    FOR statement IN
+        SELECT format('GRANT %s %s ON ads_parted TO %s', privilege_type, columns,
+            coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
+        FROM (
+            SELECT '', relacl FROM pg_class WHERE oid = 'ads'::regclass
+            UNION ALL
+            SELECT format('(%I)', attname), attacl FROM pg_attribute
+            WHERE attrelid = 'ads'::regclass AND NOT attisdropped
+        ) rights (columns, acl), aclexplode(acl)
+    LOOP
+        EXECUTE statement;
+    END LOOP;
 END
 $$;
 

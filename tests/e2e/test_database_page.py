@@ -199,14 +199,13 @@ def test_the_analyst_reads_only_the_ads_also_after_an_upgrade(database_url: str)
         "SELECT asked_by FROM fetches",
         "SELECT requester FROM jobs",
         "SELECT only_warns FROM events",
-        "SET ROLE ppcfetch_reader",
         "DELETE FROM ads",
     ):
         with pytest.raises(psycopg.errors.InsufficientPrivilege):
             as_analyst(database_url, statement)
 
 
-def test_the_grant_must_be_repeated_after_a_restore_and_after_partitioning(
+def test_the_grant_must_be_repeated_after_a_restore_but_not_after_partitioning(
     database_url: str, empty_database_url: str
 ) -> None:
     backup, restored = io.BytesIO(), empty_database_url
@@ -219,8 +218,6 @@ def test_the_grant_must_be_repeated_after_a_restore_and_after_partitioning(
 
         for step in STEPS:
             take_step(restored, step)
-        assert AD_TABLES - readable_tables(restored) == {"ads"}
-        as_owner(restored, GRANT)
         assert as_analyst(restored, "SELECT count(*) FROM ads") == [(0,)]
     finally:
         as_owner(restored, "DROP OWNED BY analyst")

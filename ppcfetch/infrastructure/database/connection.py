@@ -4,12 +4,12 @@ All engines in `engine` use it. The timeout is needed because a frozen server en
 limits, and TCP timeouts do not fire either, since its kernel still acknowledges every packet.
 
 A connection pooler, such as PgBouncer, may run each transaction in a different server session.
-Behind a pooler, no statements are prepared, and the settings and role are applied in each
-transaction, at the cost of a round trip.
+Behind a pooler, no statements are prepared, and the settings are applied in each transaction,
+at the cost of a round trip.
 """
 
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from time import monotonic
 from typing import Any, TypeVar
 
@@ -48,15 +48,6 @@ SELECT extract(epoch FROM pg_postmaster_start_time()) = %(started)s AND EXISTS (
     WHERE (pid = %(pid)s OR %(is_pooled)s) AND pid <> pg_backend_pid() AND usename = session_user
         AND (state IN ('active', 'disabled') OR state_change > now() - interval '10 seconds')
 )
-"""
-# Returns the search path with "$user" resolved, because switching roles changes what that means.
-# Returns no row if we may not use the role, or if it cannot read our tables yet and so would lock
-# everybody out.
-_TRY_SET_ROLE = b"""
-SELECT replace(current_setting('search_path'), '"$user"', quote_ident(session_user)),
-    set_config('role', %(role)s, true)
-WHERE pg_has_role(to_regrole(%(role)s), 'MEMBER')
-    AND has_table_privilege(to_regrole(%(role)s), to_regclass('domains'), 'SELECT') IS NOT FALSE
 """
 # The free connections under the tightest of three limits: server, login and database (-1 is none).
 _COUNT_FREE_SLOTS = b"""
@@ -97,12 +88,12 @@ class GuardedConnection(psycopg.Connection[Any]):
 
     @classmethod
     def open(
-        cls, parameters: Mapping[str, Any], settings: Mapping[str, str], role: str | None = None
+        cls, parameters: Mapping[str, Any], settings: Mapping[str, str]
     ) -> "GuardedConnection":
-        """Connect, apply the settings, and switch to `role` if that is permitted."""
+        """Connect, and apply the settings."""
         connection = cls._connect_to_any_host(parameters)
         try:
-            connection._configure(settings, role)  # noqa: SLF001 - our own class
+            connection._configure(settings)  # noqa: SLF001 - our own class
         except psycopg.Error as error:
             is_refused = connection.closed or isinstance(error, psycopg.OperationalError)
             connection.close()
@@ -179,19 +170,14 @@ class GuardedConnection(psycopg.Connection[Any]):
     def _host(self) -> tuple[str, str]:
         return self.info.host, str(self.info.port)
 
-    def _configure(self, settings: Mapping[str, str], role: str | None) -> None:
-        """Apply the settings and role, or behind a pooler save their SQL for each transaction."""
+    def _configure(self, settings: Mapping[str, str]) -> None:
+        """Apply the settings, or behind a pooler save their SQL for each transaction."""
         ((session_pid, self._server_started),) = self.execute(_SELECT_PID_AND_START)
         # A pooler reports a made-up process ID in its handshake.
         self.is_pooled = session_pid != self.info.backend_pid
         to_apply = dict(settings)
         if self.info.server_version < _TRANSACTION_TIMEOUT_SINCE:
             to_apply.pop("transaction_timeout", None)
-        if role:
-            errors = psycopg.errors
-            with suppress(errors.InvalidParameterValue, errors.InsufficientPrivilege):
-                for path, _ in self.execute(_TRY_SET_ROLE, {"role": role}):
-                    to_apply |= {"search_path": path, "role": role}
         # Behind a pooler the transaction has already begun, so setting the default is too late.
         if self.is_pooled and "default_transaction_read_only" in to_apply:
             to_apply["transaction_read_only"] = to_apply["default_transaction_read_only"]

@@ -39,9 +39,6 @@ __all__ = [
     "translate_db_errors",
 ]
 
-READER_ROLE = "ppcfetch_reader"
-"""The role that may read what web pages show, but no secrets. `db upgrade` creates it."""
-
 DRIVER = "postgresql+psycopg"
 _POOL_TIMEOUT = timedelta(seconds=5)
 _READERS_GROWTH_DELAY = 0.25
@@ -124,7 +121,7 @@ def make_engine(  # noqa: PLR0913 - keywords with defaults
 
     - `lease` is how long a worker may hold a job. Timeouts are derived from it, so that a frozen
       worker loses its row locks before another worker takes the job over.
-    - `read_only` prevents writes, even where `READER_ROLE` could not be created.
+    - `read_only` makes every transaction a read-only snapshot.
     - `one_plan` plans prepared statements only once. Use it for lookups by ID, for which planning
       takes as long as running.
     - After `idle_seconds` without use, all connections but one are closed.
@@ -282,12 +279,12 @@ def _use_guarded_connections(
 
     With `is_patient`, they keep waiting as long as the server is seen to be working.
     """
-    kind, role = (ReadingConnection, READER_ROLE) if is_reading else (GuardedConnection, None)
+    kind = ReadingConnection if is_reading else GuardedConnection
 
     def connect(
         _dialect: object, _record: object, _args: object, parameters: dict[str, Any]
     ) -> GuardedConnection:
-        connection = kind.open(parameters, settings, role)
+        connection = kind.open(parameters, settings)
         connection.max_silence = timeout.total_seconds()
         connection.is_patient = is_patient
         return connection

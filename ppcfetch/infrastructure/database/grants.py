@@ -1,7 +1,7 @@
-"""Least-privilege grants on each table for the website, the workers and the read-only role.
+"""Least-privilege grants on each table for the logins of the website and the workers.
 
 `TABLE_PRIVILEGES` lists the privileges. `ppcfetch db grant` applies them to a PostgreSQL login, and
-each schema upgrade renews them. The website switches to the read-only "reader" role to show pages.
+each schema upgrade renews them. The module `other_roles` keeps all other roles out.
 """
 
 from enum import StrEnum
@@ -10,11 +10,7 @@ from typing import NamedTuple
 from sqlalchemy import Connection, exc, text
 
 from ppcfetch.errors import ConfigurationError
-from ppcfetch.infrastructure.database.engine import (
-    READER_ROLE,
-    maintenance_engine,
-    translate_db_errors,
-)
+from ppcfetch.infrastructure.database.engine import maintenance_engine, translate_db_errors
 
 
 class LoginPurpose(StrEnum):
@@ -25,9 +21,8 @@ class LoginPurpose(StrEnum):
 
 
 class Rights(NamedTuple):
-    """Each role's privileges on one table or view, in the syntax of GRANT."""
+    """Each login's privileges on one table or view, in the syntax of GRANT."""
 
-    reader: str
     site: str
     workers: str
 
@@ -49,113 +44,111 @@ _READ_EXCEPT_PASSWORD = (
     "SELECT (id, email, operator, colleague, created_at, disabled_at, time_zone)"  # noqa: S105 -- columns
 )
 
-# Each entry is Rights(reader role, website, workers).
+# Each entry is Rights(website, workers).
 TABLE_PRIVILEGES = {
     # Data from Google's ad archive
-    "ad_content": Rights(READ, WRITE, WRITE),
-    "ad_days": Rights(READ, READ, WRITE),
-    "ad_details": Rights(READ, f"{PRUNE}, UPDATE", WRITE),
-    "ad_pauses": Rights(READ, READ, ADD),
-    "ad_versions": Rights(READ, READ, WRITE),
-    "ads": Rights(READ, READ, WRITE),
-    "advertisers": Rights(READ, f"{ADD}, UPDATE", WRITE),
-    "domain_activity": Rights(READ, READ, WRITE),
-    "domain_advertisers": Rights(READ, READ, WRITE),
-    "domain_summaries": Rights(READ, READ, WRITE),
-    "domains": Rights(READ, WRITE, WRITE),
-    "earlier_pictures": Rights(READ, PRUNE, WRITE),
-    "events": Rights(READ, READ, f"{ADD}, UPDATE (position, act, is_undone, {_MOVE_COLUMNS})"),
-    "hidden_names": Rights(NONE, WRITE, WRITE),
-    "offer_ads": Rights(READ, READ, WRITE),
-    "offer_queue": Rights(READ, READ, WRITE),
-    "offer_runs": Rights(READ, READ, WRITE),
-    "owner_accounts": Rights(READ, READ, READ),
-    "phrase_keys": Rights(READ, READ, WRITE),
-    "phrase_rules": Rights(READ, READ, WRITE),
-    "phrases": Rights(READ, CHANGE, WRITE),
-    "sightings": Rights(READ, READ, WRITE),
-    "picture_addresses": Rights(READ, READ, WRITE),
-    "pictures": Rights(READ, READ, WRITE),
-    "preview_backlog": Rights(READ, WRITE, WRITE),
-    "preview_claims": Rights(READ, READ, WRITE),
-    "resumed_ads": Rights(READ, READ, ADD),
-    "revised_claims": Rights(READ, READ, WRITE),
-    "revisions": Rights(READ, WRITE, WRITE),
-    "suggestions": Rights(READ, WRITE, WRITE),
-    "removals": Rights(READ, READ, READ),
-    "takedowns": Rights(READ, READ, READ),
-    "unlisted_domains": Rights(READ, WRITE, READ),
+    "ad_content": Rights(WRITE, WRITE),
+    "ad_days": Rights(READ, WRITE),
+    "ad_details": Rights(f"{PRUNE}, UPDATE", WRITE),
+    "ad_pauses": Rights(READ, ADD),
+    "ad_versions": Rights(READ, WRITE),
+    "ads": Rights(READ, WRITE),
+    "advertisers": Rights(f"{ADD}, UPDATE", WRITE),
+    "domain_activity": Rights(READ, WRITE),
+    "domain_advertisers": Rights(READ, WRITE),
+    "domain_summaries": Rights(READ, WRITE),
+    "domains": Rights(WRITE, WRITE),
+    "earlier_pictures": Rights(PRUNE, WRITE),
+    "events": Rights(READ, f"{ADD}, UPDATE (position, act, is_undone, {_MOVE_COLUMNS})"),
+    "hidden_names": Rights(WRITE, WRITE),
+    "offer_ads": Rights(READ, WRITE),
+    "offer_queue": Rights(READ, WRITE),
+    "offer_runs": Rights(READ, WRITE),
+    "owner_accounts": Rights(READ, READ),
+    "phrase_keys": Rights(READ, WRITE),
+    "phrase_rules": Rights(READ, WRITE),
+    "phrases": Rights(CHANGE, WRITE),
+    "sightings": Rights(READ, WRITE),
+    "picture_addresses": Rights(READ, WRITE),
+    "pictures": Rights(READ, WRITE),
+    "preview_backlog": Rights(WRITE, WRITE),
+    "preview_claims": Rights(READ, WRITE),
+    "resumed_ads": Rights(READ, ADD),
+    "revised_claims": Rights(READ, WRITE),
+    "revisions": Rights(WRITE, WRITE),
+    "suggestions": Rights(WRITE, WRITE),
+    "removals": Rights(READ, READ),
+    "takedowns": Rights(READ, READ),
+    "unlisted_domains": Rights(WRITE, READ),
     # Jobs and the queue
-    "blocks": Rights(READ, READ, WRITE),
-    "complete_checks": Rights(READ, READ, READ),
-    "check_sizes": Rights(READ, READ, READ),
-    "event_queue": Rights(READ, READ, WRITE),
-    "fetch_times": Rights(READ, READ, ADD),
-    "fetches": Rights(READ, WRITE, WRITE),
-    "followers": Rights(READ, WRITE, WRITE),
-    "incomplete_checks": Rights(READ, READ, READ),
-    "jobs": Rights(READ, WRITE, WRITE),
-    "failing_hosts": Rights(READ, READ, WRITE),
-    "outages": Rights(READ, READ, WRITE),
-    "page_log": Rights(READ, READ, WRITE),
-    "pauses": Rights(READ, WRITE, WRITE),
-    "quota": Rights(READ, READ, WRITE),
-    "pending_ads": Rights(READ, READ, WRITE),
-    "recoveries": Rights(READ, READ, ADD),
-    "request_count": Rights(READ, READ, WRITE),
-    "spending": Rights(READ, READ, WRITE),
-    "stopped_checks": Rights(READ, READ, READ),
-    "suggestion_requests": Rights(READ, ADD, WRITE),
-    "turns": Rights(READ, WRITE, WRITE),
-    "wording_queue": Rights(READ, ADD, WRITE),
-    "undecided_jobs": Rights(READ, READ, READ),
-    "worker_runs": Rights(READ, READ, WRITE),
-    "workers": Rights(READ, READ, WRITE),
+    "blocks": Rights(READ, WRITE),
+    "complete_checks": Rights(READ, READ),
+    "check_sizes": Rights(READ, READ),
+    "event_queue": Rights(READ, WRITE),
+    "fetch_times": Rights(READ, ADD),
+    "fetches": Rights(WRITE, WRITE),
+    "followers": Rights(WRITE, WRITE),
+    "incomplete_checks": Rights(READ, READ),
+    "jobs": Rights(WRITE, WRITE),
+    "failing_hosts": Rights(READ, WRITE),
+    "outages": Rights(READ, WRITE),
+    "page_log": Rights(READ, WRITE),
+    "pauses": Rights(WRITE, WRITE),
+    "quota": Rights(READ, WRITE),
+    "pending_ads": Rights(READ, WRITE),
+    "recoveries": Rights(READ, ADD),
+    "request_count": Rights(READ, WRITE),
+    "spending": Rights(READ, WRITE),
+    "stopped_checks": Rights(READ, READ),
+    "suggestion_requests": Rights(ADD, WRITE),
+    "turns": Rights(WRITE, WRITE),
+    "wording_queue": Rights(ADD, WRITE),
+    "undecided_jobs": Rights(READ, READ),
+    "worker_runs": Rights(READ, WRITE),
+    "workers": Rights(READ, WRITE),
     # Operations
-    "alarms": Rights(READ, WRITE, WRITE),
-    "alembic_version": Rights(READ, READ, READ),
-    "audit": Rights(READ, ADD, f"{ADD}, DELETE"),
-    "facts": Rights(READ, WRITE, WRITE),
-    "failed_chores": Rights(READ, WRITE, WRITE),
+    "alarms": Rights(WRITE, WRITE),
+    "alembic_version": Rights(READ, READ),
+    "audit": Rights(ADD, f"{ADD}, DELETE"),
+    "facts": Rights(WRITE, WRITE),
+    "failed_chores": Rights(WRITE, WRITE),
     # Accounts: workers must not be able to create credentials
-    "account_mail": Rights(_READ_MAIL_ERRORS, WRITE, _READ_MAIL_ERRORS),
-    "address_changes": Rights(NONE, WRITE, NONE),
-    "api_keys": Rights(READ, WRITE, NONE),
-    "password_links": Rights(READ, WRITE, PRUNE),
-    "second_factors": Rights("SELECT (user_id)", WRITE, NONE),
-    "sessions": Rights(READ, WRITE, PRUNE),
-    "users": Rights(_READ_EXCEPT_PASSWORD, WRITE, _READ_EXCEPT_PASSWORD),
+    "account_mail": Rights(WRITE, _READ_MAIL_ERRORS),
+    "address_changes": Rights(WRITE, NONE),
+    "api_keys": Rights(WRITE, NONE),
+    "password_links": Rights(WRITE, PRUNE),
+    "second_factors": Rights(WRITE, NONE),
+    "sessions": Rights(WRITE, PRUNE),
+    "users": Rights(WRITE, _READ_EXCEPT_PASSWORD),
     # Users' lists, alerts and reports
-    "brand_ads": Rights(READ, WRITE, WRITE),
-    "brand_alerts": Rights(READ, WRITE, CHANGE),
-    "brand_findings": Rights(READ, WRITE, WRITE),
-    "brand_queue": Rights(READ, ADD, WRITE),
-    "list_alerts": Rights(READ, WRITE, READ),
-    "list_domains": Rights(READ, WRITE, READ),
-    "list_watches": Rights(READ, WRITE, READ),
-    "lists": Rights(READ, WRITE, READ),
-    "logos": Rights(NONE, WRITE, NONE),
-    "mention_queue": Rights(READ, ADD, WRITE),
-    "mentions": Rights(READ, READ, WRITE),
-    "offer_links": Rights(NONE, WRITE, NONE),
-    "report_choices": Rights(NONE, WRITE, NONE),
-    "report_drafts": Rights(NONE, WRITE, NONE),
-    "report_pages": Rights(NONE, ADD, NONE),
-    "report_pictures": Rights(READ, ADD, READ),
-    "report_presets": Rights(NONE, WRITE, NONE),
-    "report_styles": Rights(NONE, ADD, NONE),
-    "reports": Rights(NONE, WRITE, NONE),
-    "standstills": Rights(READ, READ, WRITE),
-    "watch_agreements": Rights(READ, WRITE, WRITE),
-    "watch_notices": Rights(READ, READ, WRITE),
-    "saved_ads": Rights(_READ_EXCEPT_NOTE, WRITE, _READ_EXCEPT_NOTE),
-    "subscriptions": Rights(
-        "SELECT (id, user_id, list_id, next_at, mail_failing_since)", WRITE, CHANGE
-    ),
-    "team_domains": Rights(READ, READ, READ),
-    "verdicts": Rights(READ, WRITE, READ),
-    "visits": Rights(READ, WRITE, READ),
-    "watches": Rights(READ, WRITE, READ),
+    "brand_ads": Rights(WRITE, WRITE),
+    "brand_alerts": Rights(WRITE, CHANGE),
+    "brand_findings": Rights(WRITE, WRITE),
+    "brand_queue": Rights(ADD, WRITE),
+    "list_alerts": Rights(WRITE, READ),
+    "list_domains": Rights(WRITE, READ),
+    "list_watches": Rights(WRITE, READ),
+    "lists": Rights(WRITE, READ),
+    "logos": Rights(WRITE, NONE),
+    "mention_queue": Rights(ADD, WRITE),
+    "mentions": Rights(READ, WRITE),
+    "offer_links": Rights(WRITE, NONE),
+    "report_choices": Rights(WRITE, NONE),
+    "report_drafts": Rights(WRITE, NONE),
+    "report_pages": Rights(ADD, NONE),
+    "report_pictures": Rights(ADD, READ),
+    "report_presets": Rights(WRITE, NONE),
+    "report_styles": Rights(ADD, NONE),
+    "reports": Rights(WRITE, NONE),
+    "standstills": Rights(READ, WRITE),
+    "watch_agreements": Rights(WRITE, WRITE),
+    "watch_notices": Rights(READ, WRITE),
+    "saved_ads": Rights(WRITE, _READ_EXCEPT_NOTE),
+    "subscriptions": Rights(WRITE, CHANGE),
+    "team_domains": Rights(READ, READ),
+    "verdicts": Rights(WRITE, READ),
+    "visits": Rights(WRITE, READ),
+    "watches": Rights(WRITE, READ),
 }
 """Every upgrade applies this list. Tables of other programs in the same schema are left alone."""
 
@@ -190,39 +183,33 @@ WHERE pg_class.oid IN (to_regclass('advertisers'), to_regclass('reports'))
 UNION SELECT 'pg_write_all_data'
 """)
 
-# Creates the reader role if it is missing, and makes our user a member. Roles are server-wide, so
-# an upgrade of another database may be creating it concurrently.
-_CREATE_READER_ROLE = f"""
-DO $$
-BEGIN
-    IF to_regrole('{READER_ROLE}') IS NULL THEN
-        CREATE ROLE {READER_ROLE} NOLOGIN;
-    ELSIF pg_has_role('{READER_ROLE}', 'USAGE') THEN
-        RETURN;
-    END IF;
-    EXECUTE format('GRANT {READER_ROLE} TO %I', current_user);
-EXCEPTION
-    WHEN duplicate_object OR unique_violation THEN NULL;
-    WHEN insufficient_privilege THEN
-        RAISE WARNING 'may not create or use {READER_ROLE}; readers rely on read-only transactions';
-END
-$$
-"""
-
 # Here and below, whoever owns the table `jobs` is taken to own all our tables.
 _SELECT_ROLE = text("""
 SELECT quote_ident(rolname) AS quoted, quote_ident(current_schema()) AS schema, rolsuper,
     pg_has_role(oid, (SELECT relowner FROM pg_class WHERE oid = to_regclass('jobs')), 'USAGE')
-        AS is_owner,
-    pg_has_role(oid, to_regrole(:reader), 'MEMBER') AS is_reader
+        AS is_owner
 FROM pg_roles WHERE rolname = :name
-""").bindparams(reader=READER_ROLE)
-
-_SELECT_OWNED_RELATIONS = text("""
-SELECT quote_ident(relname) AS name, relkind = 'S' AS is_sequence FROM pg_class
-WHERE relnamespace = to_regnamespace(quote_ident(current_schema()))
-    AND relkind IN ('r', 'p', 'v', 'S') AND pg_has_role(relowner, 'USAGE')
 """)
+
+_SELECT_OWNED_TABLES = text("""
+SELECT quote_ident(relname) FROM pg_class
+WHERE relnamespace = to_regnamespace(quote_ident(current_schema()))
+    AND relkind IN ('r', 'p', 'v') AND pg_has_role(relowner, 'USAGE')
+""")
+
+# One row per sequence in our schema that we own, and whether the login has a use for it.
+_SELECT_OWNED_SEQUENCES = text("""
+SELECT quote_ident(relname) AS name, relname = 'positions' OR EXISTS (
+    SELECT FROM pg_depend JOIN pg_class numbered ON numbered.oid = refobjid
+    WHERE (classid, objid, refclassid) = (sequence.tableoid, sequence.oid, numbered.tableoid)
+        -- It numbers one of our tables, or a table that an administrator has opened to the login.
+        AND (numbered.relname = ANY(:ours)
+            OR has_any_column_privilege(CAST(:login AS name), numbered.oid, 'INSERT'))
+) AS is_needed
+FROM pg_class sequence
+WHERE relnamespace = to_regnamespace(quote_ident(current_schema()))
+    AND relkind = 'S' AND pg_has_role(relowner, 'USAGE')
+""").bindparams(ours=[*TABLE_PRIVILEGES])
 
 # Finds the logins that `grant` set up in any release, by their INSERT privileges: the site has
 # `jobs` and `users`, and workers have `jobs` and `ads`. A login with all three is not ours.
@@ -257,22 +244,18 @@ def grant(url: str, login: str, part: LoginPurpose) -> None:
         try:
             _replace_privileges(connection, login, part)
             _restrict_functions(connection)
-            if role.is_reader is False:  # None where the server has no such role
-                _run_script(connection, f"GRANT {READER_ROLE} TO {role.quoted}")
         except exc.ProgrammingError as error:
             reason = str(error.orig).partition("\n")[0]
             raise ConfigurationError(f"{reason}: {advice}") from None
 
 
 def renew_grants(connection: Connection) -> None:
-    """Reset the privileges of the reader role and the site and worker logins to `TABLE_PRIVILEGES`.
+    """Reset the privileges of the site's and the workers' logins to `TABLE_PRIVILEGES`.
 
     The schema must be the newest. For anybody but the owner of the tables this does nothing.
     """
     if not _owns_tables(connection):
         return
-    _run_script(connection, _CREATE_READER_ROLE)
-    _replace_privileges(connection, READER_ROLE, "reader")
     for login in connection.execute(_SELECT_MANAGED_LOGINS).all():
         _replace_privileges(
             connection, login.name, LoginPurpose.SITE if login.is_site else LoginPurpose.WORKERS
@@ -286,33 +269,36 @@ def _restrict_functions(connection: Connection) -> None:
     for function in connection.execute(_SELECT_DEFINER_FUNCTIONS).all():
         right = f"EXECUTE ON FUNCTION {function.signature}"
         grantees = ", ".join(["PUBLIC", *function.grantees])
-        _run_script(connection, f"REVOKE {right} FROM {grantees} CASCADE")
+        run_script(connection, f"REVOKE {right} FROM {grantees} CASCADE")
         if function.name in _HIDING_FUNCTIONS:
-            _run_script(connection, f"GRANT {right} TO {hiding_roles}")
+            run_script(connection, f"GRANT {right} TO {hiding_roles}")
 
 
 def _owns_tables(connection: Connection) -> bool:
-    return "jobs" in connection.scalars(_SELECT_OWNED_RELATIONS).all()
+    return "jobs" in connection.scalars(_SELECT_OWNED_TABLES).all()
 
 
-def _replace_privileges(connection: Connection, role_name: str, purpose: str) -> None:
-    """Replace a role's privileges, if the role exists. `purpose` names a field of `Rights`."""
-    role = connection.execute(_SELECT_ROLE, {"name": role_name}).one_or_none()
-    if role is None:
-        return
+def _replace_privileges(connection: Connection, login: str, purpose: LoginPurpose) -> None:
+    """Replace a login's privileges on our tables and sequences with those for its purpose."""
+    role = connection.execute(_SELECT_ROLE, {"name": login}).one()
     statements = [
         f"GRANT USAGE ON SCHEMA {role.schema} TO {role.quoted}",
         f"ALTER DEFAULT PRIVILEGES IN SCHEMA {role.schema} REVOKE ALL ON TABLES FROM {role.quoted}",
     ]
-    for relation in connection.execute(_SELECT_OWNED_RELATIONS).all():
-        if relation.name in TABLE_PRIVILEGES:
-            statements.append(f"REVOKE ALL ON {relation.name} FROM {role.quoted} CASCADE")
-            if rights := getattr(TABLE_PRIVILEGES[relation.name], purpose):
-                statements.append(f"GRANT {rights} ON {relation.name} TO {role.quoted}")
-        elif relation.is_sequence and role_name != READER_ROLE:
-            statements.append(f"GRANT USAGE, SELECT ON SEQUENCE {relation.name} TO {role.quoted}")
-    _run_script(connection, ";".join(statements))
+    for table in connection.scalars(_SELECT_OWNED_TABLES).all():
+        if table in TABLE_PRIVILEGES:
+            statements.append(f"REVOKE ALL ON {table} FROM {role.quoted} CASCADE")
+            if rights := getattr(TABLE_PRIVILEGES[table], purpose):
+                statements.append(f"GRANT {rights} ON {table} TO {role.quoted}")
+    for sequence in connection.execute(_SELECT_OWNED_SEQUENCES, {"login": login}).all():
+        rights = f"USAGE, SELECT ON SEQUENCE {sequence.name}"
+        if sequence.is_needed:
+            statements.append(f"GRANT {rights} TO {role.quoted}")
+        else:  # Releases before 0.17.0 granted every sequence in the schema.
+            statements.append(f"REVOKE {rights} FROM {role.quoted} CASCADE")
+    run_script(connection, ";".join(statements))
 
 
-def _run_script(connection: Connection, script: str) -> None:
+def run_script(connection: Connection, script: str) -> None:
+    """Execute statements without parameters, so that a name in them may contain % or a colon."""
     connection.exec_driver_sql(script, execution_options={"no_parameters": True})

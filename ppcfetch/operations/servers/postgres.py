@@ -23,8 +23,6 @@ from ppcfetch.operations.servers.finding import Diagnosis, bad, diagnose_clock, 
 _ENGLISH_LOCALE_PATTERN = re.compile(r"(C|POSIX|en|English)([-_.].*)?", re.IGNORECASE)
 
 # One row of settings and privileges. `hidden` lists the essential tables that we may not read.
-# `strangers` lists the roles with rights on tables that hold secrets, including PUBLIC (grantee 0),
-# but not the tables' owner, superusers or ppcfetch's own roles.
 _SELECT_SERVER_FACTS = text("""
 SELECT current_setting('server_version') AS version, clock_timestamp() AS now,
     current_setting('fsync') = 'on' AND current_setting('synchronous_commit') <> 'off' AS durable,
@@ -36,19 +34,32 @@ SELECT current_setting('server_version') AS version, clock_timestamp() AS now,
             AND relname IN ('ads', 'advertisers', 'domains', 'fetches', 'jobs')
             AND NOT has_table_privilege(oid, 'SELECT')
         ORDER BY relname
-    ) AS hidden, ARRAY(
-        -- Our own logins may add jobs; roles behind a data API cannot log in.
-        SELECT DISTINCT coalesce(quote_ident(rolname), 'PUBLIC')
-        FROM pg_class c CROSS JOIN aclexplode(relacl) LEFT JOIN pg_roles r ON r.oid = grantee
-        WHERE c.oid IN (to_regclass('users'), to_regclass('sessions'), to_regclass('subscriptions'))
-            AND grantee <> relowner AND (grantee = 0 OR NOT (
-                rolsuper OR rolname = 'ppcfetch_reader'
-                OR rolcanlogin AND has_table_privilege(r.oid, to_regclass('jobs'), 'INSERT')
-            ))
-        ORDER BY 1
-    ) AS strangers
+    ) AS hidden
 """)
 
+# One row per role outside ppcfetch that may read or write a table with secrets, whether through a
+# grant on the table or on a column, or as a member of another role such as `pg_read_all_data`.
+_SELECT_STRANGERS = text("""
+WITH secret_tables AS (
+    SELECT oid, relowner,
+        has_any_column_privilege('public', oid, 'SELECT, INSERT, UPDATE') AS is_public
+    FROM pg_class
+    WHERE oid IN (to_regclass('users'), to_regclass('sessions'), to_regclass('subscriptions'))
+)
+SELECT 'PUBLIC' AS name FROM secret_tables WHERE is_public
+UNION
+SELECT quote_ident(rolname) FROM pg_roles other JOIN secret_tables secret ON NOT is_public
+WHERE has_any_column_privilege(other.oid, secret.oid, 'SELECT, INSERT, UPDATE')
+    AND rolname !~ '^pg_' AND rolname <> session_user
+    AND NOT pg_has_role(other.oid, relowner, 'USAGE')  -- the owner, its members and superusers
+    -- The logins of `db grant` add jobs, and either users or ads.
+    AND NOT (
+        rolcanlogin AND has_table_privilege(other.oid, to_regclass('jobs'), 'INSERT')
+        AND has_table_privilege(other.oid, to_regclass('users'), 'INSERT')
+            <> has_table_privilege(other.oid, to_regclass('ads'), 'INSERT')
+    )
+ORDER BY name
+""")
 
 _INSERT_PROBE_ROW = text("""
 INSERT INTO facts (name, value) VALUES (format('probe %s', pg_backend_pid()), '')
@@ -67,8 +78,6 @@ class DatabaseFacts:
     """The server's time minus the local time."""
     ahead: bool
     """Whether a newer release has migrated the schema. This release works unless `outdated`."""
-    reader_role: bool
-    """Whether the read-only role `ppcfetch_reader` is usable."""
     durable: bool  # Whether a commit is flushed to disk before it is confirmed.
     standby: bool = False
     read_only: bool = False
@@ -133,13 +142,6 @@ def diagnose_database(facts: DatabaseFacts) -> Iterator[Diagnosis]:
             " a full server from a refused login",
             "set lc_messages = 'C' in PostgreSQL's configuration, and reload it",
         )
-    if not facts.reader_role:
-        yield warn(
-            "reader role",
-            "the role ppcfetch_reader is missing, not granted to us or may not read our tables",
-            "run: ppcfetch db upgrade; if it may not create roles, let an administrator run"
-            " CREATE ROLE ppcfetch_reader and GRANT ppcfetch_reader TO our user, then repeat it",
-        )
 
 
 def _diagnose_schema(facts: DatabaseFacts) -> Diagnosis:
@@ -165,9 +167,9 @@ def _diagnose_privileges_and_encoding(facts: DatabaseFacts) -> Iterator[Diagnosi
         names = ", ".join(facts.strangers)
         yield warn(
             "other roles",
-            f"accounts and their secrets are open to {names}, which a data API may publish",
-            f"take their rights on our tables away with REVOKE ALL ON ... FROM {names}, also in"
-            " ALTER DEFAULT PRIVILEGES, or follow docs/install.md#move-out-of-a-shared-schema",
+            f"the tables users, sessions or subscriptions are open to {names}",
+            f"unless they need that, run REVOKE ALL ON ... FROM {names} for each of our tables, or"
+            " end their membership of a role such as pg_read_all_data",
         )
     if facts.encoding != migrate.ENCODING:
         yield bad(
@@ -190,7 +192,7 @@ def database_facts(engine: Engine, *others: Engine) -> DatabaseFacts:
     with translate_db_errors(), engine.connect() as connection:
         local_now = datetime.now(UTC)
         row = connection.execute(_SELECT_SERVER_FACTS).one()
-        reader_role = migrate.has_reader(connection)
+        strangers = connection.scalars(_SELECT_STRANGERS).all()
         revision = migrate.revision_of(connection)
         ahead = revision is not None and revision not in migrate.revisions()
         outdated = why_outdated(connection) if ahead else ""
@@ -201,13 +203,12 @@ def database_facts(engine: Engine, *others: Engine) -> DatabaseFacts:
         ahead=ahead,
         outdated=outdated,
         offset=row.now - local_now,
-        reader_role=reader_role,
         durable=row.durable,
         standby=row.standby,
         read_only=row.read_only,
         forgotten=tuple(dict.fromkeys(lost_settings)),
         hidden=tuple(row.hidden),
-        strangers=tuple(row.strangers),
+        strangers=tuple(strangers),
         encoding=row.encoding,
         message_locale=row.message_locale,
         refusal="" if row.standby or row.read_only else _probe_write(engine),

@@ -18,7 +18,6 @@ from ppcfetch.catalogue.views import ContentState
 from ppcfetch.content.store import PreviewResult, store_readings
 from ppcfetch.content.transcribe import transcribe_next
 from ppcfetch.content.window import DueAd, unread_among
-from ppcfetch.errors import DatabaseUnfit
 from ppcfetch.fetching.walk.postgres.profile_write import store_profile
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.infrastructure.database import migrate
@@ -182,8 +181,6 @@ def test_no_route_and_no_table_has_a_hidden_name(site, workers):
     }
     assert found["quist"] == found["oberg"] == []
     assert [ad["headline"] for ad in found["bluebird+tents"]] == ["Bluebird tents by […]"] * 2
-    with pytest.raises(DatabaseUnfit, match="permission denied"):
-        site.services.catalogue.read(lambda reader: reader.execute(text("TABLE hidden_names")))
 
 
 @pytest.mark.proof

@@ -39,7 +39,6 @@ def port(prepare):
 
 
 def test_everything_works_behind_pgbouncer_and_leaves_nothing(prepare, install, port, redis_url):
-    setups.as_superuser(port, "CREATE ROLE ppcfetch_reader ROLE owner")
     _, url = setups.pgbouncer(prepare, setups.address(port))
     deployment = install(url, redis_url)
     deployment.start_worker()
@@ -83,9 +82,6 @@ def test_the_default_processes_work_on_a_small_hosted_database(prepare, install,
     with psycopg.connect(setups.address(port)) as owner:
         owner.execute("CREATE SCHEMA owner")
     deployment = install(setups.address(port), redis_url)
-    assert "CREATE ROLE ppcfetch_reader" in deployment.run("doctor", "--json")[1]
-    setups.as_superuser(port, "CREATE ROLE ppcfetch_reader ROLE owner")
-    assert deployment.run("db", "upgrade")[0] == 0
     deployment.start_site(processes=None)
     proxy = haproxy(prepare, f"server site {deployment.site.removeprefix('http://')}", mode="http")
     deployment.site = f"http://127.0.0.1:{proxy.port}"
@@ -106,7 +102,7 @@ def test_the_default_processes_work_on_a_small_hosted_database(prepare, install,
     )
 
     assert {page.status_code for page in pages} == {200}
-    assert (code, "ppcfetch_reader" in findings) == (0, False), findings
+    assert code == 0, findings
     assert (chunked.status_code, domains[-1] in chunked.text) == (200, True)
     for domain in domains:
         deployment.wait_for_end(domain)

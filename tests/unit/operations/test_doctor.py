@@ -28,9 +28,7 @@ from ppcfetch.queue.sweep import SweepReport
 from tests.support.builders import NOON
 
 GOOD, WARN, BAD = Severity
-HEALTHY = DatabaseFacts(
-    "18.4", "0002", "0002", timedelta(0), ahead=False, reader_role=True, durable=True
-)
+HEALTHY = DatabaseFacts("18.4", "0002", "0002", timedelta(0), ahead=False, durable=True)
 REDIS = RedisFacts("Valkey", (9, 1, 2), "noeviction", timedelta(0), "e", persistent=True)
 POOL = PoolState(
     Pool.BULK, due=3, running=2, oldest=timedelta(seconds=9), workers=1, messages=PoolCounts(3, 2)
@@ -69,7 +67,7 @@ def test_nothing_is_wrong_with_what_works(facts: DatabaseFacts | RedisFacts | Po
         ({"durable": False}, "durability", WARN),
         ({"message_locale": "de_DE.UTF-8"}, "database language", WARN),
         ({"message_locale": "Czech_Czechia.1250"}, "database language", WARN),
-        ({"reader_role": False}, "reader role", WARN),
+        ({"strangers": ("anon",)}, "other roles", WARN),
         ({"standby": True, "read_only": True}, "database", BAD),
         ({"read_only": True}, "database", BAD),
         ({"refusal": "the database has no room"}, "database", BAD),

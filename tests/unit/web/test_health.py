@@ -19,7 +19,6 @@ FACTS = DatabaseFacts(
     head="0003",
     ahead=False,
     offset=timedelta(0),
-    reader_role=True,
     durable=True,
 )
 A_MOMENT = timedelta(milliseconds=20)

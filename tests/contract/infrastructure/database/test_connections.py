@@ -20,10 +20,8 @@ from ppcfetch.infrastructure.database.engine import (
 )
 from ppcfetch.infrastructure.database.notifications import wait_for_notification
 from ppcfetch.infrastructure.database.snapshot import snapshot
-from ppcfetch.operations.servers import database_facts, diagnose_database
 from ppcfetch.operations.servers.new_connections import ConnectionProbe
 from ppcfetch.wiring.connections import open_engine
-from tests.support.logins import as_login
 from tests.support.servers.daemons import daemons
 from tests.support.servers.link import engine_over_link
 from tests.support.servers.postgres_setups import pgbouncer
@@ -136,7 +134,7 @@ def test_threads_take_turns_when_the_server_has_no_more_slots(postgres, make):
     postgres.run("DROP ROLE few")
 
 
-def test_limits_and_role_hold_in_every_transaction_behind_pgbouncer(postgres, make):
+def test_limits_hold_in_every_transaction_behind_pgbouncer(postgres, make):
     asked = "SELECT current_user, current_setting('transaction_read_only'), current_setting(%s)"
     with daemons() as prepare:
         _, url = pgbouncer(prepare, url_of(postgres.engine))
@@ -144,10 +142,10 @@ def test_limits_and_role_hold_in_every_transaction_behind_pgbouncer(postgres, ma
         for _ in range(7):  # The driver would prepare a statement at its sixth run.
             with snapshot(reader) as connection, driver(connection) as raw:
                 row = raw.execute(asked, ["transaction_isolation"]).fetchone()
-                assert row == ("ppcfetch_reader", "on", "repeatable read")
+                assert row == ("ppcfetch", "on", "repeatable read")
                 assert forgotten_settings(connection) == ()
             with borrow_raw(reader) as raw:
-                assert raw.execute(asked, ["jit"]).fetchone() == ("ppcfetch_reader", "on", "off")
+                assert raw.execute(asked, ["jit"]).fetchone() == ("ppcfetch", "on", "off")
             with borrow_raw(writer) as raw:
                 assert raw.execute(asked, ["lock_timeout"]).fetchone() == ("ppcfetch", "off", "5s")
         assert not wait_for_notification(writer, "news", 600, Event())
@@ -180,16 +178,6 @@ def test_a_full_pooler_is_told_apart_from_a_wrong_password():
         Exception("FATAL:  client connections exceeded (max_db_client_connections)")
     )
     assert not is_server_full(Exception('FATAL:  password authentication failed for user "ada"'))
-
-
-def test_roles_of_a_data_api_are_reported_and_our_own_are_not(postgres):
-    as_login(url_of(postgres.engine), "workers")
-    postgres.run("CREATE ROLE anon; GRANT ALL ON ALL TABLES IN SCHEMA public TO anon")
-    facts = database_facts(postgres.engine)
-    postgres.run("DROP OWNED BY anon; DROP ROLE anon")
-
-    assert facts.strangers == ("anon",)
-    assert any("FROM anon" in finding.advice for finding in diagnose_database(facts))
 
 
 @pytest.mark.parametrize(

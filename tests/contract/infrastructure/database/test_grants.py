@@ -1,4 +1,4 @@
-"""Every upgrade leaves readers, site and workers with the listed rights, whatever they had."""
+"""Every upgrade leaves the site and the workers with the listed rights, whatever they had."""
 
 import psycopg
 import pytest
@@ -27,8 +27,7 @@ REVOKE INSERT, UPDATE, DELETE ON ads, ad_days, domain_advertisers, page_log FROM
 REVOKE ALL ON users FROM test_workers;
 """
 FORBIDDEN = [
-    ("ppcfetch_reader", "SELECT secret FROM subscriptions"),
-    ("ppcfetch_reader", "SELECT password_hash FROM users"),
+    ("test_workers", "SELECT key_hash FROM api_keys"),
     ("test_workers", "SELECT password_hash FROM users"),
     ("test_workers", "UPDATE users SET operator = true"),
     *(
@@ -65,7 +64,6 @@ def test_every_table_is_listed_and_nobody_gets_at_more(owner):
 def test_an_upgrade_repairs_rights_that_are_missing_or_too_wide(owner, database_url):
     right = set(owner.execute(HELD))
     for damage in (
-        "DROP OWNED BY ppcfetch_reader",
         "GRANT SELECT ON subscriptions, users TO ppcfetch_reader",
         "REVOKE ALL ON lists FROM test_site",
         AS_IN_0_2,

@@ -133,7 +133,7 @@ def test_an_upgrade_creates_everything_beside_our_tables(empty_database_url, sch
     assert migrate.revision(url) == migrate.head()
     assert run(url, "SELECT proname FROM pg_proc WHERE proconfig::text LIKE '%later%'") == []
     assert run(url, "SELECT has_table_privilege('ppcfetch_reader', 'watches', 'SELECT')") == [
-        (True,)
+        (False,)
     ]
 
 
