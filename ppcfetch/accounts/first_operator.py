@@ -6,7 +6,7 @@ from sqlalchemy import Engine, text
 
 from ppcfetch.accounts.administration import change_user, create_account, user_target
 from ppcfetch.accounts.passwords import Passwords
-from ppcfetch.accounts.users import SIGN_OUT, EmailAddress, Users
+from ppcfetch.accounts.users import EmailAddress, Users, store_password
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, record_audit
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 
@@ -15,9 +15,7 @@ SELECT email FROM users WHERE operator AND disabled_at IS NULL AND email <> :oth
 ORDER BY id LIMIT 1
 """)
 
-_TAKE_OVER_ACCOUNT = text("""
-UPDATE users SET email = :email, password_hash = :password_hash, operator = true WHERE id = :id
-""")
+_TAKE_OVER_ACCOUNT = text("UPDATE users SET email = :email, operator = true WHERE id = :id")
 
 
 def first_operator(engine: Engine, *, other_than: str = "") -> str | None:
@@ -40,14 +38,15 @@ def set_up_operator(
     demo_account = users.by_email(EmailAddress(demo))
     demo_id = demo_account.user.id if demo_account and not demo_account.is_disabled else None
     if password is not None and demo_id is not None:
-        values = {"id": demo_id, "email": email.text, "password_hash": passwords.hash(password)}
+        password_hash = passwords.hash(password)
         with translate_db_errors(), engine.begin() as connection:
-            connection.execute(_TAKE_OVER_ACCOUNT, values)
-            connection.execute(SIGN_OUT, values)
+            connection.execute(_TAKE_OVER_ACCOUNT, {"id": demo_id, "email": email.text})
+            revoked = store_password(connection, demo_id, password_hash)
             record_audit(
                 connection, replace(action, action=AuditAction.SET_PASSWORD), user_target(demo_id)
             )
-        return f"The account {demo} is now {email.text}, with its lists and your new password."
+        summary = f"The account {demo} is now {email.text}, with its lists and your new password."
+        return f"{summary}\n{revoked.describe()}".rstrip()
     if password is not None:
         create_account(engine, email.text, password, action, passwords=passwords, operator=True)
         return f"{email.text} has an account and is an operator."

@@ -4,8 +4,9 @@ from datetime import timedelta
 
 from sqlalchemy import Engine, text
 
+from ppcfetch.accounts.revocation import RevokedSecrets
 from ppcfetch.accounts.tokens import new_token, token_hash
-from ppcfetch.accounts.users import SET_PASSWORD, SIGN_OUT, User, UserAccount
+from ppcfetch.accounts.users import User, UserAccount, store_password
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.words import _
@@ -67,11 +68,12 @@ class PasswordLinks:
             raise LinkExpired(_("This link has expired or was used already."))
         return User(row.id, row.email, row.operator, row.colleague)
 
-    def set_password(self, token: str, password_hash: str) -> None:
-        """Use up a link, store a new hash and end all sessions. Raises: LinkExpired."""
+    def set_password(
+        self, token: str, password_hash: str, *, revoke: bool = True
+    ) -> RevokedSecrets:
+        """Use up a link, and set the password as `store_password` does. Raises: LinkExpired."""
         with translate_db_errors(), self._engine.begin() as connection:
             user_id = connection.scalar(_CONSUME_LINK, {"token_hash": token_hash(token)})
             if user_id is None:
                 raise LinkExpired(_("This link has expired or was used already."))
-            connection.execute(SET_PASSWORD, {"id": user_id, "password_hash": password_hash})
-            connection.execute(SIGN_OUT, {"id": user_id})
+            return store_password(connection, user_id, password_hash, revoke=revoke)

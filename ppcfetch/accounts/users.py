@@ -6,9 +6,10 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 
 import idna
-from sqlalchemy import Engine, text
+from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.accounts.passwords import INVITED, NO_PASSWORD, Passwords
+from ppcfetch.accounts.revocation import RevokedSecrets, revoke_secrets
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.mail import ascii_domain
@@ -35,8 +36,11 @@ WHERE email = ANY(CAST(:spellings AS text[])) ORDER BY email = :email DESC, id L
 
 _SET_INVITER = text("UPDATE users SET invited_by = :sender WHERE id = :id")
 
-SET_PASSWORD = text("""
-UPDATE users SET password_hash = :password_hash WHERE id = :id RETURNING id
+_LOCK_PASSWORD = text("SELECT password_hash FROM users WHERE id = :id FOR NO KEY UPDATE")
+_SET_PASSWORD = text("UPDATE users SET password_hash = :password_hash WHERE id = :id")
+# Comparing the old hash keeps a password that was changed while its owner was signing in.
+_REPLACE_HASH = text("""
+UPDATE users SET password_hash = :new_hash WHERE id = :id AND password_hash = :old_hash
 """)
 
 _HAS_OTHER_USERS = text("SELECT EXISTS (SELECT FROM users WHERE id <> :id)")
@@ -158,13 +162,36 @@ class Users:
         with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(_SET_INVITER, {"id": user_id, "sender": sender_id})
 
-    def set_password(self, user_id: int, password_hash: str) -> None:
-        """Store a new hash and end all sessions of the user. Raises: NotFound."""
-        values = {"id": user_id, "password_hash": password_hash}
+    def set_password(
+        self, user_id: int, password_hash: str, *, revoke: bool = True
+    ) -> RevokedSecrets:
+        """Set a new password, as `store_password` does. Raises: NotFound."""
         with translate_db_errors(), self._engine.begin() as connection:
-            if connection.execute(SET_PASSWORD, values).one_or_none() is None:
-                raise NotFound(f"there is no user {user_id}")
-            connection.execute(SIGN_OUT, values)
+            return store_password(connection, user_id, password_hash, revoke=revoke)
+
+    def rehash(self, account: UserAccount, password_hash: str) -> None:
+        """Store a stronger hash of the same password, which signs nobody out."""
+        hashes = {"old_hash": account.password_hash, "new_hash": password_hash}
+        with translate_db_errors(), self._engine.begin() as connection:
+            connection.execute(_REPLACE_HASH, {"id": account.user.id, **hashes})
+
+
+def store_password(
+    connection: Connection, user_id: int, password_hash: str, *, revoke: bool = True
+) -> RevokedSecrets:
+    """Store a new password's hash, end the user's sessions, and `revoke` their other secrets.
+
+    An account's first password revokes nothing, because nobody can have known an earlier one.
+    Raises: NotFound.
+    """
+    old_hash = connection.scalar(_LOCK_PASSWORD, {"id": user_id})
+    if old_hash is None:
+        raise NotFound(f"there is no user {user_id}")
+    connection.execute(_SET_PASSWORD, {"id": user_id, "password_hash": password_hash})
+    connection.execute(SIGN_OUT, {"id": user_id})
+    if revoke and old_hash not in NO_PASSWORD:
+        return revoke_secrets(connection, user_id)
+    return RevokedSecrets()
 
 
 def add_user(

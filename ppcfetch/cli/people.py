@@ -6,6 +6,7 @@ a password, because other users of the machine can see arguments.
 
 import os
 import sys
+from dataclasses import asdict
 from datetime import timedelta
 
 import click
@@ -21,6 +22,7 @@ from ppcfetch.accounts.administration import (
 )
 from ppcfetch.accounts.links import INVITATION_TTL, PasswordLinks, invitation_ttl
 from ppcfetch.accounts.passwords import Passwords
+from ppcfetch.accounts.revocation import RevokedSecrets
 from ppcfetch.accounts.second_factor import SecondFactors
 from ppcfetch.accounts.users import EmailAddress, User, UserAccount
 from ppcfetch.cli.terminal import (
@@ -123,27 +125,31 @@ def add(
 def password(email: str, *, link: bool, as_json: bool) -> None:
     """Set a new password for EMAIL, which signs the user out everywhere.
 
-    You are asked for the password. If you give none, the command prints a link with which the user
-    can set a password.
+    The new password also revokes the user's API keys, feed URL and CSV links, and pauses their
+    webhooks. You are asked for the password. If you give none, the command prints a link with which
+    the user can set a password, and can choose to keep those.
     """
     settings = load_settings()
     new_password = None if link else _ask_for_password()
-    url = None
+    url, revoked = None, RevokedSecrets()
     with open_commands(settings) as services:
         account = _require_account(services, email)
         if new_password:
             passwords = Passwords()
             passwords.check(new_password, email=account.user.email)
-            services.users.set_password(account.user.id, passwords.hash(new_password))
+            revoked = services.users.set_password(account.user.id, passwords.hash(new_password))
         else:
             url = _create_link(settings, services, account.user, invitation_ttl(account))
         action = audit_entry(AuditAction.SET_PASSWORD, None)
         services.audit.note(action, user_target(account.user.id))
     if as_json:
-        print_json({"email": account.user.email, "changed": url is None, "link": url})
+        result = {"email": account.user.email, "changed": url is None, "link": url}
+        print_json(result | {"revoked": asdict(revoked)})
         return
     if url is None:
         click.echo(f"{account.user.email} has a new password and was signed out everywhere.")
+    if summary := revoked.describe():
+        click.echo(summary)
     _print_link(url, invitation_ttl(account))
 
 

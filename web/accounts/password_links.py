@@ -14,6 +14,7 @@ from werkzeug.wrappers import Response
 
 from ppcfetch.accounts.links import LINK_TTL, LinkExpired
 from ppcfetch.accounts.passwords import MIN_PASSWORD_LENGTH
+from ppcfetch.accounts.revocation import RevokedSecrets
 from ppcfetch.accounts.users import MAX_EMAIL_LENGTH, EmailAddress, User
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.infrastructure.mail import parse_address
@@ -27,7 +28,6 @@ from web.http.visitor import services, sign_in, site
 LINK_SENT_MESSAGE = _(
     "If this address can be used here, a link is on its way. It works once, within {}."
 )
-API_KEYS_REMINDER = _("Your API keys still work. Delete those that you do not know.")
 
 blueprint = Blueprint("passwords", __name__)
 
@@ -92,22 +92,21 @@ def set_new(token: str) -> Response:
                 method += " and " + second_factors().use_code(user.id, request.form.get("code", ""))
         except NotAllowedNow as error:
             return _new_password_form(user, str(error))
-        links.set_password(token, passwords.hash(password))
+        revoke = "revoke" in request.form
+        revoked = links.set_password(token, passwords.hash(password), revoke=revoke)
     except LinkExpired as expired:
         return forgotten_form(HTTPStatus.GONE, str(expired))
     structlog.get_logger().info("user.password_changed", user=user.id)
     response = redirect(return_url() or url_for("pages.home"), HTTPStatus.SEE_OTHER)
     sign_in(response, user, with_code=needs_code, method=method)
-    remind_of_keys(response, user)
+    report_revoked(response, revoked)
     return response
 
 
-def remind_of_keys(response: Response, user: User) -> None:
-    """Warn that API keys survive a password change, since an intruder may have created some."""
-    if services().keys.of(user.id):
-        set_flash(
-            response, FlashMessage(API_KEYS_REMINDER, url_for("accounts.show", _anchor="keys"))
-        )
+def report_revoked(response: Response, revoked: RevokedSecrets) -> None:
+    """Tell the user on the next page which of their secrets the new password has ended."""
+    if summary := revoked.describe():
+        set_flash(response, FlashMessage(summary))
 
 
 def send_link(email: EmailAddress, *, is_new: bool) -> Response:

@@ -24,7 +24,7 @@ from ppcfetch.accounts.users import (
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.words import _, duration
 from web.accounts.own_password import INCORRECT_PASSWORD, knows_password, second_factors
-from web.accounts.password_links import LINK_SENT_MESSAGE, remind_of_keys, send_link
+from web.accounts.password_links import LINK_SENT_MESSAGE, report_revoked, send_link
 from web.http.return_path import return_url
 from web.http.visitor import (
     await_code,
@@ -90,7 +90,7 @@ def send_sign_in() -> Response:
         return sign_in_form(HTTPStatus.FORBIDDEN, DISABLED)
     # Rehash a password that was stored with older hashing parameters.
     if passwords.is_outdated(account.password_hash):
-        services().users.set_password(account.user.id, passwords.hash(password))
+        services().users.rehash(account, passwords.hash(password))
     if account.has_second_factor:
         response = redirect(
             url_for("second_factor.ask_code", next=return_url()), HTTPStatus.SEE_OTHER
@@ -162,11 +162,12 @@ def change_password() -> Response:
         passwords.check(new_password, email=user.email)
     except NotAllowedNow as error:
         return account_page(str(error))
-    services().users.set_password(user.id, passwords.hash(new_password))
+    revoke = "revoke" in request.form
+    revoked = services().users.set_password(user.id, passwords.hash(new_password), revoke=revoke)
     structlog.get_logger().info("user.password_changed", user=user.id)
     response = redirect(url_for("accounts.show", done="password"), HTTPStatus.SEE_OTHER)
     sign_in(response, user, with_code=session is not None and session.with_code)
-    remind_of_keys(response, user)
+    report_revoked(response, revoked)
     return response
 
 

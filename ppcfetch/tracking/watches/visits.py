@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from uuid import UUID
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.days import RECENT_PERIOD
 from ppcfetch.errors import Unavailable
@@ -53,6 +53,11 @@ class Visit:
     """The position up to which they have marked the news as read; None if they never have."""
 
 
+def renew_feed_secret(connection: Connection, user_id: int) -> bool:
+    """Give a user's feed a new secret in the caller's transaction. Return whether it had one."""
+    return bool(connection.execute(_RENEW_FEED_SECRET, {"user": user_id}).rowcount)
+
+
 class Visits:
     """Stores users' inbox visits. The `reading` engine may be read-only."""
 
@@ -85,7 +90,7 @@ class Visits:
     def renew_feed(self, user_id: int) -> None:
         """Give a user's feed a new secret, which invalidates the old URL."""
         with translate_db_errors(), self._writing.begin() as connection:
-            connection.execute(_RENEW_FEED_SECRET, {"user": user_id})
+            renew_feed_secret(connection, user_id)
 
     def owner_of(self, feed: UUID) -> int | None:
         """Return the ID of the user with this feed secret; None if unknown or disabled."""

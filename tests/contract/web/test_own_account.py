@@ -25,7 +25,6 @@ def test_a_forgotten_password_is_replaced_with_a_link_that_works_once(site: Site
     mails: list[Mail] = []
     mailing = site.variant(replace(site.services, send_mail=mails.append))
     browser, elsewhere = mailing.visitor(), mailing.signed_in()
-    site.services.keys.create(ADA.id, "Reports", may_request=False)
 
     send(browser, "/password", email=ADA.email)
     wait_until(lambda: mails, describe="the mail is sent")
@@ -38,7 +37,6 @@ def test_a_forgotten_password_is_replaced_with_a_link_that_works_once(site: Site
 
     page = browser.get("/account").text
     assert ADA.email in page
-    assert "Your API keys still work." in page
     assert elsewhere.get("/account").status_code == 303
     again = mailing.visitor().get(path)
     assert (again.status_code, "has expired or was used" in again.text) == (410, True)
