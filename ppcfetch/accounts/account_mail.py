@@ -24,6 +24,7 @@ from ppcfetch.accounts.users import EmailAddress, UserAccount, Users
 from ppcfetch.errors import MessageNotSent, MessageRefused
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.releases import refuse_if_outdated
+from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.infrastructure.mail import Mail, render
 from ppcfetch.tracking.scope import visible_lists_sql
 from ppcfetch.words import _, duration
@@ -192,6 +193,23 @@ class AccountMail:
         else:
             log.warning("password_link.failed", user=account.user.id, error=error)
         return True
+
+    def send_link_now(
+        self, account: UserAccount, link: str, send: Callable[[Mail], None]
+    ) -> str | None:
+        """E-mail a link for a new password once, for an operator who waits to see the outcome.
+
+        Return why the e-mail was not sent, or None if the mail server has accepted it.
+        """
+        if is_drill(self._engine):
+            return _("This site is a copy for a drill, and sends no mail.")
+        try:
+            send(_password_mail(account, link, LINK_TTL, is_invitation=False))
+        except (MessageNotSent, MessageRefused) as failure:
+            return _TOKEN_PATTERN.sub("…", str(failure))
+        with translate_db_errors(), self._engine.begin() as connection:
+            note_account_mail_sent(connection)
+        return None
 
     def work(self, send: Callable[[Mail], None] | None, site: str) -> None:
         """Delete old requests, unconfirmed accounts and expired invitations; send what is due."""

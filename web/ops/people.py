@@ -9,6 +9,7 @@ view's `problem` is the error from a rejected form.
 """
 
 from contextlib import suppress
+from datetime import timedelta
 
 from flask import request
 from werkzeug.exceptions import BadRequest
@@ -22,7 +23,7 @@ from ppcfetch.accounts.administration import (
     reset_second_factor,
     user_target,
 )
-from ppcfetch.accounts.links import invitation_ttl
+from ppcfetch.accounts.links import INVITATION_TTL, LINK_TTL
 from ppcfetch.accounts.undelivered import read_undelivered, set_invitation_error
 from ppcfetch.accounts.users import EmailAddress, UserAccount
 from ppcfetch.errors import NotAllowedNow, NotFound
@@ -127,6 +128,9 @@ def change_account(person: str) -> Response:
     if audit_entry.action in NEED_PASSWORD and not knows_password(require_user()):
         return show_account(person, INCORRECT_PASSWORD)
     if audit_entry.action is AuditAction.SET_PASSWORD:
+        if user.disabled_at is not None:
+            message = _("{} is disabled, so no link would work. Enable the account first.")
+            return show_account(person, message.format(user.email))
         ops_services().audit.note(audit_entry, user_target(user.id))
         return _send_or_show_link(user.email)
     if audit_entry.action is AuditAction.RESET_SECOND_FACTOR:
@@ -178,20 +182,37 @@ def _has_failed_invitation(user_id: int) -> bool:
 def _send_or_show_link(email: str) -> Response:
     """E-mail an invitation or password link, or show it once if it cannot be mailed."""
     account = _require_account(email)
-    if account.is_unused:
-        services().users.set_inviter(account.user.id, require_user().id)
-    # Try e-mail first. Every path that does not queue a mail continues below and shows the link.
+    return _send_invitation(account) if account.is_unused else _send_password_link(account)
+
+
+def _send_invitation(account: UserAccount) -> Response:
+    """Queue an invitation. Show its link if the site cannot mail it, or has tried in vain."""
+    user = account.user
+    services().users.set_inviter(user.id, require_user().id)
     with suppress(NotAllowedNow):
-        if _has_failed_invitation(account.user.id):
-            # Mail has already failed: clear the stored error, and show the link below.
-            set_invitation_error(ops_services().writing, account.user.id, None)
-        elif queue_link(EmailAddress(email), is_invitation=account.is_unused):
+        if _has_failed_invitation(user.id):
+            set_invitation_error(ops_services().writing, user.id, None)
+        elif queue_link(EmailAddress(user.email), is_invitation=True):
+            message = _(
+                "A link is on its way to {}. If the mail fails, this page lists the invitation as"
+                " undelivered."
+            )
+            return redirect_with_flash("ops.list_accounts", message.format(user.email))
+    link = _create_link(account, INVITATION_TTL)
+    return page("link", email=user.email, link=link, life=INVITATION_TTL, failure=None)
+
+
+def _send_password_link(account: UserAccount) -> Response:
+    """E-mail a link for a new password while the operator waits. Show it if that fails."""
+    email, link, failure = account.user.email, _create_link(account, LINK_TTL), None
+    account_mail, send_mail = services().account_mail, services().send_mail
+    if account_mail is not None and send_mail is not None:
+        failure = account_mail.send_link_now(account, link, send_mail)
+        if failure is None:
             message = _("A link is on its way to {}.").format(email)
-            if account.is_unused:
-                message += " " + _(
-                    "If the mail fails, this page lists the invitation as undelivered."
-                )
             return redirect_with_flash("ops.list_accounts", message)
-    lifetime = invitation_ttl(account)
-    link = f"{site().address}/password/{services().links.create(account.user.id, life=lifetime)}"
-    return page("link", email=email, link=link, life=lifetime)
+    return page("link", email=email, link=link, life=LINK_TTL, failure=failure)
+
+
+def _create_link(account: UserAccount, life: timedelta) -> str:
+    return f"{site().address}/password/{services().links.create(account.user.id, life=life)}"

@@ -13,7 +13,8 @@ from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.errors import MessageNotSent
 from ppcfetch.infrastructure import mail
 from tests.support.servers.mail import mailbox
-from tests.support.site import ADA, send
+from tests.support.site import ADA, OPERATOR, send
+from tests.support.site import PASSWORD as OWN_PASSWORD
 from tests.support.waiting import wait_until
 
 PASSWORD = "eleven quiet otters"
@@ -195,3 +196,48 @@ def test_the_link_leads_back_to_a_page_of_this_site_only(site, form, wanted, rea
 
     assert "elsewhere" not in link
     assert response.location == reached
+
+
+def ask_console_for_link(made):
+    operator = made.signed_in(OPERATOR)
+    response = send(operator, f"/ops/people/{ADA.id}", change="set password", current=OWN_PASSWORD)
+    return operator.get(response.location) if response.location else response
+
+
+def test_the_console_says_that_a_link_is_on_its_way_once_the_mail_server_has_it(site):
+    with mailbox() as box:
+        page = ask_console_for_link(mailing(site, box))
+        [received] = box.mails
+
+    assert f"A link is on its way to {ADA.email}." in page.text
+    assert "/password/" not in page.text
+    assert site.visitor().get(link_in(received)).status_code == 200
+
+
+@pytest.mark.parametrize("refusal", ["451 down", "550 no such user"])
+def test_the_console_shows_the_failure_and_the_link_if_the_mail_is_refused(site, refusal):
+    with mailbox() as box:
+        box.refusal = refusal
+        page = ask_console_for_link(mailing(site, box)).text
+
+    assert (refusal in page, "on its way" in page) == (True, False)
+    assert site.visitor().get(re.search(r"/password/[\w-]+", page)[0]).status_code == 200
+
+
+def test_the_console_makes_no_link_for_a_disabled_user(site):
+    site.run("UPDATE users SET disabled_at = now() WHERE id = :id", id=ADA.id)
+
+    with mailbox() as box:
+        page = ask_console_for_link(mailing(site, box)).text
+
+    assert ("Enable the account first." in page, "on its way" in page) == (True, False)
+    assert (box.mails, site.run("TABLE password_links")) == ([], [])
+
+
+def test_the_console_of_a_drill_shows_the_link_and_mails_nothing(site):
+    site.run("INSERT INTO facts VALUES ('drill', '')")
+
+    with mailbox() as box:
+        page = ask_console_for_link(mailing(site, box)).text
+
+    assert ("sends no mail" in page, "/password/" in page, box.mails) == (True, True, [])
