@@ -15,6 +15,7 @@ import click
 
 from ppcfetch.archive.postgres.origin import AdKind, read_kind, read_origin, set_kind
 from ppcfetch.cli.files import FILE, CountingWriter, is_standard_output, new_file, open_input
+from ppcfetch.cli.older_backup import OlderBackup
 from ppcfetch.cli.terminal import (
     audit_entry,
     json_option,
@@ -183,16 +184,17 @@ def grant_(login: str, part: str) -> None:
 def backup(file: Path, *, as_json: bool) -> None:
     """Write the database to FILE, as it is at this moment. Everything can keep running.
 
-    Only your user can read the file, since it holds e-mail addresses and password hashes. An older
-    FILE is replaced when the new one is complete. Redis needs no backup. With - the backup goes to
-    standard output, and the summary to standard error.
+    Only your user can read the file, since it holds e-mail addresses and password hashes. Redis
+    needs no backup. With - the backup goes to standard output, and the summary to standard error.
+
+    An older backup of the same database is replaced when the new one is complete. Any other backup
+    is kept under a new name, such as FILE.kept-1. A FILE that is no backup is refused.
     """
     use_stderr = is_standard_output(file)
     with running_database(load_settings(), may_create=False) as url:
         try:
-            with prefix_errors(file), new_file(file) as out:
-                writer = CountingWriter(out)
-                summary = back_up(url, cast("IO[bytes]", writer))
+            with prefix_errors(file):
+                summary, size = _write_backup(url, file)
         except PpcFetchError as failure:
             note_failed_backup(url, str(failure))
             raise
@@ -202,13 +204,28 @@ def backup(file: Path, *, as_json: bool) -> None:
             click.echo(f"`ppcfetch doctor` will not know of this backup: {error}", err=True)
     _print_omitted(summary)
     if as_json:
-        print_json({"file": str(file), "bytes": writer.size, **asdict(summary)}, err=use_stderr)
+        print_json({"file": str(file), "bytes": size, **asdict(summary)}, err=use_stderr)
     else:
         destination = "standard output" if use_stderr else file
         click.echo(
-            f"Wrote {summary.rows:,} rows to {destination} ({writer.size / 2**20:,.1f} MiB).",
+            f"Wrote {summary.rows:,} rows to {destination} ({size / 2**20:,.1f} MiB).",
             err=use_stderr,
         )
+
+
+def _write_backup(url: str, file: Path) -> tuple[Backup, int]:
+    """Write a backup without destroying another; return its metadata and its size in bytes."""
+    older = OlderBackup(file)
+    with new_file(file, before_replacing=lambda: older.keep_unless_of(summary.epoch)) as out:
+        writer = CountingWriter(out)
+        summary = back_up(url, cast("IO[bytes]", writer))
+    if older.kept_as:
+        click.echo(
+            f"The older file is kept as {older.kept_as}, because it is damaged or may be the backup"
+            " of another database. Delete it when you no longer need it.",
+            err=True,
+        )
+    return summary, writer.size
 
 
 @click.command()

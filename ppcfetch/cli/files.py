@@ -4,7 +4,7 @@ import os
 import signal
 import sys
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from tempfile import NamedTemporaryFile
@@ -36,6 +36,11 @@ def is_standard_output(path: Path) -> bool:
         return False
 
 
+def holds_data(path: Path) -> bool:
+    """Return whether `new_file` would replace something: a regular file that is not empty."""
+    return not is_standard_output(path) and path.is_file() and path.stat().st_size > 0
+
+
 @contextmanager
 def open_input(path: Path) -> Iterator[IO[bytes]]:
     """Open a file for binary reading; `-` is standard input."""
@@ -49,11 +54,14 @@ def open_input(path: Path) -> Iterator[IO[bytes]]:
 
 
 @contextmanager
-def new_file(path: Path) -> Iterator[IO[bytes]]:
+def new_file(
+    path: Path, *, before_replacing: Callable[[], None] = lambda: None
+) -> Iterator[IO[bytes]]:
     """Open a file for binary writing. Raises: PpcFetchError if it is a terminal.
 
     A regular file, or the target of a symlink, is replaced atomically, and only its owner can read
-    it. Pipes and devices are written to directly.
+    it. `before_replacing` runs once the new content is on disk. Pipes and devices are written to
+    directly.
     """
     with ExitStack() as stack:
         if is_standard_output(path):
@@ -63,7 +71,8 @@ def new_file(path: Path) -> Iterator[IO[bytes]]:
         elif path.exists() and not path.is_file():
             file = stack.enter_context(path.open("wb"))
         else:
-            file = stack.enter_context(_atomic_write(Path(os.path.realpath(path))))
+            target = Path(os.path.realpath(path))
+            file = stack.enter_context(_atomic_write(target, before_replacing))
         if file.isatty():
             raise PpcFetchError("this is a terminal: name a file, or add a pipe")
         yield file
@@ -84,7 +93,7 @@ class CountingWriter:
 
 
 @contextmanager
-def _atomic_write(path: Path) -> Iterator[IO[bytes]]:
+def _atomic_write(path: Path, before_replacing: Callable[[], None]) -> Iterator[IO[bytes]]:
     """Yield a temporary file that replaces `path` on success and is deleted on failure."""
     with ExitStack() as stack:
         if threading.current_thread() is threading.main_thread():
@@ -100,4 +109,5 @@ def _atomic_write(path: Path) -> Iterator[IO[bytes]]:
         yield file
         file.flush()
         os.fsync(file.fileno())
+        before_replacing()
         Path(file.name).replace(path)

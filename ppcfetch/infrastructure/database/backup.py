@@ -34,11 +34,16 @@ from ppcfetch.infrastructure.database.grants import TABLE_PRIVILEGES
 from ppcfetch.infrastructure.database.restored import AuditWriter, record_restore
 
 FORMAT = 1
+HEADER_START = b'{"ppcfetch_backup":'
 END = b"\\.\n"
 BACKUP_GZIP_LEVEL = 1
 """This gzip level gives files a tenth larger than the best level, but is several times as fast."""
 WRITE_BYTES = 1 << 18
 DAMAGED = "the backup is incomplete or damaged: use another one"
+_NOT_GZIP = (
+    "this is not a gzip file, as every backup of ppcfetch is: if a backup was unpacked, use the"
+    " original, because only that has a checksum"
+)
 
 _COLUMN_PATTERN = re.compile(r'(?:"[^"]*")+|[^, ]+')
 """Matches one name in a column list quoted by `quote_ident`, such as `id, "position"`."""
@@ -102,6 +107,7 @@ ORDER BY name
 """).bindparams(ours=[*TABLE_PRIVILEGES])
 _TURN_OFF_ROW_SECURITY = text("SET LOCAL row_security = off")
 _SET_SEQUENCE = text("SELECT setval(quote_ident(:name)::regclass, :value)")
+_SELECT_EPOCH = text("SELECT value FROM facts WHERE name = 'epoch'")
 _RENEW_EPOCH = text("UPDATE facts SET value = gen_random_uuid() WHERE name = 'epoch'")
 """The epoch is a random ID that Redis also stores. Changing it makes the workers refill Redis."""
 
@@ -113,6 +119,8 @@ class Backup:
     release: str
     revision: str
     made_at: str
+    epoch: str | None = None
+    """The random ID of the database. Backups from before release 0.17.0 have none."""
     rows: int = 0
     left_out: tuple[str, ...] = ()
     """Tables, views, columns and sequences that ppcfetch did not create."""
@@ -132,10 +140,10 @@ def back_up(url: str, file: IO[bytes]) -> Backup:
         made_at = datetime.now(UTC).isoformat(timespec="seconds")
         tables, left_out = _partition_tables(connection.execute(_SELECT_TABLES).all(), revision)
         left_out += tuple(connection.scalars(_SELECT_OTHER_RELATIONS))
-        rows = 0
+        rows, epoch = 0, connection.scalar(_SELECT_EPOCH)
         with _compressing(file) as write:
             metadata = {"release": version("ppcfetch"), "revision": revision, "made_at": made_at}
-            write(_json_line({"ppcfetch_backup": FORMAT, **metadata}))
+            write(_json_line({"ppcfetch_backup": FORMAT, **metadata, "epoch": epoch}))
             for table in tables:
                 write(_json_line({"table": table.name, "columns": table.columns}))
                 rows += _copy_out(connection, f"SELECT {table.columns} FROM {table.quoted}", write)  # noqa: S608 -- quoted by the server
@@ -147,7 +155,7 @@ def back_up(url: str, file: IO[bytes]) -> Backup:
                 if row.value is not None and row.of_table not in left_out
             }
             write(_json_line({"sequences": sequences, "rows": rows}))
-    return Backup(**metadata, rows=rows, left_out=left_out)
+    return Backup(**metadata, epoch=epoch, rows=rows, left_out=left_out)
 
 
 def restore(
@@ -191,6 +199,11 @@ def verify(file: IO[bytes]) -> Backup:
         header = _parse_header(lines.readline(WRITE_BYTES))
         rows, _ = _read_tables(lines, lambda _, blocks: _count_rows(blocks))
     return replace(header, rows=rows)
+
+
+def epoch_in_header(line: bytes) -> str | None:
+    """Return the epoch in a backup's first line, even if a newer release wrote the backup."""
+    return _parse_object(line).get("epoch")
 
 
 def _require_all_tables(connection: Connection, revision: str) -> None:
@@ -276,9 +289,8 @@ def _open_backup(file: IO[bytes]) -> Iterator[gzip.GzipFile]:
                     pass
                 raise
     except gzip.BadGzipFile:
-        unknown = "this is not a backup of ppcfetch, or it is damaged"
         # `mtime` is set once a valid gzip header has been read.
-        raise PpcFetchError(unknown if lines.mtime is None else DAMAGED) from None
+        raise PpcFetchError(_NOT_GZIP if lines.mtime is None else DAMAGED) from None
     except (EOFError, zlib.error, exc.DataError, exc.IntegrityError):
         raise PpcFetchError(DAMAGED) from None
 
@@ -290,7 +302,9 @@ def _parse_header(line: bytes) -> Backup:
         raise PpcFetchError("this is not a backup of ppcfetch")
     if not metadata.keys() >= {"release", "revision", "made_at"}:
         raise PpcFetchError(DAMAGED)
-    head = Backup(metadata["release"], metadata["revision"], metadata["made_at"])
+    head = Backup(
+        metadata["release"], metadata["revision"], metadata["made_at"], metadata.get("epoch")
+    )
     if metadata["ppcfetch_backup"] != FORMAT or head.revision not in migrate.revisions():
         raise PpcFetchError(
             f"the backup was made by a newer release, {head.release} with schema {head.revision}:"

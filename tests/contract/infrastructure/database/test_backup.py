@@ -93,7 +93,8 @@ def test_what_cannot_be_restored_is_named_and_changes_nothing(
     lines = gzip.decompress(whole)
     newer = lines.replace(migrate.head().encode(), b"9999", 1)
     wrong = {
-        b"domain\nshop.example\n": "not a backup",
+        b"domain\nshop.example\n": "not a gzip file",
+        lines: "not a gzip file.* unpacked",
         gzip.compress(b"domain\nshop.example\n"): "not a backup",
         whole[: len(whole) // 2]: "incomplete or damaged",
         gzip.compress(lines[: len(lines) // 2]): "incomplete or damaged",
@@ -113,7 +114,7 @@ def test_what_cannot_be_restored_is_named_and_changes_nothing(
 @pytest.mark.proof
 def test_a_full_disk_leaves_the_older_backup(database_url: str, tmp_path: Path) -> None:
     file = tmp_path / "ads.backup"
-    file.write_text("older")
+    file.write_text(older := '{"ppcfetch_backup": 1}')
     program = "import resource as r; r.setrlimit(r.RLIMIT_FSIZE, (100, 100)); from ppcfetch.cli"
     program += " import main; main()"
 
@@ -127,4 +128,4 @@ def test_a_full_disk_leaves_the_older_backup(database_url: str, tmp_path: Path) 
     )
 
     assert (tried.returncode, tried.stderr) == (1, f"ppcfetch: {file}: file too large\n")
-    assert [one.read_text() for one in tmp_path.iterdir()] == ["older"]
+    assert [one.read_text() for one in tmp_path.iterdir()] == [older]
