@@ -166,8 +166,9 @@ lock: .venv/dev.stamp ## pin all requirements again, with hashes (UPGRADE=--upgr
 	@$(COMPILE) $(UPGRADE) --group fuzz --no-deps --output-file requirements/fuzz.lock
 	@echo 'patroni[etcd3,psycopg3]' | $(COMPILE) $(UPGRADE) - --output-file requirements/ha.lock
 
-clean: ## remove the environment and the caches in this folder, but not ./var
-	@rm -rf .venv .pytest_cache .mypy_cache .ruff_cache .import_linter_cache .hypothesis .coverage
+clean: ## remove the environment that make created and the caches in this folder, but not ./var
+	@$(if $(FOREIGN_VENV),echo "Keeping .venv because make did not create it. To delete it: rm -r .venv",rm -rf .venv)
+	@rm -rf .pytest_cache .mypy_cache .ruff_cache .import_linter_cache .hypothesis .coverage
 	@find $(CODE) -name __pycache__ -type d -prune -exec rm -rf {} +
 
 # ---- the environment: each stamp is newer than the files it depends on ---------------
@@ -180,8 +181,8 @@ VENV_FITS := import os, pip, sys; \
 STALE_VENV := $(shell [ ! -e .venv/created.stamp ] \
 	|| .venv/bin/python -I -c '$(VENV_FITS)' >/dev/null 2>&1 || echo stale-venv)
 .PHONY: stale-venv
-# A folder that holds files but neither of our marks is somebody else's, and must not be emptied.
-FOREIGN_VENV := $(shell [ -e .venv/created.stamp ] || [ -e .venv/creating.stamp ] || ls -A .venv 2>/dev/null)
+# A folder that holds files but not this mark is somebody else's, and must not be emptied.
+FOREIGN_VENV := $(shell [ -e .venv/creating.stamp ] || ls -A .venv 2>/dev/null)
 VENV_IS_USABLE := import os, sys; \
 	sys.exit(sys.version_info < (3, 11) or not os.path.samefile(sys.prefix, ".venv"))
 PYTHON_FITS := import sys; sys.exit(sys.version_info < (3, 11))
@@ -201,11 +202,11 @@ ifdef FOREIGN_VENV
 	@{ [ -e .venv/bin/python ] || [ -L .venv/bin/python ] || $(PYTHON) -m venv .venv; } \
 		&& .venv/bin/python -I -c '$(VENV_IS_USABLE)' \
 		&& .venv/bin/python -I -m ensurepip >/dev/null && .venv/bin/python -I -m pip --version >/dev/null || { \
-		echo ".venv is not a working environment of Python 3.11 or newer. Move it away, or delete it: make clean" >&2; \
+		echo ".venv is not a working environment of Python 3.11 or newer. Move it away, or delete it: rm -r .venv" >&2; \
 		exit 1; }
-	@echo "Using the .venv that is already here. From now on, make may remove it: see docs/install.md."
+	@echo "Installing into the .venv that is already here."
 	@# The install replaces this command. Until then, VENV_FITS would take it for another folder's.
-	@rm -f .venv/bin/ppcfetch
+	@rm -f .venv/bin/ppcfetch .venv/dev.stamp
 else
 ifdef STALE_VENV
 	@echo "Making .venv again, because it was made for another folder or Python. The data folder is kept ..."

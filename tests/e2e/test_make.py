@@ -18,6 +18,7 @@ import pytest
 
 from tests.support.programs import require
 from tests.support.source import ROOT
+from tests.support.tiers import first_only
 from tests.support.waiting import wait_until
 
 FILES = ("Makefile", "pyproject.toml", "requirements/local.lock", "requirements/dev.lock")
@@ -134,7 +135,7 @@ def test_an_environment_that_was_made_by_hand_is_used_as_it_is(checkout, options
     first, second = (make(checkout, ".venv/created.stamp", REAL_PYTHON) for _ in range(2))
 
     assert [file.read_text() for file in theirs] == before
-    assert (first.returncode, "make may remove it" in first.stdout) == (0, True)
+    assert (first.returncode, "already here" in first.stdout) == (0, True)
     assert "up to date" in second.stdout
 
 
@@ -146,7 +147,7 @@ def test_a_folder_with_other_files_gets_an_environment_beside_them(checkout):
 
 
 @pytest.mark.parametrize("lost", ["pyvenv.cfg", "its Python"])
-def test_a_broken_environment_without_our_mark_is_kept_until_make_clean(checkout, lost):
+def test_a_broken_environment_without_our_mark_is_kept(checkout, lost):
     def contents():
         return {path: path.is_file() and path.read_bytes() for path in checkout.rglob("*")}
 
@@ -160,7 +161,7 @@ def test_a_broken_environment_without_our_mark_is_kept_until_make_clean(checkout
     refusals = [make(checkout, "run", REAL_PYTHON) for _ in range(2)]
 
     assert contents() == before
-    assert all("make clean" in refusal.stderr and not refusal.stdout for refusal in refusals)
+    assert all("rm -r .venv" in refusal.stderr and not refusal.stdout for refusal in refusals)
 
 
 def test_git_ignores_settings_and_a_linked_environment(tmp_path: Path) -> None:
@@ -259,6 +260,32 @@ def test_an_environment_of_another_folder_or_python_is_made_again(checkout, chan
     assert not (folder / ".venv/dev.stamp").exists()
 
 
+@pytest.mark.parametrize("change", first_only([renamed, python_upgraded, python_removed]))
+def test_an_environment_that_make_has_only_installed_into_is_never_emptied(checkout, change):
+    install_stand_in(checkout, "")
+    (checkout / ".venv/creating.stamp").rename(checkout / ".venv/notes.txt")
+    folder = change(checkout)
+
+    made = make(folder, ".venv/created.stamp", REAL_PYTHON)
+    next_steps = make(folder, "--dry-run", "run", REAL_PYTHON).stdout
+    make(folder, "clean")
+
+    assert (folder / ".venv/notes.txt").exists()
+    if change is python_removed:
+        assert "Move it away" in made.stderr
+    else:
+        assert (made.returncode, "-r requirements/local.lock" in next_steps) == (0, True)
+        assert not (folder / ".venv/dev.stamp").exists(), "it would make `run` skip the install"
+
+
+def test_clean_deletes_the_environment_that_make_has_created(checkout):
+    install_stand_in(checkout, "")
+
+    make(checkout, "clean")
+
+    assert not (checkout / ".venv").exists()
+
+
 @pytest.mark.parametrize("change", [moved_behind_a_link, linked_from_elsewhere, source_broken])
 def test_an_environment_that_works_is_kept(checkout, change):
     install_stand_in(checkout, "#!/bin/sh\necho old\n")
@@ -336,7 +363,7 @@ def install_stand_in(checkout: Path, script: str) -> None:
     (packages / "pip.py").touch()
     (packages / "_ppcfetch.pth").write_text(str(checkout))
     executable(checkout / ".venv" / "bin" / "ppcfetch", script)
-    for stamp in ("created", "dev", "runtime"):
+    for stamp in ("creating", "created", "dev", "runtime"):
         (checkout / ".venv" / f"{stamp}.stamp").touch()
 
 

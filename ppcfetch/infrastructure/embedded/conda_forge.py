@@ -57,7 +57,7 @@ def fetch_servers(
                     log_file.rename(failure_file)
                     _say(
                         f"conda-forge did not deliver {package}, so wheels are used instead until"
-                        f" `make clean`; {failure_file} says why."
+                        f" you delete {failure_file}, which says why."
                     )
 
 

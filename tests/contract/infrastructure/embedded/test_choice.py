@@ -82,7 +82,7 @@ def test_a_failure_is_reported_in_one_line_and_not_repeated(folder, capfd, body,
     fetch_servers([POSTGRES, VALKEY], folder)
 
     _installing, failure = "".join(capfd.readouterr()).splitlines()
-    assert "wheels are used instead until `make clean`" in failure
+    assert "wheels are used instead until you delete" in failure
     assert find_bin_dir(POSTGRES, folder) is find_bin_dir(VALKEY, folder) is None
 
 
@@ -119,6 +119,7 @@ def store_database(data_dir, major):
     data.mkdir(parents=True)
     (data / "PG_VERSION").write_text(major)
     data.with_name("password").write_text("secret")
+    data.with_name("lock").write_text("1")
     os.chown(data, system_user.new_account().uid, -1)
 
 
