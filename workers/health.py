@@ -52,7 +52,8 @@ class AliveFile:
             with self._path.open("r+b", buffering=0) as file:
                 fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
                 self._descriptor = os.dup(file.fileno())
-                file.write(b"locked while the worker runs\n")
+                if not file.read(1):  # `--alive-file` may name somebody's file.
+                    file.write(b"locked while the worker runs\n")
 
 
 def report_problems(finished: Signal, problem: Callable[[], str], alive_file: Path) -> None:

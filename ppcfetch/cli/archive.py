@@ -92,7 +92,8 @@ def _record(domain: str, file: Path, max_requests: int) -> None:
     """Check DOMAIN without storing ads, and write each request and response to FILE.
 
     Advertisers' names and IDs are replaced. Keys, cookies, proxy logins, accounts and IP addresses
-    are removed. The exit code is 0 once FILE is written, also if the check has failed.
+    are removed. The exit code is 0 once FILE is written, also if the check has failed. An
+    existing FILE is replaced only if it is a recording.
 
     With - as FILE, the recording goes to standard output. Use that in a container, whose files
     vanish with it.

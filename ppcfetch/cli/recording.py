@@ -11,12 +11,12 @@ import click
 
 from ppcfetch.archive.ad import Ad, ArchivePage
 from ppcfetch.archive.advice import advice_for
-from ppcfetch.archive.recording.file import Recording
+from ppcfetch.archive.recording.file import FORMAT_KEY, Recording
 from ppcfetch.archive.recording.journal import Journal
 from ppcfetch.archive.recording.reading import read_exchange
 from ppcfetch.archive.sources import SOURCES
 from ppcfetch.archive.sources.source import Source
-from ppcfetch.cli.files import new_file
+from ppcfetch.cli.files import holds_data, new_file
 from ppcfetch.cli.terminal import prefix_errors, printable
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import PpcFetchError
@@ -26,9 +26,13 @@ from ppcfetch.wiring.drill import settings_for_searches
 from ppcfetch.wiring.verification import open_session
 from ppcfetch.words import plural
 
+_KEY_SEARCH_BYTES = 40
+"""A recording's first key, which names its format, lies within this many bytes."""
+
 
 def record_check(domain: DomainName, file: Path, max_requests: int) -> None:
     """Fetch a domain's ads without storing them, and write the recording, even after Ctrl-C."""
+    refuse_other_file(file)
     settings = settings_for_searches(load_settings())
     journal = Journal(max_requests)
     exception: BaseException | None = None
@@ -46,6 +50,19 @@ def record_check(domain: DomainName, file: Path, max_requests: int) -> None:
     if exception and not isinstance(exception, PpcFetchError):
         raise exception
     _print_outcome(recording, recording.failure)
+
+
+def refuse_other_file(file: Path) -> None:
+    """Raise PpcFetchError if `file` exists and holds anything but a recording."""
+    with prefix_errors(file):
+        if not holds_data(file):
+            return
+        with file.open("rb") as content:
+            start = content.read(_KEY_SEARCH_BYTES)
+        if f'"{FORMAT_KEY}":'.encode() not in start:
+            raise PpcFetchError(
+                "this file is not a recording, and stays as it is: choose another name"
+            )
 
 
 def print_recording(recording: Recording, print_ad: Callable[[Ad], None]) -> bool:

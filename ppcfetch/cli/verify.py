@@ -5,7 +5,7 @@ probe's `holds` is True if it passed, False if it failed and None if it was inco
 `session.refusal` is an error, such as a block, that ended the run early.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict
 from pathlib import Path
 
@@ -16,6 +16,7 @@ from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.archive.recording.journal import Journal
 from ppcfetch.archive.sources.source import Source
 from ppcfetch.archive.verify import ProbeContext, ProbeResult, verify
+from ppcfetch.cli.recording import refuse_other_file
 from ppcfetch.cli.terminal import prefix_errors, print_json, print_rows, print_unknown_settings
 from ppcfetch.errors import (
     ConfigurationError,
@@ -27,21 +28,21 @@ from ppcfetch.wiring.commands import open_commands
 from ppcfetch.wiring.drill import settings_for_searches
 from ppcfetch.wiring.verification import open_session
 
+_RECORDING_FILE = "recording.json"
+
 
 def verify_archive(folder: Path | None, *, as_json: bool) -> bool:
     """Run the probes, and return True on success. Save the responses in `folder`, if given."""
     print_unknown_settings()
+    if folder:
+        refuse_other_file(folder / _RECORDING_FILE)  # before any billed request
     settings = settings_for_searches(load_settings())
     journal = Journal()
     with open_session(settings, journal) as session:
         probes = verify(session)
     if folder:
-        with prefix_errors(folder):
-            folder.mkdir(parents=True, exist_ok=True)
-            for name, body in journal.answers.items():
-                (folder / name).write_bytes(body)
-            recording = journal.recording(session.source, session.domain, session.refusal)
-            (folder / "recording.json").write_bytes(recording.to_bytes())
+        recording = journal.recording(session.source, session.domain, session.refusal)
+        _save({**journal.answers, _RECORDING_FILE: recording.to_bytes()}, folder)
     if as_json:
         print_json([asdict(probe) for probe in probes])
     else:
@@ -53,6 +54,16 @@ def verify_archive(folder: Path | None, *, as_json: bool) -> bool:
     if not (session.refusal and is_as_expected):
         _store_result(settings, session.source, probes)
     return is_as_expected and not (session.refusal or session.control_problem)
+
+
+def _save(contents_by_name: Mapping[str, bytes], folder: Path) -> None:
+    """Write files into the folder. They replace others only if an earlier run was saved there."""
+    with prefix_errors(folder):
+        folder.mkdir(parents=True, exist_ok=True)
+        mode = "wb" if (folder / _RECORDING_FILE).exists() else "xb"
+    for name, content in contents_by_name.items():
+        with prefix_errors(folder / name), (folder / name).open(mode) as file:
+            file.write(content)
 
 
 def _explain_failures(session: ProbeContext, probes: Sequence[ProbeResult]) -> Iterator[str]:

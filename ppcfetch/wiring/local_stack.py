@@ -48,6 +48,7 @@ from ppcfetch.wiring.addresses import (
     may_transcribe,
     source_key,
 )
+from ppcfetch.wiring.foreign_files import refuse_foreign_files
 from ppcfetch.wiring.site_server import PROCESSES, THREADS, gunicorn_arguments
 
 READY_SECONDS = 300.0
@@ -101,6 +102,11 @@ class LocalStack:
             source_key(self._settings, find_source(self._settings))  # Fails early without a key.
         if self._settings.rapidocr_models_dir and may_transcribe(self._settings):
             rapid_model_files(self._settings.rapidocr_models_dir)  # Fails early without a model.
+        refuse_foreign_files(
+            self._folder,
+            with_postgres=self._settings.database_url is None,
+            with_valkey=self._settings.redis_url is None,
+        )
         self._folder.mkdir(parents=True, exist_ok=True)
         files.lock(self._folder)
         self._logs.mkdir(exist_ok=True)
@@ -270,6 +276,7 @@ def running_database(settings: Settings, *, may_create: bool = True) -> Iterator
         # Production has PostgreSQL but no wheels. A forgotten URL must not create a database there.
         if data_root is None:
             require_local("the embedded database", otherwise=", or set PPCFETCH_DATABASE_URL")
+        refuse_foreign_files(settings.data_dir, with_postgres=True, with_valkey=False)
         with server:
             yield server.url
 

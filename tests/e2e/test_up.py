@@ -217,7 +217,8 @@ def test_it_ignores_variables_of_another_database_and_repeats_a_failed_restart(f
     with up(folder, free_port(), settings) as stack:
         stack.wait_until_ready()
         valkey = folder / "var" / "valkey"
-        obstacle = valkey / "valkey.conf.new"
+        obstacle = valkey / "valkey.conf"
+        obstacle.unlink()
         obstacle.mkdir()
         os.kill(min(processes_in(valkey)), signal.SIGKILL)
         wait_until(lambda: "trying again in 1 s" in stack.text(), describe="two restarts fail")

@@ -219,3 +219,27 @@ def test_what_cannot_be_read_is_refused_with_the_reason(recorder):
         error = recorder.read(content.encode()).exception
         assert isinstance(error, PpcFetchError)
         assert reason in str(error)
+
+
+def test_only_a_recording_is_replaced_and_nothing_is_requested_otherwise(recorder):
+    recorder.record(DOMAIN, "--max-requests", "1")
+    assert recorder.record(SMALL)[1]["domain"] == SMALL
+    requests = recorder.emulator.calls.requests()["total"]
+    (theirs := recorder.file.with_name("recording.json")).write_text("{}")
+
+    for command in (["record", SMALL, theirs], ["verify", "--save", theirs.parent]):
+        result = recorder.commands.run("archive", *map(str, command))
+        assert "is not a recording" in str(result.exception)
+
+    assert (theirs.read_text(), recorder.emulator.calls.requests()["total"]) == ("{}", requests)
+
+
+def test_saved_responses_replace_only_those_of_an_earlier_verification(recorder):
+    folder = recorder.file.parent / "saved"
+    verify = ["archive", "verify", "--save", str(folder)]
+    assert [recorder.commands.run(*verify).exit_code for _ in range(2)] == [0, 0]
+    (folder / "recording.json").unlink()
+    (theirs := min(folder.iterdir())).write_text("mine")
+
+    assert f"{theirs}: file exists" in str(recorder.commands.run(*verify).exception)
+    assert theirs.read_text() == "mine"

@@ -11,7 +11,9 @@ from click.testing import CliRunner
 
 from ppcfetch.cli import entry
 from ppcfetch.cli.files import new_file
+from ppcfetch.cli.setup.settings_file import SettingsFile
 from ppcfetch.errors import PpcFetchError
+from workers.health import AliveFile
 
 WRITE = """
 import pathlib, ppcfetch.cli.files as files
@@ -69,3 +71,20 @@ def test_a_dash_is_refused_where_it_would_become_a_name(command):
     result = CliRunner().invoke(entry, [*command.split(), "-"])
 
     assert (result.exit_code, "standard output" in result.stderr) == (2, True)
+
+
+def test_saving_settings_leaves_a_file_with_a_similar_name(tmp_path):
+    (tmp_path / ".env.new").write_text("mine")
+
+    SettingsFile(tmp_path / ".env").save({"port": "8001"})
+
+    contents = {file.name: file.read_text() for file in tmp_path.iterdir()}
+    assert contents == {".env": "PPCFETCH_PORT=8001\n", ".env.new": "mine"}
+
+
+def test_a_worker_does_not_write_into_somebodys_file(tmp_path):
+    (file := tmp_path / "notes").write_text("mine")
+
+    AliveFile(file).touch()
+
+    assert file.read_text() == "mine"
