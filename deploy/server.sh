@@ -353,4 +353,9 @@ ppcfetch is running at https://$site
   Backups           /var/backups/ppcfetch-*, every night; copy them to another machine
 END
     [ -z "$upgrade_backup" ] || echo "  The way back      $upgrade_backup; see docs/upgrade.md"
+    [ -z "$backup" ] || cat <<END
+
+After a restore, only operators get in and notifications wait. Repeat the changes that
+'ppcfetch doctor' lists, and then run: ppcfetch db dismiss-restore
+END
 }

@@ -32,6 +32,7 @@ PpcFetchError
 │   └── DetailsFailed              perhaps temporary: record nothing
 ├── PreviewUnreadable           → the same, with the reason
 ├── Unavailable                 → change nothing; the site answers 503
+│   ├── ClosedAfterRestore         only operators get in until one of them has reviewed the site
 │   ├── DatabaseUnavailable
 │   │   ├── DatabaseFull               the disk is full
 │   │   └── DatabaseUnfit              a privilege, table or column is missing
@@ -232,6 +233,10 @@ class PreviewUnreadable(PpcFetchError):
 
 class Unavailable(PpcFetchError):
     """One of our own servers does not answer; as far as we know, nothing was changed."""
+
+
+class ClosedAfterRestore(Unavailable):
+    """The site admits only operators, until one of them dismisses the notice of a restore."""
 
 
 class DatabaseUnavailable(Unavailable):

@@ -14,6 +14,7 @@ from web.config import SiteConfig
 from web.domain_page.cache import PageCache
 from web.domain_page.watching import SharedProgress
 from web.http import (
+    after_restore,
     assets,
     double_clicks,
     errors,
@@ -65,6 +66,7 @@ def create_app(services: Services, site: SiteConfig, *, follows_origin: bool = F
     outdated.install(app)
     double_clicks.install(app)
     permissions.install(app)
+    after_restore.install(app)
     forms.install(app)
     notes.install(app)
     health.install(app, services)

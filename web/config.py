@@ -90,6 +90,8 @@ class SiteConfig:
     """Whether the database is a copy for a restore rehearsal, which must contact nobody."""
     outdated: str = ""
     """Why this release is too old for the schema and serves no pages; normally empty."""
+    is_closed: bool = False
+    """Whether only operators get in, after a restore; see `web.http.after_restore`."""
     only_country: str | None = None
     """The country that the database is restricted to; None for all countries."""
 

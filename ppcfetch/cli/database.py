@@ -238,7 +238,8 @@ def restore(file: Path, *, check: bool = False, drill: bool = False, as_json: bo
 
     If anything goes wrong, the database stays empty. Redis needs no restoring, because workers
     publish the waiting jobs again. All users are signed out, and password links stop working. A
-    checklist says which changes you need to repeat.
+    checklist says which changes you need to repeat. Only operators get in and notifications wait,
+    until you run `db dismiss-restore`.
 
     A drill is a rehearsal of a restore, and needs a Redis database of its own. `db go-live` turns a
     drill into the real site.
@@ -278,7 +279,8 @@ def _go_live(reason: str | None, *, as_json: bool) -> None:
     """Turn a drill, a copy made with `restore --drill`, into the real site.
 
     Stop the original site first, or both sites will check domains and send notifications. Running
-    processes notice the change within seconds.
+    processes notice the change within seconds. As after a restore, only operators get in and
+    notifications wait, until you run `db dismiss-restore`.
 
     Also run this command on a database that you recovered without `ppcfetch restore`. Future news
     then gets higher positions than any that API clients have seen, so they miss nothing.
@@ -299,7 +301,10 @@ def _go_live(reason: str | None, *, as_json: bool) -> None:
 @reason_option
 @json_option
 def _dismiss_restore(reason: str | None, *, as_json: bool) -> None:
-    """Stop `doctor` and the console from repeating the checklist of a restore."""
+    """Open the site after a restore, and send the notifications that have waited.
+
+    First repeat the changes that the restore has undone; `doctor` shows the checklist.
+    """
     with _open_database() as engine, engine.begin() as connection:
         changed = dismiss_restore_notice(
             connection, audit_entry(AuditAction.DISMISS_RESTORE, reason).record
@@ -327,9 +332,7 @@ def _print_notice(notice: RestoreNotice | None, warning: str) -> None:
     if notice:
         tasks = (f"  - {task}" for task in notice.checklist)
         click.echo("\n".join((notice.summary, "", notice.request, *tasks, "", *notice.effects)))
-        click.echo(
-            "`doctor` and the console repeat this until you run: ppcfetch db dismiss-restore"
-        )
+        click.echo("To dismiss this notice when you are done, run: ppcfetch db dismiss-restore")
     if warning:
         click.echo(f"\n{warning}")
 

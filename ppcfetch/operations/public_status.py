@@ -18,7 +18,7 @@ from ppcfetch.pool import Pool
 MAX_COUNTED_CHECKS = 10_000
 """The cap on the counts of active checks, and of checks that ended in the last day."""
 
-# The three excluded alarms concern only operators. `state <> 'active'` matches a partial index.
+# The excluded alarms do not delay checks. `state <> 'active'` matches a partial index.
 _SELECT_SUMMARY = text("""
 SELECT clock_timestamp() AS now,
     (SELECT count(*) FROM (
@@ -28,7 +28,9 @@ SELECT clock_timestamp() AS now,
         ORDER BY finished_at DESC LIMIT 1) AS last_done,
     EXISTS (
         SELECT FROM alarms WHERE began_at IS NOT NULL AND ended_at IS NULL
-            AND name NOT IN ('backup_fails', 'certificate_expires', 'mixed_releases')
+            AND name NOT IN (
+                'backup_fails', 'certificate_expires', 'closed_after_restore', 'mixed_releases'
+            )
     ) AS has_alarm,
     EXISTS (SELECT FROM workers WHERE expires_at > clock_timestamp()) AS has_workers
 """)

@@ -36,6 +36,7 @@ def test_a_restored_backup_of_real_ads_waits_for_its_source(
     assert deployment.run("backup", "ads.backup")[0] == 0
     deployment.database = databases.empty()
     assert deployment.run("restore", "ads.backup")[0] == 0
+    deployment.run("db", "dismiss-restore")
 
     worker = deployment.start_worker()
     deployment.start_site(PPCFETCH_REGISTRATION="open")

@@ -65,6 +65,7 @@ def test_a_restore_with_a_changed_or_forgotten_setting_makes_no_news(
     deployment.database = databases.empty()
     deployment.settings["PPCFETCH_ONLY_COUNTRY"] = "FR"
     assert deployment.run("restore", "ads.backup")[0] == 0
+    deployment.run("db", "dismiss-restore")
     searches = deployment.requests()["total"]
 
     french = deployment.start_worker()

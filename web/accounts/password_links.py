@@ -21,6 +21,7 @@ from ppcfetch.infrastructure.mail import parse_address
 from ppcfetch.queue.sweep import try_chore
 from ppcfetch.words import _, duration
 from web.accounts.own_password import second_factors
+from web.http.after_restore import require_admission
 from web.http.notes import FlashMessage, set_flash
 from web.http.return_path import return_url
 from web.http.visitor import services, sign_in, site
@@ -68,7 +69,7 @@ def send() -> Response:
 def show_new(token: str) -> Response:
     """Show the form for a new password. The link stays valid until the form is submitted."""
     try:
-        return _new_password_form(services().links.owner(token))
+        return _new_password_form(_admitted_owner(token))
     except LinkExpired as expired:
         return forgotten_form(HTTPStatus.GONE, str(expired))
 
@@ -82,7 +83,7 @@ def set_new(token: str) -> Response:
     passwords, links = services().passwords, services().links
     password = request.form.get("password", "")
     try:
-        user = links.owner(token)
+        user = _admitted_owner(token)
         # The count is None if the user has no second factor.
         needs_code = second_factors().recovery_codes_left(user.id) is not None
         method = "password link"  # how the user signed in, for the audit log
@@ -167,6 +168,13 @@ def require_reachable(email: EmailAddress) -> None:
                 " before the @. Please use another address."
             )
         )
+
+
+def _admitted_owner(token: str) -> User:
+    """Return the user whose password a link sets. Raises: LinkExpired, ClosedAfterRestore."""
+    user = services().links.owner(token)
+    require_admission(user)
+    return user
 
 
 def _new_password_form(user: User, problem: str | None = None) -> Response:

@@ -25,6 +25,7 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.words import _, duration
 from web.accounts.own_password import INCORRECT_PASSWORD, knows_password, second_factors
 from web.accounts.password_links import LINK_SENT_MESSAGE, report_revoked, send_link
+from web.http.after_restore import require_admission
 from web.http.return_path import return_url
 from web.http.visitor import (
     await_code,
@@ -88,6 +89,7 @@ def send_sign_in() -> Response:
         return sign_in_form(HTTPStatus.UNPROCESSABLE_ENTITY, WRONG_CREDENTIALS)
     if account.is_disabled:
         return sign_in_form(HTTPStatus.FORBIDDEN, DISABLED)
+    require_admission(account.user)
     # Rehash a password that was stored with older hashing parameters.
     if passwords.is_outdated(account.password_hash):
         services().users.rehash(account, passwords.hash(password))

@@ -21,6 +21,7 @@ from werkzeug.exceptions import (
 from werkzeug.wrappers import Response as BaseResponse
 
 from ppcfetch.errors import (
+    ClosedAfterRestore,
     InvalidAdvertiser,
     InvalidDomain,
     InvalidFilter,
@@ -104,7 +105,7 @@ def install(app: Flask, forms: Mapping[str, FormRenderer]) -> None:
                 response = show_unsent(status, _with_request_id(status, text))
             else:
                 response = _redirect_back(status, text, error)
-        response = response or _error_page(status, text)
+        response = response or _error_page(status, _title_of(status, error), text)
         response.headers.extend(_headers_of(error))
         return response
 
@@ -141,7 +142,9 @@ def _status_of(error: Exception) -> int:
 
 def _specific_message(error: Exception) -> str | None:
     """Return a message about this error for users, or None to use the status's default text."""
-    if isinstance(error, InvalidDomain | InvalidFilter | NotAllowedNow | ReleaseOutdated):
+    if isinstance(
+        error, ClosedAfterRestore | InvalidDomain | InvalidFilter | NotAllowedNow | ReleaseOutdated
+    ):
         return str(error)
     if isinstance(error, FormExpired | ForeignForm | OtherAccount | TooManyRequests):
         return error.description
@@ -215,13 +218,19 @@ def _with_request_id(status: int, text: str) -> str:
     return " ".join((text, _("Reference: {}").format(request_id())))
 
 
-def _error_page(status: int, text: str) -> Response:
+def _title_of(status: int, error: Exception) -> str:
+    if isinstance(error, ClosedAfterRestore):  # It may last for much longer than a moment.
+        return _("Closed for now")
+    return _default_explanation(status)[0]
+
+
+def _error_page(status: int, title: str, text: str) -> Response:
     keep_private()
     is_server_error = status >= HTTPStatus.INTERNAL_SERVER_ERROR
     body = render_template(
         "error.html",
         status=status,
-        title=_default_explanation(status)[0],
+        title=title,
         text=text,
         back=g.get("back"),  # a URL to return to, if the view has set one
         reference=request_id() if is_server_error else None,

@@ -2,7 +2,8 @@
 
 The database's origin says whether its ads are real or invented by the emulator, and whether it is a
 copy for a restore rehearsal (a drill). This overrides the start-up settings. The same periodic
-query detects that this release has become too old for the schema.
+query detects that this release has become too old for the schema, and that the site is closed after
+a restore.
 """
 
 from contextlib import suppress
@@ -16,6 +17,7 @@ from ppcfetch.archive.postgres.origin import AdKind, DataOrigin, read_origin
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.infrastructure.database.releases import why_outdated
+from ppcfetch.infrastructure.database.restored import is_closed_after_restore
 from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE
 from web.config import SiteConfig
 from web.domain_page.cache import PageCache
@@ -43,8 +45,12 @@ def install(app: Flask, catalogue: Catalogue) -> None:
             if monotonic() < recheck_at:
                 return
             with suppress(DatabaseUnavailable):
-                origin, outdated = catalogue.read(lambda db: (read_origin(db), why_outdated(db)))
-                config = replace(_apply_origin(initial, origin), outdated=outdated)
+                origin, outdated, is_closed = catalogue.read(
+                    lambda db: (read_origin(db), why_outdated(db), is_closed_after_restore(db))
+                )
+                config = replace(
+                    _apply_origin(initial, origin), outdated=outdated, is_closed=is_closed
+                )
                 if config != app.extensions["ppcfetch.site"]:
                     app.extensions["ppcfetch.site"] = config
                     app.extensions["ppcfetch.pages"] = PageCache(catalogue)

@@ -75,7 +75,7 @@ def show_overview() -> Response:
 
 @blueprint.post("/restore/dismiss")
 def _dismiss_restore() -> Response:
-    """Dismiss the checklist that is shown after a backup has been restored."""
+    """Dismiss the checklist that is shown after a restore, which opens the site."""
     with translate_db_errors(), ops_services().writing.begin() as connection:
         dismiss_restore_notice(connection, by_this_operator(AuditAction.DISMISS_RESTORE).record)
     return redirect_with_flash("ops.show_overview", _("The notice is dismissed."))
@@ -92,6 +92,7 @@ def _disabled_features() -> Iterator[tuple[str, str]]:
 def _collect_concerns(overview: ConsoleOverview) -> Iterator[OperatorConcern]:
     """Yield outages before mere delays, omitting alarms that would repeat another concern."""
     alarms = {alarm.name: alarm for alarm in overview.alarms}
+    alarms.pop("closed_after_restore", None)  # The page shows the restore's notice instead.
     if not overview.has_redis:
         alarms.pop("redis_away", None)
         yield OperatorConcern(

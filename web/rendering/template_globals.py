@@ -172,6 +172,7 @@ def _request_context() -> dict[str, object]:
         "contact": site().contact,
         "invented": site().invented,  # a demo with emulated ads
         "provider": site().source if site().source.is_billed else None,
+        "is_closed": site().is_closed,
         "source_problem": site().source_problem,
         "only_country": site().only_country,
         "is_drill": site().is_drill,  # a rehearsal of restoring a backup

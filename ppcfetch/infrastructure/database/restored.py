@@ -1,8 +1,9 @@
 """Make a database safe to use after a restore, and tell operators which changes to repeat.
 
 Two rows of the key-value table `facts` record a restore. `restore notice` exists until an operator
-dismisses the notice. `drill` marks a rehearsal: a copy that must send no mail or requests, as
-`ppcfetch.wiring.drill` describes.
+dismisses the notice. Meanwhile the site is *closed*: only operators get in, and notifications wait.
+`drill` marks a rehearsal: a copy that must send no mail or requests, as `ppcfetch.wiring.drill`
+describes. A drill is not closed until it goes live.
 
 A position is the serial number of a news event. API clients remember the last position that they
 saw, so a restored database must never reuse one.
@@ -52,6 +53,8 @@ class RestoreNotice:
 
     made_at: datetime
     restored_at: datetime
+    closes_site: bool = False
+    """False for a drill, and for a notice that was stored before release 0.17.0."""
 
     @classmethod
     def parse(cls, fact: str | None) -> "RestoreNotice | None":
@@ -90,10 +93,12 @@ class RestoreNotice:
     @property
     def effects(self) -> tuple[str, ...]:
         """The side effects of the restore that users will notice."""
-        return (
+        effects = (
             _("All sessions and open password links were ended: repeat open invitations."),
             _("News from after the backup may be sent again."),
         )
+        closure = _("Only operators get in and notifications wait, until this notice is dismissed.")
+        return (*effects, closure) if self.closes_site else effects
 
 
 def record_restore(
@@ -102,7 +107,8 @@ def record_restore(
     """Revoke sessions and password links, advance the positions, and record the restore."""
     connection.execute(_REVOKE_SESSIONS_AND_LINKS)
     connection.execute(_ADVANCE_POSITIONS)
-    notice = RestoreNotice(made_at, connection.execute(_SELECT_NOW).scalar_one())
+    now = connection.execute(_SELECT_NOW).scalar_one()
+    notice = RestoreNotice(made_at, now, closes_site=not as_drill)
     connection.execute(_DELETE_FACT, {"name": _DRILL})  # The backup may be that of a drill.
     for name in (_NOTICE, _DRILL) if as_drill else (_NOTICE,):
         connection.execute(_SET_FACT, {"name": name, "value": msgspec.json.encode(notice).decode()})
@@ -133,8 +139,14 @@ def read_restore_notice(connection: Connection) -> RestoreNotice | None:
     return RestoreNotice.parse(connection.scalar(_SELECT_FACT, {"name": _NOTICE}))
 
 
+def is_closed_after_restore(connection: Connection) -> bool:
+    """Return whether only operators may use the site, and notifications must wait."""
+    notice = read_restore_notice(connection)
+    return notice is not None and notice.closes_site
+
+
 def dismiss_restore_notice(connection: Connection, record: AuditWriter) -> bool:
-    """Remove the notice, and return whether there was one. This does not end a drill."""
+    """Remove the notice, which opens the site, and return whether there was one. A drill stays."""
     notice = RestoreNotice.parse(connection.scalar(_DELETE_FACT, {"name": _NOTICE}))
     if notice:
         record(connection, _audit_target(notice))

@@ -39,6 +39,7 @@ from ppcfetch.operations.alarms.queue import (
     stuck_pool,
 )
 from ppcfetch.operations.alarms.storage import (
+    closed_site,
     failing_backup,
     full_disk,
     large_evidence,
@@ -83,6 +84,7 @@ def build_alarm_causes(  # noqa: PLR0913 - all but two are keyword-only
     by_name["jobs_die"] = partial(dying_jobs, engine)
     by_name["mail_fails"] = partial(failing_mail, engine)
     by_name["backup_fails"] = partial(failing_backup, engine, backup_overdue, lease)
+    by_name["closed_after_restore"] = partial(closed_site, engine, lease)
     by_name["redis_away"] = partial(refusing_redis, redis)
     by_name["disk_full"] = partial(full_disk, engine, folder)
     by_name["evidence_large"] = hourly_while_healthy(

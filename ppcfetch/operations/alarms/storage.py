@@ -1,4 +1,4 @@
-"""Detect failing backups and a shortage of disk space or Redis memory.
+"""Detect failing backups, an unreviewed restore, and a shortage of disk space or Redis memory.
 
 `alarms.build_alarm_causes` registers these detectors. Each returns the current problem, or None.
 """
@@ -12,6 +12,7 @@ from sqlalchemy import Engine, text
 
 from ppcfetch.errors import StreamUnavailable, WaitReason
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.restored import is_closed_after_restore
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.alarms.problem import AlarmProblem
 from ppcfetch.operations.servers import (
@@ -46,6 +47,21 @@ def failing_backup(engine: Engine, overdue: timedelta, patience: timedelta) -> A
     with translate_db_errors(), engine.connect() as connection:
         message = read_backup_problem(connection, overdue) if overdue else None
     return AlarmProblem(message, lasted=patience) if message else None
+
+
+def closed_site(engine: Engine, patience: timedelta) -> AlarmProblem | None:
+    """Report that the site is closed after a restore.
+
+    The problem will not fix itself, so it is backdated by `patience`, the alarms' grace period.
+    """
+    with translate_db_errors(), engine.connect() as connection:
+        if not is_closed_after_restore(connection):
+            return None
+    return AlarmProblem(
+        "a backup was restored, so only operators get in and notifications wait; repeat the changes"
+        " that ppcfetch doctor lists, and then run: ppcfetch db dismiss-restore",
+        lasted=patience,
+    )
 
 
 def refusing_redis(redis: Redis) -> AlarmProblem | None:

@@ -15,8 +15,9 @@ from functools import partial
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.accounts.mail_blame import is_recipients_fault
-from ppcfetch.errors import MessageNotSent, MessageRefused, NotAllowedNow
+from ppcfetch.errors import MessageNotSent, MessageRefused, NotAllowedNow, NotYet
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.restored import is_closed_after_restore
 from ppcfetch.infrastructure.mail import Mail, MailServer, send
 from ppcfetch.queue.outcome import ATTEMPTS_IN_OUTAGE
 from ppcfetch.queue.postgres.kinds import JobStepStore
@@ -142,6 +143,11 @@ def send_message(
     task = run.lease.job.task
     with translate_db_errors(), database.connect() as connection:
         subscription = read_subscription(connection, task["subscription"])
+        if is_closed_after_restore(connection):  # The backup may have held this job.
+            raise NotYet(
+                "notifications wait until an operator has reviewed the restored site",
+                retry_after=FIRST_DELAY,
+            )
     if subscription is None or (subscription.next_at is None and not task["test"]):
         steps.save(run, {}, ended=True)
         return

@@ -15,6 +15,7 @@ from typing import Any
 from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.restored import is_closed_after_restore
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import NewJob
 from ppcfetch.queue.postgres.kinds import enqueue_jobs, promote
@@ -89,6 +90,7 @@ def queue_due(engine: Engine, every: timedelta | None = None) -> int:
 
     The queue's next sweep releases the jobs to workers. `every` is the interval at which watched
     domains should be checked; late checks are recorded first, so that notifications can name them.
+    Nothing is queued while the site is closed after a restore.
 
     Raises: DatabaseUnavailable.
     """
@@ -97,6 +99,8 @@ def queue_due(engine: Engine, every: timedelta | None = None) -> int:
     with translate_db_errors(), engine.begin() as connection:
         record_late_reasons(connection)
         _correct_times(connection)
+        if is_closed_after_restore(connection):
+            return 0
         # Decide without locks whether each subscription is sent, starts to wait or is left alone.
         candidates = read_candidates(connection)
         facts = read_due_facts(connection, [sub.id for sub in candidates])

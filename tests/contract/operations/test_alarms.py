@@ -17,7 +17,11 @@ from ppcfetch.archive.egress import DIRECT
 from ppcfetch.errors import StreamUnavailable, WaitReason
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.infrastructure.database.engine import NO_ROOM, make_engine
-from ppcfetch.infrastructure.database.restored import go_live, record_restore
+from ppcfetch.infrastructure.database.restored import (
+    dismiss_restore_notice,
+    go_live,
+    record_restore,
+)
 from ppcfetch.infrastructure.redis.keys import CONSUMER_GROUP, Keys
 from ppcfetch.operations.alarms import AlarmProblem, Alarms, Cause, build_alarm_causes
 from ppcfetch.operations.alarms.lifecycle import POSTING_LOCK_TTL
@@ -188,6 +192,7 @@ def test_jobs_that_waited_through_a_drill_get_time_to_start(commands: Commands) 
         record = OperatorAction("ann", AuditAction.RESTORE_DRILL).record
         record_restore(connection, datetime.now(UTC), record, as_drill=True)
         go_live(connection, OperatorAction("ann", AuditAction.GO_LIVE).record)
+        dismiss_restore_notice(connection, record)
 
     at_once = problems(commands)
     rig.passes(LEASE * STANDSTILL_LEASES + MOMENT)

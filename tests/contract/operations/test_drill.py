@@ -69,7 +69,7 @@ def test_alarms_are_shown_but_not_sent(drill, commands):
         assert ([alarm.name for alarm in alarms.noted()], received) == (["backup_fails"], [])
         commands.run("db", "go-live")
         alarms.watch()
-        assert len(received) == 1
+        assert len(received) == 2  # The second says that the site is closed.
 
 
 def test_a_database_that_goes_away_is_remembered_as_a_drill(drill, commands):

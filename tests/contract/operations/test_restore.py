@@ -93,7 +93,7 @@ def test_doctor_and_the_console_repeat_the_notice_until_it_is_dismissed(site, co
     mark_restored(site.engine)
     operator, doctor = site.signed_in(OPERATOR), commands.run("doctor")
 
-    assert doctor.exit_code == 0
+    assert (doctor.exit_code, "only operators get in" in doctor.stdout) == (1, True)
     for said in (doctor.stdout, operator.get("/ops").text):
         assert [topic for topic in (*TOPICS, "3 days old") if topic not in said] == []
 
@@ -184,6 +184,7 @@ def test_no_reader_misses_news_however_often_a_backup_is_restored(commands, data
             replace(commands, database_url=drill).run("db", "go-live")
         else:
             restore(url, BytesIO(content))
+        replace(commands, database_url=url).run("db", "dismiss-restore")
         news, *given = tell_of_a_stranger(url, commands.redis_url, stranger, position)
 
         assert stranger in str(news["events"])

@@ -10,16 +10,15 @@ Purchase" to $30, and "Stoves - $59" to "Hammocks - $29".
 
 import csv
 from datetime import UTC, datetime
-from io import BytesIO
 from pathlib import Path
 
 import pytest
 from lxml import html
 
-from ppcfetch.infrastructure.database.backup import restore
 from tests.contract.tracking.over_time.conftest import product  # noqa: F401 - a fixture
 from tests.contract.tracking.over_time.year.installation import DEFAULTS, Person
 from tests.support.logins import as_login
+from tests.support.restoring import restore_and_open
 
 pytestmark = pytest.mark.proof
 
@@ -33,7 +32,7 @@ def site(product):  # noqa: F811
     product.run("DROP SCHEMA public CASCADE")
     product.run("CREATE SCHEMA public")
     product.run("GRANT USAGE ON SCHEMA public TO PUBLIC")
-    restore(product.postgres.url, BytesIO(BACKUP))
+    restore_and_open(product.postgres.url, BACKUP)
     for part in ("site", "workers"):
         as_login(product.postgres.url, part)
     then = datetime(2024, 1, 2, 20, tzinfo=UTC)

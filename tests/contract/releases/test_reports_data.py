@@ -5,15 +5,14 @@ e-mail, and Ben's was due six hours later. Ann had a logo and two client links, 
 Oakhollow's rise to A$411. Her check of ads-450.example had stopped after three pages.
 """
 
-from io import BytesIO
 from pathlib import Path
 
 import pytest
 from lxml import html
 
-from ppcfetch.infrastructure.database.backup import restore
 from tests.bench.market.agency import MAIL_HOUR, open_agency
 from tests.support.logins import as_login
+from tests.support.restoring import restore_and_open
 
 BACKUP = Path(__file__).with_name("0.7.0-reports.backup").read_bytes()
 DAY, PARTIAL = 21, "ads-450.example"
@@ -27,7 +26,7 @@ def agency(empty_database_url, redis_url):
         made.site.run("GRANT USAGE ON SCHEMA public TO PUBLIC")
         made.emulator.calls.archive.show_market(0, DAY, None)
         made.set_clock(DAY, MAIL_HOUR + 1)
-        restore(empty_database_url, BytesIO(BACKUP))
+        restore_and_open(empty_database_url, BACKUP)
         for part in ("site", "workers"):
             as_login(empty_database_url, part)
         made.person.sign_in()

@@ -13,7 +13,7 @@ import psycopg
 import pytest
 
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.infrastructure.database.backup import _copy_all, restore
+from ppcfetch.infrastructure.database.backup import _copy_all
 from ppcfetch.infrastructure.database.engine import maintenance_engine
 from ppcfetch.infrastructure.embedded import running
 from ppcfetch.wiring.local_stack import free_port
@@ -23,6 +23,7 @@ from tests.e2e.deployment import Deployment
 from tests.e2e.loopback import ask
 from tests.e2e.test_up import up
 from tests.e2e.visitor import Visitor
+from tests.support.restoring import restore_and_open
 from tests.support.servers.chosen import ChosenPostgres
 from tests.support.servers.clocked import clocked_postgres
 from tests.support.servers.embedded import libpq, short_folder
@@ -80,7 +81,7 @@ def test_a_backup_opens_whole_and_the_news_that_was_owed_arrives_once(redis_url,
         clocked_postgres(folder / "postgres", MONDAY) as server,
         mailbox() as box,
     ):
-        restore(server.url, BytesIO(BACKUP))
+        restore_and_open(server.url, BACKUP)
         deployment = Deployment(tmp_path, server.url, redis_url, program=("-c", ANY_CLOCK))
         deployment.settings |= {
             "PPCFETCH_MAIL_URL": f"smtp://127.0.0.1:{box.port}",

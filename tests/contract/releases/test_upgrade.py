@@ -19,6 +19,7 @@ from tests.browser.test_brand_alerts import settle
 from tests.contract.releases.test_data import assert_every_row_is_stored, tables
 from tests.e2e.deployment import Deployment
 from tests.e2e.visitor import PASSWORD
+from tests.support.restoring import restore_and_open
 from tests.support.servers.clocked import clocked_postgres
 from tests.support.servers.embedded import Databases, libpq, short_folder, tune
 from tests.support.servers.mail import mailbox
@@ -50,7 +51,7 @@ def databases():
 
 @pytest.fixture
 def restored(empty_database_url):
-    made = restore(empty_database_url, BytesIO(BACKUP))
+    made = restore_and_open(empty_database_url, BACKUP)
     assert made.left_out == ("my_notes", "my_notes_id_seq")
     return empty_database_url
 

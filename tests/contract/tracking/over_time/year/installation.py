@@ -26,7 +26,7 @@ from ppcfetch.fetching.refresh.fetch import WALK
 from ppcfetch.fetching.walk.checkpoint import Checkpoint
 from ppcfetch.fetching.walk.postgres.page_write import PostgresPages
 from ppcfetch.infrastructure.clock import SystemClock
-from ppcfetch.infrastructure.database.backup import back_up, restore
+from ppcfetch.infrastructure.database.backup import back_up
 from ppcfetch.operations.shared_settings import record_shared_settings
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Lease
@@ -54,6 +54,7 @@ from tests.contract.tracking.over_time.year.model import id_of, wording_of
 from tests.support.archives.emulated import LoneRun
 from tests.support.fakes.tables import LIMITS
 from tests.support.logins import as_login
+from tests.support.restoring import restore_and_open
 from tests.support.servers.embedded import flush, migrate
 from tests.support.site import open_test_site, token_in
 from tests.support.wordings import judge_now
@@ -324,7 +325,7 @@ class Installation:
         self.run("CREATE SCHEMA public")
         self.run("GRANT USAGE ON SCHEMA public TO PUBLIC")
         flush(self.redis_url)
-        restore(self.postgres.url, BytesIO(file.getvalue()))
+        restore_and_open(self.postgres.url, file.getvalue())
         for part in ("site", "workers"):
             as_login(self.postgres.url, part)
 
