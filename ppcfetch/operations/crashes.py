@@ -21,7 +21,6 @@ from ppcfetch.pool import Pool
 _MIN_CRASH_FREE_LEASES = 20
 """The shortest crash-free period, in lease durations. A death is only recorded when the next worker
 starts, which Kubernetes may delay by five minutes."""
-_MIN_LISTED_JOBS = 10
 
 # One row per pool in a crash loop. `runs` has a row per dead worker, and `earlier_death` is the
 # pool's first death in the hour up to that worker's. HAVING looks for a worker that started after
@@ -43,19 +42,20 @@ HAVING bool_or(earlier_death <= started_at AND now() - died_at < least(
 ORDER BY pool
 """)
 
-# One row per active job with several recoveries in the last hour and no crash-free period since.
-_SELECT_REPEATEDLY_RECOVERED_JOBS = text("""
-SELECT id, kind, subject, times, (SELECT coalesce(max(threads), 0) FROM workers) AS most_threads
+# One row per job that was recovered in the last hour, the most often recovered first.
+_SELECT_RECOVERED_JOBS = text("""
+SELECT id, kind, subject, times,
+    -- The job is still active, and has had no crash-free period since its last recovery.
+    state IN ('queued', 'running') AND now() - last_at < greatest(
+        3 * (last_at - first_at) / greatest(times - 1, 1), CAST(:calm AS interval)
+    ) AS is_current
 FROM (
     SELECT job_id AS id, count(*) AS times, min(recovered_at) AS first_at,
         max(recovered_at) AS last_at
     FROM recoveries
     WHERE pool = ANY(CAST(:pools AS text[])) AND recovered_at > now() - interval '1 hour'
-    GROUP BY job_id HAVING count(*) > 1
+    GROUP BY job_id
 ) recovered JOIN jobs USING (id)
-WHERE state IN ('queued', 'running') AND now() - last_at < greatest(
-    3 * (last_at - first_at) / greatest(times - 1, 1), CAST(:calm AS interval)
-)
 ORDER BY times DESC, id
 """)
 _MIN_LOOP_RECOVERIES = 3
@@ -66,13 +66,15 @@ def describe_crash_loop(connection: Connection, lease: timedelta) -> str | None:
     """Return which workers keep dying and what to do about it; None if no worker does."""
     parameters = {"pools": list(map(str, Pool)), "calm": lease * _MIN_CRASH_FREE_LEASES}
     pools = connection.execute(_SELECT_CRASHING_POOLS, parameters).all()
-    jobs = connection.execute(_SELECT_REPEATEDLY_RECOVERED_JOBS, parameters).all()
-    if not pools and all(job.times < _MIN_LOOP_RECOVERIES for job in jobs):
+    jobs = connection.execute(_SELECT_RECOVERED_JOBS, parameters).all()
+    if not pools and not any(map(_is_looping, jobs)):
         return None
     clauses = list(map(_describe_deaths, pools)) or ["jobs keep losing their workers"]
     clauses.append("look for crashes or a lack of memory in the workers' logs")
-    if jobs:
-        clauses.append(_describe_jobs(jobs))
+    if suspect := _find_suspect(jobs):
+        clauses.append(_describe_suspect(suspect))
+    elif jobs:
+        clauses.append("if one job stands out as the cause later, ppcfetch status will name it")
     return "; ".join(clauses)
 
 
@@ -84,16 +86,26 @@ def _describe_deaths(pool: Any) -> str:
     )
 
 
-def _describe_jobs(jobs: Sequence[Any]) -> str:
-    """List at least as many jobs as one worker runs, since its crash implicates them all."""
-    listed_jobs = jobs[: max(_MIN_LISTED_JOBS, jobs[0].most_threads)]
-    labels = [
-        f"job {job.id} ({describe_kind(job.kind)} {job.subject}) {job.times:,} times"
-        for job in listed_jobs
-    ]
-    if omitted := len(jobs) - len(listed_jobs):
-        labels.append(f"and {omitted:,} more")
+def _is_looping(job: Any) -> bool:
+    return bool(job.is_current and job.times >= _MIN_LOOP_RECOVERIES)
+
+
+def _find_suspect(jobs: Sequence[Any]) -> Any | None:
+    """Return the looping job that was recovered more often than every other, if there is one.
+
+    A crash interrupts all jobs of a worker, so a tie proves nothing. Nor does a lead of two to one:
+    the harmless jobs may simply have been taken over first. Finished jobs count in the comparison,
+    so that cancelling the faulty job does not put the blame on the next.
+    """
+    if not jobs or not _is_looping(jobs[0]):
+        return None
+    leader, *others = jobs
+    return leader if all(job.times < leader.times for job in others) else None
+
+
+def _describe_suspect(job: Any) -> str:
     return (
-        f"recovered within an hour: {', '.join(labels)}; these may only have shared a worker, so"
-        " stop a job (ppcfetch cancel JOB) only if its count alone keeps rising in ppcfetch status"
+        f"job {job.id} ({describe_kind(job.kind)} {job.subject}) has lost its worker"
+        f" {job.times:,} times within an hour, more often than any other; if that count keeps"
+        f" rising in ppcfetch status, stop the job: ppcfetch cancel {job.id}"
     )

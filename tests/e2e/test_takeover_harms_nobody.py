@@ -98,7 +98,7 @@ def test_a_job_that_crashes_after_progress_is_slow_and_told_and_its_neighbours_f
     jobs = deployment.query("SELECT state FROM jobs WHERE kind = 'walk' AND id > 1")
     assert [job["state"] for job in jobs] == ["done"] * len(SMALL)
     deployment.start_worker()  # The other pool's worker lives long enough to sweep.
-    wait_until(lambda: "hour: job 1 " in (alarm() or ""), describe="an alarm names the job")
+    wait_until(lambda: "; job 1 " in (alarm() or ""), describe="an alarm names the job")
     assert min(b - a for a, b in pairwise(takeovers())).total_seconds() >= lease
     assert deployment.run("cancel", "1")[0] == 0
     wait_until(lambda: "job 1 " not in (alarm() or ""), describe="the alarm no longer names it")

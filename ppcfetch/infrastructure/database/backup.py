@@ -110,6 +110,8 @@ _SET_SEQUENCE = text("SELECT setval(quote_ident(:name)::regclass, :value)")
 _SELECT_EPOCH = text("SELECT value FROM facts WHERE name = 'epoch'")
 _RENEW_EPOCH = text("UPDATE facts SET value = gen_random_uuid() WHERE name = 'epoch'")
 """The epoch is a random ID that Redis also stores. Changing it makes the workers refill Redis."""
+_FORGET_RUNNING_WORKERS = text("DELETE FROM worker_runs WHERE died_at IS NULL")
+"""The workers that ran during the backup are gone, but must not count as crashed."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -184,6 +186,7 @@ def restore(
             rows, left_out = _copy_all(connection, lines)
         connection.execute(_RENEW_EPOCH)
         migrate.upgrade_within(connection)
+        connection.execute(_FORGET_RUNNING_WORKERS)
         record_restore(connection, _parse_made_at(header), record, as_drill=as_drill)
         tables = ", ".join(row.quoted for row in connection.execute(_SELECT_TABLES))
         connection.exec_driver_sql(f"ANALYZE {tables}")

@@ -205,7 +205,7 @@ def dying_jobs(engine: Engine) -> AlarmProblem | None:
 
 
 def crash_loop(engine: Engine, lease: timedelta = timedelta(minutes=1)) -> AlarmProblem | None:
-    """Report workers that keep dying, and the jobs that keep losing their workers."""
+    """Report workers that keep dying, and the job that may be the cause."""
     with translate_db_errors(), engine.connect() as connection:
         message = describe_crash_loop(connection, lease)
     return AlarmProblem(message) if message else None

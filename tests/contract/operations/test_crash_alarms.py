@@ -1,14 +1,18 @@
 """What operators are told when workers die: the true cause, for as long as it lasts."""
 
+from contextlib import closing
 from datetime import timedelta
 from functools import partial
+from io import BytesIO
 from itertools import count
 
 import pytest
 
 from ppcfetch.archive.egress import DIRECT
+from ppcfetch.infrastructure.database.backup import restore
 from ppcfetch.infrastructure.redis.keys import CONSUMER_GROUP, Keys
 from ppcfetch.operations.alarms import Alarms
+from ppcfetch.operations.crashes import describe_crash_loop
 from ppcfetch.operations.monitoring.metrics import Metrics
 from ppcfetch.operations.servers.postgres import database_facts
 from ppcfetch.operations.stream_inspector import RedisInspector
@@ -16,8 +20,9 @@ from ppcfetch.queue.lease import LeaseHolder
 from ppcfetch.queue.outcome import Done, HandBack
 from ppcfetch.queue.postgres.sweep import register_worker
 from ppcfetch.queue.postgres.worker_runs import begin_run, forget_run, mark_dead_workers
-from tests.contract.database_rig import LEASE, MOMENT
+from tests.contract.database_rig import LEASE, MOMENT, RealRig
 from tests.contract.operations.test_alarms import STREAM, problems
+from tests.contract.operations.test_restore import backup_of
 from tests.contract.queue.postgres.test_crash_loops import crash
 
 PIDS = count(100)
@@ -42,33 +47,35 @@ def queue(rig, number):
 
 
 @pytest.mark.proof
-def test_jobs_that_shared_a_dying_worker_are_all_listed_and_none_is_blamed(commands):
+def test_a_job_is_named_only_once_it_has_lost_more_workers_than_any_other(commands):
     rig = commands.database
-    jobs = queue(rig, 4)
+    harmless, faulty = queue(rig, 2)
     for _ in range(3):
         start(rig)
-        crash(rig, *jobs)
-    tie = crash_loop(commands)
-    crash(rig, jobs[-1])
-    rising = crash_loop(commands)
-    commands.run("cancel", "4")
-    cancelled = crash_loop(commands)
+    crash(rig, harmless, faulty, times=2)
+    crash(rig, harmless)  # The next worker has taken over the harmless job first.
+    unclear = [crash_loop(commands)]
+    crash(rig, faulty)
+    crash(rig, harmless, faulty)
+    unclear.append(crash_loop(commands))
+    crash(rig, faulty)
+    named = crash_loop(commands)
+    commands.run("cancel", str(faulty))
+    unclear.append(crash_loop(commands))
     rig.passes(20 * LEASE)
 
-    assert tie.count(" 2 times") == 4
-    assert "hour: job 4 (check shop-3.example) 3 times, job 1 " in rising
-    assert "job 4" not in cancelled
-    assert all("(ppcfetch cancel JOB) only if" in message for message in (tie, rising, cancelled))
+    assert [message for message in unclear if "shop-" in message or "cancel" in message] == []
+    assert "job 2 (check shop-1.example) has lost its worker 4 times" in named
+    assert ("shop-0" in named, named.endswith("ppcfetch cancel 2")) == (False, True)
     assert crash_loop(commands) is None
 
 
 @pytest.mark.proof
-def test_a_job_that_outlives_three_workers_is_listed_with_a_whole_workers_jobs(commands):
+def test_a_job_that_outlives_three_workers_begins_the_alarm(commands):
     """No worker has started again here, so only the recoveries show the loop."""
     rig = commands.database
-    rig.let_in(window=20)
-    start(rig, threads=11)
-    jobs = queue(rig, 12)
+    start(rig)
+    jobs = queue(rig, 3)
     crash(rig, *jobs, times=3)
     twice = crash_loop(commands)
     crash(rig, jobs[-1])
@@ -76,7 +83,19 @@ def test_a_job_that_outlives_three_workers_is_listed_with_a_whole_workers_jobs(c
 
     assert twice is None
     assert message.startswith("jobs keep losing their workers")
-    assert (message.count(" times"), "and 1 more;" in message) == (11, True)
+    assert (message.count("shop-"), "job 3 " in message) == (1, True)
+
+
+def test_one_crash_and_a_restore_are_no_loop(commands, empty_database_url):
+    start(commands.database)
+    start(commands.database)
+    restore(empty_database_url, BytesIO(backup_of(commands.database_url)))
+
+    with closing(RealRig(empty_database_url)) as restored:
+        start(restored)
+        with restored.engine.connect() as connection:
+            assert describe_crash_loop(connection, LEASE) is None
+        assert restored.run("SELECT count(died_at) FROM worker_runs") == [(1,)]
 
 
 @pytest.mark.proof
