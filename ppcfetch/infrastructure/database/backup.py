@@ -384,6 +384,8 @@ def _read_tables(
         or not isinstance(section.get("sequences"), dict)
     ):
         raise PpcFetchError(DAMAGED)
+    if not rows:  # Releases before 0.16.2 could copy the wrong schema.
+        raise PpcFetchError("the backup holds no data: use another one")
     return rows, section["sequences"]
 
 

@@ -99,6 +99,7 @@ def test_what_cannot_be_restored_is_named_and_changes_nothing(
         whole[: len(whole) // 2]: "incomplete or damaged",
         gzip.compress(lines[: len(lines) // 2]): "incomplete or damaged",
         gzip.compress(newer): "newer release",
+        gzip.compress(lines.partition(b"\n")[0] + b'\n{"sequences": {}, "rows": 0}\n'): "no data",
     }
 
     for content, why in wrong.items():
