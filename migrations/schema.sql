@@ -674,7 +674,8 @@ DECLARE
 BEGIN
     -- An ad that left the archive while it was running may never have paused.
     PERFORM FROM fetches
-    WHERE id = OLD.last_fetch_id AND finished_at < OLD.last_shown + interval '71 hours';
+    WHERE id = OLD.last_fetch_id
+        AND coalesce(as_of, finished_at) < OLD.last_shown + interval '71 hours';
     IF NOT FOUND THEN
         -- The added days shown say when the ad resumed between the two checks.
         INSERT INTO ad_pauses VALUES (
@@ -1402,6 +1403,9 @@ CREATE TABLE fetches (
     promoted_at timestamp with time zone,
     promoted_by bigint,
     promoted_from text,
+    as_of timestamp with time zone,
+    has_recent_gap boolean DEFAULT false NOT NULL,
+    fills_gap boolean DEFAULT false NOT NULL,
     CONSTRAINT fetches_kind_check CHECK ((kind = ANY (ARRAY['full'::text, 'refresh'::text]))),
     CONSTRAINT fetches_state_check CHECK ((state = ANY (ARRAY['active'::text, 'done'::text, 'partial'::text, 'failed'::text, 'cancelled'::text])))
 );
@@ -1468,7 +1472,7 @@ COMMENT ON COLUMN fetches.is_doubted IS 'True if the check found none or almost 
 
 COMMENT ON COLUMN fetches.needs_consent IS 'True if the check stopped with ads still unread, normally at its spending limit. If it is the domain''s latest check, it can continue once somebody agrees to the cost.';
 
-COMMENT ON COLUMN fetches.broke_off IS 'True if Google''s list of ads was judged to be cut short, because it ended far below the total that Google reported. The domain''s earlier ad count is considered too; see ppcfetch/fetching/refresh/list_end.py. The check then ends as "partial", unless the list has stayed short for so long (14 days) that it is accepted as complete.';
+COMMENT ON COLUMN fetches.broke_off IS 'True if Google''s list of ads ended below its total, or had an unusable page; see ppcfetch/fetching/refresh/reading.py. The check then ends as "partial", or as "done" if the previous check broke off too.';
 
 COMMENT ON COLUMN fetches.promoted_at IS 'The time from which the check counts towards the usage limits of the user in promoted_by. If promoted_by is null, it is when the check was given priority from the command line. Null if neither is recorded.';
 
@@ -1476,13 +1480,21 @@ COMMENT ON COLUMN fetches.promoted_by IS 'A user (users.id) whose usage limits t
 
 COMMENT ON COLUMN fetches.promoted_from IS 'The check''s previous requester (jobs.requester), saved when a background check gets priority because a user opens the domain''s page. A value here means that the user in promoted_by only visited the page, rather than asking for priority. Null if no such visitor is recorded.';
 
+COMMENT ON COLUMN fetches.as_of IS 'When a delayed check read the top of Google''s list of ads. Its result describes that time. Null if the result describes finished_at, or if the check has not ended.';
+
+COMMENT ON COLUMN fetches.has_recent_gap IS 'True if the check may have missed running ads, so that it proves nothing about ads that have stopped or gone; see ppcfetch/fetching/refresh/reading.py.';
+
+COMMENT ON COLUMN fetches.fills_gap IS 'True if the check has read ads that earlier complete checks had missed. Old ads that it finds are not new.';
+
 CREATE VIEW complete_checks AS
  SELECT id,
     domain,
     finished_at,
     kind,
     start_mark,
-    is_doubted
+    is_doubted,
+    COALESCE(as_of, finished_at) AS checked_at,
+    has_recent_gap
    FROM fetches
   WHERE ((state = 'done'::text) AND (NOT shrunk));
 
@@ -1512,7 +1524,10 @@ CREATE TABLE domains (
     partly_read_at timestamp with time zone,
     early_count bigint,
     early_count_day date,
-    is_early_count_exact boolean DEFAULT false NOT NULL
+    is_early_count_exact boolean DEFAULT false NOT NULL,
+    stays_short boolean DEFAULT false NOT NULL,
+    gap_before timestamp with time zone,
+    gap_after timestamp with time zone
 );
 
 COMMENT ON TABLE domains IS 'One row is a domain whose ads somebody has asked ppcfetch to fetch, with its totals and the times of its latest checks. A check is one update of its ads from Google''s ad archive. An advertiser that is looked up directly also has a row here, under its ID.';
@@ -1521,7 +1536,7 @@ COMMENT ON COLUMN domains.domain IS 'The registrable domain in ASCII (Punycode),
 
 COMMENT ON COLUMN domains.created_at IS 'When this row was created by a request for the domain''s ads.';
 
-COMMENT ON COLUMN domains.checked_at IS 'When the last complete check of the domain''s ads ended. A complete check is any row of fetches with the state "done", even one that only had to read the recent ads. Null if there has been none.';
+COMMENT ON COLUMN domains.checked_at IS 'The time that the domain''s last complete check describes: its end or, if it was delayed, when it read the most recently shown ads. A complete check is any row of fetches with the state "done", even one that only had to read the recent ads. Null if there has been none.';
 
 COMMENT ON COLUMN domains.attempted_at IS 'When the last check of the domain''s ads ended, whether or not it succeeded. Cancelling a bulk import leaves this time unchanged. Null if no end has been recorded.';
 
@@ -1564,6 +1579,12 @@ COMMENT ON COLUMN domains.early_count IS 'A provisional number of running ads, c
 COMMENT ON COLUMN domains.early_count_day IS 'The day, in US Pacific time, for which the provisional number of running ads in early_count was counted. Null if no such count was made.';
 
 COMMENT ON COLUMN domains.is_early_count_exact IS 'True if the provisional count in early_count includes all running ads of the domain. False if it is only a lower bound, or if there is no count.';
+
+COMMENT ON COLUMN domains.stays_short IS 'True if Google''s list of the domain''s ads keeps breaking off, so that counts of its ads are lower bounds. A check that reads the whole list resets it.';
+
+COMMENT ON COLUMN domains.gap_before IS 'Ads that were last shown before this time may be missing, because Google''s list has always broken off there. Null if a check has read the older ads.';
+
+COMMENT ON COLUMN domains.gap_after IS 'If not null, the last complete check may have missed running ads, so that counts are lower bounds, and the ads'' last-shown dates are reliable only up to this time.';
 
 CREATE VIEW check_sizes AS
  SELECT domains.domain,

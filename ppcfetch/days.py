@@ -39,12 +39,15 @@ def today_in(zone: ZoneInfo) -> date:
     return datetime.now(UTC).astimezone(zone).date()
 
 
-def first_new_day(found_on: date, compared_on: date) -> date:
+def first_new_day(found_on: date, compared_on: date, *, after_gap: bool = False) -> date:
     """Return the earliest first-shown day for which a newly found ad counts as new.
 
     That is 30 days before `found_on`, the day of the check that found the ad. After a long time
     without checks, it is the start of the week up to `compared_on`, the day of the previous check.
+    If that check may have missed ads (`after_gap`), only the ads that began since then are new.
     """
+    if after_gap:
+        return compared_on
     return min(found_on - MAX_LISTING_DELAY, compared_on - RECENT_PERIOD + timedelta(days=1))
 
 

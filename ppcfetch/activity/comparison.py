@@ -7,7 +7,8 @@ A trend arrow needs a big difference between the two numbers as printed. But an 
 three days after its last showing, so replacing all ads briefly doubles the count; and a count can
 be low because Google's archive lists ads late. An arrow for a single day's count therefore also
 needs the *levels* (counts without those three days) to agree, and a fall to have lasted two weeks.
-Ads that were removed from the archive never cause a down arrow.
+Ads that were removed from the archive never cause a down arrow, and periods whose counts have a gap
+are not compared at all.
 """
 
 from collections.abc import Mapping, Sequence
@@ -49,7 +50,7 @@ class Comparison:
     is_fall_by_removal: bool = False
     """Whether the numbers show a fall only because ads have left the archive."""
     is_lower_bound: bool = False
-    """Whether `ads` is a low count from the latest check, which late-listed ads often raise."""
+    """Whether checks have missed ads, or `ads` is a low last count, which late ads often raise."""
 
     @property
     def difference(self) -> int:
@@ -103,12 +104,15 @@ def compare(activity: Activity, first: date, last: date, *, is_over: bool = Fals
     average = activity.average(first, last) if is_over else None
     ads = activity.running_on(day) if average is None else average
     is_outdated = average is None and is_count_outdated(activity, first, last)
-    before = None if ads is None or is_outdated else activity.average(*earlier)
+    is_comparable = not is_outdated and activity.completeness.covers(earlier[0], day)
+    before = activity.average(*earlier) if ads is not None and is_comparable else None
     result = Comparison(first, last, day, earlier, ads, average is not None, is_outdated, before)
+    result = replace(result, is_lower_bound=activity.completeness.is_lower_bound)
     if ads is None or before is None or not (direction := result.difference):
         return result
     is_latest = average is None and day >= activity.checked_on - _DAY
-    result = replace(result, is_lower_bound=is_latest and direction < 0 < ads)
+    if is_latest and direction < 0 < ads:
+        result = replace(result, is_lower_bound=True)
     removed = _lost_by_removal(activity, result) if direction < 0 else 0
     # Show no arrow if the fall disappears once removed ads are taken out of the baseline.
     if _big_change_sign(max(before - removed, 0), ads) != direction:

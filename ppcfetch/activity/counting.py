@@ -41,7 +41,8 @@ SELECT min(day) FROM (
 """)
 
 # One row per relevant check: its ID, and how far back it or any later check has read. Checks that
-# found suspiciously few ads (`shrunk`, `is_doubted`) are ignored. The branches of `reaches` are:
+# found suspiciously few ads (`shrunk`, `is_doubted`), or have a recent gap, are ignored. The
+# branches of `reaches` are:
 # - Short checks ('refresh'), which read back to `until`.
 # - The latest full check (`walked_in`). It may have ended early without any sign, so it is trusted
 #   only back to the oldest ad that it found, and for the ads that were running: those shown within
@@ -49,8 +50,9 @@ SELECT min(day) FROM (
 # - The full check before it, and the last takedown of almost all ads. Both cover the whole year.
 _SELECT_CHECK_REACHES = text("""
 WITH checks AS (
-    SELECT id, kind, until, lost, lag(start_mark) OVER (ORDER BY id) AS previous_mark
+    SELECT id, kind, until, broke_off, lag(start_mark) OVER (ORDER BY id) AS previous_mark
     FROM fetches WHERE domain = :domain AND state = 'done' AND NOT shrunk AND NOT is_doubted
+        AND NOT has_recent_gap
 ), reaches AS (
     SELECT id, until AS reach FROM checks WHERE kind = 'refresh' AND until IS NOT NULL
     UNION ALL
@@ -64,10 +66,12 @@ WITH checks AS (
                 ORDER BY last_shown NULLS FIRST LIMIT 1
             ) oldest
         )
-    ) FROM domains WHERE domain = :domain
+    ) FROM domains
+    WHERE domain = :domain AND (SELECT has_recent_gap FROM fetches WHERE id = walked_in) IS NOT true
     UNION ALL
     SELECT max(id), :horizon FROM checks
-    WHERE kind = 'full' AND id < (SELECT walked_in FROM domains WHERE domain = :domain)
+    WHERE kind = 'full' AND NOT broke_off
+        AND id < (SELECT walked_in FROM domains WHERE domain = :domain)
     UNION ALL
     SELECT max(fetch_id), :horizon FROM events
     WHERE domain = :domain AND kind = 'taken_down' AND advertiser_id IS NULL
@@ -127,9 +131,11 @@ WITH vanished AS MATERIALIZED (
     FROM (SELECT DISTINCT last_fetch_id FROM alike WHERE NOT is_listed) unlisted
     LEFT JOIN fetches kept ON kept.id = last_fetch_id
     LEFT JOIN fetch_times pruned ON pruned.fetch_id = last_fetch_id, LATERAL (
-        SELECT {archive_day_sql("coalesce(kept.finished_at, pruned.finished_at)")} - :first_day, (
-            SELECT {archive_day_sql("finished_at")} - :first_day FROM fetches
-            WHERE domain = :domain AND id > kept.id AND state = 'done' ORDER BY id LIMIT 1
+        SELECT {archive_day_sql("coalesce(kept.as_of, kept.finished_at, pruned.finished_at)")}
+            - :first_day, (
+            SELECT {archive_day_sql("coalesce(as_of, finished_at)")} - :first_day FROM fetches
+            WHERE domain = :domain AND id > kept.id AND state = 'done' AND NOT has_recent_gap
+            ORDER BY id LIMIT 1
         )
     ) AS checks (seen, missed)
 ), judged AS (

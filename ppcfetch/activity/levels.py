@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from datetime import date, timedelta
 from functools import cached_property
 from itertools import zip_longest
+from typing import NamedTuple
 
 from ppcfetch.activity.thresholds import (
     BIG_SHARE,
@@ -32,6 +33,20 @@ _MIN_DAYS_BEHIND = 2
 def is_big_difference(one: int, other: int) -> bool:
     """Return whether two numbers of ads differ by enough to be worth reporting."""
     return abs(one - other) >= max(MIN_CHANGE_ADS, BIG_SHARE * max(one, other))
+
+
+class Completeness(NamedTuple):
+    """Which of a domain's daily counts include all ads; see `ppcfetch.fetching.refresh.gaps`."""
+
+    is_lower_bound: bool = False
+    """Whether the checks may have missed ads, so that every count is shown as a minimum."""
+    first_day: date = date.min
+    last_day: date = date.max
+    """No gap in the checks affects the counts from `first_day` to `last_day`."""
+
+    def covers(self, first: date, last: date) -> bool:
+        """Return whether the counts of a period are free of gaps, so that they can be compared."""
+        return self.first_day <= first and last <= self.last_day
 
 
 @dataclass(frozen=True)
@@ -63,6 +78,7 @@ class Activity:
     """The running ads that a check no longer found in the archive, by day index."""
     unseen: Mapping[int, int] = field(default_factory=dict)
     """The removed ads that no longer count but may still have been running, by day index."""
+    completeness: Completeness = Completeness()  # noqa: RUF009 - it is immutable
 
     @property
     def running_ads(self) -> int:

@@ -21,6 +21,7 @@ from ppcfetch.activity.recount import recount
 from ppcfetch.activity.rules import (
     find_acts,
     find_return,
+    is_false_rise,
     is_undone,
     stays_low,
     usual_level,
@@ -63,6 +64,28 @@ def revise_acts(
     added = [*corrections, *find_acts(by_format, [*kept.values(), *corrections], since)]
     new = (recount(by_format, total, act) for act in added)
     return _Revision(kept, withdrawn, [act for act in new if not is_undone(total, act)])
+
+
+def find_contradicted(
+    by_format: Mapping[AdFormat, Series],
+    known: Mapping[int, DatedAct],
+    reviewed: Collection[int],
+    since: int,
+) -> Collection[int]:
+    """Return the event IDs, among `reviewed`, of the acts that the counts contradict.
+
+    An unnoticed gap in earlier checks can cause such acts. Falls from day `since` on are left to
+    `revise_acts`, together with their returns, because it may redate or correct them instead.
+    """
+    total, contradicted = sum_series(by_format.values()), set[int]()
+    ending_a_stop = {key for stop in known.values() for key in _return_after(stop, known)}
+    for key in reviewed:
+        stored = known[key]
+        if stored.day + stored.act.days <= since and is_undone(total, stored):
+            contradicted |= {key, *_return_after(stored, known)}
+        elif key not in ending_a_stop and is_false_rise(by_format, total, stored):
+            contradicted.add(key)
+    return contradicted
 
 
 def _contradicting_days(total: Series, fall: DatedAct) -> list[int]:

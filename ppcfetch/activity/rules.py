@@ -90,6 +90,37 @@ def is_undone(total: Series, known: DatedAct) -> bool:
     return median_low(levels[fortnight]) > limits.UNDONE_SHARE * usual_level(levels, known.day)
 
 
+def is_false_rise(by_format: Mapping[AdFormat, Series], total: Series, known: DatedAct) -> bool:
+    """Return whether ads that were found later disprove a known launch, new format or return.
+
+    Only ads that are still listed count against the act, and removed ads count for it. So an act
+    stays valid if the archive merely removes ads.
+    """
+    kind, day, act = known
+    if not MONTH <= day <= TODAY_INDEX:
+        return False
+    if kind is Kind.ADS_LAUNCHED:
+        pairs = ((total.regular, total.whole), (total.listed, total.stored))
+        has_grown = all(
+            _has_grown(_recent_level(before, day), max(after[day : day + WEEK]))
+            for before, after in pairs
+        )
+        return not (has_grown and _is_burst(sum(total.began[day : day + WEEK]), total, day))
+    if kind is Kind.FORMAT_NEW:
+        formats = by_format.keys() & set(act.new_formats or act.started)
+        return bool(formats) and all(
+            any(_preceding(by_format[name].listed, day, act.absent_days)) for name in formats
+        )
+    absence = _preceding(total.listed, day, act.absent_days)
+    return kind is Kind.ADS_RESUMED and bool(absence) and median_low(absence) > 0
+
+
+def baseline_start(known: DatedAct) -> int:
+    """Return the earliest day whose counts must be complete, or else they may invent the act."""
+    days = {Kind.ADS_LAUNCHED: limits.PACE_DAYS, Kind.FORMAT_NEW: limits.FORMAT_UNUSED}
+    return known.day - days.get(known.kind, 0)
+
+
 def find_return(by_format: Mapping[AdFormat, Series], fall: DatedAct) -> DatedAct | None:
     """Detect the return that ends a stop. The result is None for a cutback."""
     if fall.kind is not Kind.ADS_STOPPED:
@@ -111,6 +142,13 @@ def ongoing_stop(acts: Iterable[DatedAct]) -> DatedAct | None:
 def _has_grown(before: int, after: int) -> bool:
     """Return whether a level has risen as much as a launch requires."""
     return after >= max(limits.LAUNCH_GROWTH * before, before + limits.MIN_LAUNCH_ADS)
+
+
+def _is_burst(ads: int, total: Series, day: int) -> bool:
+    """Return whether so many ads starting in the week from `day` on are far more than usual."""
+    earlier = _preceding(total.starts, day, limits.PACE_DAYS)
+    weekly_average = WEEK * sum(earlier) / len(earlier)
+    return ads >= max(limits.MIN_LAUNCH_ADS, limits.LAUNCH_PACE * weekly_average)
 
 
 def _detect_return(year: _Year, day: int) -> DatedAct | None:
@@ -165,10 +203,9 @@ def _detect_launch(year: _Year, day: int) -> DatedAct | None:
     if not (starts[day] and MONTH <= day <= TODAY_INDEX - LAG_DAYS):
         return None
     # Require enough new ads, a first day with more than stray ads, and no other launch nearby.
-    week_starts, earlier = starts[day : day + WEEK], _preceding(starts, day, limits.PACE_DAYS)
-    weekly_average = WEEK * sum(earlier) / len(earlier)
+    week_starts = starts[day : day + WEEK]
     if (
-        sum(week_starts) < max(limits.MIN_LAUNCH_ADS, limits.LAUNCH_PACE * weekly_average)
+        not _is_burst(sum(week_starts), year.total, day)
         or week_starts[0] < limits.STRAY_SHARE * max(week_starts)
         or year.between(day - limits.LAUNCH_GAP + 1, day + limits.LAUNCH_GAP - 1, Kind.ADS_LAUNCHED)
     ):

@@ -13,7 +13,7 @@ import msgspec
 from sqlalchemy import Connection, text
 
 from ppcfetch.activity.counts import TODAY_INDEX, ActivityCounts, sum_series
-from ppcfetch.activity.levels import Activity
+from ppcfetch.activity.levels import Activity, Completeness
 from ppcfetch.activity.running import RunningAds
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.domains.domain_name import DomainName
@@ -61,6 +61,7 @@ class _StoredSeries(msgspec.Struct):
     resumed: Mapping[int, int] = {}
     removed: Mapping[int, int] = {}
     unseen: Mapping[int, int] = {}
+    completeness: Completeness = Completeness()
 
 
 _SERIES_DECODER = msgspec.json.Decoder(_StoredSeries)
@@ -104,6 +105,7 @@ def store_activity(
     fetch_id: int,
     checked_on: date,
     tracked_from: date,
+    completeness: Completeness,
 ) -> None:
     """Replace a domain's activity by what was counted after a check."""
     formats, total = counts.by_format.items(), sum_series(counts.by_format.values())
@@ -120,6 +122,7 @@ def store_activity(
         resumed=_to_sparse(total.resumed),
         removed=_to_sparse(total.removed),
         unseen=_to_sparse(total.unseen),
+        completeness=completeness,
     )
     # How many days before the check ads were shown, the most recent day first.
     showing_ages = (age for age, level in enumerate(reversed(total.listed)) if level)

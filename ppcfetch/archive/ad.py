@@ -58,10 +58,6 @@ class Ad:
     preview: Preview
 
 
-MIN_COMPLETE_FRACTION = 0.75
-"""Search results that end with less than this fraction of the expected ads count as truncated."""
-
-
 @dataclass(frozen=True, slots=True)
 class TotalRange:
     """The archive's count of matching ads: exact below 100, else a range such as 200 to 300."""
@@ -84,6 +80,8 @@ class Query:
     """Only ads shown on this platform, such as ``youtube``."""
     bypasses_cache: bool = field(default=False, compare=False)
     """Whether a provider must query the archive again, rather than use its free cached response."""
+    repeats_if_empty: bool = field(default=False, compare=False)
+    """Whether an empty first page is requested again, because no later check would doubt it."""
     is_retried: bool = field(default=False, compare=False)
     """Whether the caller retries an empty page after a cursor, so a provider's client need not."""
 
@@ -122,3 +120,14 @@ class ArchivePage:
     """The advertiser that was searched for, if it has no ads but the archive knows it."""
     is_full: bool = field(default=False, compare=False)
     """Whether the response had as many rows as requested, including any that the parser dropped."""
+    dropped_rows: int = field(default=0, compare=False)
+    """The rows that the parser dropped, because they were unreadable or of another domain."""
+
+    @property
+    def is_mostly_unusable(self) -> bool:
+        """Whether about half of the rows or more were dropped or have no last-shown time.
+
+        A single such row never counts, because real listings have them.
+        """
+        unusable = self.dropped_rows + sum(ad.last_shown is None for ad in self.ads)
+        return unusable > 1 and 2 * unusable >= len(self.ads) + self.dropped_rows - 1

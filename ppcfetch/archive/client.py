@@ -131,10 +131,14 @@ class ArchiveClient:
     def _verified_page(
         self, egress: Route, query: Query, cursor: str | None, deadline: float
     ) -> ArchivePage:
-        """Request a page, retry once after an empty body, and verify an empty result."""
-        try:
+        """Request a page, and verify an empty result.
+
+        The request is sent once more after an empty body, or if the query `repeats_if_empty`.
+        """
+        page = None
+        with suppress(EmptyBody):
             page = self._page(egress, query, cursor, deadline)
-        except EmptyBody:
+        if page is None or (query.repeats_if_empty and is_empty_response(page)):
             self._rule_out_block(egress, deadline, afresh=query.expects_ads)
             self._on_extra(egress.name)
             try:

@@ -27,11 +27,9 @@ from ppcfetch.catalogue.window import (
     read_matching_ads,
     read_matching_outlines,
 )
-from ppcfetch.catalogue.words import describe_cut_list
 from ppcfetch.days import archive_day, end_of, start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.postgres.early_counts import read_early_counts
-from ppcfetch.fetching.refresh.postgres.list_end import read_cut_lists
 from ppcfetch.verdicts.rule import Verdict
 from ppcfetch.verdicts.store import MARKED_OTHER
 
@@ -111,10 +109,6 @@ def fill_domain_page(
             start_of(as_of.recent + timedelta(days=1)),
         ),
     )
-    # A complete check gets no chart if the archive cut its listing short.
-    is_uncounted = page.complete and page.activity is None
-    if is_uncounted and (cut_list := read_cut_lists(connection, [domain.name]).get(domain.name)):
-        page = replace(page, why_no_chart=describe_cut_list(cut_list))
     if domain.advertiser_id:
         page = replace(page, named=read_named_domains(connection, domain.advertiser_id, as_of))
     # Finally, load the ads that match the user's filters into `choice`.
@@ -163,7 +157,7 @@ def as_of_page(page: DomainPage, on: date | None = None) -> AsOf:
     """
     if on is not None:
         return AsOf.past(on)
-    checked_at = page.complete.finished_at if page.complete else None
+    checked_at = page.complete.checked_at if page.complete else None
     return AsOf(archive_day(checked_at or page.now))
 
 

@@ -15,7 +15,6 @@ from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import UNEXPECTED
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
-from ppcfetch.fetching.refresh.list_end import ListingSize
 from ppcfetch.words import _, day, number, plural, shown_day
 
 FORMAT_LABELS = {
@@ -88,15 +87,6 @@ def describe_disorder(page: DomainPage) -> str:
         "The archive lists these ads out of order. While that lasts, each check has to read all of"
         " them, which takes more searches."
     )
-
-
-def describe_cut_list(listing: ListingSize) -> str:
-    """Explain that a complete check has no chart because the archive's listing ended early."""
-    template = _(
-        "The archive has listed only {} of at least {} ads. The chart follows once a check"
-        " gets the rest."
-    )
-    return template.format(number(listing.ads), number(listing.total))
 
 
 def describe_state(fetch: Fetch, *, is_job_queued: bool = False) -> str:

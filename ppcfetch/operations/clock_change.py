@@ -58,6 +58,7 @@ _CORRECTIONS = (
     """,
     "UPDATE suggestion_requests SET asked_at = now() WHERE asked_at > now()",
     "UPDATE domains SET continued_at = now() WHERE continued_at > now()",
+    "UPDATE domains SET gap_after = now() WHERE gap_after > now()",
     "UPDATE domains SET partly_read_at = now() WHERE partly_read_at > now()",
     "DELETE FROM standstills WHERE ended_at > now()",
     "UPDATE suggestions SET read_at = now() WHERE read_at > now()",

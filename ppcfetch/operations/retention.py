@@ -94,8 +94,7 @@ DELETE FROM jobs WHERE state = 'dead' AND id IN (
 # One row per check older than `:age`, after the cursor (`:at`, `:id`). `ripe` means that the check
 # may be deleted, which is so if the domain has a later check, with these exceptions:
 # - The domain's last complete check (`complete_fetch_id`) stays.
-# - Checks since then that ended far short of the expected ads (`broke_off`) stay, because they show
-#   how long the archive's listing has been short.
+# - Checks since then whose listing `broke_off` stay, because the next check is compared with them.
 # - A followed domain keeps one old complete check, as the baseline for what was new in the next.
 # All checks are `ripe` if the domain has no ads, no followers and no check within `:age`.
 _SELECT_OLD_FETCHES = text(f"""

@@ -151,7 +151,7 @@ class ProviderClient(ArchiveClient, ABC):
         # A caller that retries by itself needs neither our retry nor a fresh control query.
         if cursor is not None and query.is_retried:
             query = replace(query, expects_ads=False)
-        elif is_empty_response(page) and (query.expects_ads or cursor is not None):
+        elif is_empty_response(page) and (query.expects_ads or query.repeats_if_empty or cursor):
             self._on_extra(egress.name)
             page = self._page(egress, replace(query, bypasses_cache=True), cursor, deadline)
         if not is_empty_response(page):

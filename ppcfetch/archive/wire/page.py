@@ -82,7 +82,12 @@ def build_archive_page(answer: WirePage, reader: RowReader) -> ArchivePage:
     if total is None and answer.rows and answer.lower is None and answer.upper is None:
         anomalies.note("page without a total")
     return ArchivePage(
-        ads, next_cursor, total, anomalies.warnings(), is_full=len(rows) >= PAGE_SIZE
+        ads,
+        next_cursor,
+        total,
+        anomalies.warnings(),
+        is_full=len(rows) >= PAGE_SIZE,
+        dropped_rows=reader.dropped,
     )
 
 

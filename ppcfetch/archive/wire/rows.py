@@ -40,6 +40,8 @@ class RowReader:
     findings: Anomalies = field(default_factory=Anomalies)
     foreign: int = field(init=False, default=0)
     """How many rows were left out because they belong to another domain or advertiser."""
+    dropped: int = field(init=False, default=0)
+    """How many rows were unreadable or foreign."""
     _max_timestamp: int = field(init=False)
 
     def __post_init__(self) -> None:
@@ -52,7 +54,9 @@ class RowReader:
         """
         rows = list(rows)
         ads: dict[tuple[str, str], Ad] = {}
-        for ad in self._parse_rows(rows):
+        parsed = list(self._parse_rows(rows))
+        self.dropped = len(rows) - len(parsed)
+        for ad in parsed:
             key = (ad.advertiser_id, ad.creative_id)
             existing = ads.get(key)
             if existing:

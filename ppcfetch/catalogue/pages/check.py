@@ -7,8 +7,9 @@ with the previous complete check, meaning the last one that did not stop or fail
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from typing import Any
 
-from sqlalchemy import Connection, TextClause, text
+from sqlalchemy import Connection, Row, TextClause, text
 
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, stored_ad
@@ -29,8 +30,9 @@ ARCHIVE_DATE_MARGIN = timedelta(days=1)
 
 # The first complete check of a domain has none before it, so nothing is new in it.
 _SELECT_PREVIOUS_CHECK = text("""
-SELECT id, finished_at FROM complete_checks
-WHERE domain = :domain AND id < :id ORDER BY id DESC LIMIT 1
+SELECT id, checked_at, (SELECT fills_gap FROM fetches WHERE id = :id) AS had_gap
+FROM complete_checks WHERE domain = :domain AND id < :id AND NOT has_recent_gap
+ORDER BY id DESC LIMIT 1
 """)
 
 # Selects the ads that the checks :first_id to :id added or changed; {column} holds that check's ID.
@@ -126,9 +128,7 @@ def read_check(connection: Connection, domain: DomainName, fetch_id: int) -> Che
     ).one_or_none()
     if previous is None:
         return CheckPage(fetch, None)
-    new_parameters = _new_ads_parameters(fetch, previous.id, previous.finished_at) | {
-        "count": MAX_ADS_PER_FORMAT
-    }
+    new_parameters = _new_ads_parameters(fetch, previous) | {"count": MAX_ADS_PER_FORMAT}
     changed_parameters = new_parameters | {
         "first_id": fetch.id,
         "start": "-infinity",
@@ -136,7 +136,7 @@ def read_check(connection: Connection, domain: DomainName, fetch_id: int) -> Che
     }
     return CheckPage(
         fetch=fetch,
-        before=previous.finished_at,
+        before=previous.checked_at,
         new=_read_check_ads(connection, _SELECT_NEW, new_parameters),
         changed=_read_check_ads(connection, _SELECT_CHANGED, changed_parameters),
     )
@@ -148,32 +148,33 @@ def read_outcome(connection: Connection, fetch: Fetch) -> CheckOutcome:
     previous = connection.execute(_SELECT_PREVIOUS_CHECK, check).one_or_none()
     if previous is None:
         return CheckOutcome()
-    parameters = _new_ads_parameters(fetch, previous.id, previous.finished_at)
+    parameters = _new_ads_parameters(fetch, previous)
     added_count = connection.scalar(_COUNT_ADDED, parameters)
     if not added_count:
-        return CheckOutcome(previous.finished_at)
+        return CheckOutcome(previous.checked_at)
     format_rows = connection.execute(_COUNT_NEW, parameters).all()
     new_ads = sum(row.new_ads for row in format_rows)
     reached_limit = any(row.looked_at == MAX_SCANNED_PER_FORMAT for row in format_rows)
-    return CheckOutcome(previous.finished_at, new_ads, reached_limit and new_ads < added_count)
+    return CheckOutcome(previous.checked_at, new_ads, reached_limit and new_ads < added_count)
 
 
-def _new_ads_parameters(
-    fetch: Fetch, previous_id: int, previous_end: datetime
-) -> dict[str, object]:
+def _new_ads_parameters(fetch: Fetch, previous: Row[Any]) -> dict[str, object]:
     """Return the SQL parameters that select the ads new since the previous complete check.
 
     A complete check includes the ads that stopped or failed checks found in between. Otherwise it
     would report "no new ads" for a period that had some.
     """
     ended_at = fetch.finished_at or fetch.asked_at
+    first_day = first_new_day(
+        archive_day(ended_at), archive_day(previous.checked_at), after_gap=previous.had_gap
+    )
     return {
         "domain": fetch.domain.name,
-        "first_id": previous_id + 1 if fetch.state is FetchState.DONE else fetch.id,
+        "first_id": previous.id + 1 if fetch.state is FetchState.DONE else fetch.id,
         "id": fetch.id,
         "formats": sorted(FORMATS_BY_CODE),
         "looked_at": MAX_SCANNED_PER_FORMAT,
-        "start": start_of(first_new_day(archive_day(ended_at), archive_day(previous_end))),
+        "start": start_of(first_day),
         "until": ended_at + ARCHIVE_DATE_MARGIN,
     }
 

@@ -6,14 +6,7 @@ comparison or news depends on it. `postgres.early_counts` stores it.
 """
 
 from dataclasses import dataclass
-from datetime import date, datetime, timedelta
-
-from ppcfetch.days import ARCHIVE_LAG, start_of
-from ppcfetch.fetching.refresh.fetch import REREAD_TOP_AFTER
-
-_MAX_READING_TIME = 2 * REREAD_TOP_AFTER
-"""A slower check is not exact, since unread ads move to pages that it has already read. The limit
-allows for one wait at a provider's hourly limit."""
+from datetime import date
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,16 +17,6 @@ class EarlyCount:
     day: date
     is_exact: bool = False
     """If false, `ads` is a lower bound."""
-
-
-def has_read_all_running(day: date, reached: datetime | None, took: timedelta) -> bool:
-    """Return whether a check has found every ad that was running on the day when it began.
-
-    `reached` is the oldest last-shown time read in order; `took` is how long the running ads took.
-    """
-    return (
-        reached is not None and reached < start_of(day - ARCHIVE_LAG) and took <= _MAX_READING_TIME
-    )
 
 
 def choose_count(stored: EarlyCount | None, found: EarlyCount, pages: int) -> EarlyCount:

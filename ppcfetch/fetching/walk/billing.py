@@ -5,10 +5,9 @@ by rereading the top. That would add a tenth to the bill, so it may be skipped. 
 those ads on its first page, or else does reread the top. Until then they are missing, and an
 advertiser with no other ad is reported one check late.
 
-A check that resumes over a day after it began does reread the top. Its first pages have old dates,
-so a domain whose running ads are all on those pages would seem to have stopped advertising. An hour
-would be too short: ordinary checks wait that long at a provider's hourly limit, and their extra
-passes can use up a small plan.
+A check that was delayed among the running ads spends one search on the top. If that page does not
+reach back to where the check began, its count is a lower bound until the next check. It reads no
+further, because those pages would wait at the provider's hourly limit too, and can use up a plan.
 """
 
 from collections.abc import Callable
@@ -24,7 +23,7 @@ from ppcfetch.queue.job import Job
 
 @dataclass(frozen=True, slots=True)
 class CheckHistory:
-    """What earlier checks of a domain have found."""
+    """What earlier checks of a domain have found, and how far the current check has got."""
 
     was_checked: bool = False
     """Whether any earlier check was complete."""
@@ -35,8 +34,8 @@ class CheckHistory:
     """Whether this check stored its last page over an hour ago."""
     found: int = 0
     """The ads that this check has found so far, each counted once."""
-    is_day_old: bool = False
-    """Whether this check began to read over a day ago."""
+    now: datetime | None = None
+    """The database's time."""
 
     def query_for(self, query: Query, job: Job, before: Checkpoint) -> Query:
         """Return the query for the next page, bypassing the provider's cache if it is a repeat."""

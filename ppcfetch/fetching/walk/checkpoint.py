@@ -7,6 +7,10 @@ The walk ends once a pass fits on one page, which is a consistent snapshot.
 
 Only after such a pass are stored ads reported as unseen. If ads move as fast as the walk reads, it
 gives up. The ads that it missed were shown after it began, so the domain's next check finds them.
+A walk that was held up does not try to catch up at all: it reads only the first page again.
+
+The walk notes how its passes went in a `Reading`, from which `refresh.reading` decides what the
+check knows.
 """
 
 from collections.abc import Mapping
@@ -15,10 +19,14 @@ from datetime import datetime
 from math import ceil
 from typing import Any
 
+import msgspec
+from msgspec.structs import replace as replace_struct
+
 from ppcfetch.archive.ad import ArchivePage
 from ppcfetch.archive.order import last_shown_times, listed_back_to, without_strays
 from ppcfetch.archive.wire.page import PAGE_SIZE
 from ppcfetch.errors import WaitReason
+from ppcfetch.fetching.refresh.reading import MAX_READING_TIME, ListingEnd, Reading
 from ppcfetch.queue.job import Job
 
 MAX_LAPS = 20
@@ -41,7 +49,8 @@ _GIVE_UP_EXTRA_PAGES = 20
 _CATCH_UP_RATIO = 0.75
 """A pass shorter than this fraction of the average pass shows that the walk is catching up."""
 
-_TIME_FIELDS = frozenset({"oldest", "newest", "until"})
+_TIME_FIELDS = frozenset({"oldest", "newest", "until", "read_at"})
+_READING_FIELDS = frozenset({"reading", "rereading"})
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,7 +72,14 @@ class Checkpoint:
     """The number of the current pass, from 0."""
     lap_pages: int = 0
     """The number of pages stored in this pass."""
+    read_at: datetime | None = None
+    """When the latest page arrived."""
+
     # What has happened so far.
+    reading: Reading = Reading()  # noqa: RUF009 - it is frozen
+    """How pass 0 went, dated by the latest pass that has caught up with the one before it."""
+    rereading: Reading = Reading()  # noqa: RUF009 - it is frozen
+    """How the current pass is going, unless it is pass 0."""
     whole: bool = False
     """Whether pass 0 reads, or has read, to the end of the listing."""
     dirty: bool = False
@@ -85,6 +101,8 @@ class Checkpoint:
     """The provider that issued the cursor; None if the archive itself did."""
     leaves_top: bool = False
     """Whether to save billed requests by not rereading the top after a short pass."""
+    is_held_up: bool = False
+    """Whether the walk was interrupted, so that it reads only one page of any further pass."""
     is_old: bool = False
     """Whether the cursor may have expired, because the walk was interrupted for a while."""
 
@@ -94,21 +112,25 @@ class Checkpoint:
         times = {
             name: datetime.fromisoformat(stored[name]) for name in _TIME_FIELDS & stored.keys()
         }
-        return cls(**{**stored, **times})
+        readings = {
+            name: msgspec.convert(stored[name], Reading) for name in _READING_FIELDS & stored.keys()
+        }
+        return cls(**{**stored, **times, **readings})
 
     def to_json(self) -> dict[str, Any]:
         """Return the fields that differ from their defaults, with times in ISO 8601."""
         values = {field.name: getattr(self, field.name) for field in fields(self)}
         return {
-            name: value.isoformat() if isinstance(value, datetime) else value
+            name: value.isoformat() if isinstance(value, datetime) else msgspec.to_builtins(value)
             for name, value in values.items()
-            if value not in {None, False}
+            if value not in {None, False, Reading()}
         }
 
     @property
     def saw_all(self) -> bool:
         """Whether this finished walk is certain to have found every ad in the listing."""
-        return self.whole and not self.dirty and self.lap_pages == 1
+        has_caught_up = not self.lap or self.reading.top_at == self.rereading.top_at
+        return self.whole and not self.dirty and self.lap_pages == 1 and has_caught_up
 
     @property
     def may_restart(self) -> bool:
@@ -124,6 +146,8 @@ class Checkpoint:
         return Checkpoint(
             until=self.until,
             lap=self.lap,
+            reading=self.reading if self.lap else Reading(),
+            is_held_up=self.is_held_up and self.lap > 0,
             whole=self.whole,
             dirty=self.dirty,
             restarted=True,
@@ -135,13 +159,32 @@ class Checkpoint:
         """Return the start of the same pass after a change of provider, counting no restart."""
         return replace(self.restart(), restarts=self.restarts, rejected_after=0)
 
+    def finish(self, *, has_fault: bool = False) -> "Checkpoint":
+        """Return the end of a walk that does not go on. A fault in pass 0 leaves a gap."""
+        has_gap = has_fault and not self.lap
+        reading = replace_struct(self.reading, end=ListingEnd.FAULT) if has_gap else self.reading
+        return replace(self, cursor=None, ended=True, reading=reading)
+
     def is_cycle(self, next_cursor: str | None) -> bool:
         """Return whether this pass has seen `next_cursor` before, so that it would never end."""
         return next_cursor is not None and next_cursor in {self.cursor, self.mark}
 
 
+@dataclass(frozen=True, slots=True)
+class RequestTimes:
+    """The database's time shortly before a request, and after its response. None if unknown."""
+
+    sent_at: datetime | None = None
+    received_at: datetime | None = None
+
+
 def checkpoint_after(
-    before: Checkpoint, page: ArchivePage, *, walk_pages: int = 0, found: int = 0
+    before: Checkpoint,
+    page: ArchivePage,
+    *,
+    walk_pages: int = 0,
+    found: int = 0,
+    times: RequestTimes = RequestTimes(),
 ) -> Checkpoint:
     """Return the checkpoint after a page that is about to be stored.
 
@@ -152,8 +195,8 @@ def checkpoint_after(
     `walk_pages` counts the pages of all passes, including this page, and `found` the distinct ads
     so far. With both, a walk that cannot catch up with the top ends before `MAX_LAPS`.
     """
-    times = last_shown_times(page.ads)
-    ordered_times = without_strays(times) or times
+    shown_times = last_shown_times(page.ads)
+    ordered_times = without_strays(shown_times) or shown_times
     at_end = page.next_cursor is None
     oldest = min(ordered_times, default=None) if at_end else listed_back_to(page.ads)
     dirty = before.dirty or not keeps_order(before, page)
@@ -178,10 +221,67 @@ def checkpoint_after(
         restarted=before.restarted,
         restarts=before.restarts,
         rejected_after=before.rejected_after,
-        ended=at_end or reached_until,
+        ended=at_end or reached_until or (before.is_held_up and before.lap > 0 and pages == 1),
         leaves_top=before.leaves_top,
+        is_held_up=before.is_held_up,
+        read_at=times.received_at,
     )
+    after = _with_reading(before, after, _note_page(before, after, page, times))
     return after if _cannot_catch_up(after, walk_pages, found) else _next_pass(after)
+
+
+def _note_page(
+    before: Checkpoint, after: Checkpoint, page: ArchivePage, times: RequestTimes
+) -> Reading:
+    """Return the reading of the current pass, after one more page."""
+    earlier = before.rereading if before.lap else before.reading
+    top_at, delayed_at = times.sent_at, None
+    if before.lap_pages:
+        top_at, delayed_at = earlier.top_at, earlier.delayed_at
+        is_late = top_at and times.received_at and times.received_at - top_at > MAX_READING_TIME
+        if is_late and delayed_at is None:
+            delayed_at = top_at if before.dirty else before.oldest or top_at
+
+    end = _end_of_pass(before, after, page, is_delayed=delayed_at is not None)
+    if before.lap_pages and earlier.end is ListingEnd.FAULT:
+        end = ListingEnd.FAULT
+    is_sound = end is not ListingEnd.FAULT and not after.dirty
+    return Reading(top_at, after.oldest if is_sound else earlier.back_to, delayed_at, end)
+
+
+def _end_of_pass(
+    before: Checkpoint, after: Checkpoint, page: ArchivePage, *, is_delayed: bool
+) -> ListingEnd:
+    """Return how a page ends the part of its pass that has no gap."""
+    if page.is_mostly_unusable:
+        return ListingEnd.FAULT
+    has_rows = bool(page.ads or page.dropped_rows)
+    # Only the first pass of a check may find an empty listing.
+    if not has_rows and (before.cursor or before.lap or page.next_cursor):
+        # During a delay, all remaining ads may have moved to the top.
+        may_be_over = is_delayed and page.next_cursor is None and not before.lap
+        return ListingEnd.UNSURE if may_be_over else ListingEnd.FAULT
+    if after.until and after.oldest and after.oldest < after.until:
+        return ListingEnd.FAR_ENOUGH
+    if page.next_cursor is not None:
+        return ListingEnd.NONE
+    return ListingEnd.UNSURE if page.is_full else ListingEnd.LAST_PAGE
+
+
+def _with_reading(before: Checkpoint, after: Checkpoint, current: Reading) -> Checkpoint:
+    """Store the reading of the `current` pass. A later pass that catches up redates the walk."""
+    if not after.lap:
+        return replace(after, reading=current)
+    is_sound = current.end is not ListingEnd.FAULT
+    if is_sound and after.newest == before.until:  # No ad has moved since the previous pass began.
+        reading = replace_struct(before.reading, top_at=current.top_at, delayed_at=None)
+    elif current.end in {ListingEnd.FAR_ENOUGH, ListingEnd.LAST_PAGE}:
+        reading = replace_struct(
+            before.reading, top_at=current.top_at, delayed_at=current.delayed_at
+        )
+    else:
+        reading = before.reading
+    return replace(after, reading=reading, rereading=current)
 
 
 def newest_on(page: ArchivePage) -> datetime | None:
@@ -244,9 +344,12 @@ def _cannot_catch_up(after: Checkpoint, walk_pages: int, found: int) -> bool:
 
 def _next_pass(after: Checkpoint) -> Checkpoint:
     """Return the start of the next pass if one is needed, else the checkpoint as it is."""
-    # A one-page pass has missed nothing. With `leaves_top`, any pass under 20 pages is accepted.
-    is_short = after.lap_pages < (_LONG_PASS_PAGES if after.leaves_top else 2)
-    if not after.ended or is_short or after.dirty or after.lap == MAX_LAPS:
+    # A one-page pass has missed nothing.
+    if not after.ended or after.lap_pages == 1 or after.dirty or after.lap == MAX_LAPS:
+        return after
+    # With `leaves_top`, a pass under 20 pages is accepted, unless it may lack running ads.
+    is_cheap = after.leaves_top and after.lap_pages < _LONG_PASS_PAGES
+    if is_cheap and not after.reading.may_lack_running_ads:
         return after
     # Many ads may share the newest time and fill several pages. If that time is unchanged, the
     # previous pass saw them all. A top without dates counts as unchanged, or passes would never
@@ -258,6 +361,9 @@ def _next_pass(after: Checkpoint) -> Checkpoint:
     return Checkpoint(
         until=top_time,
         lap=after.lap + 1,
+        read_at=after.read_at,
+        reading=after.reading,
+        is_held_up=after.is_held_up or is_cheap,
         whole=after.whole,
         restarted=after.restarted,
         restarts=after.restarts,

@@ -21,10 +21,13 @@ from ppcfetch.errors import (
     Retryable,
     WaitReason,
 )
+from ppcfetch.fetching.refresh.fetch import REREAD_TOP_AFTER
+from ppcfetch.fetching.refresh.reading import MAX_READING_TIME
 from ppcfetch.fetching.walk.billing import CheckHistory
 from ppcfetch.fetching.walk.checkpoint import (
     EMPTY_PAGE_ERROR,
     Checkpoint,
+    RequestTimes,
     checkpoint_after,
     has_doubted_reply,
     is_suspicious_end,
@@ -50,9 +53,17 @@ class WalkState:
     """The results of the domain's earlier checks; loaded only with a provider."""
     is_advertiser: bool = False
     had_ads: bool = False
-    """Whether earlier checks have found ads. Looked up only when the archive itself lists none."""
+    """Whether earlier checks have found ads."""
     found: int = 0
-    """The ads found so far. Looked up only when reading the top again takes several pages."""
+    """The ads found so far."""
+    times: RequestTimes = RequestTimes()  # noqa: RUF009 - it is frozen
+
+    @property
+    def is_held_up(self) -> bool:
+        """Whether the walk has been interrupted. Billed pages are worth a shorter limit."""
+        since, now = self.checkpoint.read_at or self.times.sent_at, self.times.received_at
+        max_pause = MAX_READING_TIME if self.provider else REREAD_TOP_AFTER
+        return self.checkpoint.is_held_up or bool(since and now and now - since > max_pause)
 
     @property
     def has_foreign_cursor(self) -> bool:
@@ -131,7 +142,10 @@ def _accept_page(walk: WalkState, page: ArchivePage) -> Store:
     if not keeps_order(before, page):
         warning = f"page {walk.job.pages + 1} is not ordered by when its ads were last shown"
         page = replace(page, warnings=(*page.warnings, warning))
-    after = checkpoint_after(before, page, walk_pages=walk.job.pages + 1, found=walk.found)
+    before = replace(before, is_held_up=walk.is_held_up)
+    after = checkpoint_after(
+        before, page, walk_pages=walk.job.pages + 1, found=walk.found, times=walk.times
+    )
     return Store(page, replace(after, provider=walk.provider) if after.cursor else after)
 
 

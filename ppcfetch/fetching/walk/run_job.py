@@ -27,6 +27,7 @@ from ppcfetch.fetching.refresh.fetch import WalkTask
 from ppcfetch.fetching.walk.billing import CheckHistory, Provider
 from ppcfetch.fetching.walk.checkpoint import (
     Checkpoint,
+    RequestTimes,
 )
 from ppcfetch.fetching.walk.fetch_page import (
     ArchiveAccess,
@@ -43,7 +44,6 @@ from ppcfetch.fetching.walk.next_step import (
     Store,
     WalkState,
     decide_next_step,
-    is_empty,
 )
 from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.queue.job import Job, JobState
@@ -52,6 +52,8 @@ from ppcfetch.queue.worker_ports import JobRun, retry_while_leased
 
 MAX_BARREN_PAGES = 2
 """How many consecutive pages may bring no new ad, beyond those explained by rereading."""
+_NO_PAGE = ArchivePage((), None, None)
+"""Stored in place of a response, to end a walk."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,14 +107,13 @@ def run_job(  # noqa: PLR0913 - all but one are named
     """Read and store a domain's ads, from the job's checkpoint to the end.
 
     Yields the progress after each stored page, and None at other moments when the run can safely be
-    stopped. A listing that never ends counts as complete if its reported total was found.
+    stopped. A listing that never ends counts as broken off.
 
     - `patience` is the longest wait in this thread; for longer waits the job is postponed.
     - `ask_above` is the number of pages after which a domain's first check stops for consent.
     - `meter` limits billed requests. It replaces all page limits except `is_newest_page`.
     - `provider` is the paid service that reads the archive for us, if any.
-    - `read_history` shows whether an empty first page is suspicious (without a provider). It also
-      counts the ads found, so that a walk that cannot keep up with the listing ends early.
+    - `read_history` gives the database's time, the ads found so far, and earlier checks' results.
 
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.
     """
@@ -122,42 +123,49 @@ def run_job(  # noqa: PLR0913 - all but one are named
     max_pages = None if meter else ask_above if task.is_unconfirmed else task.max_pages
     max_pages = 1 if task.is_newest_page else max_pages
     _enforce_page_limit(run.lease.job, before, max_pages)  # The last run may have been killed.
-    query = Query(task.domain, expects_ads=before.until is not None)
     provider_name = provider.name if provider else None
-    history = (
-        retry_while_leased(run, clock, partial(provider.read_history, task)) if provider else None
-    )
+    read_history = provider.read_history if provider else read_history
+    latest_history = partial(retry_while_leased, run, clock, partial(read_history, task))
+    history = latest_history()
+    query = Query(task.domain, expects_ads=before.until is not None)
+
     # `before` is the checkpoint before each request. After a long wait, its cursor may be expired.
-    before = replace(before, is_old=True) if history and history.has_waited else before
+    before = replace(before, is_old=True) if provider and history.has_waited else before
     # `billing` says when the top may be skipped. After a change to a free source, it saves nothing.
-    before = replace(before, leaves_top=False) if not history or history.is_day_old else before
+    before = before if provider else replace(before, leaves_top=False)
     while True:
+        job, sent_at = run.lease.job, history.now
         state = WalkState(
-            run.lease.job, before, provider_name, history, bool(task.domain.advertiser_id)
+            job,
+            before,
+            provider_name,
+            history if provider else None,
+            bool(task.domain.advertiser_id),
         )
-        # A later pass (`lap`) rereads the first pages. The ad count decides when it gives up.
-        if before.lap and before.lap_pages:
-            state = replace(
-                state, found=retry_while_leased(run, clock, lambda: read_history(task)).found
-            )
-        response = yield from _send_request(run, query, state, access)
-        if is_empty(response) and not provider:
-            state = replace(
-                state, had_ads=retry_while_leased(run, clock, lambda: read_history(task)).had_ads
-            )
-        match decide_next_step(state, response):
+        is_first_request = not (history.was_checked or history.had_ads or job.pages)
+        request = replace(query, repeats_if_empty=is_first_request)
+        response = yield from _send_request(run, request, state, access)
+        history = latest_history()
+        times = RequestTimes(sent_at, history.now)
+        state = replace(state, had_ads=history.had_ads, found=history.found, times=times)
+
+        step = (
+            Store(_NO_PAGE, before.finish())
+            if response is None
+            else decide_next_step(state, response)
+        )
+        match step:
             case AskAgain(error) | Fail(error):
                 raise error
             case StartFromTop(top):
                 before = top
             case Store(page, after):
                 progress = _store_page(run, page, after, pages=pages, clock=clock)
-                run.advanced(progress.job)
+                if not progress.ended and _is_endless(before, after, progress):
+                    end = after.finish(has_fault=True)
+                    progress = _store_page(run, _NO_PAGE, end, pages=pages, clock=clock)
                 if progress.ended:
                     yield progress
-                    return
-                if reason := _detect_endless_listing(before, after, progress):
-                    _require_all_ads(page, progress, reason)
                     return
                 _enforce_page_limit(progress.job, after, max_pages)
                 before = after
@@ -166,8 +174,11 @@ def run_job(  # noqa: PLR0913 - all but one are named
 
 def _send_request(
     run: JobRun, query: Query, state: WalkState, access: ArchiveAccess
-) -> Generator[None, None, Reply]:
-    """Send the walk's next request with a permit; return the page, or how the request failed."""
+) -> Generator[None, None, Reply | None]:
+    """Send the walk's next request with a permit; return the page, or how the request failed.
+
+    Return None if a held-up walk cannot afford to read the top again, which it can do without.
+    """
     if state.history:
         query = state.history.query_for(query, state.job, state.checkpoint)
     try:
@@ -182,6 +193,10 @@ def _send_request(
     except NoPermit:
         # Pass the checkpoint along, because a restart from the first page has not been stored yet.
         raise NoPermit(state.checkpoint.to_json()) from None
+    except NeedsConsent:
+        if state.checkpoint.is_held_up and state.checkpoint.lap:
+            return None
+        raise
     except (Permanent, ArchiveUnavailable, ArchiveThrottled) as failure:
         return failure
 
@@ -198,21 +213,24 @@ def _parse_job(job: Job) -> tuple[WalkTask, Checkpoint]:
 def _store_page(
     run: JobRun, page: ArchivePage, checkpoint: Checkpoint, *, pages: Pages, clock: Clock
 ) -> Progress:
-    return retry_while_leased(run, clock, lambda: pages.write_page(run.lease, page, checkpoint))
+    progress = retry_while_leased(run, clock, lambda: pages.write_page(run.lease, page, checkpoint))
+    run.advanced(progress.job)
+    return progress
 
 
-def _detect_endless_listing(before: Checkpoint, after: Checkpoint, progress: Progress) -> str:
-    """Return the reason why the walk would never end, or "" if it is making progress.
+def _is_endless(before: Checkpoint, after: Checkpoint, progress: Progress) -> bool:
+    """Return whether the walk would never end. Raises: ArchiveChanged if it has found no ad.
 
     A walk may reread its first pages in a later pass, so pages without a new ad are normal. But if
     the last new ad came on page 10, a pass that is still going after 12 pages (`lap_pages`) is
     endless. The counts come from the database, because a run may end after any page.
     """
-    if before.is_cycle(after.cursor) and not after.is_repeat:
-        return "the archive's cursors go in a circle"
-    if after.lap_pages >= progress.job.pages - progress.barren + MAX_BARREN_PAGES:
-        return "the archive's pages bring nothing new"
-    return ""
+    is_cycle = before.is_cycle(after.cursor) and not after.is_repeat
+    is_barren = after.lap_pages >= progress.job.pages - progress.barren + MAX_BARREN_PAGES
+    if (is_cycle or is_barren) and not progress.found:
+        # Field "2" of the archive's response is the cursor.
+        raise ArchiveChanged("the archive's pages have cursors, but no ads", field="2")
+    return is_cycle or is_barren
 
 
 def _enforce_page_limit(job: Job, checkpoint: Checkpoint, max_pages: int | None) -> None:
@@ -221,10 +239,3 @@ def _enforce_page_limit(job: Job, checkpoint: Checkpoint, max_pages: int | None)
     if has_more and max_pages is not None and job.pages >= max_pages:
         message = "there are many more ads: the rest is read when somebody asks for it"
         raise NeedsConsent(message)
-
-
-def _require_all_ads(page: ArchivePage, progress: Progress, why_endless: str) -> None:
-    """Raise ArchiveChanged unless an endless listing has delivered its reported total of ads."""
-    if page.total is None or progress.found < page.total.lower:
-        # Field "2" of the archive's response is the cursor.
-        raise ArchiveChanged(f"{why_endless} after page {progress.job.pages}", field="2")

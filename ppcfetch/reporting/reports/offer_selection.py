@@ -22,6 +22,7 @@ from sqlalchemy import Connection, Row, TextClause
 
 from ppcfetch.days import ACTIVE_PERIOD, archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.gaps import DATES_AS_OF_SQL
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.infrastructure.database.rows import as_named_tuples
 from ppcfetch.reporting.reports.period import DAY, ReportPeriod
@@ -54,7 +55,8 @@ SELECT name, string_to_array(accounts, ' ') AS owners, checked_on, removed_on,
         ELSE '-infinity' END AS steady_by
 FROM unnest(CAST(:domains AS text[]), CAST(:owners AS text[])) AS asked (name, accounts)
 CROSS JOIN LATERAL (
-    SELECT {archive_day_sql("checked_at")} AS checked_on FROM domains WHERE domain = name OFFSET 0
+    SELECT {archive_day_sql(DATES_AS_OF_SQL)} AS checked_on
+    FROM domains WHERE domain = name OFFSET 0
 ) checked
 CROSS JOIN LATERAL (
     SELECT max(day) AS removed_on FROM removals WHERE domain = name AND day <= :last
@@ -276,7 +278,7 @@ _SELECT_OFFER_DETAILS = planned_once(f"""
 SELECT nullif(run.first_day, '-infinity') AS first_day, nullif(since, '-infinity') AS since,
     shown.*, event.*,
     coalesce(nullif(run.last_day, 'infinity'), seen_on, (
-        SELECT {archive_day_sql("checked_at")} FROM domains WHERE domain = name
+        SELECT {archive_day_sql(DATES_AS_OF_SQL)} FROM domains WHERE domain = name
     )) AS last_day, (
         SELECT sum(
             started[width_bucket(:last, days)]

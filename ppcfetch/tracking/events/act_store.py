@@ -6,6 +6,7 @@ is an index into the daily counts, in which `TODAY_INDEX` is the day of the chec
 ads.
 """
 
+from collections.abc import Collection
 from dataclasses import dataclass, replace
 from datetime import date, timedelta
 
@@ -15,14 +16,14 @@ from sqlalchemy import Connection, text
 from ppcfetch.activity.act_ads import read_act_ads
 from ppcfetch.activity.acts import Act, DatedAct
 from ppcfetch.activity.counts import TODAY_INDEX, ActivityCounts
-from ppcfetch.activity.revision import revise_acts
-from ppcfetch.activity.rules import ongoing_stop
+from ppcfetch.activity.revision import find_contradicted, revise_acts
+from ppcfetch.activity.rules import baseline_start, ongoing_stop
 from ppcfetch.activity.thresholds import LOOKBACK_DAYS, MAX_NEWS_DAYS, WEEK
 from ppcfetch.news_kinds import Kind
 from ppcfetch.tracking.events.kinds import ACT_KINDS, MAX_AD_IDS
 
 _SELECT_ACTS = text("""
-SELECT id, kind, day, act FROM events
+SELECT id, kind, day, act, fetch_id FROM events
 WHERE domain = :domain AND kind = ANY(CAST(:kinds AS text[])) AND act IS NOT NULL
     AND NOT is_withdrawn
 """)
@@ -61,6 +62,12 @@ class CountedCheck:
     """The first day that no earlier check has covered; None if nobody is to be notified."""
     has_earlier_rules: bool = False
     """Whether the stored acts were written by an earlier version of the counting rules."""
+    complete_from: date = date.min
+    """The first day whose count no gap affects."""
+    fills_past: bool = False
+    """Whether this is the first count since a gap in the past was filled."""
+    reviews_from_id: int | None = None
+    """After a whole, full check: the earliest check whose acts are withdrawn if contradicted."""
 
     def index_of(self, day: date) -> int:
         """Return the index of a day in the series of this check."""
@@ -71,14 +78,25 @@ def write_acts(connection: Connection, check: CountedCheck, counts: ActivityCoun
     """Add the new acts of a domain, and correct the stored ones without making them news again."""
     rows = connection.execute(
         _SELECT_ACTS, {"domain": check.domain, "kinds": list(map(str, ACT_KINDS))}
-    )
+    ).all()
     stored_acts = {
         row.id: DatedAct(Kind(row.kind), check.index_of(row.day), msgspec.convert(row.act, Act))
         for row in rows
     }
     since = check.index_of(check.counted_before) - LOOKBACK_DAYS if check.counted_before else 0
-    kept, withdrawn, new_acts = revise_acts(counts.by_format, stored_acts, since)
-    for event_id in withdrawn:
+    contradicted: Collection[int] = ()
+    if check.reviews_from_id is not None:
+        reviewed = [row.id for row in rows if row.fetch_id >= check.reviews_from_id]
+        contradicted = find_contradicted(counts.by_format, stored_acts, reviewed, since)
+    kept, withdrawn, new_acts = revise_acts(
+        counts.by_format,
+        {event_id: act for event_id, act in stored_acts.items() if event_id not in contradicted},
+        0 if check.fills_past else since,
+    )
+    if check.complete_from > date.min:
+        first = check.index_of(check.complete_from)
+        new_acts = [dated for dated in new_acts if baseline_start(dated) >= first]
+    for event_id in (*contradicted, *withdrawn):
         connection.execute(_WITHDRAW_ACT, {"id": event_id})
     # A recount also refreshes the advertisers and example ads of acts whose figures are unchanged.
     rewrites_all = check.news_from is None or check.has_earlier_rules
@@ -115,7 +133,7 @@ def _is_news(check: CountedCheck, dated: DatedAct, *, is_lasting_stop: bool) -> 
         return is_lasting_stop or TODAY_INDEX - dated.day <= MAX_NEWS_DAYS
     if check.news_from <= check.tracked_from:  # A first check.
         return is_lasting_stop or dated.day > check.index_of(check.tracked_from) - WEEK
-    # A domain from before an upgrade, which was checked again before its past was counted.
+    # The domain was checked again before its past was counted, or before its gap was filled.
     return dated.day + dated.act.established_after >= check.index_of(check.news_from)
 
 

@@ -9,16 +9,17 @@ notify nobody.
 """
 
 import time
-from dataclasses import replace
 from datetime import date, timedelta
 from typing import Any
 
 from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.activity.counting import count_by_day
-from ppcfetch.activity.store import store_activity
+from ppcfetch.activity.levels import Activity, Completeness
+from ppcfetch.activity.store import read_activity, store_activity
+from ppcfetch.activity.thresholds import HORIZON, LAG_DAYS
 from ppcfetch.days import archive_day
-from ppcfetch.fetching.refresh.postgres.list_end import read_cut_lists
+from ppcfetch.fetching.refresh.gaps import Gaps
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.news_kinds import Kind
 from ppcfetch.tracking.events.act_store import CountedCheck, write_acts
@@ -58,15 +59,28 @@ _RECORD_RULES_VERSION = text(
     f"UPDATE domain_activity SET rules = {COUNTING_RULES} WHERE domain = :domain"
 )
 
+# The domain's last complete, trusted check, with the domain's gaps and its previous count.
 _SELECT_LAST_CHECK = text(f"""
-SELECT id, finished_at, (
-    SELECT min(day) FROM events
-    WHERE domain = :domain AND kind = '{Kind.TRACKING_BEGAN}' AND advertiser_id IS NULL
-) AS tracked_from, (SELECT checked_on FROM domain_activity WHERE domain = :domain) AS counted_on,
-EXISTS (
-    SELECT FROM domain_activity WHERE domain = :domain AND rules < {COUNTING_RULES}
-) AS has_earlier_rules
-FROM complete_checks WHERE domain = :domain AND NOT is_doubted ORDER BY id DESC LIMIT 1
+SELECT checks.id, checks.checked_at, checks.finished_at, stays_short, gap_before, gap_after, (
+        SELECT min(day) FROM events
+        WHERE domain = :domain AND kind = '{Kind.TRACKING_BEGAN}' AND advertiser_id IS NULL
+    ) AS tracked_from,
+    (counted.rules < {COUNTING_RULES}) IS true AS has_earlier_rules,
+    -- Whether any check has read all running ads.
+    gap_after IS NULL OR EXISTS (
+        SELECT FROM complete_checks WHERE domain = :domain AND NOT has_recent_gap
+    ) AS was_exact,
+    -- Whether a full check has ended since the previous count.
+    (walked_in > counted.fetch_id) IS true AS follows_full_check,
+    -- The whole, full check before the latest one.
+    (
+        SELECT coalesce(max(id), 0) FROM fetches
+        WHERE domain = :domain AND id < walked_in AND kind = 'full' AND state = 'done'
+            AND NOT (broke_off OR has_recent_gap OR is_doubted)
+    ) AS previous_whole_id
+FROM complete_checks checks JOIN domains USING (domain)
+LEFT JOIN domain_activity counted USING (domain)
+WHERE domain = :domain AND NOT is_doubted ORDER BY checks.id DESC LIMIT 1
 """)
 
 
@@ -95,12 +109,10 @@ def count_if_awaited(connection: Connection, domain: str) -> None:
 def record_activity(connection: Connection, domain: str, news_from: date | None = None) -> None:
     """Store a domain's daily counts and acts as of its last complete, trusted check.
 
-    `news_from` is the first day that no earlier check has covered; if None, nobody is notified. A
-    domain whose listing in the archive has always been truncated is not counted, because its
-    missing past would look like a launch.
+    `news_from` is the first day that no earlier check has covered; if None, nobody is notified.
     """
     row = connection.execute(_SELECT_LAST_CHECK, {"domain": domain}).one_or_none()
-    if row is not None and (row.counted_on or not read_cut_lists(connection, [domain])):
+    if row is not None:
         _count_and_store(connection, domain, row, news_from)
     connection.execute(_RECORD_RULES_VERSION, {"domain": domain})
 
@@ -108,17 +120,59 @@ def record_activity(connection: Connection, domain: str, news_from: date | None 
 def _count_and_store(
     connection: Connection, domain: str, row: Row[Any], news_from: date | None
 ) -> None:
-    today = archive_day(row.finished_at)
-    gap_days = max((today - (row.counted_on or today)).days, 0)
-    counts, tracked_from = (
-        count_by_day(connection, domain, today, gap_days),
-        row.tracked_from or today,
-    )
+    today, previous = archive_day(row.checked_at), read_activity(connection, [domain]).get(domain)
+    tracked_from, judged_on = row.tracked_from or today, _last_judged_day(previous)
+    counts = count_by_day(connection, domain, today, max((today - (judged_on or today)).days, 0))
+    gaps = Gaps(row.stays_short, row.gap_before, row.gap_after)
+    completeness = _completeness(gaps, was_exact=row.was_exact)
     store_activity(
-        connection, domain, counts, fetch_id=row.id, checked_on=today, tracked_from=tracked_from
+        connection,
+        domain,
+        counts,
+        fetch_id=row.id,
+        checked_on=today,
+        tracked_from=tracked_from,
+        completeness=completeness,
     )
-    check = CountedCheck(domain, row.id, today, tracked_from, row.counted_on, news_from)
-    write_acts(connection, replace(check, has_earlier_rules=row.has_earlier_rules), counts)
+    if gaps.gap_after:
+        return  # The missing running ads could turn a steady shop into a launch or a cutback.
+
+    complete_from, ended_on = completeness.first_day, archive_day(row.finished_at)
+    if judged_on is None and ended_on > today:
+        # While the check was delayed, the archive has dropped the oldest ads of its year.
+        complete_from = max(complete_from, ended_on - timedelta(days=HORIZON))
+    earlier = previous.completeness if previous else completeness
+    is_whole = not gaps.exist and (row.follows_full_check or earlier.is_lower_bound)
+    check = CountedCheck(
+        domain,
+        row.id,
+        today,
+        tracked_from,
+        judged_on,
+        news_from,
+        has_earlier_rules=row.has_earlier_rules,
+        complete_from=complete_from,
+        fills_past=completeness.first_day < earlier.first_day,
+        reviews_from_id=row.previous_whole_id if is_whole else None,
+    )
+    write_acts(connection, check, counts)
+
+
+def _completeness(gaps: Gaps, *, was_exact: bool) -> Completeness:
+    """Return the days that a domain's gaps leave complete. None are, unless a check `was_exact`."""
+    first_day, last_day = date.min, date.max
+    if gaps.gap_before:  # An ad counts as running for some days after it was last shown.
+        first_day = archive_day(gaps.gap_before) + timedelta(days=LAG_DAYS + 1)
+    if gaps.gap_after:
+        last_day = archive_day(gaps.gap_after) if was_exact else date.min
+    return Completeness(gaps.exist, first_day, last_day)
+
+
+def _last_judged_day(previous: Activity | None) -> date | None:
+    """Return the day of the last count in which acts were looked for; None if there was none."""
+    if previous is None or previous.completeness.last_day == date.min:
+        return None
+    return min(previous.checked_on, previous.completeness.last_day)
 
 
 def _record_queued(connection: Connection, queued: QueuedDays) -> date:

@@ -9,11 +9,8 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.catalogue.words import describe_cut_list
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchState
-from ppcfetch.fetching.refresh.list_end import ListingSize
-from ppcfetch.fetching.refresh.postgres.list_end import read_cut_lists
 from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS
 from ppcfetch.words import _
 
@@ -34,14 +31,11 @@ def read_missing_chart_reasons(
 ) -> Mapping[str, str]:
     """Return an explanation by domain name. Pass only domains that have no chart."""
     names = list(map(str, domains))
-    truncated = read_cut_lists(connection, names)
     rows = connection.execute(_SELECT_LATEST_CHECKS, {"domains": names})
-    return {row.domain: _explain(row, truncated.get(row.domain)) for row in rows}
+    return {row.domain: _explain(row) for row in rows}
 
 
-def _explain(check: Row[Any], truncated_listing: ListingSize | None) -> str:
-    if truncated_listing:
-        return describe_cut_list(truncated_listing)
+def _explain(check: Row[Any]) -> str:
     if check.checked_at:
         return _("Its check is complete. The chart follows once a worker has counted the ads.")
     if check.state is None:

@@ -32,13 +32,13 @@ complete, or found that almost all running ads had vanished (`shrunk`)."""
 # else the first check (`choice` 2). In that case `base` is 0, which means that no ad was known
 # before, and `is_only` is true if the first check is also the latest.
 SELECT_COMPARED_CHECKS = text("""
-SELECT asked.domain, latest.id AS latest, latest.finished_at AS checked_at, base.known AS base,
+SELECT asked.domain, latest.id AS latest, latest.checked_at, base.known AS base,
     base.finished_at AS compared, base.id = latest.id AND base.choice = 2 AS is_only,
     base.id AS compared_id, failing.since AS failing_since,
     (SELECT running_ads FROM domain_activity WHERE domain = asked.domain) AS running_ads
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 LEFT JOIN LATERAL (
-    SELECT id, finished_at FROM complete_checks WHERE domain = asked.domain ORDER BY id DESC LIMIT 1
+    SELECT id, checked_at FROM complete_checks WHERE domain = asked.domain ORDER BY id DESC LIMIT 1
 ) latest ON true
 LEFT JOIN LATERAL (
     SELECT id, finished_at, choice, CASE WHEN choice = 2 THEN 0 ELSE id END AS known

@@ -3,7 +3,7 @@
 The contract suites run the same tests on this and on the real server.
 """
 
-from dataclasses import replace
+from dataclasses import astuple, replace
 
 from ppcfetch.archive.ad import ArchivePage
 from ppcfetch.errors import DatabaseFull, LeaseLost
@@ -104,7 +104,7 @@ class FakeDatabase(FakeDue):
         fetch = self.fetch_of(lease.job)
         self.fetches[fetch.id] = replace(
             fetch,
-            total=page.total or fetch.total,
+            total=max(filter(None, (page.total, fetch.total)), key=astuple, default=None),
             pages=fetch.pages + 1,
             found=fetch.found + stored.found,
             new=fetch.new + stored.new,

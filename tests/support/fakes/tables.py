@@ -16,6 +16,8 @@ from ppcfetch.archive.ad import TotalRange
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.fetching.refresh.ending import EndedCheck, decide_ending
 from ppcfetch.fetching.refresh.fetch import WALK, Fetch, FetchKind, FetchState, WalkTask
+from ppcfetch.fetching.refresh.reading import EarlierChecks, assess
+from ppcfetch.fetching.walk.checkpoint import Checkpoint
 from ppcfetch.fetching.walk.page_changes import AdRow
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import ACTIVE_JOB_STATES, Job
@@ -184,14 +186,18 @@ class Tables:
         return len(over)
 
     def _note_end(self, fetch: Fetch, *, saw_all: bool) -> None:
-        """End a fetch. The fake believes every check: only PostgreSQL looks for takedowns."""
+        """End a fetch. The fake compares it with no earlier check: only PostgreSQL does that."""
         moment, row = self.moment(), self.job_of(fetch)
+        reading = Checkpoint.from_json(row.job.checkpoint if row else {}).reading
         check = EndedCheck(
             id=fetch.id,
             domain=fetch.domain.name,
             kind=fetch.kind,
             pages=fetch.pages,
             found=fetch.found,
+            knowledge=assess(
+                reading, now=moment, found=fetch.found, total=fetch.total, earlier=EarlierChecks()
+            ),
             job_state=row.job.state if row else None,
             error=row.job.error if row else None,
             needs_consent=row is not None and row.at_ceiling,

@@ -5,26 +5,11 @@ from datetime import date, timedelta
 import pytest
 
 from ppcfetch.days import start_of
-from ppcfetch.fetching.refresh.early_count import EarlyCount, choose_count, has_read_all_running
+from ppcfetch.fetching.refresh.early_count import EarlyCount, choose_count
 
 FIRST, LATER = date(2026, 11, 10), date(2026, 11, 20)
 RUNNING_FROM, SECOND = start_of(date(2026, 11, 7)), timedelta(seconds=1)
 EXACT, BOUND = EarlyCount(500, FIRST, is_exact=True), EarlyCount(500, FIRST)
-
-
-@pytest.mark.parametrize(
-    ("reached", "minutes", "is_exact"),
-    [
-        (RUNNING_FROM - SECOND, 120, True),
-        (RUNNING_FROM - SECOND, 121, False),
-        (RUNNING_FROM, 1, False),
-        (None, 1, False),
-    ],
-)
-def test_a_count_is_exact_beyond_the_running_ads_and_without_a_long_wait(
-    reached, minutes, is_exact
-):
-    assert has_read_all_running(FIRST, reached, timedelta(minutes=minutes)) is is_exact
 
 
 @pytest.mark.parametrize(

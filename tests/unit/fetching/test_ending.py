@@ -6,7 +6,8 @@ import pytest
 
 from ppcfetch.fetching.refresh.ending import EndedCheck, Ending, EventScope, decide_ending
 from ppcfetch.fetching.refresh.fetch import FetchKind, FetchState, Shrinkage
-from ppcfetch.fetching.refresh.list_end import ListEnd
+from ppcfetch.fetching.refresh.gaps import Gaps
+from ppcfetch.fetching.refresh.reading import Knowledge
 from ppcfetch.queue.job import JobState
 from tests.support.builders import NOON
 
@@ -17,6 +18,7 @@ CHECK = EndedCheck(
     pages=2,
     found=200,
     total_lower=1000,
+    knowledge=Knowledge(NOON),
     job_state=JobState.DONE,
 )
 DONE, PARTIAL = FetchState.DONE, FetchState.PARTIAL
@@ -24,7 +26,7 @@ KNOWN, PARTLY_READ = {"checked_at": NOON}, {"partly_read_at": NOON}
 DEAD = {"job_state": JobState.DEAD, "error": "why"}
 CANCELLED = {"job_state": JobState.CANCELLED, "error": "why"}
 AT_CEILING = CANCELLED | {"needs_consent": True}
-SHORT, BROKEN = {"kind": FetchKind.REFRESH}, {"list_end": ListEnd.BROKEN_OFF}
+SHORT, BROKEN = {"kind": FetchKind.REFRESH}, {"knowledge": Knowledge(NOON, NOON, broke_off=True)}
 BROKE_OFF = "the archive’s list broke off after 200 of at least 1,000 ads"
 COMPLETE = Ending(DONE, None, EventScope.EVERYTHING, NOON)
 
@@ -32,7 +34,8 @@ TABLE = {
     "a first check": ({}, Ending(DONE, None, EventScope.EVERYTHING)),
     "the rest of a first check": (PARTLY_READ, Ending(DONE, None, EventScope.EVERYTHING)),
     "a short check": (KNOWN | SHORT, COMPLETE),
-    "a list that stays short": (KNOWN | {"list_end": ListEnd.STAYS_SHORT}, COMPLETE),
+    "a list that stays short": (KNOWN | BROKEN | {"gaps": Gaps(stays_short=True)}, COMPLETE),
+    "broken off again": (KNOWN | BROKEN | {"broke_off_before": True}, COMPLETE),
     "a confirmed takedown": (KNOWN | {"shrinkage": Shrinkage(lost=9000)}, COMPLETE),
     "next to no known ad": (KNOWN | {"shrinkage": Shrinkage(shrunk=True)}, Ending(DONE)),
     "broken off": (KNOWN | BROKEN, Ending(PARTIAL, BROKE_OFF, EventScope.ARRIVALS, NOON)),

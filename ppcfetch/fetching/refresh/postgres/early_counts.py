@@ -11,38 +11,25 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
-from ppcfetch.archive.wire.page import PAGE_SIZE
-from ppcfetch.days import ARCHIVE_LAG, PACIFIC
+from ppcfetch.days import ARCHIVE_LAG, PACIFIC, archive_day
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.early_count import EarlyCount, choose_count, has_read_all_running
+from ppcfetch.fetching.refresh.early_count import EarlyCount, choose_count
+from ppcfetch.fetching.refresh.reading import Knowledge
 from ppcfetch.infrastructure.database.driver import RawConnection, run_prepared
 
-# One row: the ads running on the check's first day (all `stored`, and those it `found`). An ad is
-# running if it had started by then and was shown within `lag` days. `reached` is the last-shown
-# time that the check has read back to, or null if the listing was unsorted or cut short. With `lap`
-# in the checkpoint, it has read all that it had to. `took` ends at the page of the last running ad.
+# One row: the ads running on the `day` of the check (all `stored`, and those that it `found`).
+# An ad is running if it had started by then and was shown within `lag` days.
 _COUNT_RUNNING_ADS = b"""
-SELECT fetches.domain, fetches.pages, day, running.stored, running.found,
-    early_count, early_count_day, is_early_count_exact,
-    CASE WHEN NOT in_order OR broke_off THEN NULL
-        WHEN NOT checkpoint ? 'lap' THEN CAST(checkpoint ->> 'oldest' AS timestamptz)
-        ELSE coalesce(fetches.until, 'epoch')
-    END AS reached,
-    coalesce((
-        SELECT written_at FROM page_log
-        WHERE job_id = jobs.id AND page = running.found / %(page_size)s + 1
-            AND NOT checkpoint ? 'restarted'
-    ), fetches.finished_at) - started_at AS took
-FROM fetches JOIN domains USING (domain) JOIN jobs ON jobs.id = job_id,
-    CAST(started_at AT TIME ZONE %(zone)s AS date) AS day,
-    LATERAL (
-        SELECT count(*) AS stored, count(*) FILTER (WHERE last_fetch_id = fetches.id) AS found
-        FROM ads
-        WHERE format = ANY(CAST(%(formats)s AS smallint[])) AND domain = fetches.domain
-            AND last_shown >= CAST(day - %(lag)s AS timestamp) AT TIME ZONE %(zone)s
-            AND (first_shown >= CAST(day + 1 AS timestamp) AT TIME ZONE %(zone)s) IS NOT true
-    ) running
-WHERE fetches.id = %(fetch)s AND started_at IS NOT NULL
+SELECT fetches.domain, fetches.pages, running.stored, running.found,
+    early_count, early_count_day, is_early_count_exact
+FROM fetches JOIN domains USING (domain), CAST(%(day)s AS date) AS day, LATERAL (
+    SELECT count(*) AS stored, count(*) FILTER (WHERE last_fetch_id = fetches.id) AS found
+    FROM ads
+    WHERE format = ANY(CAST(%(formats)s AS smallint[])) AND domain = fetches.domain
+        AND last_shown >= CAST(day - %(lag)s AS timestamp) AT TIME ZONE %(zone)s
+        AND (first_shown >= CAST(day + 1 AS timestamp) AT TIME ZONE %(zone)s) IS NOT true
+) running
+WHERE fetches.id = %(fetch)s
 """
 
 _STORE_COUNT = b"""
@@ -70,18 +57,14 @@ ORDER BY domain
 _CALENDAR = {"zone": PACIFIC.key, "lag": ARCHIVE_LAG.days}
 
 
-def store_early_count(raw: RawConnection, fetch_id: int) -> None:
+def store_early_count(raw: RawConnection, fetch_id: int, knowledge: Knowledge) -> None:
     """Count the running ads of a check that has just ended. The caller has locked its domain."""
-    values = {
-        "fetch": fetch_id,
-        "formats": sorted(FORMATS_BY_CODE),
-        "page_size": PAGE_SIZE,
-        **_CALENDAR,
-    }
-    if (check := run_prepared(raw, _COUNT_RUNNING_ADS, values).fetchone()) is None:
-        return
-    is_exact = has_read_all_running(check.day, check.reached, check.took)
-    counted = EarlyCount(check.found if is_exact else check.stored, check.day, is_exact)
+    day = archive_day(knowledge.as_of)
+    values = {"fetch": fetch_id, "day": day, "formats": sorted(FORMATS_BY_CODE), **_CALENDAR}
+    [check] = run_prepared(raw, _COUNT_RUNNING_ADS, values).fetchall()
+    counted = EarlyCount(
+        check.found if knowledge.is_exact else check.stored, day, knowledge.is_exact
+    )
     chosen = choose_count(_stored_count(check), counted, check.pages)
     run_prepared(raw, _STORE_COUNT, {"domain": check.domain, **asdict(chosen)})
 
@@ -94,7 +77,7 @@ def read_early_counts(
     counts = {}
     for row in rows:
         count = _stored_count(row)
-        # A check stores its count only when it ends, and earlier releases stored none.
+        # A check stores its count only when it ends, and some stored checks have none.
         if count is None or row.active_pages:
             count = choose_count(count, EarlyCount(row.ads, row.day), row.active_pages or 0)
         if count.ads or count.is_exact:

@@ -55,7 +55,7 @@ from ppcfetch.words import _, format_moment
 FETCH_COLUMNS = """
 id, job_id, domain, state, reason, asked_by, asked_at, finished_at, total_lower, total_upper, pages,
 found, new, changed, unseen, warnings, error, kind, until, in_order, shrunk, lost,
-needs_consent, broke_off,
+needs_consent, broke_off, as_of, has_recent_gap,
 coalesce(started_at, (SELECT taken_at FROM jobs WHERE jobs.id = fetches.job_id)) AS started_at
 """
 """The columns that `fetch_of` needs. The statement must not give `fetches` an alias.
@@ -90,6 +90,8 @@ def fetch_of(row: Row[Any]) -> Fetch:
         lost=row.lost,
         needs_consent=row.needs_consent,
         broke_off=row.broke_off,
+        as_of=row.as_of,
+        has_recent_gap=row.has_recent_gap,
     )
 
 

@@ -34,11 +34,12 @@ SELECT coalesce(sum(ended), 0) AS ads FROM ad_days
 WHERE domain = %(domain)s AND advertiser_id = '' AND day >= %(day)s
 """
 
-# The baseline is the latest earlier check that is complete and not doubted. Its `start_mark` is the
-# newest last-shown time on its first page.
+# The baseline is the latest earlier check that is complete, not doubted and without a recent gap.
+# Its `start_mark` is the newest last-shown time on its first page.
 _SELECT_BASELINE = b"""
 SELECT id, start_mark FROM complete_checks
-WHERE domain = %(domain)s AND id < %(fetch)s AND NOT is_doubted ORDER BY id DESC LIMIT 1
+WHERE domain = %(domain)s AND id < %(fetch)s AND NOT is_doubted AND NOT has_recent_gap
+ORDER BY id DESC LIMIT 1
 """
 
 # One row per advertiser, with its numbers of expected, missing and found ads. An ad is expected if
@@ -75,6 +76,25 @@ SET ads_left = coalesce(CAST(CAST(%(found)s AS jsonb) ->> advertiser_id AS bigin
 WHERE domain = %(domain)s
     AND (ads_left IS NOT NULL OR advertiser_id = ANY(CAST(%(advertisers)s AS text[])))
 """
+
+_COUNT_MISSING_ADS = b"""
+SELECT count(*) AS ads FROM ads
+WHERE domain = %(domain)s
+    -- Seen in or since the last full check, but not by this check.
+    AND last_fetch_id >= %(walked_in)s AND last_fetch_id < %(fetch)s
+    AND last_shown >= now() - %(listed_for)s
+"""
+
+
+def count_missing_ads(raw: RawConnection, domain: str, fetch_id: int, walked_in: int | None) -> int:
+    """Return how many known ads a check did not find, although they cannot have expired."""
+    parameters = {
+        "domain": domain,
+        "fetch": fetch_id,
+        "walked_in": walked_in or 0,
+        "listed_for": LISTED_FOR,
+    }
+    return int(run_prepared(raw, _COUNT_MISSING_ADS, parameters).fetchall()[0].ads)
 
 
 def detect_takedown(raw: RawConnection, check: EndedCheck) -> Shrinkage:

@@ -14,7 +14,7 @@ SELECT domains.checked_at IS NOT NULL AS was_checked,
     (SELECT progressed_at < now() - interval '1 hour' FROM jobs WHERE id = job_id) IS true
         AS has_waited,
     fetches.found,
-    (fetches.started_at < now() - interval '1 day') IS true AS is_day_old
+    now()
 FROM fetches JOIN domains USING (domain)
 WHERE fetches.id = :fetch
 """)

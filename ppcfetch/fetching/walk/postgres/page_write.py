@@ -30,6 +30,7 @@ from ppcfetch.days import (
 )
 from ppcfetch.errors import LeaseLost
 from ppcfetch.fetching.refresh.fetch import WalkTask
+from ppcfetch.fetching.refresh.gaps import DATES_AS_OF_SQL
 from ppcfetch.fetching.refresh.postgres.ends import close_fetches
 from ppcfetch.fetching.walk.checkpoint import Checkpoint
 from ppcfetch.fetching.walk.page_changes import PageChanges, StoredPageData, compute_changes
@@ -93,7 +94,7 @@ INSERT INTO ads (domain, {AD_COLUMNS})
 SELECT %(domain)s, {AD_COLUMNS} FROM json_populate_recordset(NULL::ads, %(rows)s)
 """.encode()  # noqa: S608 -- our own names
 
-_RUNNING_FROM = start_of_sql(f"{archive_day_sql('checked_at')} - {ARCHIVE_LAG.days - 1}")
+_RUNNING_FROM = start_of_sql(f"{archive_day_sql(DATES_AS_OF_SQL)} - {ARCHIVE_LAG.days - 1}")
 
 # If an ad that had stopped by the last check is shown again, `resumed_after` gets the time of that
 # check. Later analysis can then find such ads without scanning all running ads.
@@ -106,7 +107,7 @@ ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET
         WHEN excluded.last_shown IS NOT DISTINCT FROM ads.last_shown
             OR ads.last_shown >= (SELECT {_RUNNING_FROM} FROM domains WHERE domain = %(domain)s)
         THEN ads.resumed_after
-        ELSE (SELECT checked_at FROM domains WHERE domain = %(domain)s)
+        ELSE (SELECT {DATES_AS_OF_SQL} FROM domains WHERE domain = %(domain)s)
     END
 """.encode()  # noqa: S608 -- our own text
 )
@@ -124,7 +125,7 @@ ORDER BY advertiser_id
 ON CONFLICT (advertiser_id) DO UPDATE SET name = coalesce(excluded.name, advertisers.name)
 """
 
-_ACTIVE_FROM = start_of_sql(f"{archive_day_sql('checked_at')} - {ACTIVE_PERIOD.days - 1}")
+_ACTIVE_FROM = start_of_sql(f"{archive_day_sql(DATES_AS_OF_SQL)} - {ACTIVE_PERIOD.days - 1}")
 
 # `came_later` marks an advertiser that first appeared after the domain's first complete check.
 _UPDATE_ADVERTISER_COUNTS = b"""
@@ -174,8 +175,9 @@ UPDATE domains SET
     image_ads = image_ads + %(image_ads)s,
     video_ads = video_ads + %(video_ads)s,
     advertisers = advertisers + %(new_advertisers)s,
-    total_lower = coalesce(%(lower)s, total_lower),
-    total_upper = coalesce(%(upper)s, total_upper)
+    -- The check's total, which `_UPDATE_FETCH_COUNTS` has just stored.
+    total_lower = coalesce((SELECT total_lower FROM fetches WHERE id = %(fetch)s), total_lower),
+    total_upper = coalesce((SELECT total_upper FROM fetches WHERE id = %(fetch)s), total_upper)
 WHERE domain = %(domain)s
 """
 
@@ -204,8 +206,9 @@ UPDATE fetches SET
     END,
     in_order = in_order AND %(in_order)s,
     kind = CASE WHEN %(to_end)s THEN 'full' ELSE kind END,
-    total_lower = coalesce(%(lower)s, total_lower),
-    total_upper = coalesce(%(upper)s, total_upper)
+    -- An empty or smaller later reply must not hide that the listing has broken off.
+    total_lower = greatest(%(lower)s, total_lower),
+    total_upper = greatest(%(upper)s, total_upper)
 WHERE id = %(fetch)s
 RETURNING found, barren
 """
@@ -383,9 +386,9 @@ def _write_changes(
             _send_rows(raw, _UPSERT_NAMES, parameters, names)
         _send_rows(raw, _UPDATE_ADVERTISER_COUNTS, parameters, advertisers)
         _send_rows(raw, _UPDATE_DAY_COUNTS, parameters, days)
-        run_prepared(raw, _UPDATE_DOMAIN_COUNTS, counts)
         run_prepared(raw, _LOG_PAGE, counts)
         fetch_update = run_prepared(raw, _UPDATE_FETCH_COUNTS, counts)
+        run_prepared(raw, _UPDATE_DOMAIN_COUNTS, counts)
     fetch = fetch_update.fetchall()[0]
     return changes.new, changes.changed, fetch.found, fetch.barren
 

@@ -14,6 +14,7 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, archive_day
+from ppcfetch.fetching.refresh.gaps import DATES_AS_OF_SQL
 from ppcfetch.news_kinds import Kind, MoveKind
 from ppcfetch.tracking.events.checks import BACKFILL_PERIOD, PHRASE_END_AGE
 from ppcfetch.tracking.events.day_queue import QueuedDays
@@ -37,8 +38,8 @@ VERSION_BATCH_SIZE = 2_000
 """One transaction evaluates at most this many versions."""
 
 _SELECT_DOMAIN = text(f"""
-SELECT complete_fetch_id, checked_at, clock_timestamp() AS now, began.day AS tracked_from,
-    began.fetch_id AS first_fetch_id,
+SELECT complete_fetch_id, {DATES_AS_OF_SQL} AS checked_at, clock_timestamp() AS now,
+    began.day AS tracked_from, began.fetch_id AS first_fetch_id,
     EXISTS (SELECT FROM takedowns WHERE domain = :domain) AS is_taken_down
 FROM domains JOIN events began USING (domain)
 WHERE domain = :domain AND kind = '{Kind.TRACKING_BEGAN}' AND advertiser_id IS NULL

@@ -44,7 +44,8 @@ FROM (
 ) waiting
 LEFT JOIN complete_checks own ON own.id = waiting.fetch_id
 LEFT JOIN LATERAL (
-    SELECT id, finished_at FROM complete_checks WHERE domain = :domain AND id < waiting.fetch_id
+    SELECT id, finished_at FROM complete_checks
+    WHERE domain = :domain AND id < waiting.fetch_id AND NOT has_recent_gap
     ORDER BY id DESC LIMIT 1
 ) base ON true
 ORDER BY pending = 'past' DESC, fetch_id, pending
@@ -70,7 +71,9 @@ SELECT EXISTS (
         SELECT FROM ads
         WHERE domain = :domain AND advertiser_id = queued.advertiser_id
             AND creative_id = queued.creative_id
-            AND first_fetch_id <= (SELECT max(id) FROM complete_checks WHERE domain = :domain)
+            AND first_fetch_id <= (
+                SELECT max(id) FROM complete_checks WHERE domain = :domain AND NOT has_recent_gap
+            )
         OFFSET 0
     ) checked
     WHERE domain = :domain

@@ -24,6 +24,7 @@ from ppcfetch.days import (
     first_new_day,
     start_of,
 )
+from ppcfetch.fetching.refresh.gaps import DATES_AS_OF_SQL
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.news_kinds import Kind
 from ppcfetch.tracking.events.day_queue import (
@@ -65,7 +66,7 @@ RETURNING domain, id
 
 # Without the lock, two workers could both add the same new phrase. `fetch_id` is the first check.
 _LOCK_DOMAIN = text(f"""
-SELECT checked_at, complete_fetch_id, clock_timestamp() AS now, began.fetch_id
+SELECT {DATES_AS_OF_SQL} AS checked_at, complete_fetch_id, clock_timestamp() AS now, began.fetch_id
 FROM domains JOIN events began USING (domain)
 WHERE domain = :domain AND kind = '{Kind.TRACKING_BEGAN}' AND advertiser_id IS NULL
     AND pg_try_advisory_xact_lock(hashtextextended('ppcfetch.wordings ' || domain, 0))
@@ -73,12 +74,13 @@ LIMIT 1
 """)
 
 # One row per queued ad. `fetch_id` is the first complete check since the ad was found, and ended at
-# `found_at`. `base` is the complete check before that, and ended at `compared`. `is_past` marks
+# `found_at`. `base` is the complete check before that, and ended at `compared`. A check with a
+# recent gap is neither, because it cannot tell which texts have stopped. `is_past` marks
 # text that cannot be news, such as a picture read again. `OFFSET 0` forces one lookup per ad.
 _SELECT_QUEUED_ADS = text("""
 SELECT queued.id, queued.advertiser_id, queued.creative_id, is_inherited, is_past, first_shown,
     last_shown, first_fetch_id,
-    least(queued_at, (SELECT finished_at FROM fetches WHERE id = last_fetch_id))
+    least(queued_at, (SELECT coalesce(as_of, finished_at) FROM fetches WHERE id = last_fetch_id))
         AS seen_at,
     own.id AS fetch_id, own.finished_at AS found_at, base.id AS base, base.finished_at AS compared
 FROM wording_queue queued
@@ -90,12 +92,12 @@ CROSS JOIN LATERAL (
 ) kept
 LEFT JOIN LATERAL (
     SELECT id, finished_at FROM complete_checks
-    WHERE domain = kept.domain AND id < first_fetch_id
+    WHERE domain = kept.domain AND id < first_fetch_id AND NOT has_recent_gap
     ORDER BY id DESC LIMIT 1
 ) base ON true
 LEFT JOIN LATERAL (
     SELECT id, finished_at FROM complete_checks
-    WHERE domain = kept.domain AND id >= first_fetch_id
+    WHERE domain = kept.domain AND id >= first_fetch_id AND NOT has_recent_gap
     ORDER BY id LIMIT 1
 ) own ON true
 WHERE queued.id = ANY(CAST(:ids AS bigint[]))

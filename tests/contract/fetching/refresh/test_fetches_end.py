@@ -1,5 +1,7 @@
 """How fetches end, what the domain remembers of it, and how a retry reopens them."""
 
+from dataclasses import replace
+
 import pytest
 
 from ppcfetch.errors import LeaseLost, NotAllowedNow
@@ -9,6 +11,7 @@ from ppcfetch.queue.job import JobState
 from ppcfetch.queue.outcome import Dead, RetryLater
 from ppcfetch.queue.ports import RetryResult
 from tests.contract.database_rig import LEASE, Rig, an_ad
+from tests.support.builders import NOON
 
 
 def died(database: Rig, domain: str = "shop.example") -> tuple[int, int]:
@@ -78,7 +81,7 @@ def test_an_attempt_does_not_change_the_time_of_the_last_check(database: Rig) ->
 
 def test_unseen_counts_stored_ads_that_a_complete_fetch_did_not_find(database: Rig) -> None:
     first = database.ask()
-    ads = [an_ad(number) for number in range(5)]
+    ads = [replace(an_ad(number), last_shown=NOON) for number in range(5)]
     database.write(database.lease(first.jobs[0][0]), ads, last=True)
 
     second = database.ask()

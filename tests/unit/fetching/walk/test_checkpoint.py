@@ -149,7 +149,7 @@ def test_a_walk_of_one_page_has_no_further_lap() -> None:
 def test_a_longer_walk_starts_again_from_the_top_down_to_where_it_began() -> None:
     checkpoint = after(page([1, 2]), page([3], more=False))
 
-    assert checkpoint == Checkpoint(until=at(1), lap=1, whole=True)
+    assert checkpoint == Checkpoint(until=at(1), lap=1, whole=True, reading=checkpoint.reading)
 
 
 def test_laps_follow_until_one_fits_on_a_page() -> None:
@@ -165,7 +165,7 @@ def test_a_refresh_has_laps_and_never_saw_all() -> None:
     walked = after(page([10, 20]), page([30, 50]), start=down_to(40))
     ended = after(page([10, 20]), start=walked)
 
-    assert walked == Checkpoint(until=at(10), lap=1)
+    assert walked == Checkpoint(until=at(10), lap=1, reading=walked.reading)
     assert (ended.ended, ended.saw_all) == (True, False)
 
 

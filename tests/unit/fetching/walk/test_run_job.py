@@ -225,7 +225,7 @@ def test_an_answer_that_cannot_be_read_kills_the_job_when_it_comes_twice_for_one
     assert stage.archive.asked == [None, None, "1", "1"]
 
 
-def test_nothing_behind_a_cursor_is_believed_when_it_is_said_three_times() -> None:
+def test_nothing_behind_a_cursor_is_a_gap_when_it_is_said_three_times() -> None:
     """All that was left may have moved to the top; the archive may as well be mistaken."""
     stage = Stage(pages=3)
     asked = stage.request()
@@ -240,11 +240,11 @@ def test_nothing_behind_a_cursor_is_believed_when_it_is_said_three_times() -> No
         stage.sweep(worker)
 
     assert [type(outcome) for outcome in outcomes] == [RetryLater] * 3 + [Done]
-    assert stage.database.get(asked.fetch.id).state is FetchState.DONE
+    assert stage.database.get(asked.fetch.id).state is FetchState.PARTIAL
     assert stage.archive.asked == [None, "1", "1", "1", "1", None]
 
 
-def test_a_walk_in_a_circle_ends_dead_and_keeps_what_the_last_page_brought() -> None:
+def test_a_walk_in_a_circle_ends_with_a_gap_and_keeps_what_the_last_page_brought() -> None:
     """An archive whose cursors repeat would be walked for ever."""
     stage = Stage()
     asked = stage.request()
@@ -254,8 +254,8 @@ def test_a_walk_in_a_circle_ends_dead_and_keeps_what_the_last_page_brought() -> 
 
     (outcome,) = stage.worker().work()
 
-    assert isinstance(outcome, Dead)
-    assert "circle" in outcome.error
+    assert isinstance(outcome, Done)
+    assert "gap" in stage.database.get(asked.fetch.id).error
     assert len(stage.database.ads) == 4
     assert stage.database.get(asked.fetch.id).state is FetchState.PARTIAL
 

@@ -77,12 +77,12 @@ class ScriptedArchive:
         self.pages.append(read_page(body, now=NOW, query=query))
         return self.pages[-1]
 
-    def says_that_it_was_read(self, found: int) -> bool:
-        """Return whether its last answer is an end, or counts no more ads than were found."""
+    @property
+    def has_ended(self) -> bool:
+        """Whether its last answer was an end of the list."""
         if len(self.cursors) <= len(self.script) and self.script[len(self.cursors) - 1][3]:
             return False
-        page = self.pages[-1]
-        return page.next_cursor is None or (page.total is not None and found >= page.total.lower)
+        return self.pages[-1].next_cursor is None
 
 
 @given(script=STEPS, dated=st.booleans(), pages_a_run=st.integers(1, 12))
@@ -105,8 +105,8 @@ def test_a_walk_ends_soon_after_the_last_new_ad(
 
     job, fetch = stage.database.jobs[1].job, stage.database.get(asked.fetch.id)
     assert job.state in {JobState.DONE, JobState.DEAD}
-    if archive.says_that_it_was_read(fetch.found):
-        assert (fetch.state, fetch.error) == (FetchState.DONE, None)
+    if fetch.state is FetchState.DONE:
+        assert (archive.has_ended, fetch.error) == (True, None)
     else:
         assert fetch.state is (FetchState.PARTIAL if fetch.pages else FetchState.FAILED)
         assert fetch.error

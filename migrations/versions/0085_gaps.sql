@@ -1,0 +1,95 @@
+UPDATE facts SET value = '{"version": "0.17.0", "revision": "0085"}' WHERE name = 'oldest release';
+
+ALTER TABLE fetches
+    ADD COLUMN as_of timestamptz,
+    ADD COLUMN has_recent_gap boolean NOT NULL DEFAULT false,
+    ADD COLUMN fills_gap boolean NOT NULL DEFAULT false;
+ALTER TABLE domains
+    ADD COLUMN stays_short boolean NOT NULL DEFAULT false,
+    ADD COLUMN gap_before timestamptz,
+    ADD COLUMN gap_after timestamptz;
+
+COMMENT ON COLUMN fetches.as_of IS
+    'When a delayed check read the top of Google''s list of ads. Its result describes that time. '
+    'Null if the result describes finished_at, or if the check has not ended.';
+COMMENT ON COLUMN fetches.has_recent_gap IS
+    'True if the check may have missed running ads, so that it proves nothing about ads that have '
+    'stopped or gone; see ppcfetch/fetching/refresh/reading.py.';
+COMMENT ON COLUMN fetches.fills_gap IS
+    'True if the check has read ads that earlier complete checks had missed. Old ads that it finds '
+    'are not new.';
+COMMENT ON COLUMN fetches.broke_off IS
+    'True if Google''s list of ads ended below its total, or had an unusable page; see '
+    'ppcfetch/fetching/refresh/reading.py. The check then ends as "partial", or as "done" if the '
+    'previous check broke off too.';
+COMMENT ON COLUMN domains.checked_at IS
+    'The time that the domain''s last complete check describes: its end or, if it was delayed, when '
+    'it read the most recently shown ads. A complete check is any row of fetches with the state '
+    '"done", even one that only had to read the recent ads. Null if there has been none.';
+COMMENT ON COLUMN domains.stays_short IS
+    'True if Google''s list of the domain''s ads keeps breaking off, so that counts of its ads are '
+    'lower bounds. A check that reads the whole list resets it.';
+COMMENT ON COLUMN domains.gap_before IS
+    'Ads that were last shown before this time may be missing, because Google''s list has always '
+    'broken off there. Null if a check has read the older ads.';
+COMMENT ON COLUMN domains.gap_after IS
+    'If not null, the last complete check may have missed running ads, so that counts are lower '
+    'bounds, and the ads'' last-shown dates are reliable only up to this time.';
+
+CREATE OR REPLACE VIEW complete_checks AS
+SELECT id, domain, finished_at, kind, start_mark, is_doubted,
+    coalesce(as_of, finished_at) AS checked_at, has_recent_gap
+FROM fetches WHERE state = 'done' AND NOT shrunk;
+
+-- A listing that a full check had accepted although it ended below three quarters of its total.
+WITH cut AS (
+    UPDATE domains SET stays_short = true, gap_before = (
+        SELECT min(last_shown) FROM ads WHERE domain = domains.domain
+    )
+    WHERE checked_at IS NOT NULL AND coalesce(walked_ads, ads) < 0.75 * least(
+        total_lower, (SELECT total_lower FROM fetches WHERE id = walked_in)
+    )
+    RETURNING domain
+)
+UPDATE domain_activity SET rules = 0 WHERE domain IN (SELECT domain FROM cut);
+
+-- A check that can still continue has read the top when it began.
+UPDATE jobs SET checkpoint = checkpoint || jsonb_build_object('reading', jsonb_strip_nulls(
+    jsonb_build_object(
+        'top_at', fetches.started_at,
+        'back_to', CASE WHEN checkpoint ? 'dirty' THEN NULL
+            WHEN checkpoint ? 'lap' THEN to_jsonb(fetches.until)
+            ELSE checkpoint -> 'oldest' END,
+        'end', CASE WHEN NOT checkpoint ? 'lap' THEN NULL
+            WHEN checkpoint ? 'whole' THEN 'last_page' ELSE 'far_enough' END
+    )
+))
+FROM fetches
+WHERE fetches.job_id = jobs.id AND jobs.kind = 'walk' AND jobs.state <> 'done'
+    AND fetches.started_at IS NOT NULL;
+
+CREATE OR REPLACE FUNCTION note_pause() RETURNS trigger
+    LANGUAGE plpgsql
+    AS $$
+DECLARE
+    zone constant text := 'America/Los_Angeles';
+BEGIN
+    -- An ad that left the archive while it was running may never have paused.
+    PERFORM FROM fetches
+    WHERE id = OLD.last_fetch_id
+        AND coalesce(as_of, finished_at) < OLD.last_shown + interval '71 hours';
+    IF NOT FOUND THEN
+        -- The added days shown say when the ad resumed between the two checks.
+        INSERT INTO ad_pauses VALUES (
+            NEW.domain, NEW.advertiser_id, NEW.creative_id,
+            CAST(OLD.last_shown AT TIME ZONE zone AS date) + 1,
+            greatest(
+                CAST(least(NEW.resumed_after, NEW.last_shown) AT TIME ZONE zone AS date) - 1,
+                CAST(NEW.last_shown AT TIME ZONE zone AS date)
+                    - greatest(NEW.days_shown - OLD.days_shown, 1)
+            )
+        ) ON CONFLICT DO NOTHING;
+    END IF;
+    RETURN NULL;
+END
+$$;

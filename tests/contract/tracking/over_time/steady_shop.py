@@ -1,0 +1,140 @@
+"""A shop in which nothing ever happens, at an archive whose listing follows the database's clock.
+
+The shop keeps some ads for good, and starts a few others each day, which run for twenty days. Any
+launch, cutback, stop or takedown that ppcfetch reports for it is therefore invented.
+"""
+
+from dataclasses import dataclass
+from datetime import UTC, date, datetime, timedelta
+from functools import cache
+
+from fixtures.emulator.behaviour import Behaviour
+from fixtures.emulator.listings import DomainListing, ListedAd, _row
+from ppcfetch.days import ARCHIVE_LAG, archive_day, end_of
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import FetchReason, WalkScope
+from ppcfetch.fetching.refresh.request import RefreshRequest
+from ppcfetch.tracking.events.activity import count_queued
+from ppcfetch.tracking.events.past import backfill_events
+from tests.contract.tracking.over_time.billed_rig import DAY, HOUR, START
+
+SHOP = "oak.example"
+MORNING = START - 200 * DAY - 5 * HOUR
+"""Nine o'clock at the archive, when about half of the day's ads have been shown. The parser drops
+dates in the real future, so this leaves room for months of pauses."""
+_EPOCH, _LIFETIME, _MINUTE = date(2025, 1, 1), 19 * DAY, timedelta(minutes=1)
+_MAX_WAITS = 12
+"""After so many waits of one check, a fault ends by itself."""
+
+NEWS = """
+SELECT kind, day, ads FROM events
+WHERE NOT is_withdrawn AND (act IS NOT NULL OR kind IN ('taken_down', 'advertiser_quiet')
+    OR kind = 'advertiser_active' AND is_news)
+"""
+COUNT = """
+SELECT domains.checked_at, checked_on, running_ads,
+    stays_short OR gap_after IS NOT NULL AS is_minimum,
+    early_count, early_count_day, is_early_count_exact
+FROM domains LEFT JOIN domain_activity USING (domain) WHERE domain = :domain
+"""
+
+
+@cache
+def _time_of_day(number):
+    """Return how long after the start of a day the emulator shows an ad."""
+    ad = ListedAd(number=number, advertiser="", first_day=_EPOCH, last_day=_EPOCH)
+    return datetime.fromtimestamp(_row(ad, 0).last_us / 1e6, UTC) - end_of(_EPOCH - DAY)
+
+
+@dataclass(frozen=True)
+class SteadyShop:
+    lasting: int
+    daily: int
+
+    def listed(self, now):
+        """Return the ads that the archive lists at a time."""
+        today = archive_day(now)
+        ads = [(number, _EPOCH, date.max) for number in range(self.lasting)]
+        for day in (today - age * DAY for age in range(385)):
+            first = 10_000 + (day - _EPOCH).days * self.daily
+            ads += [(number, day, day + _LIFETIME) for number in range(first, first + self.daily)]
+        elapsed = now - end_of(today - DAY)
+        return [
+            ListedAd(
+                number=number,
+                advertiser="Oak Partner" if number < 3 else "Oak",
+                first_day=first_day,
+                last_day=last_day,
+            )
+            for number, first_day, end in ads
+            if (last_day := min(end, today - DAY * (_time_of_day(number) > elapsed))) >= first_day
+        ]
+
+    def running(self, now):
+        since = archive_day(now) - ARCHIVE_LAG
+        return sum(ad.last_day >= since for ad in self.listed(now))
+
+
+class Checker:
+    """Runs a shop's checks on a `BilledSite`, with faults and pauses."""
+
+    def __init__(self, site, shop):
+        self.site, self.shop, self.searches = site, shop, 0
+        self._pause, self._answer, self.shown_at = None, site.emulator.answer, None
+        site.emulator.answer = self._answer_with_pause
+        self.passes(timedelta(0))
+
+    def passes(self, length):
+        self.site.worker.passes(length)
+        if self.shown_at is None or self.site.now - self.shown_at >= _MINUTE:
+            self.shown_at = self.site.now
+            self.show(self.shop.listed(self.site.now))
+
+    def show(self, ads, withheld=0):
+        listing = DomainListing(domain=SHOP, ads=tuple(ads), withheld=withheld)
+        self.site.emulator.calls.archive.show_listing(listing)
+
+    def check(self, *, full=False, pause=None, **fault):
+        """Run a check to its end, and return its row. `pause` is (after which search, how long)."""
+        site, self.searches, self._pause = self.site, 0, pause
+        site.emulator.calls.director.put(Behaviour(domain=SHOP, **fault))
+        site.read_account(force=True)
+        scope = WalkScope(full=full, overlap=site.worker.settings.reach.overlap)
+        request = RefreshRequest(DomainName(SHOP), FetchReason.COMMAND, force=True, reach=scope)
+        site.postgres.fetches.request(request)
+        for waits in range(10 * _MAX_WAITS):
+            wait = site.worker.work()
+            [check] = site.postgres.run("SELECT * FROM fetches ORDER BY id DESC LIMIT 1")
+            if check.state != "active":
+                break
+            if waits == _MAX_WAITS:
+                site.emulator.calls.behave_well()
+            self.passes(max(wait or _MINUTE, timedelta(seconds=5)))
+        site.emulator.calls.behave_well()
+        count_queued(site.worker.engine, DAY)
+        backfill_events(site.worker.engine, DAY)
+        return check
+
+    def _answer_with_pause(self, request):
+        """Respond, and let the computer sleep just as the chosen response arrives."""
+        reply = self._answer(request)
+        if SHOP in request.url or SHOP.encode() in (request.form or b""):
+            self.searches += 1
+            if self._pause and self._pause[0] == self.searches:
+                self.passes(self._pause[1])
+        return reply
+
+    @property
+    def count(self):
+        return self.site.postgres.run(COUNT, domain=SHOP)[0]
+
+    @property
+    def invented(self):
+        """The events that are not true of a steady shop."""
+        return self.site.postgres.run(NEWS)
+
+    @property
+    def first_new_day(self):
+        """The earliest start of an ad that was announced as new."""
+        query = "SELECT min(day) FROM events WHERE kind = 'new_ads' AND is_news"
+        return self.site.postgres.run(query)[0][0]
