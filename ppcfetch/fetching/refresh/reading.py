@@ -118,9 +118,8 @@ def assess(
         case ListingEnd.FAR_ENOUGH:
             broke_off, ends_early = False, earlier.mark is None
         case ListingEnd.LAST_PAGE:
-            # The archive hides some ads, anywhere in the listing. A delay also explains a lack.
-            broke_off = lacks_ads and reading.delayed_at is None
-            ends_early = broke_off and not found
+            # A delay explains a lack of ads, because some have moved to the top.
+            broke_off = ends_early = lacks_ads and reading.delayed_at is None
         case ListingEnd.UNSURE:
             broke_off = ends_early = lacks_ads or _may_hide_known_ads(found, total, earlier)
         case _:  # a fault

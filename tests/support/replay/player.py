@@ -67,8 +67,8 @@ class Player:
             self.site.run("UPDATE subscriptions SET next_at = :at", at=mail_at)
             agency.work()
             agency.set_clock((day - MONDAY).days, _MAIL_HOUR)
-        else:  # An e-mail that is overdue waits for the day's checks, and so for a second sweep.
-            agency.work()
+        # An e-mail waits for the checks that are due, such as repeats, and so for a second sweep.
+        agency.work()
         agency.work()
         self.searches.update(one["domain"] for one in emulator.calls.requests()["searches"])
         emulator.calls.clear()

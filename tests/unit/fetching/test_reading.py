@@ -24,7 +24,6 @@ NONE, FAR_ENOUGH, LAST_PAGE, UNSURE, FAULT = ListingEnd
 CHECKED = {"mark": RUNNING}
 
 WHOLE = Knowledge(NOON)
-HIDES_ADS = Knowledge(NOON, broke_off=True)
 CUT_IN_THE_PAST = Knowledge(NOON, OLD, broke_off=True)
 CUT_AMONG_RUNNING = Knowledge(NOON, RUNNING, broke_off=True, has_recent_gap=True)
 CUT_AT_THE_TOP = Knowledge(NOON, NOON, broke_off=True, has_recent_gap=True)
@@ -37,9 +36,9 @@ TABLE = {
     "above its total": (LAST_PAGE, (OLD, None), (777, 7, 7), {}, WHOLE),
     "no ads": (LAST_PAGE, (None, None), (0, 0, 0), {}, WHOLE),
     "an odd row": (LAST_PAGE, (OLD, None), (9, 10, 10), {}, WHOLE),
-    "two rows of ten": (LAST_PAGE, (OLD, None), (8, 10, 10), {}, HIDES_ADS),
+    "two rows of ten": (LAST_PAGE, (OLD, None), (8, 10, 10), {}, CUT_IN_THE_PAST),
     "the most odd rows": (LAST_PAGE, (OLD, None), (8950, 9000, 10_000), {}, WHOLE),
-    "one row more": (LAST_PAGE, (OLD, None), (8949, 9000, 10_000), {}, HIDES_ADS),
+    "one row more": (LAST_PAGE, (OLD, None), (8949, 9000, 10_000), {}, CUT_IN_THE_PAST),
     "a total without rows": (LAST_PAGE, (None, None), (0, 40, 40), {}, CUT_AT_THE_TOP),
     "exactly 300 ads": (UNSURE, (OLD, None), (300, 300, 400), {}, WHOLE),
     "a page short": (UNSURE, (OLD, None), (1900, 2000, 3000), {}, CUT_IN_THE_PAST),

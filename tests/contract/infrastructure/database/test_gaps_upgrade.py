@@ -22,7 +22,7 @@ INSERT INTO jobs (id, kind, pool, subject, checkpoint) VALUES
     (902, 'walk', 'bulk', 'rereading.example', '{{"lap": 1, "whole": true}}');
 INSERT INTO fetches (domain, reason, job_id, started_at)
 SELECT subject, 'person', id, '{BEGAN}' FROM jobs
-"""
+"""  # noqa: S608 - our own text
 
 
 def test_stored_domains_and_checks_get_their_gaps(empty_database_url):

@@ -111,9 +111,10 @@ def test_a_list_that_stays_short_is_checked_as_usual_until_a_full_check_fills_it
 
 def test_a_list_that_hides_ads_keeps_its_news(checker_of):
     checker = checker_of(SteadyShop(20, 0))
-    launched = MORNING.date() - 5 * DAY
+    launched, long_ago = MORNING.date() - 5 * DAY, MORNING.date() - 300 * DAY
     ads = checker.shop.listed(MORNING)
     ads += [replace(ads[-1], number=500 + number, first_day=launched) for number in range(30)]
+    ads.append(replace(ads[-1], number=600, first_day=long_ago, last_day=long_ago))
     checker.show(ads, withheld=100)
 
     assert [checker.check().state for _check in range(2)] == ["partial", "done"]
