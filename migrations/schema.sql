@@ -1604,7 +1604,7 @@ CREATE VIEW check_sizes AS
         CASE
             WHEN ((previous.kind = 'full'::text) AND (previous.pages > 1)) THEN ( SELECT (1 + (floor((COALESCE(sum(ad_days.ended), (0)::numeric) / (100)::numeric)))::bigint)
                FROM ad_days
-              WHERE ((ad_days.domain = domains.domain) AND (ad_days.advertiser_id = ''::text) AND (ad_days.day >= ((previous.finished_at)::date - 4))))
+              WHERE ((ad_days.domain = domains.domain) AND (ad_days.advertiser_id = ''::text) AND (ad_days.day >= ((previous.checked_at)::date - 4))))
             ELSE COALESCE(previous.requests, (1)::bigint)
         END AS short_requests,
     domains.doubted_from,
@@ -1619,7 +1619,7 @@ CREATE VIEW check_sizes AS
                 END AS ads) walked)
      LEFT JOIN LATERAL ( SELECT fetches.kind,
             fetches.pages,
-            fetches.finished_at,
+            COALESCE(fetches.as_of, fetches.finished_at) AS checked_at,
             (GREATEST(fetches.pages, (1)::bigint) + ((fetches.found = 0))::integer) AS requests
            FROM fetches
           WHERE (fetches.id =

@@ -93,3 +93,39 @@ BEGIN
     RETURN NULL;
 END
 $$;
+
+-- The running ads are counted as of the check's result, which can be earlier than its end.
+CREATE OR REPLACE VIEW check_sizes AS
+SELECT domains.domain, domains.mark, domains.walked_at, domains.checked_at,
+    CASE WHEN domains.doubted_from IS NOT NULL AND (
+        SELECT is_doubted FROM fetches
+        WHERE domain = domains.domain AND state = 'done' AND id < domains.complete_fetch_id
+        ORDER BY id DESC LIMIT 1
+    ) THEN coalesce(domains.total_lower, walked.ads)
+    ELSE greatest(walked.ads, domains.total_lower) END AS ads,
+    greatest(walked.ads, domains.agreed_ads) AS agreed_ads,
+    coalesce(previous.requests, 1) AS previous_requests,
+    CASE WHEN previous.kind = 'full' AND previous.pages > 1 THEN (
+        SELECT 1 + CAST(floor(coalesce(sum(ended), 0) / 100) AS bigint) FROM ad_days
+        WHERE ad_days.domain = domains.domain AND advertiser_id = ''
+            AND day >= CAST(previous.checked_at AS date) - 4
+    ) ELSE coalesce(previous.requests, 1) END AS short_requests,
+    domains.doubted_from, (
+        SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
+        WHERE ad_days.domain = domains.domain AND advertiser_id = ''
+            AND day >= CAST(domains.checked_at AS date) - 4
+    ) AS running_ads
+FROM domains
+CROSS JOIN LATERAL (
+    SELECT CASE WHEN domains.checked_at IS NULL THEN 0
+        ELSE coalesce(domains.walked_ads, domains.ads) END AS ads
+) walked
+LEFT JOIN LATERAL (
+    SELECT kind, pages, coalesce(as_of, finished_at) AS checked_at,
+        greatest(pages, 1) + CAST(found = 0 AS int) AS requests
+    FROM fetches
+    WHERE id = CASE WHEN domains.doubted_from IS NULL THEN domains.complete_fetch_id ELSE (
+        SELECT max(id) FROM complete_checks WHERE domain = domains.domain AND NOT is_doubted
+    ) END
+    OFFSET 0
+) previous ON true;

@@ -127,7 +127,7 @@ def price_check(size: DomainSize, reach: WalkScope, running: Fetch | None = None
         is_known = not running or size.ads > found_ads
     estimate = max(estimate - pages_read, 1)
     if running and running.finished_at and size.now - running.finished_at > REREAD_TOP_AFTER:
-        estimate += pages_read if running.needs_consent else 0  # The first pages must be reread.
+        estimate += pages_read if running.needs_consent else 0  # Its cursor may have expired.
     # Derive the ceilings. A stopped check (`needs_consent`) also needs room for an expired cursor.
     ceiling = with_margin(estimate) if estimate > size.ordinary else size.ordinary
     if running and running.needs_consent and is_known:

@@ -63,7 +63,7 @@ def estimate_first_check(size: DomainSize, stopped: Fetch) -> RemainingSearches:
     has_paused = (
         stopped.finished_at is not None and size.now - stopped.finished_at > REREAD_TOP_AFTER
     )
-    # After a pause, catching up with the top of the listing costs one regular check.
+    # After a pause, it can take a regular check to catch up with the top of the listing.
     cost_now = min(upper_bound, unread + regular * has_paused)
     # `size.ordinary` is the most searches that a check may use without an agreement.
     has_begun = stopped.reason is FetchReason.SCHEDULE and stopped.pages > size.ordinary

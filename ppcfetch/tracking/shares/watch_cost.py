@@ -30,7 +30,7 @@ _MAX_NAMES = 10
 _LIMIT_TEMPLATE = _("The limit is your share of the plan, now {} a month.")
 _FULL_CHECK = WalkScope(full=True)
 
-# Stores each new watch's running ads as a baseline, once a complete check has shown the size, and
+# Stores each new watch's running ads as a baseline, once a complete check has read them all, and
 # deletes the baselines of ended watches. Ads that only a stopped check has found are excluded: they
 # are growth that nobody has agreed to pay for.
 _RECORD_BASELINES = text(f"""
@@ -43,7 +43,8 @@ INSERT INTO watch_notices (user_id, domain, kind, payer, running_ads)
 SELECT user_id, domain, 'cost', user_id, coalesce((
     SELECT least(running_ads, agreed_ads) FROM check_sizes WHERE domain = wanted.domain
 ), 0)
-FROM wanted JOIN domains USING (domain) WHERE checked_at IS NOT NULL AND NOT EXISTS (
+FROM wanted JOIN domains USING (domain)
+WHERE checked_at IS NOT NULL AND gap_after IS NULL AND NOT EXISTS (
     SELECT FROM watch_notices
     WHERE (user_id, domain, kind) = (wanted.user_id, wanted.domain, 'cost')
 )

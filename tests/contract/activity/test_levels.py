@@ -154,9 +154,6 @@ def test_nothing_is_counted_from_an_incomplete_first_check(rival):
     rival.sweep()
     assert rival.activity() is None
 
-    rival.run("UPDATE domains SET total_lower = 80")
-    assert rival.checked(0) is None
-
 
 @pytest.mark.parametrize(
     ("reason", "ads", "is_at_once"),

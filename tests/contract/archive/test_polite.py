@@ -125,8 +125,8 @@ def test_a_control_query_is_paid_for(worker, postgres):
 
     worker.work()
 
-    assert len(worker.emulator.requests) == 2
-    assert turn(worker) > 1.5 * HOUR
+    assert len(worker.emulator.requests) == 3, "the search, the control query and the repeat"
+    assert turn(worker) > 2.5 * HOUR
 
 
 def test_a_domain_that_had_ads_is_not_emptied_by_a_block_that_has_just_begun(worker, postgres):

@@ -133,15 +133,15 @@ def test_a_long_first_check_and_later_checks_look_at_the_top_again_past_the_cach
         assert (last_fetch(worker).found, last_fetch(worker).unseen) == (1950, 0)
 
 
-def test_only_a_domain_that_had_ads_pays_for_doubting_that_it_has_none(worker):
+def test_an_empty_result_is_doubted_unless_an_earlier_check_had_it_too(worker):
     start(worker, "serpapi")
     check(worker, "ads-5.example")
 
-    never_had = check(worker, "none.example")
+    first, never_had = check(worker, "none.example"), check(worker, "none.example", full=True)
     worker.emulator.calls.behave("searches", Behaviour(fault="empty_object", for_calls=1))
     had = check(worker, "ads-5.example", full=True)
 
-    assert (never_had, had) == (1, 2)
+    assert (first, never_had, had) == (2, 1, 2)
     assert last_fetch(worker).found == 5
 
 

@@ -220,7 +220,7 @@ def test_a_check_that_outgrows_the_share_goes_on_after_the_renewal(start):
 
 
 def test_a_check_that_has_lost_its_place_is_not_repeated_in_vain(start):
-    site = small_site(start, plan=38)
+    site = small_site(start, plan=37)
     watch_rival(site, OAK, Account(1995, 50))
     Person(site.site, "ben", operator=False).post("/watch", domains=OAK, role="rival")
 

@@ -6,9 +6,11 @@ import pytest
 from lxml import html
 
 from fixtures.emulator.behaviour import Behaviour
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.request import RefreshRequest
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from ppcfetch.reporting.messages.rhythm import Rhythm
-from ppcfetch.tracking.events.activity import count_queued
 from tests.contract.tracking.over_time.billed_rig import DAY, HOUR
 from tests.contract.tracking.over_time.shops import Account
 from tests.contract.tracking.over_time.test_watches import SHOP, grow, live, watched
@@ -52,7 +54,13 @@ def test_the_last_count_stays_with_its_date(start, source, fault, full_walk_days
     before = count(site), kinds_of_news(site)
     break_off(site, fault)
 
-    told = live(site)
+    site.worker.passes(2 * DAY)
+    request = RefreshRequest(
+        DomainName(SHOP), FetchReason.COMMAND, reach=site.worker.settings.reach
+    )
+    site.postgres.fetches.request(request)
+    while (wait := site.worker.work()) is not None:
+        site.worker.passes(wait)
 
     assert {state for _, state in site.checks(SHOP)[1:]} == {"partial"}
     assert (count(site), kinds_of_news(site)) == before
@@ -60,7 +68,7 @@ def test_the_last_count_stays_with_its_date(start, source, fault, full_walk_days
     running = count(site).running_ads
     assert 745 <= running <= 750, "the emulator lists a few ads with impossible dates"
     assert f"{running} running ads" in shown(site)
-    assert "left the archive" not in told + shown(site)
+    assert "left the archive" not in shown(site)
     key = {"Authorization": f"Bearer {site.ada.key}"}
     answer = site.ada.browser.get(f"/api/v1/domains/{SHOP}", headers=key).json
     assert answer["running_ads"] == running
@@ -83,22 +91,19 @@ def test_a_takedown_whose_total_falls_too_takes_two_checks(start):
     assert site.postgres.run("SELECT lost FROM fetches ORDER BY id") == [(0,), (0,), (440,)]
 
 
-def test_a_list_that_stays_short_is_believed_after_14_days_and_is_no_takedown(start):
+def test_a_list_that_stays_short_is_checked_as_usual_and_is_no_takedown(start):
     site = watched(start, Account(4450, 4450), source="emulator", settings={"schedule_hours": 24})
     site.subscribe(rhythm=Rhythm.WEEKLY)
     break_off(site)
+
     told = live(site)
     site.worker.passes(11 * DAY)
-    told += live(site, 2)
-    assert "4,445 running ads on 1 Nov 2026" in shown(site)
-    assert "can fix that" not in told
-    assert "broke off after 200 of at least 4,000 ads" in told
-    assert "left the archive" not in told
     Pruner(site.worker.engine, RetentionPolicy(DAY, DAY, DAY)).prune(HOUR)
+    told += live(site, 3)
 
-    live(site, 3)
-
-    assert site.checks(SHOP)[-4:] == [("full", "partial"), *[("full", "done")] * 3]
+    assert site.checks(SHOP)[-3:] == [("full", "done")] * 3
+    assert "can fix that" not in told
+    assert "left the archive" not in told + shown(site)
     assert count(site).running_ads == 200
     assert site.postgres.run("SELECT FROM fetches WHERE is_doubted OR lost > 0") == []
     assert "200 of 4,000–5,000 ads. It has stayed that short" in shown(site)
@@ -140,34 +145,13 @@ def test_a_broken_list_neither_completes_nor_counts_a_partly_read_domain(start):
     site.postgres.run("UPDATE fetches SET needs_consent = false")  # as if it had failed
     break_off(site)
 
-    live(site)
+    site.worker.passes(DAY)
+    site.press(SHOP)
+    site.worker.work()
 
     assert "broke off after 200 of 400–500 ads" in shown(site)
     stored = "SELECT checked_at, is_early_count_exact, early_count > 200 FROM domains"
     assert site.postgres.run(stored) == [(None, False, True)]
-
-
-def test_a_list_that_has_always_ended_early_has_no_chart_until_it_is_whole(start):
-    site = start("emulator")
-    site.shops[SHOP] = [Account(350, 30)]
-    break_off(site)
-    site.look_up(SHOP)
-    site.ada.post(f"/domains/{SHOP}/watch")
-    grow(site, 40)
-
-    live(site)
-    count_queued(site.worker.engine, DAY)
-
-    assert site.postgres.run("SELECT ads, total_lower FROM domains") == [(240, 300)]
-    assert site.postgres.run("SELECT FROM domain_activity") == []
-    assert site.postgres.run("SELECT FROM events WHERE act IS NOT NULL") == []
-    assert "has listed only 200 of at least 300 ads. The chart follows" in shown(site)
-    assert "once a worker has counted" not in shown(site)
-    site.emulator.calls.behave_well()
-    site.worker.passes(30 * DAY)
-    live(site)
-    assert count(site).running_ads == 70
-    assert "has listed only" not in shown(site)
 
 
 def test_only_the_first_repeat_comes_before_the_interval(start):

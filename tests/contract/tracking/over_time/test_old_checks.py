@@ -1,4 +1,4 @@
-"""A check that resumes over a day after it began rereads the top, and a younger check does not."""
+"""A check that waits for weeks reports no stop, and rereads at most the first page."""
 
 import pytest
 
@@ -13,9 +13,6 @@ from tests.support.archives.sources import set_plan, settings_for
 pytestmark = pytest.mark.proof
 
 RECENT_ACTS = "SELECT kind FROM events WHERE act IS NOT NULL AND day > '2026-10-01'"
-COUNT_RECENT_ADS = "SELECT count(*) FROM ads WHERE last_shown > now() - interval '3 days'"
-REREADING = 3
-"""Two pages of running ads, and then the first page, which shows that no more ads have moved."""
 SPENT_ELSEWHERE = 38
 """Another program's searches, which leave 12 of the hour's 50."""
 
@@ -46,29 +43,22 @@ def assert_running_ads(site, count):
     assert site.states() == {SHOP: "done"}
     assert "stopped advertising" not in site.page(SHOP)
     assert site.postgres.run(RECENT_ACTS) == []
-    assert site.postgres.run(COUNT_RECENT_ADS) == [(count,)]
+    assert site.postgres.run("SELECT running_ads FROM domain_activity") == [(count,)]
 
 
-@pytest.mark.parametrize(
-    ("length", "extra"),
-    [
-        (23 * HOUR, 0),
-        (25 * HOUR, REREADING),
-        pytest.param(17 * DAY, REREADING, marks=pytest.mark.quick),
-    ],
-)
-def test_a_first_check_rereads_the_top_only_after_a_day(site, length, extra):
+@pytest.mark.parametrize("length", [2 * HOUR, pytest.param(17 * DAY, marks=pytest.mark.quick)])
+def test_a_first_check_that_has_read_the_running_ads_rereads_nothing(site, length):
     allow(site, 2)
     wait(site, length)
 
     searches = allow(site, 250)
 
     assert_running_ads(site, 150)
-    assert searches == 3 + extra
+    assert searches == 3
 
 
-@pytest.mark.parametrize(("length", "extra"), [(23 * HOUR, 0), (17 * DAY, REREADING)])
-def test_a_short_check_rereads_the_top_only_after_a_day(site, length, extra):
+@pytest.mark.parametrize("length", [2 * HOUR, 17 * DAY])
+def test_a_short_check_that_waits_among_the_running_ads_rereads_one_page(site, length):
     allow(site, 250)
     site.postgres.fetches.request(RefreshRequest(DomainName(SHOP), FetchReason.IMPORT, force=True))
     allow(site, 1)
@@ -78,16 +68,7 @@ def test_a_short_check_rereads_the_top_only_after_a_day(site, length, extra):
 
     assert site.checks(SHOP) == [("full", "done"), ("refresh", "done")]
     assert_running_ads(site, 150)
-    assert searches == 1 + extra
-
-
-def test_short_waits_add_up(site):
-    allow(site, 2)
-    wait(site, 13 * HOUR)
-    allow(site, 1)
-    wait(site, 13 * HOUR)
-
-    assert allow(site, 250) == 2 + REREADING
+    assert searches == 2
 
 
 def test_the_wait_for_the_first_page_does_not_count(site):
@@ -99,7 +80,7 @@ def test_the_wait_for_the_first_page_does_not_count(site):
     assert allow(site, 250) == 3
 
 
-def test_a_check_that_continues_at_google_rereads_the_top(site):
+def test_a_check_continues_at_google(site):
     allow(site, 2)
     wait(site, 17 * DAY)
 
@@ -114,7 +95,7 @@ def test_a_check_that_continues_at_google_rereads_the_top(site):
 def interrupted(start):
     """A site that slept for 31 hours during a first check, which then reached its ceiling."""
     site = start(per_month=250, per_hour=50)
-    site.shops[SHOP] = [Account(1650, 450)]
+    site.shops[SHOP] = [Account(2250, 450)]
     site.billing.charge(SPENT_ELSEWHERE)
     site.read_account(force=True)
     site.ada.post("/watch", domains=SHOP)
@@ -132,7 +113,7 @@ def test_an_old_first_check_continues_when_its_watcher_agrees(interrupted):
     assert list(site.agree()) == [SHOP]
     site.passes(HOUR, step=HOUR / 2)
 
-    assert site.billed - SPENT_ELSEWHERE == 23
+    assert site.billed - SPENT_ELSEWHERE == 24
     assert site.checks(SHOP) == [("full", "done")]
     assert_running_ads(site, 450)
 

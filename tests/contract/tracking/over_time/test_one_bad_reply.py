@@ -46,13 +46,7 @@ class Case(NamedTuple):
     pace: str
 
 
-CASES = [
-    case
-    for case in map(
-        Case._make, cross(REAL_SOURCES, SETTINGS, BAD_REPLIES, PLACES, ("fast", "slow"))
-    )
-    if (case.check, case.reply, case.place) != ("first", "no_results", "first")
-]
+CASES = list(map(Case._make, cross(REAL_SOURCES, SETTINGS, BAD_REPLIES, PLACES, ("fast", "slow"))))
 ALWAYS = [
     Case("serpapi", "first", "no_cursor", "early", "slow"),
     Case("serpapi", "read_all", "unknown_error", "first", "fast"),
@@ -64,7 +58,7 @@ SAMPLE = sample(Random(1).sample(OTHERS, 4), soak=OTHERS)
 
 def play(start, source, check, faults, *, is_slow=False, ads=550):
     """Run a check for up to an hour; return what is stored, and the `Spoiler` with its counts."""
-    site = start(source, SETTINGS[check] | {"archive_requests_per_second": 0.2})
+    site = start(source, SETTINGS[check] | {"archive_requests_per_second": 1})
     site.shops[SHOP] = [Account(ads, min(ads, 350))]
     if check != "first":
         site.look_up(SHOP)
@@ -129,10 +123,10 @@ def test_only_a_list_that_ends_on_a_full_page_costs_a_repeat(start, ads, searche
     assert clean.searches == searches
 
 
-def test_a_cursor_that_is_missing_twice_ends_the_list(start):
+def test_a_cursor_that_is_missing_twice_leaves_a_gap(start):
     result, spoiled = play(start, "serpapi", "first", dict.fromkeys((2, 3), "no_cursor"))
 
-    assert (result["checks"][0][:3], spoiled.searches) == (("done", "full", 200), 3)
+    assert (result["checks"][0][:3], spoiled.searches) == (("partial", "full", 200), 3)
 
 
 def test_a_cursor_that_is_missing_at_the_ceiling_is_asked_for_by_read_all(start):

@@ -195,7 +195,7 @@ def test_stop_undoes_read_all_although_a_list_wants_the_check(start):
     site.ada.post(f"/domains/{LARGE}/refresh", read_all="yes")
     site.worker.work()
 
-    assert (site.states(), site.billed) == ({LARGE: "done"}, 6), "five pages, and the top again"
+    assert (site.states(), site.billed) == ({LARGE: "done"}, 5)
 
 
 def test_stop_takes_the_rest_away_from_a_worker_that_is_reading_it(start):

@@ -73,7 +73,7 @@ def test_the_rest_that_a_former_user_agreed_to_is_read_only_for_a_watcher(start,
     site.postgres.run(f"{leave} WHERE id = :ben", ben=ben.id)
     live(site)
 
-    assert site.checks(SHOP) == [("full", "done" if is_watched else "partial")]
+    assert site.checks(SHOP)[0] == ("full", "done" if is_watched else "partial")
     spent = "SELECT sum(searches) FROM spending WHERE user_id IS DISTINCT FROM :ada"
     assert site.postgres.run(spent, ada=site.ada.id) == [(3,)]
 

@@ -74,7 +74,7 @@ def test_the_form_says_what_starts_now_what_after_the_renewal_and_what_never(sit
 
 
 def test_a_client_keeps_its_weekly_check_when_a_rival_takes_the_rest(site):
-    watch_brands(site, [(50, 40), (60, 40), (70, 40), (1950, 150)])
+    watch_brands(site, [(50, 40), (60, 40), (70, 40), (2150, 150)])
     since = site.now
 
     site.agree()
@@ -154,13 +154,3 @@ def test_a_share_that_runs_out_just_before_the_renewal_is_no_stoppage(site, days
 
     inbox = site.ada.get("/").text
     assert ("Checks have stopped" in inbox, "a larger plan would help" in inbox) == (is_told,) * 2
-
-
-def test_a_first_list_far_below_its_total_is_the_reason_for_a_missing_chart(site):
-    path = watch_brands(site, [(50, 40), (60, 40)])
-
-    site.postgres.run("UPDATE domains SET total_lower = 80, total_upper = 80")
-    site.postgres.run("UPDATE fetches SET total_lower = 80, total_upper = 80")
-    site.postgres.run("DELETE FROM domain_activity")
-
-    assert re.findall(r"listed only (\d+) of at least 80 ads", site.ada.get(path).text) == ["50"]

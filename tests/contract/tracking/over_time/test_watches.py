@@ -73,7 +73,8 @@ def test_a_watched_first_check_goes_on_from_where_it_stopped(start, source):
     site.agree()
     site.passes(7 * HOUR, step=7 * HOUR)
 
-    assert site.postgres.run("SELECT state, pages, found FROM fetches") == [("done", 8, 650)]
+    pages = 7 + (source == "emulator")  # Where searches are free, the top is read again.
+    assert site.postgres.run("SELECT state, pages, found FROM fetches") == [("done", pages, 650)]
 
 
 def test_a_check_whose_cursor_has_expired_begins_again_within_the_price_that_was_shown(start):
@@ -447,7 +448,7 @@ def test_a_last_page_that_leads_to_nothing_is_asked_for_by_one_loop(start):
     site.look_up(SHOP)
     site.passes(HOUR)
 
-    assert (site.states(), site.billed) == ({SHOP: "done"}, 2 + 3)
+    assert (site.states(), site.billed) == ({SHOP: "partial"}, 2 + 3)
 
 
 def test_find_out_says_that_it_failed_and_sends_no_search_for_an_hour(start):
