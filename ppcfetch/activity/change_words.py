@@ -80,19 +80,21 @@ def describe_before(numbers: Comparison) -> str:
     before, (start, end) = numbers.before, numbers.earlier
     if before is None:
         return ""
+    figure = format_ad_count(before)
+    if numbers.is_before_lower_bound:
+        if not rounded(before):
+            return ""
+        figure = _("at least {}").format(figure)
+    elif rounded(before) and not numbers.is_average:
+        figure = _("about {}").format(figure)
     if numbers.is_average:
         days_label = _("previous {} days").format((end - start).days + 1)
         is_month = is_whole_month(numbers.first, numbers.last)
         label = format_date(start, "MMMM", LOCALE) if is_month else days_label
-        return f"{label}: {format_ad_count(before)}"
-    approximate = (
-        _("about {}").format(format_ad_count(before))
-        if rounded(before)
-        else format_ad_count(before)
-    )
+        return f"{label}: {figure}"
     # `direction` is 0, 1 or -1, and -1 selects the last template.
     template = (_("{} before"), _("up from {}"), _("down from {}"))[numbers.direction]
-    return template.format(approximate if before else _("none")) if before or numbers.ads else ""
+    return template.format(figure if before else _("none")) if before or numbers.ads else ""
 
 
 def describe_count(numbers: Comparison) -> str:

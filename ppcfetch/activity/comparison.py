@@ -9,6 +9,9 @@ be low because Google's archive lists ads late. An arrow for a single day's coun
 needs the *levels* (counts without those three days) to agree, and a fall to have lasted two weeks.
 Ads that were removed from the archive never cause a down arrow, and periods whose counts have a gap
 are not compared at all.
+
+Past counts lack the rarely shown ads that have stopped since. If those are many, a number is only a
+minimum, and a rise from it is not reported: a steady shop would seem to grow.
 """
 
 from collections.abc import Mapping, Sequence
@@ -42,7 +45,7 @@ class Comparison:
     is_outdated: bool = False
     """Whether `ads` is the count of a check that is too old to describe the period."""
     before: float | None = None
-    """The baseline. None if too few of its days are known, or `ads` is unknown or outdated."""
+    """The baseline. None if `baseline_for` has none, or `ads` is unknown or outdated."""
     direction: int = 0
     """The arrow: 1 for up, -1 for down, and 0 for none."""
     is_provisional: bool = False
@@ -50,7 +53,10 @@ class Comparison:
     is_fall_by_removal: bool = False
     """Whether the numbers show a fall only because ads have left the archive."""
     is_lower_bound: bool = False
-    """Whether checks have missed ads, or `ads` is a low last count, which late ads often raise."""
+    """Whether checks have missed ads, `ads` lacks many rarely shown ads, or it is a low last count,
+    which late ads often raise."""
+    is_before_lower_bound: bool = False
+    """Whether the baseline lacks many rarely shown ads."""
 
     @property
     def difference(self) -> int:
@@ -90,6 +96,16 @@ def baseline_period(first: date, last: date, *, is_over: bool) -> tuple[date, da
     return first - max(length, ACTIVE_PERIOD), end
 
 
+def baseline_for(activity: Activity, earlier: tuple[date, date], ads: float) -> float | None:
+    """Return the average of the `earlier` period, to compare `ads` with.
+
+    Return None if too few of its days are known, or if uncounted rare ads may have faked a rise.
+    """
+    before = activity.average(*earlier)
+    is_rise = before is not None and _big_change_sign(before, ads) > 0
+    return None if is_rise and activity.is_undercounted(*earlier) else before
+
+
 def is_count_outdated(activity: Activity, first: date, last: date) -> bool:
     """Return whether the last check is too old for its count to describe a period."""
     return activity.checked_on < first or (last - activity.checked_on).days > CONFIRM_DAYS
@@ -105,9 +121,14 @@ def compare(activity: Activity, first: date, last: date, *, is_over: bool = Fals
     ads = activity.running_on(day) if average is None else average
     is_outdated = average is None and is_count_outdated(activity, first, last)
     is_comparable = not is_outdated and activity.completeness.covers(earlier[0], day)
-    before = activity.average(*earlier) if ads is not None and is_comparable else None
+    before = baseline_for(activity, earlier, ads) if ads is not None and is_comparable else None
     result = Comparison(first, last, day, earlier, ads, average is not None, is_outdated, before)
-    result = replace(result, is_lower_bound=activity.completeness.is_lower_bound)
+    lacks_rare_ads = bool(ads) and activity.is_undercounted(day if average is None else first, day)
+    result = replace(
+        result,
+        is_lower_bound=activity.completeness.is_lower_bound or lacks_rare_ads,
+        is_before_lower_bound=activity.is_undercounted(*earlier),
+    )
     if ads is None or before is None or not (direction := result.difference):
         return result
     is_latest = average is None and day >= activity.checked_on - _DAY

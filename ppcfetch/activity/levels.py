@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from datetime import date, timedelta
 from functools import cached_property
 from itertools import zip_longest
+from statistics import fmean
 from typing import NamedTuple
 
 from ppcfetch.activity.thresholds import (
@@ -79,6 +80,8 @@ class Activity:
     unseen: Mapping[int, int] = field(default_factory=dict)
     """The removed ads that no longer count but may still have been running, by day index."""
     completeness: Completeness = Completeness()  # noqa: RUF009 - it is immutable
+    uncounted: Sequence[int] = ()
+    """The rare ads that no longer run, and so count on no day, but may have run on each day."""
 
     @property
     def running_ads(self) -> int:
@@ -123,6 +126,14 @@ class Activity:
             return None
         ads, unseen = self.totals[self._index(day)], self.unseen.get(self._index(day), 0)
         return None if unseen and (not ads or is_big_difference(ads + unseen, ads)) else ads
+
+    def is_undercounted(self, first: date, last: date) -> bool:
+        """Return whether the `uncounted` ads could make a big difference to a period's counts."""
+        days = self._slice(first, last)
+        if not any(uncounted := self.uncounted[days]):
+            return False
+        counted = fmean(self.totals[days])
+        return is_big_difference(round(counted), round(counted + fmean(uncounted)))
 
     def counts_between(self, first: date, last: date) -> Sequence[int]:
         """Return the daily counts of a period, skipping days whose count is unknown."""

@@ -62,6 +62,7 @@ class _StoredSeries(msgspec.Struct):
     removed: Mapping[int, int] = {}
     unseen: Mapping[int, int] = {}
     completeness: Completeness = Completeness()
+    uncounted: Sequence[int] = ()
 
 
 _SERIES_DECODER = msgspec.json.Decoder(_StoredSeries)
@@ -123,6 +124,8 @@ def store_activity(
         removed=_to_sparse(total.removed),
         unseen=_to_sparse(total.unseen),
         completeness=completeness,
+        # `drawn` exceeds `listed` in the last days, where it prolongs the ads that skip days.
+        uncounted=[max(ads, 0) for ads in map(sub, total.listed, total.drawn)][:TODAY_INDEX],
     )
     # How many days before the check ads were shown, the most recent day first.
     showing_ages = (age for age, level in enumerate(reversed(total.listed)) if level)

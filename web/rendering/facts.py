@@ -37,6 +37,7 @@ from ppcfetch.words import day as format_day
 from web.rendering.activity_chart import ActivityChart, AverageLine, ChartMark, TimeAxis
 
 _DAY = timedelta(days=1)
+_RARE_ADS_NOTE = _("Many of its ads were shown only rarely, so its past counts may be too low.")
 _REPORT_LEAD_IN = timedelta(days=59)
 """A report's chart begins this long before its period, rounded down to the start of a month."""
 _TOLERANCE = 0.2
@@ -129,6 +130,8 @@ def show_facts(
     # Either "53 running ads, up from about 28" or "22 … on average (June: 20)".
     baseline_template = ", {}" if comparison.direction and not comparison.is_average else " ({})"
     sentences = [_describe_started(facts, caveat.began), _explain_mismatch(facts)] if axis else []
+    if comparison.is_before_lower_bound or activity.is_undercounted(comparison.first, facts.day):
+        sentences.append(_RARE_ADS_NOTE)
     if facts.is_taken_down:
         sentences.append(_("Its ads were removed from the archive."))
     elif caveat.words and not (facts.running_ads or is_stop_told):

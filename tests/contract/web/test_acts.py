@@ -1,5 +1,6 @@
 """A launch and a stop reach every reader, in the same words."""
 
+import csv
 import json
 import re
 
@@ -286,3 +287,44 @@ def test_the_inbox_says_when_an_old_stop_was_noticed(site, ada, rival):
 
     assert noticed.startswith(f"noticed {archive_day(known_at).day} ")
     assert texts(ada, f"/watch?since={rival.day(-20)}", ".inbox-events time") == []
+
+
+def test_a_steady_shop_of_rarely_shown_ads_shows_no_rise(site, ada, rival):
+    for start in range(-200, 0, 10):  # Every ad is shown on each 8th day, for 40 days.
+        for offset in range(0, 8, 2):
+            rival.runs(3, days(start + offset, min(start + 40, 0))[::8], by=OAK)
+    activity = rival.checked(0)
+
+    for address, count in {
+        f"/domains/{SHOES}": f"{activity.running_ads} running ads",
+        "/lists/5": f"{activity.running_ads} running ads",
+        "/lists/5/report": f"{activity.running_ads} running ads",
+        f"/lists/5?from={rival.day(-44)}&to={rival.day(-15)}": r"at least \d+ running ads on",
+    }.items():
+        [page] = texts(ada, address, "main")
+        assert re.search(count, page)
+        assert "shown only rarely, so its past counts may be too low" in page
+        assert not re.search(r"up from|[1-9]\d* before|days: [1-9]", page)
+    rows = csv.DictReader(ada.get("/lists/5/domains.csv").text.splitlines())
+    assert "" in [row["average_running_ads_before"] for row in rows]
+
+
+def test_a_fall_from_a_count_that_lacks_rarely_shown_ads_is_from_a_minimum(site, ada, rival):
+    rival.runs(10, days(-200), by=OAK)
+    rival.runs(20, days(-200, -20), by=OAK)
+    rival.runs(20, days(-200, -20)[::10], by=OAK)
+    rival.checked(0)
+
+    assert "down from at least 30" in texts(ada, "/lists/5", "main")[0]
+
+
+def test_a_few_rarely_shown_ads_hide_no_rise(site, ada, rival):
+    rival.runs(20, days(-200), by=OAK)
+    rival.runs(4, days(-200, -20)[::10], by=OAK)
+    rival.runs(20, days(-20), by=OAK)
+    rival.checked(0)
+
+    [page] = texts(ada, "/lists/5", "main")
+
+    assert "up from about 20" in page
+    assert "rarely" not in page
