@@ -198,13 +198,15 @@ class Activity:
 
         Ads must have started unusually fast since `day`, and the level must have jumped.
         """
-        if not 0 < (self.checked_on - day).days < WEEK:
+        if not 0 <= (self.checked_on - day).days < WEEK:
             return False
         earlier_starts = self.started(day - timedelta(days=PACE_DAYS), day - timedelta(days=1))
         weekly_average = WEEK * sum(earlier_starts.values()) / PACE_DAYS
-        is_fast = sum(self.started(day, self.last_day).values()) >= LAUNCH_PACE * weekly_average
+        is_fast = sum(self.started(day, self.checked_on).values()) >= LAUNCH_PACE * weekly_average
         previous_peak = max(self._levels_with_rare[: self._index(day)][-MONTH:])
-        return is_fast and self._levels_with_rare[-1] >= LAUNCH_GROWTH * previous_peak
+        # The day of the check has no level yet, so add the ads that began on it.
+        began_today = sum(self.started(self.checked_on, self.checked_on).values())
+        return is_fast and self._levels_with_rare[-1] + began_today >= LAUNCH_GROWTH * previous_peak
 
     def started(self, first: date, last: date) -> Mapping[AdFormat, int]:
         """Return how many ads of each format were first shown in a period, the most first."""

@@ -99,3 +99,17 @@ def test_one_ad_on_one_day_is_mailed_only_if_its_words_are_shown_again(player, a
 
     assert [OFFER in one for one in mails] == [False, False, bool(again), False]
     assert (f"now advertises: “{OFFER}”" in mails[2]) is bool(again)
+
+
+@pytest.mark.parametrize(
+    ("old_ads_end", "sentence"), [(6, "has a new message"), (99, "launched 12 text ads")]
+)
+def test_ads_that_begin_on_the_day_of_a_check_are_mailed_once(player, old_ads_end, sentence):
+    ads = ("Good Shoes", -200, old_ads_end, 12), (MESSAGE, 7, 99, 12)
+    mail_of(player, 0, *ads)
+    player.site.run("UPDATE subscriptions SET rhythm = 'at once'")
+
+    mails = [mail_of(player, day, *ads) for day in (7, 11, 15)]
+
+    assert [MESSAGE in one for one in mails] == [False, True, False]
+    assert sentence in mails[1]
