@@ -71,7 +71,7 @@ def add() -> BaseResponse:
     domains, role = _domains_in_form(), submitted_role() if "role" in request.form else None
     cost = cost_of_watch(domains)
     refusal = check_service().watch(domains, require_user().id, role)
-    outcome = refusal or _("Added. Outdated ones are being checked in the background.")
+    outcome = refusal or _("Added. Checks of the outdated ones have been requested.")
     set_flash(response, FlashMessage(f"{outcome} {cost}".strip()))
     return response
 
@@ -108,7 +108,7 @@ def check() -> BaseResponse:
     """Request checks of the submitted domains that are outdated."""
     check_service().check_outdated(_domains_in_form(), require_user().id)
     response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
-    set_flash(response, FlashMessage(_("They are being checked, ahead of background work.")))
+    set_flash(response, FlashMessage(_("Their checks will run ahead of background work.")))
     return response
 
 

@@ -143,7 +143,7 @@ def test_typed_domains_are_watched_and_checked(site: Site) -> None:
     }
     active = site.run("SELECT subject, pool FROM jobs WHERE state = 'queued'")
     assert active == [("new.example", "bulk")]
-    assert "being checked" in browser.get("/watch").text
+    assert "have been requested" in browser.get("/watch").text
 
 
 def test_the_list_can_be_downloaded(site: Site) -> None:
@@ -191,11 +191,11 @@ def test_after_a_first_check_the_watchlist_counts_quiet_ads_as_the_page_does(sit
     assert int(row["gone_quiet"]) == browser.get(f"/api/v1{ADDRESS}").json["gone_quiet"] == 2
 
 
-def test_the_inbox_says_that_a_check_is_under_way_and_offers_to_hurry_it_once(site):
+def test_the_inbox_says_that_a_check_is_requested_and_offers_to_hurry_it_once(site):
     ada = site.signed_in()
     send(ada, "/watch", "/", domains="tern.example")
     inbox = ada.get("/").text
-    assert "Checked about once a day. A check is under way." in inbox
+    assert "Checked about once a day. A check has been requested." in inbox
     assert "Check 1 domain now" in inbox
 
     send(ada, "/watch/checks", "/", domains="tern.example")

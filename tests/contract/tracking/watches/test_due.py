@@ -102,7 +102,7 @@ def test_only_those_who_watch_more_than_their_share_are_stretched(postgres):
     many, few = next_check(postgres, 7), next_check(postgres, 8)
     assert (many.stretched_to, few.stretched_to) == (3 * DAY, None)
     assert "checked only about every 3 days" in many.sentence
-    assert few.sentence == "Checked about once a day. A check is under way."
+    assert few.sentence == "Checked about once a day. A check has been requested."
     postgres.run("DELETE FROM watches WHERE domain LIKE 'shop-7-___.example'")
     sweep(postgres)
     assert not next_check(postgres, 7).is_stretched
