@@ -8,7 +8,6 @@ problems with *checks* (updates of a domain's ads). `web.inbox.selection` parses
 from datetime import date, datetime
 from functools import cache, partial
 
-from babel.dates import format_date
 from flask import render_template, request, url_for
 
 from ppcfetch.activity.acts import FALL_KINDS
@@ -39,7 +38,7 @@ from ppcfetch.tracking.watches.news import read_now
 from ppcfetch.tracking.watches.visits import Visit
 from ppcfetch.tracking.watches.watch_list import read_look_ups, read_news_start
 from ppcfetch.tracking.watches.watches import MAX_WATCHES
-from ppcfetch.words import LOCALE, _
+from ppcfetch.words import _
 from web.deciding import rows
 from web.http.visitor import require_user, services, site
 from web.inbox.menu import count_waiting
@@ -48,6 +47,7 @@ from web.inbox.rivals import read_busiest_rows
 from web.inbox.selection import chosen_day, selection_of
 from web.inbox.summary import count_new_ads, count_warnings, start_day_choices, title_of
 from web.rendering.agreements import checks_awaiting_consent
+from web.rendering.formatting import day_near
 
 INBOX_REVIEW_ROWS = 2
 """The number of companies to review that are shown beside the news."""
@@ -195,7 +195,7 @@ def _news_context(
         "describe": describe_row,
         "count_rows": count_rows,
         "updates": sum(map(is_update, news.events)),
-        "short_day": cache(partial(format_date, format="d MMM", locale=LOCALE)),
+        "short_day": cache(partial(day_near, known=archive_day(now))),
         "noticed_on": partial(_noticed_on, selection),
         "routine_of": lambda events: list(filter(is_routine, events)),
         "count_warnings": count_warnings,

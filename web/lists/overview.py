@@ -36,6 +36,7 @@ from web.lists.periods import (
 )
 from web.rendering.charts import offer_bars
 from web.rendering.facts import describe_top_rival, show_side_by_side
+from web.rendering.formatting import day_near
 from web.rendering.uncharted import read_uncharted
 
 STATES = {
@@ -86,7 +87,7 @@ def overview_context(kept: UserDomainList) -> Mapping[str, object]:
         "offer_bars": partial(offer_bars, period=period),
         "describe": describe_row,
         "changes": diff_words,
-        "short_day": partial(format_date, format="d MMM", locale=LOCALE),
+        "short_day": partial(day_near, known=archive_today()),
     }
 
 

@@ -5,7 +5,7 @@ Names and ad texts come from Google's ad archive and are untrusted, so they are 
 
 import re
 from collections.abc import Iterable, Mapping
-from datetime import UTC, date, datetime, timedelta
+from datetime import UTC, date, datetime
 from functools import lru_cache
 from typing import Protocol
 from urllib.parse import quote
@@ -73,12 +73,8 @@ def with_code(text: str) -> Markup:
 
 
 def day_near(when: date, known: date) -> str:
-    """Format a day as "3 May" if it is in the year of `known` or the half year before that day.
-
-    Any other day includes its year.
-    """
-    is_near = when.year == known.year or timedelta(0) <= known - when < timedelta(weeks=26)
-    return str(format_date(when, "d MMM" if is_near else "d MMM y", locale=LOCALE))
+    """Format a day as "3 May" if it is in the year of `known`, and otherwise as "3 May 2025"."""
+    return str(format_date(when, "d MMM" if when.year == known.year else "d MMM y", locale=LOCALE))
 
 
 def time_tag(when: datetime | None, words: str | None = None) -> Markup:

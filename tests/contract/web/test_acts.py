@@ -12,6 +12,7 @@ from ppcfetch.days import archive_day
 from ppcfetch.reporting.messages.finding import prepare_and_hold
 from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions, Subscriptions
 from ppcfetch.reporting.messages.writing import write_html, write_json, write_text
+from ppcfetch.words import day as format_day
 from tests.contract.activity.rival import Rival, days
 from tests.contract.content.content_rig import Bell
 from tests.contract.pages_rig import fetched
@@ -328,3 +329,17 @@ def test_a_few_rarely_shown_ads_hide_no_rise(site, ada, rival):
 
     assert "up from about 20" in page
     assert "rarely" not in page
+
+
+def test_news_of_an_earlier_year_has_its_year(site, ada, rival):
+    old = rival.runs(1, days(-900, -401), by=OAK)
+    rival.checked(-410)
+    rival.says("Tents From $80", *old)
+    new = rival.runs(1, days(-400), by=OAK)
+    rival.checked(-395)
+    rival.says("Tents From $60", *new)
+    rival.sweep()
+    day = rival.day(-400)
+
+    for page in (f"/?since={day}", f"/lists/5?from={day}&to={rival.day(-390)}"):
+        assert format_day(day) in texts(ada, page, ".inbox-events time")

@@ -176,7 +176,7 @@ def _path_of_ad(event: Event) -> str:
 
 
 def _move_line(event: Event, today: date | None) -> EventText:
-    line = describe_move(event, today or event.latest.day)
+    line = describe_move(event, today or archive_today())
     # If only some ads were read, a seemingly new phrase may have run unnoticed in the others.
     if event.read_ads is not None and not event.old_phrase:
         line = replace(line, rest=f"{line.rest} ({_coverage_caveat(event)})")

@@ -198,7 +198,7 @@ def move_sentence(event: Event) -> str:
         return with_one_full_stop(f"{describe_act(event, event.act, archive_today()).sentence}.")
     if not event.move or is_minor(event):
         return ""
-    line = describe_move(event, event.latest.day)
+    line = describe_move(event, archive_today())
     return with_one_full_stop(f"{line.sentence}.") + (DOUBT_MARK if line.is_doubted else "")
 
 
