@@ -143,6 +143,8 @@ class Event:
     """In the row of a third-party advertiser's arrival, the number of ads that it started later."""
     payer: str = ""
     """The name of the account that made a move for the owner, if it differs from the owner's."""
+    may_be_reseller: bool = False
+    """Whether it is only a guess that the `payer` works for the owner."""
     is_past: bool = False
     """Whether the row is shown for a period that has ended, so that no sentence may say "now"."""
     replaces_stop: bool = False

@@ -9,9 +9,11 @@ from bs4 import BeautifulSoup
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.days import archive_day
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.messages.finding import prepare_and_hold
 from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions, Subscriptions
 from ppcfetch.reporting.messages.writing import write_html, write_json, write_text
+from ppcfetch.verdicts import Verdict
 from ppcfetch.words import day as format_day
 from tests.contract.activity.rival import Rival, days
 from tests.contract.content.content_rig import Bell
@@ -343,3 +345,24 @@ def test_news_of_an_earlier_year_has_its_year(site, ada, rival):
 
     for page in (f"/?since={day}", f"/lists/5?from={day}&to={rival.day(-390)}"):
         assert format_day(day) in texts(ada, page, ".inbox-events time")
+
+
+def test_an_unreviewed_account_is_the_subject_of_its_own_offer(site, ada, rival):
+    reseller = f"AR{9:020}"
+    own = rival.runs(12, days(-500), by=OAK)
+    rival.checked(-7)
+    rival.says("Good Shoes", *own)
+    resold = rival.runs(3, days(-3), by=reseller, name="Summit Resale")
+    rival.checked(0)
+    rival.says("70% Off Boots", *resold)
+    rival.sweep()
+
+    read = read_everywhere(site, ada)
+    site.services.verdicts.change(DomainName(SHOES), reseller, Verdict.PARTNER, ADA.id)
+
+    said = "Summit Resale, which advertises Shoes, now advertises:"
+    assert not [reader for reader, words in read.items() if "Shoes now advertises" in words]
+    for reader in (f"/domains/{SHOES}/history", "/watch", "/lists/5/report", "api", "text", "csv"):
+        assert said in read[reader], reader
+    [inbox] = texts(ada, "/watch", "main")
+    assert re.search("Shoes now advertises: “70% Off Boots” ?, paid for by Summit Resale", inbox)

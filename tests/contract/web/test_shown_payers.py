@@ -82,7 +82,8 @@ def test_a_rivals_agency_is_shown_under_its_name_until_a_verdict_says_otherwise(
 
     assert texts_in(report, ".moves .headline") == ["Winter Sale: 40% Off", "Stoves From £30"]
     assert texts_in(report, ".paid-for") == [paid] * 4, "two cards and two offers"
-    assert any("40% Off" in row and paid in row for row in texts_in(report, ".changes li"))
+    rows = texts_in(report, ".changes li")
+    assert any("40% Off" in row and row.startswith(f"{AGENCY}, which advertises") for row in rows)
     assert "70% Off" not in report.text
     assert texts(ada, LIST, ".newest small") == [AGENCY] * 2
     assert said(row_of(ada, LIST).th) == "Ash other advertisers left out"
@@ -134,7 +135,7 @@ def test_the_same_moves_are_shown_however_many_accounts_have_moved(site, ada, ac
     with site.engine.connect() as connection:
         shown = read_move_advertisers(connection, moves, dict.fromkeys(keys), None)
 
-    assert shown == {keys[0]: (AGENCY, {after})}
+    assert shown == {keys[0]: (AGENCY, {after}, True)}
 
 
 @pytest.mark.parametrize("accounts", [50, 51])

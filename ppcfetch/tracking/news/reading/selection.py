@@ -412,7 +412,11 @@ def _build_event(
     if kind in ACT_KINDS:
         extra_fields = {"act": _ACT_DECODER.decode(row[_PAYLOAD])}
     elif key in owners and owners[key].is_shown_on(row[_AWAY_SINCE] or row[_DAY]):
-        extra_fields = {"move": _MOVE_DECODER.decode(row[_PAYLOAD]), "payer": owners[key].name}
+        extra_fields = {
+            "move": _MOVE_DECODER.decode(row[_PAYLOAD]),
+            "payer": owners[key].name,
+            "may_be_reseller": owners[key].may_be_reseller,
+        }
     else:
         extra_fields = {
             "move": _MOVE_DECODER.decode(row[_PAYLOAD]),

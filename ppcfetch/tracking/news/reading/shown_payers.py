@@ -118,6 +118,8 @@ class OwnerAdvertiser(NamedTuple):
     """What to print beside its ads. Empty if the name is hidden, or is the owner's own."""
     days: Collection[date] | None
     """The queried days on which it advertised for the owner; None (always) if a verdict says so."""
+    may_be_reseller: bool = False
+    """Whether it has no verdict, and is either new to the domain or not its main advertiser."""
 
     def is_shown_on(self, day: date) -> bool:
         """Return whether the account advertised for the owner on one of the queried days."""
@@ -219,7 +221,13 @@ def _select_accounts(
     names = _read_names(
         connection, [key for key in selected if reviewed.get(key) is not Verdict.OWN]
     )
-    return {key: OwnerAdvertiser(names.get(key, ""), days) for key, days in selected.items()}
+    main = {
+        key for key, record in records.items() if record.has_most_ads and not record.is_unfamiliar
+    }
+    return {
+        key: OwnerAdvertiser(names.get(key, ""), days, key not in reviewed and key not in main)
+        for key, days in selected.items()
+    }
 
 
 def _read_fractions(

@@ -229,13 +229,21 @@ def format_price_change(event: Event) -> str:
 
 def _actor_name(event: Event) -> str:
     brand = event.brand or event.title
-    if event.is_owners:
+    account = _possible_reseller(event) if event.is_owners else event.advertiser
+    if not account:
         return brand
-    return _("{}, which advertises {},").format(isolate_bidi(event.advertiser), isolate_bidi(brand))
+    return _("{}, which advertises {},").format(isolate_bidi(account), isolate_bidi(brand))
+
+
+def _possible_reseller(row: Event) -> str:
+    """Return the name of a row's payer, unless the owner is known to be behind one of its moves."""
+    return row.payer if all(move.may_be_reseller for move in row.members) else ""
 
 
 def _paid_for(row: Event) -> str:
     """Return ", paid for by X" if one account, not named like the owner, made all the moves."""
+    if _possible_reseller(row):
+        return ""  # The sentence begins with its name.
     is_named = row.payer and all(move.payer == row.payer for move in row.members)
     return _(", paid for by {}").format(isolate_bidi(row.payer)) if is_named else ""
 
