@@ -202,10 +202,11 @@ class _Draft:
             alert.id: EventFilter(after=None if self._is_test else alert.told_position)
             for alert in self._alerts
         }
+        list_id = self._subscription.choice.list_id
         extra_events = [
             *self._deferred,
-            *read_alert_events(connection, spans),
-            *read_mention_events(connection, viewer, span, self._subscription.choice.list_id),
+            *read_alert_events(connection, viewer, spans, list_id),
+            *read_mention_events(connection, viewer, span, list_id),
         ]
         query = AllEvents(self._domains.eventful, span, skipped_until=self._skipped)
         return read_ranked_news(connection, query, viewer, beside=extra_events, adapt=self._adapt)

@@ -41,13 +41,24 @@ _CONTEXT_LENGTH = 60
 # client's brand alert. Exact texts come before OCR texts, and then the newest ads first.
 _SELECT_MENTIONS = planned_once(f"""
 SELECT client, rival, advertiser_id, creative_id, checksum, word, found_at, position,
-said.*, shown.*, EXISTS (
+said.*, shown.*, precedes_alert, EXISTS (
     SELECT FROM brand_ads
     WHERE (alert_id, advertiser_id, creative_id)
         = (alert.id, mention.advertiser_id, mention.creative_id)
+        AND (is_new OR NOT precedes_alert)
 ) AS is_in_alert
 FROM ({VISIBLE_MENTIONS}) mention
 LEFT JOIN brand_alerts alert ON alert.domain = client AND alert.id IN ({user_alerts_sql(":user")})
+-- Whether the advertiser's mentions were news before the alert found its first ad. If so, they
+-- remain the news, and the alert reports only new ads.
+CROSS JOIN LATERAL (
+    SELECT EXISTS (
+        SELECT FROM brand_findings JOIN mentions earlier ON earlier.advertiser_id = target
+        WHERE alert_id = alert.id AND target = mention.advertiser_id
+            AND (earlier.client, earlier.rival) = (mention.client, mention.rival)
+            AND earlier.is_news AND earlier.found_at < said_at
+    ) AS precedes_alert
+) order_of_finding
 CROSS JOIN LATERAL (
     SELECT {archive_day_sql("first_shown")} AS first_day,
         {archive_day_sql("last_shown")} AS last_day
@@ -102,6 +113,8 @@ class Mention:
     found_at: datetime
     position: int | None
     """Its serial number in the news; None if it is not news."""
+    known_before_alert: Collection[str] = ()
+    """The creative IDs of the ads that were known before the client's brand alert found them."""
 
 
 def read_mentions(
@@ -117,7 +130,7 @@ def read_mentions(
 
     Args:
         span: selects ads by the days shown. A limit on position or time found selects only news.
-        with_alerted: whether to include ads that the user's brand alerts have found too.
+        with_alerted: whether to include ads that the user's brand alerts report.
         by_quote: return one mention per distinct text, for a report's author to choose from.
             Otherwise a client whose name is a common word has no mentions.
     """
@@ -249,4 +262,5 @@ def _build_mention(rows: Sequence[Row[Any]], rival_name: str) -> Mention:
         since=min(filter(None, (row.first_day for row in rows)), default=None),
         found_at=max(row.found_at for row in rows),
         position=max(filter(None, (row.position for row in rows)), default=None),
+        known_before_alert={row.creative_id for row in rows if row.precedes_alert},
     )

@@ -3,7 +3,8 @@
 A suspect is an advertiser or look-alike domain that uses a brand word. It is reported when it is
 found, when its first ad with a brand word is found, and for each ad that is new, reworded, or
 resumed after 30 days. Ads that were read before the alert's words were saved, or began more than
-seven days before that, appear on the alert's page but are not new.
+seven days before that, appear on the alert's page but are not new. A rival that a domain list has
+already reported for naming the client (a mention) is not reported again for such old ads.
 
 A span (an `EventFilter`) selects news by time or by position, the serial number of a news item.
 """
@@ -172,7 +173,7 @@ SELECT * FROM (
 def read_brand_events(connection: Connection, user_id: int, span: EventFilter) -> list[Event]:
     """Return what a user's alerts and lists have found in a span, as one event per suspect."""
     alert_ids = connection.scalars(_SELECT_ALERT_IDS, {"user": user_id})
-    alert_events = read_alert_events(connection, dict.fromkeys(alert_ids, span))
+    alert_events = read_alert_events(connection, user_id, dict.fromkeys(alert_ids, span))
     return alert_events + read_mention_events(connection, user_id, span)
 
 
@@ -207,12 +208,23 @@ def read_mention_events(
     ]
 
 
-def read_alert_events(connection: Connection, spans: Mapping[int, EventFilter]) -> list[Event]:
-    """Return one event per brand and suspect. `spans` maps alert IDs to the span to read."""
+def read_alert_events(
+    connection: Connection,
+    user_id: int,
+    spans: Mapping[int, EventFilter],
+    list_id: int | None = None,
+) -> list[Event]:
+    """Return one event per brand and suspect. `spans` maps alert IDs to the span to read.
+
+    `list_id` is the list whose mentions the reader gets too; None stands for all the user's lists.
+    """
+    rows = connection.execute(_SELECT_NEWS, _span_parameters(spans)).all() if spans else ()
+    # A span without limits introduces an alert to a new subscription, which has had no mentions.
+    if EventFilter() not in spans.values():
+        rows = _without_known_mentions(connection, rows, user_id, list_id)
+    unique_names = read_disambiguated_names(connection, {row.target for row in rows})
     # Colleagues may each have an alert for the same brand. Reversing keeps the first duplicate.
-    unique = {
-        (pair[1].domain, pair[1].target): pair for pair in _read_news(connection, spans)[::-1]
-    }
+    unique = {(row.domain, row.target): row for row in reversed(rows)}
     return [
         Event(
             Kind.BRAND,
@@ -223,9 +235,10 @@ def read_alert_events(connection: Connection, spans: Mapping[int, EventFilter]) 
             advertiser_id=news.target.advertiser_id,
             ads=news.ads,
             verdict=news.review.verdict,
-            finding=news,
+            finding=replace(news, is_first=bool(row.is_first)),
         )
-        for row, news in unique.values()
+        for row in unique.values()
+        for news in [_build_news(row, unique_names)]
     ]
 
 
@@ -237,16 +250,33 @@ def read_brand_feed(
     The newest group comes first. `most` limits the number of groups; None returns all.
     """
     rows = connection.execute(_SELECT_FEED, {"user": user_id, "age": age, "most": most}).all()
+    rows = _without_known_mentions(connection, rows, user_id)
     unique_names = read_disambiguated_names(connection, {row.target for row in rows})
     entries = groupby(rows, lambda row: row.entry)
     return [[_build_news(row, unique_names) for row in group] for _entry, group in entries]
 
 
-def _read_news(
-    connection: Connection, spans: Mapping[int, EventFilter]
-) -> list[tuple[Row[Any], BrandNews]]:
-    """Return the news for a span per alert ID, each with the database row that it came from."""
-    params = {
+def _without_known_mentions(
+    connection: Connection, rows: Sequence[Row[Any]], user_id: int, list_id: int | None = None
+) -> Sequence[Row[Any]]:
+    """Drop the news that only repeats the ads which a list had reported before the alert."""
+    if not any(row.ads and not row.new_ads for row in rows):
+        return rows
+    mentions = read_mentions(connection, user_id, EventFilter(), list_id)
+
+    def is_known(row: Row[Any]) -> bool:
+        return not row.new_ads and any(
+            mention.client.name == row.domain
+            and 0 < row.ads <= len(mention.known_before_alert)
+            and AdExcerpt(*row.quote).creative_id in mention.known_before_alert
+            for mention in mentions
+        )
+
+    return [row for row in rows if not is_known(row)]
+
+
+def _span_parameters(spans: Mapping[int, EventFilter]) -> Mapping[str, Sequence[object]]:
+    return {
         "alerts": list(spans),
         "after": [span.after for span in spans.values()],
         "until": [span.until for span in spans.values()],
@@ -256,11 +286,6 @@ def _read_news(
             for span in spans.values()
         ],
     }
-    rows = connection.execute(_SELECT_NEWS, params).all() if spans else ()
-    unique_names = read_disambiguated_names(connection, {row.target for row in rows})
-    return [
-        (row, replace(_build_news(row, unique_names), is_first=bool(row.is_first))) for row in rows
-    ]
 
 
 def _span_start(span: EventFilter) -> datetime | None:

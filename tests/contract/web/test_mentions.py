@@ -17,6 +17,7 @@ from ppcfetch.tracking.brands.alerts import Alerts
 from ppcfetch.tracking.brands.chore import update_alerts
 from ppcfetch.tracking.brands.findings import Review
 from ppcfetch.tracking.brands.mentions import read_mentions
+from ppcfetch.tracking.brands.news import read_alert_events
 from ppcfetch.tracking.lists.rivalries import MAX_SOUGHT_CLIENTS
 from ppcfetch.tracking.news.reading.selection import EventFilter
 from tests.contract.pages_rig import ad, fetched
@@ -169,6 +170,36 @@ def test_with_an_alert_it_is_told_once_and_marks_hold(site, ada, review):
     assert quoted(site) == [(SAID, 1)]
     alerts.review(ADA.id, client, [oak], review)
     assert quoted(site) == []
+
+
+def test_a_later_alert_repeats_no_mention_but_reports_resellers_and_new_ads(site, ada):
+    def told(after):
+        events = ada.get(f"/api/v1/news?after={after}", headers=key_of(site)).json["events"]
+        return sorted(event["sentence"] for event in events if event["kind"] == "brand")
+
+    say(site, 1)
+    say(site, 6, payer=RESELLER)
+    [mention], [[position]] = told(0), site.run("SELECT last_position()")
+
+    Alerts(site.engine).save(ADA.id, DomainName(CLIENT), "Fernhill", {})
+    sweep(site.engine)
+
+    [reseller] = told(position)
+    assert "Summit Resale uses" in reseller
+    assert told(0) == sorted([mention, reseller])
+    feed = ada.get(f"/watch/{site.services.visits.note(ADA.id).feed}.json").text
+    assert "Oak Ltd uses" not in feed
+    [[alert_id]] = site.run("SELECT id FROM brand_alerts")
+    introduced = site.services.catalogue.read(read_alert_events, ADA.id, {alert_id: EventFilter()})
+    assert len(introduced) == 2, "a new subscription has not heard of the rival"
+
+    [[position]] = site.run("SELECT last_position()")
+    new = ad(7, first_shown=ago(1), last_shown=ago(0), **OAK)
+    fetched(site.engine, *map(shown, range(5)), new, domain=RIVAL)
+    say(site, 7, "Better Than Fernhill")
+
+    [later] = told(position)
+    assert "Oak Ltd uses “Fernhill” in 1 new ad" in later
 
 
 def test_a_rival_is_up_for_review_only_if_it_pays_for_the_client(site, ada):

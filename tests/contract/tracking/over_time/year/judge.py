@@ -345,6 +345,16 @@ def _judge_mentions(model, subscription, mentions):
         subscription.mentions.add(key)
 
 
+def _without_mentioned(model, subscription, findings, heard):
+    """A rival's ad is told as a mention instead, if the list found it before the alert did."""
+    mentioned = {int(ad.removeprefix("CR")) for _client, _rival, ad in subscription.mentions}
+    return {
+        name: ads
+        for name, ads in findings.items()
+        if name in heard or mentioned.isdisjoint(model.alerts[subscription.who].findings[name].ads)
+    }
+
+
 def _wordings_in(data, due):
     """Return the wordings that a webhook lists, and the other due ones if it counts just those."""
     listed = {int(said["text"].split()[-1]) for said in data["new_wordings"]}
@@ -370,6 +380,7 @@ def judge_message(model, subscription, received):
     every = [one for message in received for one in message.get("findings", ())]
     heard = [(one["name"], one["ads"]) for one in every if "rival" not in one]
     _judge_mentions(model, subscription, [one for one in every if "rival" in one])
+    findings = _without_mentioned(model, subscription, findings, dict(heard))
     expect("each finding is told once", sorted(heard), sorted(findings.items()))
     has_alert = subscription.list_id is None and subscription.who in model.alerts
     is_sent = wanted or every or (subscription.even_if_nothing and (followed or has_alert))
