@@ -83,7 +83,7 @@ class NewsEvent(Answer):
     id: int | None = Field(description="null for a finding")
     kind: Kind = Field(description="later releases may add kinds")
     domain: str = Field(description="or the advertiser's ID; for a finding, the brand's domain")
-    day: date = Field(description="the Pacific day on which it happened")
+    day: date = Field(description="the Pacific day on which it happened; for an edit, was noticed")
     known_at: datetime
     advertiser_id: str | None
     account: Verdict | None = Field(description="whose account it is for you; null: not reviewed")

@@ -6,7 +6,7 @@ cut, a rise, or a bigger or smaller discount. See `ppcfetch.tracking.phrases`.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date
 from typing import Any, NamedTuple
 
@@ -117,6 +117,8 @@ class OfferStep:
     is_doubted: bool
     has_start: bool
     """Whether `first_day` is when the amount began, rather than just when its ad did."""
+    has_rough_start: bool = False
+    """Whether `first_day` is only when a check noticed the amount, which may be much older."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -235,8 +237,14 @@ def _steps_backwards(
 ) -> Iterator[OfferStep]:
     """Yield steps from the latest back, until an amount is missing or in another currency."""
     for change, move in ((event, event.move) for event in reversed(story) if event.move):
-        days = change.day, max(change.day, step.last_day)
-        yield OfferStep(step.amount, *days, step.creative_id, change.is_doubted, has_start=True)
+        yield replace(
+            step,
+            first_day=change.day,
+            last_day=max(change.day, step.last_day),
+            is_doubted=change.is_doubted,
+            has_start=True,
+            has_rough_start=change.has_rough_day,
+        )
         amount = _single_amount(phrases.get((change.domain.name, move.old_phrase_id or 0)))
         if amount is None or amount.currency != step.amount.currency:
             return

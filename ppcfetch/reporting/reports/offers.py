@@ -8,7 +8,7 @@ topic. A move is a change to an offer, such as a price cut. See `ppcfetch.tracki
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from datetime import date
+from datetime import date, timedelta
 from enum import StrEnum
 from itertools import compress
 from typing import Any, NamedTuple
@@ -22,6 +22,7 @@ from ppcfetch.reporting.reports.offer_selection import OfferSelection
 from ppcfetch.text.prices.amounts import Amount
 from ppcfetch.text.prices.roles import AmountRole
 from ppcfetch.text.prices.terms import OfferTerm, Terms, changed_terms, read_terms
+from ppcfetch.tracking.news.reading.rough_days import AdKey, read_rough_days
 from ppcfetch.tracking.phrases.moves import Move
 from ppcfetch.tracking.phrases.phrase import Phrase
 from ppcfetch.tracking.phrases.postgres.phrase_store import read_phrases_by_key
@@ -96,6 +97,19 @@ class Offer:
     """The part of `headline` that makes the offer, since one headline may make several."""
     payer: str = ""
     """The advertiser's name, if it advertises for the owner and the owner has another name."""
+    rough_days: Collection[date] = ()
+    """The days on which a check noticed an edit of the example ad that may be much older."""
+
+    @property
+    def ad_key(self) -> AdKey:
+        """The key of the example ad."""
+        return self.domain.name, self.advertiser_id, self.creative_id
+
+    @property
+    def missed_on(self) -> date | None:
+        """The day of the check that first missed the offer, if its real last day is unknown."""
+        day_after = self.last_day + timedelta(days=1)
+        return day_after if day_after in self.rough_days else None
 
     @property
     def values(self) -> tuple[Amount | None, Amount | None]:
@@ -131,8 +145,19 @@ def read_all_offers(selection: OfferSelection, current: Sequence[Row[Any]]) -> l
 
 def offers_from_rows(
     selection: OfferSelection, rows: Sequence[Row[Any]], current: Sequence[Row[Any]] = ()
+) -> list[Offer]:
+    """Return an `Offer` for each selected row. Offers that are also in `current` get a `run`."""
+    offers = list(_load_offers(selection, rows, current))
+    rough_days = read_rough_days(selection.connection, {offer.ad_key for offer in offers})
+    return [
+        replace(offer, rough_days=days) if (days := rough_days.get(offer.ad_key)) else offer
+        for offer in offers
+    ]
+
+
+def _load_offers(
+    selection: OfferSelection, rows: Sequence[Row[Any]], current: Sequence[Row[Any]]
 ) -> Iterator[Offer]:
-    """Yield an `Offer` for each selected row. Offers that are also in `current` get a `run`."""
     # Load everything in batches: each offer's latest ads and move, their phrases, and advertisers.
     connection, details = selection.connection, selection.details(rows)
     moves = [_MOVE_DECODER.decode(detail.move) if detail.move else None for detail in details]

@@ -198,7 +198,7 @@ def _read_top_offers(
     )
     if not (rows := selection.stories(limit, roles.rivals)):
         return list_offers
-    offers = list(offers_from_rows(selection, [row for row in rows if row.is_story]))
+    offers = offers_from_rows(selection, [row for row in rows if row.is_story])
     first_days = {
         OfferInAd(
             offer.domain.name, offer.advertiser_id, offer.creative_id, offer.topic

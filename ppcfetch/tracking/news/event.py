@@ -10,7 +10,7 @@ number of ads is an *act*. Related events are folded into one *row*, which is al
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from datetime import date, datetime
+from datetime import date, datetime, timedelta
 from typing import Protocol
 
 from ppcfetch.activity.acts import Act
@@ -109,7 +109,7 @@ class Event:
 
     steps: Sequence["Event"] = ()
     has_rough_day: bool = False
-    """Whether a price was restored at some time between two checks that were days apart."""
+    """Whether the move is an edit that was made at some time between two checks days apart."""
     unread: int = 0
     """In a summary of many price changes, how many more were counted but not loaded."""
 
@@ -160,6 +160,11 @@ class Event:
     def first_day(self) -> date:
         """The day of the earliest event in a folded row."""
         return min(event.day for event in (*self.members, *self.under))
+
+    @property
+    def changed_on(self) -> date:
+        """The first day with a move's new words or, for an ending, without its old words."""
+        return self.away_since + timedelta(days=1) if self.away_since else self.day
 
     @property
     def members(self) -> list["Event"]:

@@ -19,6 +19,7 @@ from tests.contract.activity.rival import Rival, days
 from tests.contract.content.content_rig import Bell
 from tests.contract.pages_rig import fetched
 from tests.contract.tracking.events.events_rig import SHOES
+from tests.contract.tracking.events.test_edits import edit
 from tests.contract.web.test_competitor_report import link_of
 from tests.contract.web.test_every_kind import CLIENT, OAK, PLACES
 from tests.contract.web.test_offers import store_list, texts
@@ -366,3 +367,47 @@ def test_an_unreviewed_account_is_the_subject_of_its_own_offer(site, ada, rival)
         assert said in read[reader], reader
     [inbox] = texts(ada, "/watch", "main")
     assert re.search("Shoes now advertises: “70% Off Boots” ?, paid for by Summit Resale", inbox)
+
+
+@pytest.mark.parametrize("days_unchecked", [3, 4, 400])
+def test_an_edit_after_days_without_a_check_is_only_noticed(site, ada, rival, days_unchecked):
+    [number] = rival.runs(1, days(-900), by=OAK)
+    rival.checked(-days_unchecked)
+    rival.says("Tents From $80", number)
+    rival.sweep()
+    rival.checked(0)
+    edit(rival, number, "Tents From $60")
+    rival.sweep()
+    is_rough = days_unchecked > 3
+
+    read = read_everywhere(site, ada)
+
+    del read["subject"]
+    assert all("cut a price from $80 to $60" in words for words in read.values())
+    for reader, words in read.items():
+        assert (f"(noticed on {rival.date(0)})" in words) is is_rough, reader
+    for page, cell in (
+        ("/lists/5", ".current .since"),
+        ("/lists/5", ".offers .when"),
+        ("/lists/5", ".steps li:last-child"),
+        ("/lists/5/report", ".current .since"),
+    ):
+        assert ("noticed on" in texts(ada, page, cell)[0]) is is_rough, cell
+
+
+def test_an_offer_that_an_edit_removed_between_distant_checks_has_no_last_day(site, ada, rival):
+    numbers = rival.runs(2, days(-900), by=OAK)
+    rival.checked(-100)
+    rival.says("20% Off Tents", *numbers)
+    rival.sweep()
+    rival.checked(-10)
+    for number in numbers:
+        edit(rival, number, "Family Tents")
+    rival.sweep()
+    rival.checked(0)
+    rival.sweep()
+
+    [page] = texts(ada, "/lists/5", "main")
+
+    assert f"“20% Off Tents” (noticed on {rival.date(-10)})" in page
+    assert texts(ada, "/lists/5", ".offers .when")[0].startswith(f"gone by {rival.day(-10).day} ")

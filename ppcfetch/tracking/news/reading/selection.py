@@ -36,7 +36,7 @@ from ppcfetch.tracking.news.reading.act_reading import (
     with_running_ads,
 )
 from ppcfetch.tracking.news.reading.message_quotes import read_message_quotes
-from ppcfetch.tracking.news.reading.restored_prices import with_restored_prices
+from ppcfetch.tracking.news.reading.rough_days import AdKey, with_rough_days
 from ppcfetch.tracking.news.reading.shown_payers import OwnerAdvertiser, read_move_advertisers
 from ppcfetch.tracking.phrases.moves import Move
 from ppcfetch.tracking.phrases.phrase import Phrase
@@ -156,8 +156,6 @@ LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
 {JOIN_CONTENT_SQL}
 """)
 
-_AdKey = tuple[str, str, str]
-
 
 @dataclass(frozen=True, slots=True)
 class EventFilter:
@@ -241,7 +239,7 @@ def _build_events(
     events = [_build_event(row, domain_names, verdicts, owners) for row in rows]
     events = with_explained_endings(connection, attribute_acts(connection, events, viewer))
     events = with_explained_messages(connection, events)
-    return with_restored_prices(connection, with_running_ads(connection, events))
+    return with_rough_days(connection, with_running_ads(connection, events))
 
 
 def read_acts(
@@ -435,13 +433,13 @@ def _phrase_keys(event: Event) -> list[tuple[str, int]]:
     return [(event.domain.name, phrase_id) for phrase_id in ids if phrase_id]
 
 
-def _old_ad_key(event: Event) -> _AdKey | None:
+def _old_ad_key(event: Event) -> AdKey | None:
     if event.advertiser_id is None or event.old_creative_id is None:
         return None
     return event.domain.name, event.advertiser_id, event.old_creative_id
 
 
-def read_ads_by_key(connection: Connection, keys: Collection[_AdKey]) -> Mapping[_AdKey, StoredAd]:
+def read_ads_by_key(connection: Connection, keys: Collection[AdKey]) -> Mapping[AdKey, StoredAd]:
     """Return ads by (domain, advertiser ID, creative ID), omitting ads that are not stored."""
     if not keys:
         return {}

@@ -90,7 +90,7 @@ def describe_move(event: Event, today: date) -> EventText:
     return replace(
         with_folded(line, event),
         is_sentence=True,
-        has_days=bool(event.steps or event.away_since or _older_ad_suffix(event, today)),
+        has_days=bool(str(_describe_timing(event, today)) or _older_ad_suffix(event, today)),
         evidence=_quote_old_phrase(event) if "{now}" in template and event.old_phrase else "",
         note=_footnote(event),
         is_doubted=event.is_doubted and not is_summary(event),
@@ -184,10 +184,8 @@ def _describe_member(member: Event, row: Event) -> Clause:
     parts: list[str | Clause] = [replace(quote_claim(member, member.phrase), role="subject")]
     if is_price_feed(row) and (amounts := _changed_amounts(member)):
         parts.append(_(" (before: {})").format(isolate_bidi(amounts["was"])))
-    if member.steps and (last := member.latest.away_since):
-        parts.append(
-            claim(member.latest, _(", last seen on {}").format(_format_day(last, row.day)))
-        )
+    if member.steps and member.latest.away_since:
+        parts.append(claim(member.latest, _describe_timing(member.latest, row.day)))
     others, doubt = _describe_others(member), _(" (unconfirmed)") if member.is_doubted else ""
     return replace(_root_clause(member, others), parts=(claim(member, *parts), others, doubt))
 
@@ -313,6 +311,8 @@ def _older_ad_suffix(event: Event, today: date) -> str:
         return ""
     since = _(" (since {})").format(_format_day(event.day, today))
     old, first, last = _quoted(event.old_phrase), move.old_first_day, move.old_last_day
+    if event.has_rough_day:
+        since, last = _on_day(event, today), None
     if move.kind is MoveKind.ALSO_ADVERTISED:
         is_dated = first and first > RECORDS_BEGIN.date()
         days = _(" (since {})").format(_format_day(first, today)) if first and is_dated else ""
@@ -323,10 +323,13 @@ def _older_ad_suffix(event: Event, today: date) -> str:
 
 def _describe_timing(event: Event, today: date) -> str | Clause:
     """Return when an offer was last seen, or what became of it after its first step."""
-    if event.away_since:
+    if event.away_since and not event.has_rough_day:
         return _(", last seen on {}").format(_format_day(event.away_since, today))
     if not event.steps:
-        return ""
+        needs_day = event.has_rough_day and not (
+            is_summary(event) or _older_ad_suffix(event, today)
+        )
+        return _on_day(event, today) if needs_day else ""
     first, *later = event.steps
     if first.id == event.id:
         return _describe_steps(event, later, today)
@@ -335,22 +338,23 @@ def _describe_timing(event: Event, today: date) -> str | Clause:
         if _older_ad_suffix(event, today)
         else _("; the offer began on {}")
     )
+    if first.has_rough_day:
+        began = _("; the offer was first seen on {}")
     launch = began.format(_format_day(first.day, today))
     return Clause((_describe_steps(event, later[1:], today), claim(first, launch)))
 
 
 def _describe_steps(event: Event, later: Sequence[Event], today: date) -> str | Clause:
     """Describe how long an offer lasted, or list its later changes: ", then cut it to $60 on…"."""
-    began = (
-        "" if _older_ad_suffix(event, today) else _(" on {}").format(_format_day(event.day, today))
-    )
+    began = "" if _older_ad_suffix(event, today) else _on_day(event, today)
     if not later:
         return began
     end = later[0]
     is_cut = event.move is not None and event.move.kind in CUTS
-    is_restored = is_cut and end.is_restoration and not end.has_rough_day
+    is_restored = is_cut and end.is_restoration
+    has_exact_days = not (event.has_rough_day or end.has_rough_day)
     # An offer or cut that simply ended gets a duration: " for four days, 12 to 15 January".
-    if len(later) == 1 and (is_restored or end.away_since):
+    if len(later) == 1 and has_exact_days and (is_restored or end.away_since):
         last = max(event.day, end.away_since or end.day - timedelta(days=1))
         duration = _format_duration(event.day, last, today)
         if not (is_restored or _has_begun_and_ended(event)):
@@ -377,7 +381,14 @@ def _describe_step(event: Event, today: date) -> str:
     amounts = _changed_amounts(event)
     template = event.row.step if amounts or event.away_since else NEWS[MoveKind.OFFER_CHANGED].step
     action = template.format(what=_quoted(event.phrase), now=isolate_bidi(amounts.get("now", "")))
-    return _("{} on {}").format(action, _format_day(event.away_since or event.day, today))
+    return action + _on_day(event, today)
+
+
+def _on_day(event: Event, today: date) -> str:
+    """Return " on 3 May", or " (noticed on 3 May)" if the move may have been made much earlier."""
+    if event.has_rough_day:
+        return _(" (noticed on {})").format(_format_day(event.changed_on, today))
+    return _(" on {}").format(_format_day(event.away_since or event.day, today))
 
 
 def _format_duration(first: date, last: date, today: date) -> str:

@@ -3,11 +3,7 @@
 import pytest
 from sqlalchemy import text
 
-from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.news_kinds import Kind, MoveKind
-from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.reading.restored_prices import with_restored_prices
-from ppcfetch.tracking.phrases.moves import Move
+from ppcfetch.news_kinds import MoveKind
 from ppcfetch.tracking.phrases.postgres.move_store import read_topic_moves
 
 pytestmark = pytest.mark.proof
@@ -19,14 +15,11 @@ SHARED = [PRICES + 1] * PRICES
 
 _ADD = text("""
 INSERT INTO events (domain, kind, fetch_id, day, advertiser_id, is_news, move)
-SELECT :domain, 'wording_changed', 1, date '2026-01-01' + :day, 'AR01', false, jsonb_build_object(
+SELECT :domain, 'wording_changed', 1, date '2026-01-01', 'AR01', false, jsonb_build_object(
     'kind', CAST(:kind AS text), 'phrase_id', new, 'topic', new, 'old_topic', old
 )
 FROM unnest(CAST(:old AS integer[]), CAST(:new AS integer[])) AS moved (old, new)
 """)
-_RISE = Move(MoveKind.PRICE_RESTORED, phrase_id=1, topic=1)
-_EDIT = {"move": _RISE, "creative_ids": ["CR1"], "old_creative_id": "CR1"}
-_RISES = text("SELECT id, day, known_at FROM events WHERE move ->> 'kind' = 'price_restored'")
 _BLOCKS = text("""
 SELECT pg_stat_get_xact_blocks_fetched(indrelid) + sum(pg_stat_get_xact_blocks_fetched(indexrelid))
 FROM pg_index WHERE indrelid = CAST('events' AS regclass) GROUP BY indrelid
@@ -34,9 +27,8 @@ FROM pg_index WHERE indrelid = CAST('events' AS regclass) GROUP BY indrelid
 
 
 def add_moves(connection, kind, old, new, *, domain=SHOP):
-    """Store moves from old topics to new ones. Rises come a day after cuts."""
-    day = int(kind is MoveKind.PRICE_RESTORED)
-    values = {"domain": domain, "day": day, "kind": kind, "old": list(old), "new": list(new)}
+    """Store moves from old topics to new ones."""
+    values = {"domain": domain, "kind": kind, "old": list(old), "new": list(new)}
     connection.execute(_ADD, values)
 
 
@@ -69,20 +61,4 @@ def test_the_last_moves_of_thousands_of_topics_cost_a_few_blocks_each(stale):
     found = read_topic_moves(stale, SHOP, EACH, with_unsettled=True)
 
     assert sorted(one.move.topic for one in found) == list(EACH)
-    assert stale.scalar(_BLOCKS) - before < 20 * PRICES
-
-
-@pytest.mark.parametrize(("usual", "cut"), [(SHARED, EACH), (EACH, SHARED)], ids=["apart", "alike"])
-def test_the_cuts_before_thousands_of_rises_cost_a_few_blocks_each(stale, usual, cut):
-    add_moves(stale, MoveKind.PRICE_CUT, usual, cut)
-    add_moves(stale, MoveKind.PRICE_RESTORED, cut, usual)
-    rises = [
-        Event(Kind.WORDING_CHANGED, DomainName(SHOP), row.day, row.known_at, row.id, **_EDIT)
-        for row in stale.execute(_RISES)
-    ]
-    before = stale.scalar(_BLOCKS)
-
-    told = with_restored_prices(stale, rises)
-
-    assert [one.has_rough_day for one in told] == [True] * PRICES
     assert stale.scalar(_BLOCKS) - before < 20 * PRICES

@@ -5,6 +5,7 @@ import re
 import pytest
 
 from ppcfetch.tracking.news.reading.selection import EventFilter
+from ppcfetch.words import day_in_words
 from tests.contract.tracking.events.test_edits import edit, sentences, told
 
 DATE = r"\d+(?: [A-Z]\w+(?: \d{4})?)?"
@@ -26,7 +27,7 @@ def without_dates(rows):
 
 def test_a_cut_and_its_end_are_one_row(shop):
     cut = "Jackets: CHF 121"
-    play(shop, (-20, "Jackets: CHF 157"), (-10, cut), (-6, "Jackets: CHF 157"), checks=2)
+    play(shop, (-14, "Jackets: CHF 157"), (-10, cut), (-6, "Jackets: CHF 157"), checks=2)
 
     [row] = sentences(shop)
 
@@ -47,7 +48,9 @@ def test_a_cut_and_its_end_are_one_row(shop):
 def test_a_return_is_no_rise_within_30_days_also_if_the_cut_is_out_of_view(shop, days, row):
     play(shop, (-45, "Jackets $157"), (-days, "Jackets $121"), (0, "Jackets $157"))
 
-    assert sentences(shop, EventFilter(first_day=shop.at(-1).date())) == [row]
+    assert sentences(shop, EventFilter(first_day=shop.at(-1).date())) == [
+        f"{row} (noticed on {day_in_words(shop.at(0).date(), shop.at(0).date())})"
+    ]
 
 
 @pytest.mark.proof
@@ -56,15 +59,15 @@ def test_no_length_is_claimed_for_a_cut_that_only_one_check_saw(shop):
 
     assert without_dates(sentences(shop)) == [
         (
-            "Shoes cut a price from $157 to $121 (−23%): “Jackets $121” on …,"
-            " then put it back to $157 on …"
+            "Shoes cut a price from $157 to $121 (−23%): “Jackets $121” (noticed on …),"
+            " then put it back to $157 (noticed on …)"
         )
     ]
 
 
 @pytest.mark.proof
 def test_two_cuts_that_are_undone_one_by_one_are_not_one_temporary_cut(shop):
-    prices = {-28: 157, -24: 121, -20: 100, -6: 121, -2: 157}
+    prices = {-18: 157, -14: 121, -10: 100, -6: 121, -2: 157}
     play(shop, *((day, f"Jackets ${price}") for day, price in prices.items()), checks=2)
 
     [row] = without_dates(sentences(shop, EventFilter(first_day=shop.at(-7).date())))
@@ -76,7 +79,7 @@ def test_two_cuts_that_are_undone_one_by_one_are_not_one_temporary_cut(shop):
 
 @pytest.mark.proof
 def test_other_returns_are_ordinary_moves(shop):
-    play(shop, (-20, "Tents $80"), (-10, "Tents $100"), (-6, "Tents $80"), (-2, "Tents $90"))
+    play(shop, (-12, "Tents $80"), (-9, "Tents $100"), (-6, "Tents $80"), (-3, "Tents $90"))
 
     assert without_dates(sentences(shop)) == [
         (
@@ -102,7 +105,7 @@ def test_a_long_story_counts_its_middle_and_ends_with_the_present(shop):
 
 @pytest.mark.proof
 def test_a_cut_leads_the_story_of_a_new_offer(shop):
-    play(shop, (-20, "Boots"), (-10, "Tents $80"), (-2, "Tents $60"))
+    play(shop, (-8, "Boots"), (-5, "Tents $80"), (-2, "Tents $60"))
 
     assert without_dates(sentences(shop))[0] == (
         "Shoes cut a price from $80 to $60 (−25%): “Tents $60” on …; the offer began on …"
