@@ -232,9 +232,9 @@ def test_a_report_puts_the_counts_of_a_launch_that_is_over_in_the_past(ada, riva
 
 
 def test_a_past_period_does_not_say_now_of_an_offer_that_has_changed_since(ada, rival):
-    offers = ("Boots From £210", -40, -6, 3), ("Boots From £179", -5, 0, 3)
-    play(rival, *offers, among=10, checks=(-45, -38, -7, 0))
-    past = f"?from={rival.day(-59)}&to={rival.day(-30)}"
+    offers = ("Boots From £210", -20, -6, 3), ("Boots From £179", -5, 0, 3)
+    play(rival, *offers, among=10, checks=(-25, -18, -7, 0))
+    past = f"?from={rival.day(-39)}&to={rival.day(-10)}"
 
     for address in (FORM + past, "/lists/5" + past):
         [page] = texts(ada, address, "main")

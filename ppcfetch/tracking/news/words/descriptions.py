@@ -185,7 +185,7 @@ def _move_line(event: Event, today: date | None) -> EventText:
         path = path_of(event) + ("/history" if is_price_feed(event) else "?shown=active#ads")
     elif path and event.old and event.old.ad.creative_id != event.shown[0].ad.creative_id:
         path += f"?before={event.old.ad.creative_id}"
-    return replace(line, label=event.row.label, path=path)
+    return replace(line, path=path)
 
 
 def _new_wording_line(event: Event, _today: date | None) -> EventText:

@@ -17,7 +17,7 @@ from babel.dates import format_date
 
 from ppcfetch.catalogue.wordings import diff_words
 from ppcfetch.catalogue.words import count_ads
-from ppcfetch.days import RECORDS_BEGIN, archive_today
+from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, RECORDS_BEGIN, archive_day, archive_today
 from ppcfetch.news_kinds import NEWS, MoveKind, NewsKind
 from ppcfetch.text.prices.roles import AmountRole
 from ppcfetch.text.prices.terms import OfferKind, OfferTerm, changed_terms, read_terms
@@ -51,6 +51,7 @@ _BILLING_PERIODS = {"week": _("{} a week"), "month": _("{} a month"), "year": _(
 _SPELLED_DAYS = _(
     "one day, two days, three days, four days, five days, six days, seven days"
 ).split(", ")
+_FIRST_SHOWINGS = frozenset({MoveKind.NEW_OFFER, MoveKind.NEW_AMOUNT, MoveKind.NEW_PHRASE})
 _MAX_DIFFERING_WORDS = 4
 """A variant is named by the words in which it differs, if there are at most this many."""
 _MAX_QUOTES = 3
@@ -90,6 +91,7 @@ def describe_move(event: Event, today: date) -> EventText:
     return replace(
         with_folded(line, event),
         is_sentence=True,
+        label=NEWS[MoveKind.RARE_PHRASE].label if _may_be_older(event) else event.row.label,
         has_days=bool(str(_describe_timing(event, today)) or _older_ad_suffix(event, today)),
         evidence=_quote_old_phrase(event) if "{now}" in template and event.old_phrase else "",
         note=_footnote(event),
@@ -117,9 +119,24 @@ def _choose_template(event: Event) -> str:
     """Return the template of the move's kind, unless "now advertises" would overstate it."""
     if _has_begun_and_ended(event):
         return _("{who} advertised {what}")
-    if (move := event.move) and move.kind is MoveKind.NEW_OFFER and move.is_earliest:
+    if not _may_be_older(event):
+        return _in_tense(event.row, event)
+    if event.is_offer:
         return _("{who} was first seen advertising: {what}")
-    return _in_tense(event.row, event)
+    return NEWS[MoveKind.RARE_PHRASE].sentence
+
+
+def _may_be_older(event: Event) -> bool:
+    """Return whether a seemingly new offer or message may have run in ads that were never read.
+
+    Only the ads of the last 30 days are read. If a first check finds an offer in ads that began 45
+    days ago, the ads that they replaced may have had the offer too.
+    """
+    move = event.move
+    if move is None or move.kind not in _FIRST_SHOWINGS:
+        return False
+    read_from = archive_day(event.known_at) - ACTIVE_PERIOD
+    return move.is_earliest or (move.is_inferred and event.day - ARCHIVE_LAG < read_from)
 
 
 def _in_tense(kind: NewsKind, event: Event) -> str:
@@ -338,7 +355,7 @@ def _describe_timing(event: Event, today: date) -> str | Clause:
         if _older_ad_suffix(event, today)
         else _("; the offer began on {}")
     )
-    if first.has_rough_day:
+    if first.has_rough_day or _may_be_older(first):
         began = _("; the offer was first seen on {}")
     launch = began.format(_format_day(first.day, today))
     return Clause((_describe_steps(event, later[1:], today), claim(first, launch)))

@@ -133,7 +133,7 @@ def test_a_launch_is_taken_back_when_an_older_ad_with_its_words_is_read_late(sho
     shop.says("Boots", 1)
     shop.says("View Our Catering Menu", 3, 4)
     year = EventFilter(first_day=shop.at(-100).date())
-    assert sentences(shop, year) == ["Shoes has a new message: “View Our Catering Menu”"]
+    assert sentences(shop, year) == ["Shoes was first seen using “View Our Catering Menu”"]
 
     shop.says("View Our Catering Menu", 2)
 
@@ -161,3 +161,22 @@ def test_two_of_an_ads_many_pictures_may_have_the_same_wrong_digit(shop, picture
         shop.sweep()
 
     assert any("now says “16% Off" in one for one in sentences(shop)) == is_told
+
+
+@pytest.mark.parametrize(
+    ("headline", "replaced_on", "sentence"),
+    [
+        ("20% Off Tents", -45, "Shoes was first seen advertising: “20% Off Tents”"),
+        ("20% Off Tents", -20, "Shoes now advertises: “20% Off Tents”"),
+        ("Sleep Better Outdoors", -45, "Shoes was first seen using “Sleep Better Outdoors”"),
+        ("Sleep Better Outdoors", -20, "Shoes has a new message: “Sleep Better Outdoors”"),
+    ],
+)
+def test_words_are_new_only_if_the_ads_before_them_were_read(shop, headline, replaced_on, sentence):
+    shop.check(
+        0, shop.ad(1, -300, 0), shop.ad(2, -300, replaced_on - 1), shop.ad(3, replaced_on, 0)
+    )
+    shop.says("Boots", 1, *[2] * (replaced_on > -30))
+    shop.says(headline, 3)
+
+    assert sentence in sentences(shop, EventFilter(first_day=shop.at(-60).date()))
