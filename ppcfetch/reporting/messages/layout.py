@@ -46,6 +46,7 @@ from ppcfetch.tracking.news.rows.ranking import (
 from ppcfetch.tracking.news.words.act_words import quoted_launch_move
 from ppcfetch.tracking.news.words.descriptions import path_of, still_shows
 from ppcfetch.tracking.news.words.line import DOUBT_MARK, DOUBT_NOTE, EventText
+from ppcfetch.tracking.news.words.move_words import count_move_ads
 from ppcfetch.tracking.news.words.sentences import count_rows, describe_row
 from ppcfetch.verdicts import Verdict
 from ppcfetch.words import (
@@ -311,7 +312,7 @@ def _supporting_text(item: NotificationItem) -> str:
     event, line = item.event, item.line
     folded = "" if event.move else line.folded_label
     domain = "" if event.title in line.sentence else isolate_bidi(event.title)
-    parts = line.evidence, folded, count_ads(event.ads) if line.note else "", domain
+    parts = line.evidence, folded, count_move_ads(event) if line.note else "", domain
     return " · ".join(filter(None, parts)) if line.is_sentence else ""
 
 

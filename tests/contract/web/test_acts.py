@@ -411,3 +411,23 @@ def test_an_offer_that_an_edit_removed_between_distant_checks_has_no_last_day(si
 
     assert f"“20% Off Tents” (noticed on {rival.date(-10)})" in page
     assert texts(ada, "/lists/5", ".offers .when")[0].startswith(f"gone by {rival.day(-10).day} ")
+
+
+def test_an_offer_claims_neither_one_product_nor_that_it_is_still_valid(site, ada, rival):
+    old = rival.runs(9, days(-500), by=OAK)
+    rival.checked(-7)
+    rival.says("Good Shoes", *old)
+    tents, boots = rival.runs(2, days(-5), by=OAK)
+    rival.checked(0)
+    rival.says("30% Off Tents", tents)
+    rival.says("30% Off Boots", boots)
+    rival.sweep()
+
+    read = read_everywhere(site, ada)
+
+    for reader in (f"/domains/{SHOES}/history", "text", "html"):
+        assert "2 ads with such an offer" in read[reader], reader
+    assert "whatever their product" in read["/lists/5"]
+    for page in ("/lists/5", "/lists/5/report"):
+        assert "Offers advertised" in read[page]
+        assert "an ad may outlast its offer" in read[page]

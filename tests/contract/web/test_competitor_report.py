@@ -98,7 +98,7 @@ def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples
     assert texts(client, link, "h2") == [
         "Who advertises how much",
         "What your rivals did",
-        f"Offers as of {today:%-d %b}" + f" {today:%y}" * (first.year != today.year),
+        f"Offers advertised as of {today:%-d %b}" + f" {today:%y}" * (first.year != today.year),
         "Who else used your brand",
     ]
     assert [" ".join(texts(client, link, ".lead, .highlights li"))] == [

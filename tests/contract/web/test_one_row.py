@@ -368,7 +368,9 @@ def test_an_offer_that_began_too_small_for_a_mail_is_mailed_when_it_spreads(site
     )
 
     assert "20% Off Boots" in next_notice(site).subject
-    assert [(one.label, one.line.note) for one in reported(rival)] == [("Now advertises", "16 ads")]
+    assert [(one.label, one.line.note) for one in reported(rival)] == [
+        ("Now advertises", "16 ads with such an offer")
+    ]
 
 
 def test_the_roles_in_somebody_elses_list_silence_nothing(site, ada, rival):

@@ -516,10 +516,16 @@ def _quote_old_phrase(event: Event) -> str:
     return "" if old == new else _("Before: {}").format(_quoted(event.old_phrase))
 
 
+def count_move_ads(event: Event) -> str:
+    """Return a row's number of ads. Those of an offer share its terms, but not always a product."""
+    is_by_terms = event.is_offer and not event.old_phrase and event.ads > 1
+    return (_("{} with such an offer") if is_by_terms else "{}").format(count_ads(event.ads))
+
+
 def _footnote(event: Event) -> str:
     if is_summary(event):
         return ""
-    notes = [count_ads(event.ads)]
+    notes = [count_move_ads(event)]
     if event.move and event.move.is_inferred:
         notes.append(_("day inferred from the ad’s start"))
     return ", ".join(notes)
