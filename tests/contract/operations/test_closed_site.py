@@ -5,6 +5,8 @@ import json
 import pytest
 
 from ppcfetch.operations.idleness import quiet_alarms
+from ppcfetch.reporting.messages.rhythm import Rhythm
+from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions
 from tests.contract.operations.test_alarms import problems
 from tests.contract.operations.test_restore import mark_restored
 from tests.contract.reporting.messages.messages_rig import Reader, new_ad
@@ -141,7 +143,7 @@ def test_notifications_wait_and_an_alarm_says_so(commands):
         reader.subscribed()
         reader.checked(SHOP, 0, new_ad(1, "Shop", 20), new_ad(2, "Rival"))
         assert reader.comes_due() == 1  # The backup holds this job.
-        reader.subscribed()
+        reader.subscribed(SubscriptionOptions(rhythm=Rhythm.DAILY))
         mark_restored(database.engine)
 
         assert reader.comes_due() == 0
