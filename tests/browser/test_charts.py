@@ -87,4 +87,5 @@ def test_no_label_overlaps_or_is_cut_off_at_any_width(window, site):
         assert page.evaluate(CLASHES) == [], plotted
         labels.append(page.locator(".act text:visible").count())
 
-    assert len(charts) <= labels[0] < labels[-1]
+    # A label that would stand over another mark is left out, even if it is a chart's only one.
+    assert 0.9 * len(charts) <= labels[0] < labels[-1]

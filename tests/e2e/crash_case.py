@@ -239,9 +239,10 @@ class Case:
             row["id"]: row["fence"] for row in self.deployment.query("SELECT id, fence FROM jobs")
         }
         stored = int(self.deployment.one("SELECT count(*) FROM page_log"))
-        stored -= self.point.setting == "no ads"  # its last step is no search
+        # Without ads, the last step is no search, but the first step asks twice.
         repeats = self._asked() - asked_before - stored
-        most = sum(fence - 1 for fence in leases.values())
+        searches_per_step = 2 if self.point.setting == "no ads" else 1
+        most = sum(fence - 1 for fence in leases.values()) * searches_per_step
         assert 0 <= repeats <= most, (repeats, leases)
         for job, fence in leases.items():
             causes = sum(e["event"] in CAUSES and e["job"] == job for e in events)

@@ -7,7 +7,7 @@ from tests.e2e.loopback import ask
 from tests.support.archives.sources import PROVIDERS, settings_for
 from tests.support.waiting import wait_until
 
-PAGES = {"ads-850.example": 9, "ads-1150.example": 12, "none.example": 1}
+PAGES = {"ads-850.example": 9, "ads-1150.example": 12, "none.example": 2}
 CONTROL = "google.com"
 
 

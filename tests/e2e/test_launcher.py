@@ -51,7 +51,7 @@ def test_ctrl_c_ends_an_upgrade_that_takes_long_and_undoes_it(monkeypatch) -> No
         monkeypatch.setitem(SETTINGS, "PPCFETCH_DATABASE_URL", server.url)
         migrate.upgrade(server.url, to="0034")
         with psycopg.connect(libpq(server.url)) as blocker:
-            blocker.execute("LOCK TABLE jobs")
+            blocker.execute("LOCK TABLE jobs IN SHARE MODE")  # The backup can still read it.
             with up(folder, free_port()) as started:
                 wait_until(lambda: "1 of " in started.text(), describe="the upgrade has begun")
                 started.popen.send_signal(signal.SIGINT)

@@ -117,15 +117,15 @@ def test_a_walk_that_cannot_catch_up_leaves_the_rest_to_the_next_check(
 
 
 @pytest.mark.parametrize(
-    ("fault", "pages", "reason"),
+    ("fault", "pages"),
     [
-        ("endless_pages", 4, "nothing new"),
-        ("repeat_cursor", 5, "in a circle"),
+        ("endless_pages", 4),
+        ("repeat_cursor", 5),
     ],
 )
 @pytest.mark.proof
 def test_an_endless_archive_is_left_and_its_ads_are_kept(
-    deployment: Deployment, fault: str, pages: int, reason: str
+    deployment: Deployment, fault: str, pages: int
 ) -> None:
     """From the fifth page on there are no ads, or always the same cursor. Runs save one page."""
     deployment.settings |= {"PPCFETCH_INTERACTIVE_PAGES": "1", "PPCFETCH_BULK_PAGES": "1"}
@@ -137,7 +137,7 @@ def test_an_endless_archive_is_left_and_its_ads_are_kept(
 
     row = deployment.wait_for_end(DOMAIN, "partial")
     assert (code, row["found"]) == (1, pages * PAGE)
-    assert reason in output
+    assert f"broke off after {pages * PAGE} of at least" in output
     assert searches(deployment) <= 4 + MAX_BARREN_PAGES
 
 

@@ -36,6 +36,8 @@ DROPPED = {
     "report_choices": ("draft",),
 }
 """What only older processes used. Earlier migrations have moved what users had stored there."""
+AS_BEFORE = {"checkpoint": "checkpoint - 'reading'"}
+"""Columns without what an upgrade adds to them."""
 RENEWED = {
     "facts": {"value"},
     "jobs": {"task"},
@@ -75,7 +77,7 @@ def assert_every_row_is_stored(connection, content, *, but, empty=(), hidden="")
         assert rows or name in empty, name
         if name not in {*but, *ENDED, *DROPPED_TABLES}:
             kept = [column for column in columns if column not in DROPPED.get(name, ())]
-            query = f"SELECT {', '.join(kept)} FROM {name}"  # noqa: S608 - our own
+            query = f"SELECT {', '.join(AS_BEFORE.get(one, one) for one in kept)} FROM {name}"  # noqa: S608 - our own
             with connection.cursor().copy(f"COPY ({query}) TO STDOUT") as copy:
                 stored = [bytes(row).decode()[:-1] for row in copy]
             assert values(name, columns, rows) - values(name, kept, stored) == set(), name

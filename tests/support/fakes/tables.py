@@ -213,6 +213,8 @@ class Tables:
             error=ending.error,
             unseen=unseen,
             needs_consent=check.at_ceiling,
+            broke_off=check.knowledge.broke_off,
+            has_recent_gap=check.knowledge.has_recent_gap,
         )
         if complete and fetch.id >= (domain.complete_fetch_id or 0):
             domain.mark = self.start_marks.get(fetch.id) if fetch.in_order else None

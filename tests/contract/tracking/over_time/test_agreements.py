@@ -334,5 +334,5 @@ def test_no_daily_check_is_promised_while_the_agreed_one_runs(start):
 
     page = site.page(OAK)
 
-    assert "A check is under way" in page
+    assert "A check has been requested" in page
     assert "once a day" not in page
