@@ -100,7 +100,7 @@ def describe_before(numbers: Comparison) -> str:
 def describe_count(numbers: Comparison) -> str:
     """Describe the period itself: "22 running ads" or "At least 13 running ads"."""
     if not numbers.ads:
-        return _("No running ads")
+        return _("No known running ads") if numbers.is_lower_bound else _("No running ads")
     template = _("{} running ad") if rounded(numbers.ads) <= 1 else _("{} running ads")
     count = template.format(format_ad_count(numbers.ads))
     return _("At least {}").format(count) if numbers.is_lower_bound else count
@@ -118,7 +118,7 @@ def describe_formats(activity: Activity, numbers: Comparison) -> str:
 def remark_on(activity: Activity, numbers: Comparison, today: date) -> _Remark:
     """Return the remark for a comparison: why no ads run, else a big removal, else a peak."""
     day, running = numbers.day, activity.running_on(numbers.day)
-    if running is None or numbers.is_outdated:
+    if running is None or numbers.is_outdated or not activity.completeness.covers(day, day):
         return _Remark()
     # Ads that ended just before a period's last day still count on that day.
     lag_end = min(day + LAG_DAYS * _DAY, activity.checked_on)

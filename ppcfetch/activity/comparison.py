@@ -53,8 +53,9 @@ class Comparison:
     is_fall_by_removal: bool = False
     """Whether the numbers show a fall only because ads have left the archive."""
     is_lower_bound: bool = False
-    """Whether checks have missed ads, `ads` lacks many rarely shown ads, or it is a low last count,
-    which late ads often raise."""
+    """Whether `ads` lacks missed ads or many rarely shown ads, or `awaits_late_ads`."""
+    awaits_late_ads: bool = False
+    """Whether `ads` is a low last count, which ads that the archive lists late often raise."""
     is_before_lower_bound: bool = False
     """Whether the baseline lacks many rarely shown ads."""
 
@@ -133,7 +134,7 @@ def compare(activity: Activity, first: date, last: date, *, is_over: bool = Fals
         return result
     is_latest = average is None and day >= activity.checked_on - _DAY
     if is_latest and direction < 0 < ads:
-        result = replace(result, is_lower_bound=True)
+        result = replace(result, is_lower_bound=True, awaits_late_ads=True)
     removed = _lost_by_removal(activity, result) if direction < 0 else 0
     # Show no arrow if the fall disappears once removed ads are taken out of the baseline.
     if _big_change_sign(max(before - removed, 0), ads) != direction:
@@ -141,6 +142,11 @@ def compare(activity: Activity, first: date, last: date, *, is_over: bool = Fals
     has_arrow = result.is_average or _do_levels_agree(activity, result)
     is_provisional = direction < 0 and _is_unconfirmed_fall(activity, before, day)
     return replace(result, direction=direction * has_arrow, is_provisional=is_provisional)
+
+
+def compare_last_30_days(activity: Activity, today: date) -> Comparison:
+    """Compare the latest count with the average of 30 to 59 days ago, as a domain's page does."""
+    return compare(activity, today - ACTIVE_PERIOD + _DAY, today)
 
 
 def shifted_formats(activity: Activity, numbers: Comparison) -> Mapping[AdFormat, tuple[int, int]]:

@@ -49,6 +49,23 @@ class Completeness(NamedTuple):
         """Return whether the counts of a period are free of gaps, so that they can be compared."""
         return self.first_day <= first and last <= self.last_day
 
+    @property
+    def was_exact(self) -> bool:
+        """Whether any check has read all running ads."""
+        return self.last_day > date.min
+
+    @property
+    def last_known_day(self) -> date:
+        """The last day before the counts fall merely because a check has missed running ads.
+
+        If no check has read all running ads, there is no such day: all days are minimums.
+        """
+        return self.last_day if self.was_exact else date.max
+
+    def knows(self, first: date, last: date) -> bool:
+        """Return whether every day of a period has a count that may be shown, if as a minimum."""
+        return self.first_day <= first and last <= self.last_known_day
+
 
 @dataclass(frozen=True)
 class Activity:
@@ -118,11 +135,11 @@ class Activity:
     def running_on(self, day: date) -> int | None:
         """Return a day's count. Days after the last check get the count of that check.
 
-        Return None before `first_day`, and if `unseen` ads make the count too uncertain.
+        Return None before `first_day`, and if a gap or `unseen` ads make the count too uncertain.
         """
         if day >= self.checked_on:
             return self.running_ads
-        if day < self.first_day:
+        if day < self.first_day or not self.completeness.knows(day, day):
             return None
         ads, unseen = self.totals[self._index(day)], self.unseen.get(self._index(day), 0)
         return None if unseen and (not ads or is_big_difference(ads + unseen, ads)) else ads
@@ -148,6 +165,8 @@ class Activity:
 
         A period without any showing has 0, although earlier ads count on its first three days.
         """
+        if not self.completeness.knows(first, min(last, self.checked_on)):
+            return None
         counts = self.counts_between(first, last)
         if len(counts) < min(MIN_KNOWN_DAYS, ((last - first).days + 1) / 2):
             return None

@@ -18,6 +18,7 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.activity.busiest import first_recent_day
 from ppcfetch.activity.running import RunningAds
+from ppcfetch.catalogue.running_count import RunningCount, read_running_counts
 from ppcfetch.catalogue.titles import read_advertiser_names
 from ppcfetch.days import start_of_sql
 from ppcfetch.domains.domain_name import DomainName
@@ -75,12 +76,12 @@ WHERE place > 0 AND place % :size = 0 ORDER BY place
 
 # `running` is JSON with the running ads per advertiser. OFFSET 0 forces one look-up per domain.
 _SELECT_INDEX_ROWS = text("""
-SELECT domain, checked_at, running_ads, CAST(running AS text), (
+SELECT domain, checked_at, CAST(running AS text), (
     SELECT advertiser_id FROM domain_advertisers WHERE domain = domains.domain
     ORDER BY ads DESC, advertiser_id LIMIT 1
 ) AS with_most_ads
 FROM domains LEFT JOIN LATERAL (
-    SELECT running_ads, running FROM domain_activity WHERE domain = domains.domain OFFSET 0
+    SELECT running FROM domain_activity WHERE domain = domains.domain OFFSET 0
 ) counted ON true
 WHERE domain = ANY(CAST(:domains AS text[]))
 ORDER BY array_position(CAST(:domains AS text[]), domain)
@@ -107,7 +108,7 @@ class _IndexRow:
     domain: DomainName
     checked_at: datetime | None
     """None until a check is complete."""
-    running_ads: int | None
+    running: RunningCount | None
     """None until the domain's running ads have been counted."""
     advertiser_id: str | None
     """The advertiser with the most running ads, or else with the most ads."""
@@ -156,16 +157,19 @@ def read_page_breaks(connection: Connection, size: int) -> Sequence[str]:
     return connection.scalars(_SELECT_PAGE_BREAKS, {"size": size}).all()
 
 
-def read_index_rows(connection: Connection, domains: Sequence[str]) -> Sequence[_IndexRow]:
+def read_index_rows(
+    connection: Connection, domains: Sequence[str], today: date
+) -> Sequence[_IndexRow]:
     """Return the index page's row for each stored domain, in the given order."""
     rows = connection.execute(_SELECT_INDEX_ROWS, {"domains": list(domains)}).all()
     advertiser_ids = [_largest_advertiser(row) for row in rows]
     names = read_advertiser_names(connection, set(filter(None, advertiser_ids)))
+    counts = read_running_counts(connection, list(map(DomainName, domains)), today)
     return [
         _IndexRow(
             domain=DomainName(row.domain),
             checked_at=row.checked_at,
-            running_ads=row.running_ads,
+            running=counts[DomainName(row.domain)],
             advertiser_id=advertiser_id,
             advertiser_name=names.get(advertiser_id or "", ""),
         )

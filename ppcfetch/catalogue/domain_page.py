@@ -15,7 +15,8 @@ from sqlalchemy import Connection, text
 from ppcfetch.activity.store import read_activity
 from ppcfetch.catalogue.absence import read_absences
 from ppcfetch.catalogue.ads import newest_ads
-from ppcfetch.catalogue.figures import AsOf, read_as_of, read_back_to, read_figures, read_months
+from ppcfetch.catalogue.extent import read_extent
+from ppcfetch.catalogue.figures import AsOf, read_as_of, read_figures, read_months
 from ppcfetch.catalogue.named_domains import read_named_domains
 from ppcfetch.catalogue.payers import PayingAdvertiser, count_active_payers, read_domain_advertisers
 from ppcfetch.catalogue.running import with_running
@@ -29,7 +30,6 @@ from ppcfetch.catalogue.window import (
 )
 from ppcfetch.days import archive_day, end_of, start_of
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.postgres.early_counts import read_early_counts
 from ppcfetch.verdicts.rule import Verdict
 from ppcfetch.verdicts.store import MARKED_OTHER
 
@@ -89,19 +89,18 @@ def fill_domain_page(
     advertisers = read_domain_advertisers(
         connection, domain, as_of, count=max_advertisers, also=extra_ids
     )
-    # `page.complete` is the last complete check. Until there is one, `read_back_to` and
-    # `early_count` give partial results. `held` counts all ads that had started by the page's day.
+    # `page.complete` is the last complete check. Until there is one, the extent has an early count.
+    # `held` counts all ads that had started by the page's day.
     figures = read_figures(connection, domain, as_of)
     page = replace(
         page,
         as_of=as_of,
-        read_back_to=None if page.complete else read_back_to(connection, domain),
         figures=figures,
         payers=tuple(advertiser for advertiser in advertisers if advertiser.figures.held),
         active_payers=count_active_payers(connection, domain, as_of, advertisers),
         months=read_months(connection, domain, as_of) if page.complete else {},
         activity=read_activity(connection, [domain]).get(domain.name),
-        early_count=None if page.complete else read_early_counts(connection, [domain]).get(domain),
+        extent=page.extent if page.complete else read_extent(connection, domain),
         newest=tuple(newest),
         repeats=read_repeats(
             connection,

@@ -284,6 +284,13 @@ _COPY_BY_FORMAT = {
 }
 
 
+def format_cell(cell: object) -> str | None:
+    """Format a value for a CSV cell. Booleans become `true` and `false`, as in JSON."""
+    if cell is None:
+        return None
+    return str(cell).lower() if isinstance(cell, bool) else str(cell)
+
+
 def escape_csv_cell(cell: object) -> object:
     """Escape a CSV cell so that no spreadsheet runs it as a formula: `=1+1` becomes `'=1+1`."""
     return re.sub(_FORMULA_PATTERN, "'", cell) if isinstance(cell, str) else cell

@@ -70,12 +70,6 @@ WHERE domain = :domain AND advertiser_id = '' AND day BETWEEN :first AND :until
 GROUP BY 1
 """)
 
-# Ads without a date are counted under '-infinity'.
-_SELECT_OLDEST_END = text("""
-SELECT min(day) FROM ad_days
-WHERE domain = :domain AND advertiser_id = '' AND ended > 0 AND day > '-infinity'
-""")
-
 
 class Shown(StrEnum):
     """A category of ads, by when they were shown."""
@@ -284,13 +278,3 @@ def read_months(connection: Connection, domain: DomainName, as_of: AsOf) -> Mapp
     parameters = {"domain": domain.name, "first": months[-1], "until": as_of.until}
     ads_by_month = {row.month: row.ads for row in connection.execute(_COUNT_BY_MONTH, parameters)}
     return {month: ads_by_month.get(month, 0) for month in reversed(months)}
-
-
-def read_back_to(connection: Connection, domain: DomainName) -> date | None:
-    """Return the earliest day on which a stored ad was last shown, None without any.
-
-    The archive lists the most recently shown ads first. So while a domain is read for the first
-    time, everything that was last shown after this day is stored.
-    """
-    oldest_day: date | None = connection.scalar(_SELECT_OLDEST_END, {"domain": domain.name})
-    return oldest_day

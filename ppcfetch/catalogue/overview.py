@@ -4,11 +4,13 @@ A check is an update of a domain's ads. `figures` defines active, new and gone q
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 from datetime import date, datetime
+from typing import Any
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.catalogue.extent import EXTENT_COLUMNS, EXTENT_FIELDS, Extent, extents_of
 from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.several import ACTIVE_AFTER, figures_of_all
 from ppcfetch.days import archive_day_sql
@@ -21,7 +23,8 @@ OVERVIEW_BATCH_SIZE = 500
 # One row per requested domain, in the given order. `range` has its dates and active advertisers.
 # The advertiser is taken from the last check's `summary`, or else is the one with the most ads.
 _SELECT_OVERVIEW_ROWS = text(f"""
-SELECT date_trunc('second', domains.checked_at) AS checked_at, domains.ads, domains.advertisers,
+SELECT asked.domain, date_trunc('second', domains.checked_at) AS checked_at, domains.ads,
+    domains.advertisers, {EXTENT_COLUMNS},
     {archive_day_sql("range.first_shown")} AS first_shown,
     {archive_day_sql("range.last_shown")} AS last_shown,
     range.active,
@@ -72,6 +75,17 @@ class DomainOverview:
     active_advertisers: int | None = None
     """How many of the advertisers have active ads."""
     running_ads: int | None = None
+    """Until a check is complete, this is the early count."""
+    extent: Extent = Extent()  # noqa: RUF009 - frozen
+
+    @property
+    def record(self) -> dict[str, Any]:
+        """The values of `OVERVIEW_COLUMNS`, by name."""
+        return {name: getattr(self, name) for name in _FIGURE_COLUMNS} | self.extent.fields
+
+
+_FIGURE_COLUMNS = [field.name for field in fields(DomainOverview) if field.name != "extent"]
+OVERVIEW_COLUMNS = (*_FIGURE_COLUMNS, *EXTENT_FIELDS)
 
 
 def read_domain_overviews(
@@ -81,24 +95,26 @@ def read_domain_overviews(
     figures = figures_of_all(connection, domains)
     rows = connection.execute(
         _SELECT_OVERVIEW_ROWS, {"domains": [domain.name for domain in domains]}
-    )
+    ).all()
+    extents = extents_of(connection, rows)
     return [
         DomainOverview(
             domain=domain.name,
             checked_at=row.checked_at,
             active=counts.active if row.checked_at else None,
             new=counts.new if row.checked_at else None,
-            gone_quiet=counts.quiet if row.checked_at else None,
+            gone_quiet=extent.gone_quiet(counts.quiet) if row.checked_at else None,
             ads=row.ads if row.checked_at else None,
             advertisers=row.advertisers if row.checked_at else None,
             largest_advertiser=row.advertiser,
             first_shown=row.first_shown,
             last_shown=row.last_shown,
             active_advertisers=row.active if row.checked_at else None,
-            running_ads=row.running_ads,
+            running_ads=extent.running_ads(row.running_ads),
+            extent=extent,
         )
         for domain, row in zip(domains, rows, strict=True)
-        for counts in [figures.get(domain, Figures())]
+        for counts, extent in [(figures.get(domain, Figures()), extents[domain.name])]
     ]
 
 

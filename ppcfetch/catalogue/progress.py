@@ -13,6 +13,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.archive.pace import read_pace
 from ppcfetch.catalogue.backlog import read_backlog
+from ppcfetch.catalogue.extent import EXTENT_COLUMNS, extent_of
 from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.views import DomainPage, PreviewProgress, WaitStatus
 from ppcfetch.domains.domain_name import DomainName
@@ -46,8 +47,8 @@ SELECT domain, {_REVISION_SQL} FROM domains WHERE domain = ANY(CAST(:domains AS 
 # 'previews' jobs download ad texts and pictures; 'countries' jobs look up where ads ran, and count
 # only if a user asked. The redundant `kind <> 'walk'` matches a partial index.
 _SELECT_DOMAIN = planned_once(f"""
-SELECT clock.now, domains.domain, checked_at, attempted_at, complete_fetch_id, total_lower,
-    total_upper, ads, advertisers,
+SELECT clock.now, domains.domain, checked_at, attempted_at, complete_fetch_id, ads, advertisers,
+    {EXTENT_COLUMNS},
     concat(
         {_REVISION_SQL}, (SELECT sum(hashtextextended(domain, 0)) FROM unlisted_domains)
     ) AS revision,
@@ -186,6 +187,7 @@ def read_state(connection: Connection, domain: DomainName, lease: timedelta) -> 
         now=row.now,
         freshness=Freshness(row.checked_at, row.attempted_at),
         total=total_of(row),
+        extent=extent_of(row),
         ads=row.ads,
         advertiser_count=row.advertisers,
         fetches=tuple(fetches),

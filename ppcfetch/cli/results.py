@@ -6,21 +6,27 @@ Both only query the *catalogue*, the read-only view of the ads already saved fro
 import csv
 import sys
 from collections.abc import Iterator, Sequence
-from dataclasses import asdict, fields, replace
+from dataclasses import replace
 from itertools import chain, islice
 from pathlib import Path
 
 import click
 
 from ppcfetch.archive.placements import parse_platform
-from ppcfetch.catalogue.export import ExportSelection, FileFormat, escape_csv_cell
+from ppcfetch.catalogue.export import ExportSelection, FileFormat, escape_csv_cell, format_cell
+from ppcfetch.catalogue.extent import (
+    describe_partial,
+    format_minimum,
+    read_extents,
+    read_partial_domains,
+)
 from ppcfetch.catalogue.overview import (
     OVERVIEW_BATCH_SIZE,
+    OVERVIEW_COLUMNS,
     DomainOverview,
     checked_domains,
     read_domain_overviews,
 )
-from ppcfetch.catalogue.partial import read_partly_read
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.cli.import_list import open_domain_file, print_parser_notes
@@ -62,13 +68,16 @@ def show(
         rows = list(_domain_rows(services.catalogue, None if every else targets))
     if as_csv:
         writer = csv.writer(sys.stdout)
-        writer.writerow(field.name for field in fields(DomainOverview))
-        writer.writerows(map(escape_csv_cell, asdict(row).values()) for row in rows)
+        writer.writerow(OVERVIEW_COLUMNS)
+        for row in rows:
+            writer.writerow(escape_csv_cell(format_cell(cell)) for cell in row.record.values())
     elif as_json:
-        print_json([asdict(row) for row in rows])
+        print_json([row.record for row in rows])
     else:
         table = [_table_row(row) for row in rows]
         print_rows(table, as_json=False, title="Domains", empty="No domain has been checked yet.")
+        for line in describe_partial((DomainName(row.domain), row.extent) for row in rows):
+            click.echo(line)
 
 
 @click.command()
@@ -103,7 +112,7 @@ def export(
     """Write the stored ads of DOMAIN to standard output. Nothing is requested from the archive.
 
     Write dates like 2026-11-30. A note on standard error says how many ads lack the data that a
-    filter needs. Another note names the domains of which only the newest ads were read.
+    filter needs. Further notes name the domains of which some ads may be missing.
     """
     if [domain is not None, list_id is not None, every].count(True) != 1:
         raise click.UsageError("name a domain, or use --list N or --all")
@@ -128,21 +137,31 @@ def export(
         # Warn of ads that a filter could not decide, and of domains that were only partly read.
         for gap in services.catalogue.export_gaps(selections):
             click.echo(gap, err=True)
-        targets = None if every else [target for target in domains if target]
-        for partly_read in services.catalogue.read(read_partly_read, targets):
-            click.echo(str(partly_read), err=True)
+        read, targets = services.catalogue.read, [target for target in domains if target]
+        extents = read(read_partial_domains) if every else read(read_extents, targets)
+        for target, extent in extents.items():
+            if extent.is_partial:
+                click.echo(
+                    f"{target.unicode}: some ads may be missing, because {extent.cause}.", err=True
+                )
 
 
 def _table_row(row: DomainOverview) -> dict[str, object]:
     """Return the subset of a domain's columns that fits in a terminal."""
+    extent = row.extent
+
+    def cell(count: int | None, *, is_lower_bound: bool = extent.is_lower_bound) -> object:
+        return format_minimum(count, is_lower_bound=True) if is_lower_bound else count
+
+    advertisers = extent.at_least(f"{row.active_advertisers} of {row.advertisers} active")
     return {
         "domain": DomainName(row.domain).unicode,
-        "running": row.running_ads,
-        "active": row.active,
-        "new": row.new,
-        "gone_quiet": row.gone_quiet,
-        "ads": row.ads,
-        "advertisers": row.advertisers and f"{row.active_advertisers} of {row.advertisers} active",
+        "running": cell(row.running_ads, is_lower_bound=extent.is_running_lower_bound),
+        "active": cell(row.active),
+        "new": cell(row.new),
+        "gone_quiet": None if extent.may_lack_running_ads else cell(row.gone_quiet),
+        "ads": cell(row.ads),
+        "advertisers": row.advertisers and advertisers,
         "checked": row.checked_at and f"{row.checked_at:%Y-%m-%d}",
     }
 

@@ -72,8 +72,10 @@ def test_pasted_domains_fill_a_table_that_can_be_taken_away(
     frame = pd.read_csv(file)[columns].itertuples(index=False)
     rows = duckdb.read_csv(str(file)).select(*columns).fetchall()
     listed = made_by_a_program(deployment.site, ann.create_key(), size)
+    # The page gives a count that has just fallen as a minimum, because Google lists ads late.
+    shown = {name: [count.removeprefix("at least "), ads] for name, (count, ads) in table.items()}
     for opened in (plain, frame, rows, listed):
-        assert {domain: [str(running), str(ads)] for domain, running, ads in opened} == table
+        assert {domain: [str(running), str(ads)] for domain, running, ads in opened} == shown
 
 
 @pytest.mark.proof

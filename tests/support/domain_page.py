@@ -20,5 +20,7 @@ def latest_news(browser, address):
 def option_counts(browser, address, name="shown"):
     """Return the number of ads that a filter gives for each of its options that has one."""
     options = BeautifulSoup(browser.get(address).text, "lxml").select(f"#{name} > option")
-    found = ((one["value"], re.search(r"\(([\d,]+)\)$", _words(one))) for one in options)
+    found = (
+        (one["value"], re.search(r"\((?:at least )?([\d,]+)\)$", _words(one))) for one in options
+    )
     return {value: int(count[1].replace(",", "")) for value, count in found if count}

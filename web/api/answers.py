@@ -7,7 +7,7 @@ match the export's columns. Times are in UTC; days are in Pacific time, as in Go
 from collections.abc import Sequence
 from datetime import date, datetime
 from enum import StrEnum
-from typing import Annotated, Literal
+from typing import Annotated, Any, Literal
 
 from pydantic import BaseModel, ConfigDict, Field
 
@@ -15,10 +15,11 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad import Advertiser as Profile
 from ppcfetch.archive.details import AdDetails, CountryImpressions, Targeting
 from ppcfetch.catalogue.details import read_ad_details
+from ppcfetch.catalogue.extent import Extent, PartialReason, has_missed_ads
 from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.payers import PayingAdvertiser
 from ppcfetch.catalogue.profiles import read_profiles
-from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.catalogue.views import DomainPage, StoredAd
 from ppcfetch.catalogue.wordings import SameAds, landing_page
 from ppcfetch.catalogue.words import public_error
 from ppcfetch.days import archive_day
@@ -35,20 +36,40 @@ class Answer(BaseModel):
     model_config = ConfigDict(frozen=True)
 
 
-_IsPartial = Annotated[
-    bool,
-    Field(
-        description="true if only the newest ads were read, because no check is complete or the"
-        " latest has stopped midway, for example at its ceiling"
-    ),
-]
+class WithExtent(Answer):
+    """The fields that say whether the stored ads of a domain or advertiser are all or a part."""
+
+    is_partial: bool = Field(
+        default=False, description="true if the stored ads may be only a part of the archive's"
+    )
+    partial_reason: PartialReason | None = Field(
+        default=None,
+        description="`unfinished`: no check is complete; `short_list`: the archive's list keeps"
+        " breaking off; `delayed`: the last check was held up; `interrupted`: a check has ended"
+        " midway since the last complete one. With the first three, counts are minimums. Later"
+        " releases may add reasons",
+    )
+    is_running_ads_minimum: bool = Field(
+        default=False, description="true if checks may have missed running ads"
+    )
+    early_count_on: date | None = Field(
+        default=None, description="the day of `running_ads` while no check is complete; else null"
+    )
+    archive_total_min: int | None = Field(
+        default=None, description="the archive's own count of all ads is a range; null: unknown"
+    )
+    archive_total_max: int | None = None
+
+
 RunningAds = Annotated[
     int | None,
     Field(description="ads shown within 3 days of the last check; null: not counted yet"),
 ]
 Active = Annotated[int, Field(description="ads shown within 30 days before the last check")]
 New = Annotated[int, Field(description="ads first shown within 7 days before it")]
-GoneQuiet = Annotated[int, Field(description="ads active a week earlier but no longer")]
+GoneQuiet = Annotated[
+    int, Field(description="ads active a week earlier but no longer; 0 if they may be running")
+]
 _OnlyCountry = Annotated[
     str | None,
     Field(
@@ -96,11 +117,13 @@ class Wording(Answer):
     days_shown: int | None
 
 
-class Domain(Answer):
+class Domain(WithExtent):
     """A domain's ad counts, advertisers and most frequent ad texts."""
 
     domain: str
-    checked_at: datetime | None = Field(description="end of the last complete check")
+    checked_at: datetime | None = Field(
+        description="the time that the last complete check describes"
+    )
     is_outdated: bool = Field(description="whether a check can be requested")
     active_check: int | None = Field(description="ID of the check that is running")
     running_ads: RunningAds = None
@@ -114,7 +137,6 @@ class Domain(Answer):
     taken_down_on: date | None = Field(
         default=None, description="day of a takedown that lasts; only ads shown later are active"
     )
-    is_partial: _IsPartial = False
     only_country: _OnlyCountry = None
 
 
@@ -174,7 +196,7 @@ class Coverage(Answer):
     )
 
 
-class Ads(Answer):
+class Ads(WithExtent):
     """One page of a list of ads."""
 
     ads: list[Ad]
@@ -182,7 +204,6 @@ class Ads(Answer):
     coverage: Coverage | None = Field(
         default=None, description="null without `from`, `to` and `platform`"
     )
-    is_partial: _IsPartial = False
 
 
 class CheckState(StrEnum):
@@ -224,6 +245,13 @@ class Check(Answer):
     searches_at_most: int | None = Field(
         default=None, description="if `asking`: the most that a provider bills after `read-all`"
     )
+    is_partial: bool = Field(
+        default=False, description="false only if it is `done`, and has missed no ad that it needed"
+    )
+    archive_total_min: int | None = Field(
+        default=None, description="the archive's own count of all ads is a range; null: unknown"
+    )
+    archive_total_max: int | None = None
 
 
 class Checks(Answer):
@@ -232,7 +260,7 @@ class Checks(Answer):
     checks: list[Check]
 
 
-class AdvertiserDomain(Answer):
+class AdvertiserDomain(WithExtent):
     """A domain that an advertiser's ads lead to."""
 
     domain: str
@@ -253,11 +281,12 @@ class NamedDomain(Answer):
     is_exact: bool = Field(description="false if it was only read from pictures")
 
 
-class AllAds(Answer):
+class AllAds(WithExtent):
     """The totals from checks of the advertiser itself, whichever domains its ads lead to."""
 
-    checked_at: datetime | None = Field(description="end of the last complete check")
-    is_partial: _IsPartial = False
+    checked_at: datetime | None = Field(
+        description="the time that the last complete check describes"
+    )
     running_ads: RunningAds = None
     active: Active
     new: New
@@ -275,6 +304,9 @@ class Advertiser(Answer):
     ads: int
     domain_count: int
     domains: list[AdvertiserDomain] = Field(description="those with the most ads")
+    is_partial: bool = Field(
+        default=False, description="true if it is so for `all_ads` or for any of its domains"
+    )
     all_ads: AllAds | None = Field(default=None, description="null: no check of it was requested")
     legal_name: LegalName = None
     is_verified: IsVerified = None
@@ -285,7 +317,7 @@ class Advertiser(Answer):
     only_country: _OnlyCountry = None
 
 
-class FoundDomain(Answer):
+class FoundDomain(WithExtent):
     """A domain with the searched words in its name."""
 
     domain: str
@@ -300,6 +332,7 @@ class FoundAdvertiser(Answer):
     advertiser: str | None
     ads: int
     domains: int
+    is_partial: bool = Field(default=False, description="as in the advertiser itself")
 
 
 class Found(Answer):
@@ -312,14 +345,13 @@ class Found(Answer):
     notes: list[str] = Field(default=[], description="what was not understood or may be missing")
 
 
-class LookedUp(Answer):
-    """One domain of a bulk look-up. Its figures are null if it was never checked."""
+class LookedUp(WithExtent):
+    """One domain of a bulk look-up. Until a check is complete, only `running_ads` has a figure."""
 
     given: str
     domain: str | None
     problem: str | None = Field(description="why it is not a domain")
     checked_at: datetime | None = None
-    is_partial: _IsPartial = False
     running_ads: RunningAds = None
     active: int | None = None
     new: int | None = None
@@ -382,11 +414,11 @@ def ad_of(stored: StoredAd, details: AdDetails | None = None, profile: Profile |
     )
 
 
-def advertiser_of(payer: PayingAdvertiser) -> DomainAdvertiser:
+def advertiser_of(payer: PayingAdvertiser, extent: Extent) -> DomainAdvertiser:
     """Return an advertiser of a domain as the API shows it."""
     user = current_user()
     return DomainAdvertiser(
-        **ad_count_fields(payer.figures),
+        **ad_count_fields(payer.figures, extent),
         advertiser_id=payer.advertiser_id,
         advertiser=payer.name,
         account=payer.verdict,
@@ -440,12 +472,28 @@ def serialise_check(
         is_political=is_political,
         searches_needed=rest.estimate if rest and rest.is_known and fetch.total else None,
         searches_at_most=rest.ceiling if rest else None,
+        is_partial=has_missed_ads(fetch),
+        archive_total_min=fetch.total.lower if fetch.total else None,
+        archive_total_max=fetch.total.upper if fetch.total else None,
     )
 
 
-def ad_count_fields(figures: Figures) -> dict[str, int]:
+def ad_count_fields(figures: Figures, extent: Extent) -> dict[str, Any]:
     """Return the counts of active, new and gone-quiet ads under their API field names."""
-    return {"active": figures.active, "new": figures.new, "gone_quiet": figures.quiet}
+    gone_quiet = extent.gone_quiet(figures.quiet)
+    return {"active": figures.active, "new": figures.new, "gone_quiet": gone_quiet}
+
+
+def page_count_fields(page: DomainPage) -> dict[str, Any]:
+    """Return the counts of a domain or advertiser, and its extent, under their API field names."""
+    running = page.running_count
+    return {
+        **ad_count_fields(sum(page.figures.values(), Figures()), page.extent),
+        **page.extent.fields,
+        "ads": page.ads,
+        "running_ads": running.ads if running else None,
+        "checked_at": page.freshness.checked_at,
+    }
 
 
 def day_of(when: datetime | None) -> date | None:

@@ -18,7 +18,7 @@ from ppcfetch.tracking.lists.lists import MAX_DOMAINS, MAX_NAME_LENGTH, UserDoma
 from ppcfetch.tracking.lists.roles import Role
 from ppcfetch.tracking.lists.rows import Standing, read_list_rows, with_takedowns
 from ppcfetch.verdicts import Verdict
-from web.api.answers import Answer, RunningAds, day_of
+from web.api.answers import Answer, RunningAds, WithExtent, day_of
 from web.api.operations import ApiResponse
 from web.api.questions import Question
 from web.http.problems import InvalidQuestion, WrongValue
@@ -47,8 +47,8 @@ class Lists(Answer):
     lists: list[KeptDomains]
 
 
-class ListRow(Answer):
-    """A domain in a list. Its counts are null until its first complete check."""
+class ListRow(WithExtent):
+    """A domain in a list. Until its first complete check, only `running_ads` has a figure."""
 
     domain: str
     state: Standing
@@ -168,7 +168,8 @@ def _read_list_with_rows(list_id: int, warning: str = "") -> ListRows:
                 advertiser_id=row.advertiser_id,
                 advertiser=row.advertiser,
                 account=row.verdict,
-                running_ads=row.running_ads,
+                running_ads=row.extent.running_ads(row.running_ads),
+                **row.extent.fields,
                 active=row.active,
                 ads=row.ads,
                 first_shown=day_of(row.first_shown),

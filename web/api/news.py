@@ -22,7 +22,7 @@ from ppcfetch.tracking.news.words.act_words import act_data
 from ppcfetch.tracking.news.words.descriptions import describe
 from ppcfetch.tracking.watches.watch_list import read_news_start
 from ppcfetch.verdicts import Verdict
-from web.api.answers import Answer, RunningAds
+from web.api.answers import Answer, RunningAds, WithExtent
 from web.api.questions import Question
 from web.http.visitor import require_user, services
 from web.inbox.summary import sentences_of
@@ -63,7 +63,7 @@ class Since(Question):
         return value
 
 
-class News(Answer):
+class News(WithExtent):
     """A summary of the news about one domain or advertiser."""
 
     domain: str = Field(description="or the advertiser's ID")
@@ -148,6 +148,7 @@ def get_news(question: Since) -> WatchedNews:
                 checked_at=entry.status.checked_at,
                 sentences=list(sentences_of(entry, news_page.now)),
                 tracked_since=entry.began,
+                **entry.status.extent.fields,
             )
             for entry in news_page.domains
             if entry.events or entry.status.failing_since

@@ -70,7 +70,9 @@ class Offers(Answer):
     first_day: date
     last_day: date
     offers: list[ListOffer]
-    warning: str | None = Field(description="why the offers of some domains are missing")
+    warning: str | None = Field(
+        description="why offers may be missing, such as ads whose words are unread"
+    )
 
 
 def list_offers(list_id: str, question: OfferPeriod) -> Offers:

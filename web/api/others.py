@@ -3,8 +3,6 @@
 from dataclasses import replace
 
 from ppcfetch.archive.ad import Advertiser as Profile
-from ppcfetch.catalogue.figures import Figures
-from ppcfetch.catalogue.partial import read_partly_read
 from ppcfetch.catalogue.views import DomainPage, DomainQuery
 from ppcfetch.catalogue.words import describe_no_ads
 from ppcfetch.domains.targets import parse_advertiser
@@ -22,6 +20,7 @@ from web.api.answers import (
     NamedDomain,
     ad_count_fields,
     day_of,
+    page_count_fields,
     serialise_ads,
 )
 from web.api.questions import MAX_API_QUERY_LENGTH, Search
@@ -43,6 +42,7 @@ def get_advertiser(advertiser: str) -> Advertiser:
         country=profile.country,
         is_political=profile.is_political,
         only_country=site().only_country,
+        is_partial=page.is_partial or overview.extent.is_partial,
         all_ads=_advertiser_totals(overview) if overview.known else None,
         advertiser_id=page.advertiser_id,
         advertiser=page.name,
@@ -50,7 +50,8 @@ def get_advertiser(advertiser: str) -> Advertiser:
         domain_count=page.domain_count,
         domains=[
             AdvertiserDomain(
-                **ad_count_fields(row.figures),
+                **ad_count_fields(row.figures, row.extent),
+                **row.extent.fields,
                 domain=row.domain.name,
                 ads=row.ads,
                 first_shown=day_of(row.first_shown),
@@ -63,11 +64,7 @@ def get_advertiser(advertiser: str) -> Advertiser:
 
 def _advertiser_totals(page: DomainPage) -> AllAds:
     return AllAds(
-        **ad_count_fields(sum(page.figures.values(), Figures())),
-        checked_at=page.freshness.checked_at,
-        is_partial=bool(services().catalogue.read(read_partly_read, [page.domain])),
-        ads=page.ads,
-        running_ads=page.running_ads,
+        **page_count_fields(page),
         named_domains=[
             NamedDomain(
                 domain=row.domain.name, active=row.active, ads=row.ads, is_exact=row.is_exact
@@ -94,7 +91,9 @@ def search(question: Search) -> Found:
     )
     return Found(
         domains=[
-            FoundDomain(domain=hit.domain.name, ads=hit.ads, checked_at=hit.checked_at)
+            FoundDomain(
+                domain=hit.domain.name, ads=hit.ads, checked_at=hit.checked_at, **hit.extent.fields
+            )
             for hit in results.domains
         ],
         advertisers=[
@@ -103,6 +102,7 @@ def search(question: Search) -> Found:
                 advertiser=hit.name,
                 ads=hit.ads,
                 domains=hit.domains,
+                is_partial=hit.is_partial,
             )
             for hit in results.advertisers
         ],

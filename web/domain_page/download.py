@@ -8,8 +8,8 @@ from flask import Response, request
 
 from ppcfetch.catalogue.cohort import Cohort
 from ppcfetch.catalogue.export import ExportSelection, FileFormat
+from ppcfetch.catalogue.extent import Extent, PartialReason, read_extent
 from ppcfetch.catalogue.figures import Shown
-from ppcfetch.catalogue.partial import read_partly_read
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter, NotAllowedNow
@@ -48,7 +48,7 @@ def download_ads(domain: DomainName, file_format: FileFormat) -> Response:
         platform=query.platform,
         site=site().address,
     )
-    suffix = "newest-ads" if services().catalogue.read(read_partly_read, [domain]) else "ads"
+    suffix = _name_contents(services().catalogue.read(read_extent, domain))
     if not _download_slots.acquire(blocking=False):
         raise NotAllowedNow(_("Other downloads are running. Please try again in a minute."))
     with ExitStack() as stack:
@@ -61,3 +61,10 @@ def download_ads(domain: DomainName, file_format: FileFormat) -> Response:
     filename = f"{domain.name}-{suffix}.{file_format}"
     response.headers["Content-Disposition"] = f"attachment; filename={filename}"
     return response
+
+
+def _name_contents(extent: Extent) -> str:
+    """Return the end of a file's name, which says whether the file has all ads."""
+    if extent.reason is PartialReason.DELAYED:  # It is the newest ads that may be missing.
+        return "some-ads"
+    return "newest-ads" if extent.is_partial else "ads"

@@ -33,8 +33,6 @@ from web.rendering.costs import (
 )
 from web.rendering.formatting import time_tag
 
-COMPLETE_FRACTION = 0.9
-"""The archive's total is rounded, so this fraction of its lower bound counts as complete."""
 JUST_NOW = timedelta(minutes=1)
 
 
@@ -156,6 +154,10 @@ def _checked_bar(
     age = _("just now") if has_just_ended else ago(checked_at, page.now)
     when = time_tag(checked_at, age)
     headline = Markup(_("Checked {}.")).format(when)  # noqa: S704 - our catalogue
+    if page.ads == 0 and page.extent.is_lower_bound:
+        unread = _("The archive reports ads, but has listed none of them.")
+        detail = join_details(_describe_break(complete), headline)
+        return FreshnessBar(BarState.PARTIAL, unread, detail, needs_care=True)
     if page.ads == 0:
         return _no_ads_bar(page, headline)
     # Almost all known ads were missing (`shrunk`), or their removal is confirmed (`lost`).
@@ -167,13 +169,11 @@ def _checked_bar(
             needs_care=True,
         )
     caveat = ""
-    # A listing that ends far below its announced total is accepted as complete after 14 days.
-    if complete.broke_off:
-        consequence = _("It has stayed that short, so only those ads are counted.")
-        caveat = f"{_describe_break(complete)} {consequence}"
-    elif page.total and page.ads < page.total.lower * COMPLETE_FRACTION:
-        template = _("Only {} stored; the archive lists {}.")
-        caveat = template.format(count_ads(page.ads), describe_total(page.total, complete))
+    if page.extent.is_lower_bound:  # The note above the chart says why.
+        caveat = _("Some ads may be missing.")
+        if page.total and page.ads < page.total.lower:
+            template = _("Only {} of {} ads were found.")
+            caveat = template.format(number(page.ads), describe_total(page.total, complete))
     if page.freshness.is_stale(page.now, max_age):
         return FreshnessBar(BarState.STALE, headline, join_details(caveat), needs_care=True)
     bar = FreshnessBar(BarState.FRESH, headline, join_details(caveat))

@@ -24,7 +24,8 @@ from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter
 from ppcfetch.words import _, sanitise_text
-from web.domain_page.facets import SHOWN_LABELS, Option
+from web.domain_page.facets import SHOWN_LABELS, Option, describe_matches
+from web.domain_page.reading import read_domain
 from web.domain_page.selection import parse_enum, period_and_platform, selection_from
 from web.domain_page.unread import reading_form
 from web.domain_page.watching import page_poll_interval
@@ -59,7 +60,12 @@ def render(domain: DomainName) -> str:
     ad_list = services().catalogue.ads(cohort.narrow(query) if cohort else query, ADS_ON_PAGE)
     coverage = services().catalogue.coverage(domain_query)
     read = services().catalogue.read
-    count_text = count_ads(read(count_cohort, cohort, query) if cohort else coverage.matching)
+    count = read(count_cohort, cohort, query) if cohort else coverage.matching
+    page = state
+    if shown is Shown.RUNNING or not state.complete:  # The state lacks the count of running ads.
+        page = read_domain(DomainQuery(domain, Shown.RUNNING), state)
+    is_cut = coverage.is_cut and not query.platform
+    heading = describe_matches(page, shown, count, count_ads(count), is_cut=is_cut)
     url_args = {
         "domain": domain.name,
         "shown": None if shown is Shown.ALL else shown,
@@ -85,10 +91,10 @@ def render(domain: DomainName) -> str:
         twins=read(read_disambiguated_names, {stored.ad.advertiser_id for stored in ad_list.ads}),
         title=state.title,
         searched=domain.unicode,
-        count=_("At least {}").format(count_text)
-        if coverage.is_cut and not query.platform
-        else count_text,
-        gaps=coverage.gaps,
+        heading=heading[0].upper() + heading[1:],
+        count=_("at least {}").format(count_ads(count)) if is_cut else count_ads(count),
+        gaps=list(filter(None, (page.extent.note, *coverage.gaps))),
+        may_still_run=page.extent.may_lack_running_ads,
         # Ads that have left a cohort of ended ads because they were shown again.
         resumed=read(count_resumed, cohort, query) if cohort else 0,
         ads=[SameAds((stored,)) for stored in ad_list.ads],

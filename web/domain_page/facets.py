@@ -7,19 +7,20 @@ platforms) are unknown until they are looked up in Google's ad archive, so some 
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from datetime import date, timedelta
+from datetime import date
 from typing import Any
 
 from ppcfetch.archive.placements import COUNTRY_NAMES, PLATFORM_NAMES
 from ppcfetch.catalogue.absence import describe_absence
+from ppcfetch.catalogue.extent import format_minimum
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.titles import id_first
 from ppcfetch.catalogue.views import DomainPage, Facet
-from ppcfetch.catalogue.words import FORMAT_LABELS, count_active, describe_gaps
-from ppcfetch.days import ARCHIVE_LAG, archive_day
+from ppcfetch.catalogue.words import FORMAT_LABELS, count_active, count_ads, describe_gaps
+from ppcfetch.days import archive_day
 from ppcfetch.words import _, day, number, plural
-from web.domain_page.figures import day_if_past, is_complete_since
+from web.domain_page.figures import day_if_past
 from web.domain_page.selection import PageSelection
 
 MAX_OPTIONS = 10
@@ -48,6 +49,12 @@ class Option:
     is_on: bool = False
     value: str = ""
     """The value that a form submits for this option."""
+    is_lower_bound: bool = False
+
+    @property
+    def figure(self) -> str:
+        """The count as it is shown, such as "12" or "at least 12"."""
+        return format_minimum(self.count, is_lower_bound=self.is_lower_bound)
 
 
 @dataclass(frozen=True, slots=True)
@@ -157,8 +164,8 @@ def heading_of(page: DomainPage, selection: PageSelection) -> str:
                 _format_count(page, selection, total),
             )
             if count:
-                count_text = (
-                    number(count) if looked_up == total else _("at least {}").format(number(count))
+                count_text = format_minimum(
+                    count, is_lower_bound=looked_up < total or page.extent.is_lower_bound
                 )
                 return _("{}, at some time: {} of {}").format(
                     placement_name, count_text, total_text
@@ -169,10 +176,8 @@ def heading_of(page: DomainPage, selection: PageSelection) -> str:
                 )
             return _("{}: none found so far").format(placement_name)
     if placements:
-        heading = _("{}, at some time: {}").format(", ".join(placements.values()), heading)
-    if page.choice.is_undercounted and not selection.query.needs_content:
-        return _("At least {}").format(heading)
-    return heading if _is_complete(page, selection.query.shown) else _("{} so far").format(heading)
+        return _("{}, at some time: {}").format(", ".join(placements.values()), heading)
+    return heading[0].upper() + heading[1:]
 
 
 def _describe_as_of(page: DomainPage) -> str:
@@ -195,7 +200,33 @@ def _placement_names(selection: PageSelection) -> Mapping[Facet, str]:
 
 def _format_count(page: DomainPage, selection: PageSelection, count: int | None = None) -> str:
     count = count_matching_ads(page, selection) if count is None else count
-    match selection.query.shown:
+    query = selection.query
+    is_undercounted = page.choice.is_undercounted and not query.needs_content
+    return describe_matches(
+        page,
+        query.shown,
+        count,
+        _count_in_category(page, query.shown, count),
+        is_cut=is_undercounted,
+    )
+
+
+def describe_matches(
+    page: DomainPage, shown: Shown, count: int, phrase: str, *, is_cut: bool = False
+) -> str:
+    """Qualify a `phrase` for a `count` of ads, such as "12 new ads", if the count is not certain.
+
+    `is_cut` means that counting stopped early.
+    """
+    if count and _is_unproven(page, shown):
+        return _("{} not seen lately").format(count_ads(count))
+    if not (is_cut or _is_lower_bound(page, shown)):
+        return phrase
+    return _("at least {}").format(phrase) if count else _("no matching ads found so far")
+
+
+def _count_in_category(page: DomainPage, shown: Shown, count: int) -> str:
+    match shown:
         case Shown.RUNNING:
             ads, counted_on = plural(count, "{} running ad", "{} running ads"), _day_of_count(page)
             return _("{} on {}").format(ads, day(counted_on)) if counted_on else ads
@@ -219,16 +250,19 @@ def _day_of_count(page: DomainPage) -> date | None:
     return counted_on if (archive_day(page.now) - counted_on).days > 1 else None
 
 
-def _is_complete(page: DomainPage, shown: Shown) -> bool:
-    """Return whether all ads of a category, such as "new", have been downloaded."""
-    as_of = page.as_of
-    if as_of is None or page.complete is not None:
-        return True
-    # The most recently shown ads are downloaded first, so a category is complete once the download
-    # has gone back past its cut-off day.
-    cut_offs = {Shown.NEW: as_of.recent, Shown.ACTIVE: as_of.quiet, Shown.QUIET: as_of.quieter}
-    cut_offs[Shown.RUNNING] = as_of.day - ARCHIVE_LAG - timedelta(days=1)
-    return shown in cut_offs and is_complete_since(page, cut_offs[shown])
+def _is_lower_bound(page: DomainPage, shown: Shown) -> bool:
+    """Return whether more ads may belong to a category, such as "new", than are stored."""
+    if shown is Shown.RUNNING and (count := page.running_count):
+        # An early count may be of an earlier day than the listed ads, and then proves nothing.
+        running = page.as_of and page.as_of.running
+        if running and running.total == count.ads:
+            return count.is_lower_bound
+    return page.extent.is_lower_bound
+
+
+def _is_unproven(page: DomainPage, shown: Shown) -> bool:
+    """Return whether a category says that ads have stopped, although they may still be running."""
+    return shown in {Shown.QUIET, Shown.EARLIER} and page.extent.may_lack_running_ads
 
 
 def _options(
@@ -237,10 +271,6 @@ def _options(
     """Return a facet's options: periods and platforms in fixed order, others by ad count."""
     selected = getattr(selection.query, facet.value)
     counts = page.choice.counts.get(facet)
-    # Periods that are still being downloaded get no count, since it would be too low.
-    incomplete = [
-        shown for shown in Shown if facet is Facet.SHOWN and not _is_complete(page, shown)
-    ]
     if facet is Facet.SHOWN:
         # Running ads cannot be listed when the user looks back at a past day (`on`).
         values: Sequence[str] = [
@@ -259,13 +289,20 @@ def _options(
     default = None if facet in {Facet.SHOWN, Facet.PLATFORM, Facet.COUNTRY} else 0
     if selected and selected not in values:
         values = [selected, *values]
+
+    def category(value: str) -> Shown:
+        return Shown(value) if facet is Facet.SHOWN else selection.query.shown
+
     return [
         Option(
             words=(names or {}).get(value) or (_HOME_PAGE if value == "/" else value),
             address=selection.link(**{facet.value: _toggle(facet, value, selected)}),
-            count=None if counts is None or value in incomplete else counts.get(value, default),
+            count=None
+            if counts is None or _is_unproven(page, category(value))
+            else counts.get(value, default),
             is_on=value == selected,
             value=value,
+            is_lower_bound=_is_lower_bound(page, category(value)),
         )
         for value in values
     ]

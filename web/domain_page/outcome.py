@@ -6,6 +6,7 @@ The phrase appears in the domain page's status bar and on the check's own page.
 from flask import url_for
 from markupsafe import Markup
 
+from ppcfetch.catalogue.extent import has_missed_ads
 from ppcfetch.catalogue.pages.check import CheckOutcome, read_outcome
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.days import archive_day
@@ -13,7 +14,6 @@ from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
 from ppcfetch.words import _, day_in_words, plural
 from web.domain_page.bar import EMPTY_HTML, link_tag
 from web.domain_page.cache import page_cache
-from web.domain_page.ended_bar import COMPLETE_FRACTION
 from web.http.visitor import services
 
 
@@ -22,11 +22,14 @@ def describe_new_ads(fetch: Fetch, outcome: CheckOutcome, since: str) -> str:
 
     The phrase is empty if an incomplete check found nothing new, because that proves nothing.
     """
+    # A check that ended midway is described as such, so its count needs no "at least".
+    is_complete = fetch.state is FetchState.DONE
+    may_be_more = outcome.may_be_more or (is_complete and has_missed_ads(fetch))
     if outcome.new_ads:
         ads = plural(outcome.new_ads, "{} new ad", "{} new ads")
-        template = _("at least {} since {}") if outcome.may_be_more else _("{} since {}")
+        template = _("at least {} since {}") if may_be_more else _("{} since {}")
         return template.format(ads, since)
-    if outcome.may_be_more or _is_incomplete(fetch):
+    if may_be_more or not is_complete or fetch.shrunk:
         return ""
     if fetch.new:
         older_ads = plural(fetch.new, "{} older ad", "{} older ads")
@@ -58,15 +61,3 @@ def _cached_outcome(page: DomainPage, fetch: Fetch) -> CheckOutcome:
         outcome = services().catalogue.read(read_outcome, fetch)
         cache.put(page.domain, page.fetches, outcome, len(page.fetches))
     return outcome
-
-
-def _is_incomplete(fetch: Fetch) -> bool:
-    """Return whether the check may have missed new ads.
-
-    A successful short check (`is_refresh`) skips old ads, but reads all that could be new.
-    """
-    if fetch.state is not FetchState.DONE or fetch.broke_off or fetch.shrunk:
-        return True
-    if fetch.is_refresh or fetch.total is None:
-        return False
-    return fetch.found < fetch.total.lower * COMPLETE_FRACTION

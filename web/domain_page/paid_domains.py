@@ -149,6 +149,8 @@ def describe_paid_domains(page: AdvertiserPage) -> str:
     if not page.domains:
         return _("Pays for no ads to domains that were looked up here.")
     if not page.active_domains:
+        if any(paid.extent.may_lack_running_ads for paid in page.domains):
+            return _("No recent ads were found to domains known here, but some may be missing.")
         return _("Its ads to domains known here have all gone quiet.")
     if page.active_domains == 1 and active:
         [paid] = active

@@ -196,7 +196,8 @@ def _is_unknown_to_demo(page: DomainPage) -> bool:
     Before a check, that is certain only for names outside `.example`, where the demo's domains are.
     """
     domain = page.domain
-    if not site().invented or page.ads or domain.advertiser_id or domain.name in site().examples:
+    has_ads = page.ads or page.extent.is_partial
+    if not site().invented or has_ads or domain.advertiser_id or domain.name in site().examples:
         return False
     return page.complete is not None or not domain.name.endswith(".example")
 
@@ -330,6 +331,7 @@ def _render(page: DomainPage, selection: PageSelection, *, is_update: bool = Fal
         history=_history_url(page, selection.query.on),
         wording_limit=describe_wording_limit(site().previews, active_ads),
         is_quiet=partial(_is_quiet, page),
+        may_still_run=page.extent.may_lack_running_ads,
         year=chart,
         chart_notes=chart_notes,
         busiest_domains=partial(_busiest_domains, page),
@@ -363,8 +365,8 @@ def _busiest_domains(page: DomainPage) -> Sequence[object]:
     """Return the index's rows for the domains that a page without ads suggests instead."""
     if not may_browse():
         return ()
-    read = services().catalogue.read
-    return read(read_index_rows, read(read_busiest_listed, _MAX_SUGGESTIONS, archive_day(page.now)))
+    read, today = services().catalogue.read, archive_day(page.now)
+    return read(read_index_rows, read(read_busiest_listed, _MAX_SUGGESTIONS, today), today)
 
 
 def _history_url(page: DomainPage, past_day: date | None) -> str:
@@ -398,7 +400,8 @@ def _render_chart(
     today, facts = archive_day(page.now), None
     if page.activity and page.as_of:
         period = ReportPeriod.until(past_day or today)
-        facts = Facts(page.activity, period, marks, bool(page.as_of.taken_down_on))
+        is_taken_down = bool(page.as_of.taken_down_on)
+        facts = Facts(page.activity, period, marks, is_taken_down, extent=page.extent)
     cache, key = page_cache().charts, (request.script_root, page.domain)
     version = data_version(page), page.title, past_day, marks
     html = cache.get(key, version)

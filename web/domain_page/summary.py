@@ -4,26 +4,17 @@ For example: "2 advertisers run 116 Google ads to shop.example. The largest is S
 read without the page, so it says by itself if its count is old, incomplete or estimated.
 """
 
-from dataclasses import dataclass
 from datetime import date, timedelta
 
 from markupsafe import Markup
 
-from ppcfetch.activity.comparison import compare
 from ppcfetch.archive.only_country import country_phrase
+from ppcfetch.catalogue.running_count import RunningCount
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.days import archive_day
-from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.words import _, day, plural
 from web.domain_page.bar import EMPTY_HTML, join_details
 from web.domain_page.largest_advertiser import describe_largest_advertiser
-
-
-@dataclass(frozen=True, slots=True)
-class _RunningCount:
-    ads: int
-    day: date
-    is_lower_bound: bool
 
 
 def summarize(
@@ -48,7 +39,7 @@ def summary_html(
     only_country: str | None,
 ) -> Markup:
     """Return the text of `summarize` with links. `domain` is what to call the page's domain."""
-    if not (page.ads or page.complete):
+    if not page.ads and (page.extent.is_lower_bound or not page.complete):
         return join_details(_("It is not known yet who runs Google ads to {}.").format(domain))
     is_stale = page.freshness.is_stale(page.now, stale_window)
     if page.ads:
@@ -78,7 +69,7 @@ def _describe_running(
     count = _latest_count(page)
     if past_day and (count is None or past_day < count.day):
         return _describe_past_day(page, domain, past_day), EMPTY_HTML
-    if count is None:
+    if count is None or (count.is_lower_bound and not count.ads):
         return _("it is not known how many Google ads run to {}").format(domain), EMPTY_HTML
     advertisers = _count_advertisers(page, count)
     is_old = bool(past_day) or is_stale or _is_before_yesterday(count.day, page)
@@ -93,22 +84,18 @@ def _describe_running(
     )
 
 
-def _latest_count(page: DomainPage) -> _RunningCount | None:
+def _latest_count(page: DomainPage) -> RunningCount | None:
     """Return the number of running ads that the page shows above its chart, if there is one."""
-    # Prefer the count after a complete download, then that of a partial one, then the stored ads.
-    if activity := page.activity:
-        period = ReportPeriod.until(archive_day(page.now))
-        is_lower_bound = compare(activity, period.first, period.last).is_lower_bound
-        return _RunningCount(activity.running_ads, activity.checked_on, is_lower_bound)
-    if early := page.early_count:
-        return _RunningCount(early.ads, early.day, is_lower_bound=not early.is_exact)
+    if count := page.running_count:
+        return count
+    # No worker has counted the ads yet.
     if page.as_of and page.as_of.running and page.as_of.running.total:
-        return _RunningCount(page.as_of.running.total, page.as_of.day, is_lower_bound=True)
+        return RunningCount(page.as_of.running.total, page.as_of.day, is_lower_bound=True)
     return None
 
 
 def _describe_count(
-    count: _RunningCount, advertisers: int | None, domain: str, *, is_past: bool
+    count: RunningCount, advertisers: int | None, domain: str, *, is_past: bool
 ) -> str:
     if not count.ads:
         # The archive hides some ads, so the sentence must not say that nobody advertises.
@@ -126,7 +113,7 @@ def _describe_count(
     return _("{} {} to {}").format(qualifier + subject, ads, domain)
 
 
-def _count_advertisers(page: DomainPage, count: _RunningCount) -> int | None:
+def _count_advertisers(page: DomainPage, count: RunningCount) -> int | None:
     """Return how many advertisers run the counted ads, or None if that is not known.
 
     An early count (made before all ads were first downloaded) is stored without its advertisers,
@@ -145,7 +132,10 @@ def _describe_past_day(page: DomainPage, domain: str, past_day: date) -> str:
         )
     if not ads:
         return _("no Google ads are known to have run to {} on {}").format(domain, day(past_day))
-    return _("on {}, about {} ran to {}").format(day(past_day), _count_google_ads(ads), domain)
+    template = _("on {}, about {} ran to {}")
+    if page.extent.is_lower_bound:
+        template = _("on {}, at least {} ran to {}")
+    return template.format(day(past_day), _count_google_ads(ads), domain)
 
 
 def _count_google_ads(ads: int) -> str:

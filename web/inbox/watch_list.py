@@ -13,7 +13,8 @@ from io import StringIO
 from flask import Blueprint, Response, abort, redirect, request, url_for
 from werkzeug.wrappers import Response as BaseResponse
 
-from ppcfetch.catalogue.export import escape_csv_cell
+from ppcfetch.catalogue.export import escape_csv_cell, format_cell
+from ppcfetch.catalogue.extent import EXTENT_FIELDS
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.entries import describe_doubt, split_entries
@@ -35,6 +36,7 @@ from web.rendering.costs import cost_of_watch
 COLUMNS = (
     *("domain", "what_is_new", "new", "gone_quiet", "active"),
     *("checked_at", "not_read_completely_since", "also_new", "tracked_since", "running_ads"),
+    *EXTENT_FIELDS,
 )
 
 
@@ -135,6 +137,7 @@ def _csv_row(watched: WatchedDomainNews, now: datetime) -> Sequence[object]:
         " | ".join(others),
         watched.began and watched.began.isoformat(),
         status.running_ads,
+        *map(format_cell, status.extent.fields.values()),
     )
 
 

@@ -164,6 +164,12 @@ def _idle_headline(totals: Totals, backlog: Backlog) -> str:
         return plural(totals.outdated, "{} domain is outdated.", "{} domains are outdated.")
     if totals.tabs[Tab.FAILED]:
         return _("Not every domain could be checked.")
+    if totals.lower_bounds:
+        return plural(
+            totals.lower_bounds,
+            "All domains have been checked, but ads of {} of them may be missing.",
+            "All domains have been checked, but ads of {} of them may be missing.",
+        )
     if backlog or backlog.words:
         return _("All domains have been checked.")
     return _("All domains have been checked and their ads read.")

@@ -8,7 +8,8 @@ from io import StringIO
 
 from flask import Response
 
-from ppcfetch.catalogue.export import FileFormat, escape_csv_cell
+from ppcfetch.catalogue.export import FileFormat, escape_csv_cell, format_cell
+from ppcfetch.catalogue.extent import EXTENT_FIELDS
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.reporting.reports.facts import read_averages
 from ppcfetch.reporting.reports.period import ReportPeriod
@@ -24,6 +25,7 @@ COLUMNS = (
     *("active_of_other", "countries", "first_shown", "last_shown", "checked_at"),
     *("new", "unreviewed", "unreviewed_advertisers", "payer_id", "unreviewed_ids", "role"),
     *("taken_down_on", "running_ads", "average_running_ads", "average_running_ads_before"),
+    *EXTENT_FIELDS,
 )
 
 
@@ -49,7 +51,7 @@ def export_list_rows(
         for row in services().catalogue.read(with_countries, rows[start : start + BATCH])
     ]
     if file_format is FileFormat.CSV:
-        return csv_file(COLUMNS, (record.values() for record in records), name)
+        return csv_file(COLUMNS, (map(format_cell, record.values()) for record in records), name)
     body = "".join(f"{json.dumps(record, ensure_ascii=False)}\n" for record in records).encode()
     return _attachment(body, name, file_format)
 
@@ -73,12 +75,10 @@ def _attachment(body: bytes, name: str, file_format: FileFormat) -> Response:
     return response
 
 
-def _export_record(
-    row: ListedDomain, averages: Iterable[int | None]
-) -> Mapping[str, str | int | None]:
+def _export_record(row: ListedDomain, averages: Iterable[int | None]) -> Mapping[str, object]:
     """Return a row's cells by column name. Unknown values are None."""
     has_advertiser = row.advertiser_id is not None
-    cells: tuple[str | int | None, ...] = (
+    cells = (
         row.domain.name,
         row.standing.value,
         row.advertiser or row.advertiser_id,
@@ -98,8 +98,9 @@ def _export_record(
         "; ".join(row.unreviewed_ids) or None,
         row.role.value,
         row.taken_down_on.isoformat() if row.taken_down_on else None,
-        row.running_ads,
+        row.extent.running_ads(row.running_ads),
         *averages,
+        *row.extent.fields.values(),
     )
     return dict(zip(COLUMNS, cells, strict=True))
 

@@ -12,12 +12,14 @@ from http import HTTPStatus
 from flask import Response, redirect, request, url_for
 from werkzeug.wrappers import Response as BaseResponse
 
+from ppcfetch.catalogue.export import format_cell
+from ppcfetch.catalogue.words import count_ads
 from ppcfetch.errors import NotFound
 from ppcfetch.reporting.reports.current_offers import CurrentOffer
 from ppcfetch.reporting.reports.offer_links import OfferLinks
 from ppcfetch.reporting.reports.overview import ListOffers, read_list_offers
 from ppcfetch.tracking.lists.roles import Role
-from ppcfetch.words import _, plural
+from ppcfetch.words import _, number, plural
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint
 from web.lists.download import csv_file
@@ -92,20 +94,31 @@ def offer_export_rows(listed: ListOffers) -> Sequence[Mapping[str, _Cell]]:
 
 
 def describe_left_out(listed: ListOffers) -> str:
-    """Explain why the offers of some domains are missing, or return "" if none are."""
+    """Explain why some offers may be missing, or return "" if there is no such reason."""
     reasons = []
     if count := listed.left_out:
         reasons.append(plural(count, "{} domain is left out.", "{} domains are left out."))
         reasons.append(_("Split the list to see their offers."))
     if listed.is_incomplete:
         reasons.append(_("Offers are still being stored, so some are missing. Try again later."))
+    if listed.read_ads < listed.ads:
+        template = _("The words of only {} of {} have been read, so offers may be missing.")
+        reasons.append(template.format(number(listed.read_ads), count_ads(listed.ads)))
+    if count := listed.partial_domains:
+        reasons.append(
+            plural(
+                count,
+                "Checks may have missed ads of {} domain.",
+                "Checks may have missed ads of {} domains.",
+            )
+        )
     return " ".join(reasons)
 
 
 def _offers_csv(list_id: int, user_id: int, name: str) -> Response:
     period = parse_list_period(request.args.get("from"), request.args.get("to"))
     offers = services().catalogue.read(read_list_offers, list_id, period, user_id)
-    rows = [list(map(_format_cell, row.values())) for row in offer_export_rows(offers)]
+    rows = [list(map(format_cell, row.values())) for row in offer_export_rows(offers)]
     if note := describe_left_out(offers):
         rows.append([note if column == "headline" else None for column in _COLUMNS])
     return csv_file(_COLUMNS, rows, name)
@@ -123,7 +136,3 @@ def _current_cells(offer: CurrentOffer | None) -> Sequence[_Cell]:
         offer.since,
         offer.is_inferred,
     )
-
-
-def _format_cell(cell: _Cell) -> str | None:
-    return None if cell is None else str(cell).lower() if isinstance(cell, bool) else str(cell)

@@ -129,7 +129,7 @@ def _facts_context(overview: ListOverview) -> Mapping[str, object]:
         "opening": _opening_sentence(overview),
         "in_figures": standout[1] if standout else "",
         "facts_of": facts_page,
-        "idle": {domain for domain, facts in facts_page.facts.items() if facts.running_ads == 0},
+        "idle": {domain for domain, facts in facts_page.facts.items() if facts.is_idle},
         "facts": {domain: panels.get(domain) for domain in facts_page.domains},
         "uncharted": read_uncharted(
             [domain for domain in facts_page.domains if domain not in panels]

@@ -12,6 +12,8 @@ from werkzeug.wrappers import Response
 
 from ppcfetch.archive.pace import read_pace
 from ppcfetch.catalogue.export import FileFormat
+from ppcfetch.catalogue.running_count import read_running_counts
+from ppcfetch.days import archive_today
 from ppcfetch.fetching.refresh.postgres.hold import read_any_pause
 from ppcfetch.pool import Pool
 from ppcfetch.reporting.reports.overview import is_list_unfinished
@@ -148,7 +150,8 @@ def _render_list(domain_list: UserDomainList, *, is_update: bool = False) -> str
     choice = parse_row_choice(domain_list.id, request.args)
     table, read = _read_table_page(choice), services().catalogue.read
     counts, bar = table.totals.tabs, _progress_bar(domain_list, table.totals)
-    tabs = {**TABS, Tab.UNREAD: _("No complete check")} if table.totals.partly_read else TABS
+    has_partial = table.totals.partly_read or table.totals.lower_bounds
+    tabs = {**TABS, Tab.UNREAD: _("No complete check")} if has_partial else TABS
     return render_template(
         "lists/show.html",
         is_update=is_update,
@@ -158,6 +161,9 @@ def _render_list(domain_list: UserDomainList, *, is_update: bool = False) -> str
         choice=choice,
         rows=table.rows,
         unread_rows=read_uncharted([row.domain for row in table.rows if row.is_partly_read]),
+        running_counts=read(
+            read_running_counts, [row.domain for row in table.rows], archive_today()
+        ),
         count=table.count,
         totals=table.totals,
         pages=-(-table.count // LIST_PAGE_SIZE),

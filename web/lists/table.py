@@ -109,6 +109,12 @@ def describe_list_totals(found: ListRows | Totals, counts: Mapping[Tab, int]) ->
     if not checked_count or found.now is None:
         return ""
     totals = totals_of(found) if isinstance(found, ListRows) else found
+    # A domain without a count may or may not have running ads, so it is in neither number.
+    known_count = checked_count - totals.uncounted
+    if not known_count:
+        return plural(
+            totals.uncounted, "{} domain is not counted yet.", "{} domains are not counted yet."
+        )
     oldest, running = totals.oldest, totals.tabs[Tab.RUNNING]
     # `plural` fills in `{}`, and leaves `{{}}` for the number of domains at the end.
     if found.now - (oldest or found.now) <= RECENT_PERIOD:
@@ -120,7 +126,9 @@ def describe_list_totals(found: ListRows | Totals, counts: Mapping[Tab, int]) ->
             "{} of {{}} had running ads when they were last checked.",
         )
     if totals.uncounted:
-        text += " " + plural(totals.uncounted, "{} is not counted yet.", "{} are not counted yet.")
-    if checked_count < counts[Tab.ALL]:
-        return text.format(plural(checked_count, "{} checked domain", "{} checked domains"))
-    return text.format(plural(checked_count, "{} domain", "{} domains"))
+        text += " " + plural(
+            totals.uncounted, "{} more is not counted yet.", "{} more are not counted yet."
+        )
+    if known_count < counts[Tab.ALL]:
+        return text.format(plural(known_count, "{} checked domain", "{} checked domains"))
+    return text.format(plural(known_count, "{} domain", "{} domains"))

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 
 from flask import render_template
 
+from ppcfetch.catalogue.extent import describe_missed_ads, has_missed_ads
 from ppcfetch.catalogue.pages.check import CheckAds, CheckOutcome, read_check, read_outcome
 from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.titles import read_titles
@@ -78,6 +79,7 @@ def fetch(domain: str, fetch_id: int) -> str:
         title=services().catalogue.read(read_titles, [target])[target],
         searched=target.unicode,
         outcome=_describe_outcome(check, services().catalogue.read(read_outcome, check)),
+        missed=describe_missed_ads(check) if check.state is FetchState.DONE else "",
         not_covered=POLITICAL_NOTE if profile and profile.is_political else None,
         reason=_("Requested by you") if is_requester else REASONS[check.reason],
         read=_describe_download(check),
@@ -98,8 +100,10 @@ def _describe_outcome(fetch: Fetch, outcome: CheckOutcome) -> str:
         return MISSING_ADS_NOTE
     if fetch.lost:  # the number of ads whose removal this check confirmed
         return describe_loss(fetch.lost)
-    if outcome.before is None:  # there is no earlier complete check
+    if outcome.before is None:  # there is no earlier check that read all running ads
         ads = count_ads(fetch.found)
+        if has_missed_ads(fetch) or fetch.is_refresh:
+            return _("This check found {}.").format(ads)
         return _("This was the first complete check. It found {}.").format(ads)
     since = _("the previous check, on {} (Pacific time)").format(shown_day(outcome.before))
     if phrase := describe_new_ads(fetch, outcome, since):
@@ -112,7 +116,7 @@ def _describe_download(fetch: Fetch) -> str:
     if not fetch.pages:
         return _("nothing")
     text = _("{} on {} of the archive").format(count_ads(fetch.found), count_pages(fetch.pages))
-    if fetch.is_refresh and fetch.in_order:
+    if fetch.is_refresh and fetch.in_order and not has_missed_ads(fetch):
         text = _("{}, back to {}; older ones were already known").format(
             text, shown_day(fetch.until)
         )

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from flask import render_template, request, url_for
 
 from ppcfetch.archive.ad import AdFormat
+from ppcfetch.catalogue.extent import describe_partial
 from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.payers import PayingAdvertiser, disambiguated_names
 from ppcfetch.catalogue.related_domains import rank_other_domains
@@ -32,7 +33,7 @@ MAX_TYPED = 5_000  # characters of input, enough for four long links
 RELATED = 8  # suggested domains
 CARDS = 2  # example ads per domain
 ROWS = (_("Shown in the last 30 days"), _("Their advertisers"), _("New"))
-"""The row labels, in the order of the first figures that `figures_of` returns."""
+"""The row labels, in the order of the figures that `figures_of` returns."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,6 +72,7 @@ def compare() -> str:
         rows=list(enumerate(ROWS)),
         typed=", ".join(domain.unicode for domain in domains),
         problems=problems,
+        partial=describe_partial((page.domain, page.extent) for page in pages),
         shared=_shared_advertisers(pages),
         twins=disambiguated_names([payer for page in pages for payer in page.payers]),
         related=[
@@ -122,7 +124,8 @@ def _build_column(domain: DomainName, domains: Sequence[DomainName]) -> Comparis
 def _describe_formats(page: DomainPage) -> str:
     """Describe the active ads by format, such as "12 text, 3 video"."""
     counts = [(page.figures.get(kind, Figures()).active, kind) for kind in AdFormat]
-    return ", ".join(f"{number(count)} {FORMAT_LABELS[kind]}" for count, kind in counts if count)
+    phrase = ", ".join(f"{number(count)} {FORMAT_LABELS[kind]}" for count, kind in counts if count)
+    return phrase and page.extent.at_least(phrase)
 
 
 def _shared_advertisers(pages: Sequence[DomainPage]) -> Sequence[SharedPayer]:

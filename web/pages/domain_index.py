@@ -12,6 +12,7 @@ from ppcfetch.catalogue.domain_index import (
     read_by_running_ads,
     read_index_rows,
 )
+from ppcfetch.days import archive_day
 from ppcfetch.tracking.watches.news import read_now
 from web.http.return_path import return_url
 from web.http.visitor import may_browse, services
@@ -37,16 +38,17 @@ def _show() -> Response:
     else:
         after = (int(cursor["running"]), cursor["domain"]) if cursor["running"] else None
         domains = list(read(read_by_running_ads, _PAGE_SIZE + 1, after))
-    rows, next_cursor = read(read_index_rows, domains[:_PAGE_SIZE]), None
+    now = read(read_now)
+    rows, next_cursor = read(read_index_rows, domains[:_PAGE_SIZE], archive_day(now)), None
     if len(domains) > _PAGE_SIZE:
-        last = rows[-1]
-        next_cursor = last.domain.name if order else f"{last.running_ads}:{last.domain.name}"
+        name, count = rows[-1].domain.name, rows[-1].running
+        next_cursor = f"{count.ads}:{name}" if count and not order else name
     html = render_template(
         "pages/domain_index.html",
         rows=rows,
         order=order,
         is_first=not cursor[0],
         next_key=next_cursor,
-        now=read(read_now),
+        now=now,
     )
     return make_response(html)

@@ -90,6 +90,16 @@ class ShownFacts:
     """The corresponding key for the statement "none since …"."""
 
     @property
+    def gap_note(self) -> str:
+        """Why the counts are minimums, if checks have missed ads, and what will change that."""
+        if not self.chart.is_minimum:
+            return ""
+        # Missed running ads lower the recent days most, and no earlier check shows by how much.
+        may_fake_fall = self.chart.formats and not self.facts.activity.completeness.was_exact
+        caveat = _("A fall in the chart may be due to missed ads.") if may_fake_fall else ""
+        return f"{self.facts.extent.note} {caveat}".strip()
+
+    @property
     def difference(self) -> float:
         """The change from the baseline in ads, in total or for one format; 0 if it is small."""
         return measure_difference(self.facts.activity, self.facts.numbers)
@@ -122,8 +132,12 @@ def show_facts(
         return ShownFacts(facts, _("No figures"), "", _("The archive keeps only a year."), chart)
     if comparison.ads is None:
         reason = _("Its ads were removed from the archive, and no check saw until when they ran.")
+        if not activity.completeness.knows(facts.day, facts.day):
+            reason = _("No check has read all the ads of that day.")
         return ShownFacts(facts, _("No count"), qualifier, reason, chart, dated=qualifier)
     figure, count = format_ad_count(comparison.ads), describe_count(comparison)
+    if comparison.is_lower_bound and not comparison.ads:
+        figure = ""  # "At least 0" says nothing.
     if comparison.is_outdated:
         return ShownFacts(facts, count, qualifier, "", chart, dated=qualifier, figure=figure)
     baseline, caveat = describe_before(comparison), remark_on(activity, comparison, today)
@@ -219,6 +233,8 @@ def _describe_started(facts: Facts, mentioned: int) -> str:
     """Say how many ads began in the period, unless the text has `mentioned` that number."""
     started = facts.activity.started(facts.period.first, facts.period.last)
     total = sum(started.values())
+    if facts.activity.completeness.is_lower_bound:
+        return _("At least {} began in the period.").format(count_ads(total)) if total else ""
     if not total:
         return _("No new ad began in the period.") if facts.running_ads else ""
     if total == mentioned:
@@ -234,7 +250,7 @@ def _describe_started(facts: Facts, mentioned: int) -> str:
 def _explain_mismatch(facts: Facts) -> str:
     """Explain an apparent mismatch: more new ads than the average, or too few for its rise."""
     comparison, activity, period = facts.numbers, facts.activity, facts.period
-    if not (comparison.is_average and comparison.ads):
+    if not (comparison.is_average and comparison.ads) or activity.completeness.is_lower_bound:
         return ""
     average, began = (
         rounded(comparison.ads),
@@ -262,11 +278,11 @@ def _year_axis(last: date) -> TimeAxis:
 
 
 def _build_chart(facts: Facts, axis: TimeAxis, today: date) -> ActivityChart:
-    activity = facts.activity
-    first = max(axis.first, activity.first_day)
-    visible = slice(
-        (first - activity.first_day).days, max((axis.last - activity.first_day).days + 1, 0)
-    )
+    activity, completeness = facts.activity, facts.activity.completeness
+    # Drawing the days in a gap would show a rise or a fall that never happened.
+    first = max(axis.first, activity.first_day, completeness.first_day)
+    last = min(axis.last, completeness.last_known_day)
+    visible = slice((first - activity.first_day).days, max((last - activity.first_day).days + 1, 0))
     unseen_days = (activity.first_day + index * _DAY for index in activity.unseen)
     acts = (act for act in facts.acts if not act.is_correction)
     marks = (mark for mark in map(_event_marker, acts) if mark.day <= axis.last)
@@ -279,7 +295,20 @@ def _build_chart(facts: Facts, axis: TimeAxis, today: date) -> ActivityChart:
         [*marks, *_removal_markers(activity, axis, today)],
         unknown={day for day in unseen_days if activity.running_on(day) is None},
         averages=list(_average_lines(facts.numbers)),
+        is_minimum=completeness.is_lower_bound,
+        gaps=list(_gap_spans(activity, axis)),
     )
+
+
+def _gap_spans(activity: Activity, axis: TimeAxis) -> Iterator[tuple[date, date]]:
+    """Yield the first and last day of each stretch of the axis whose counts a gap has hidden."""
+    completeness, last = activity.completeness, min(axis.last, activity.checked_on)
+    if not completeness.was_exact:  # Any day may have had far more ads than are drawn.
+        yield axis.first, last
+    elif completeness.first_day > axis.first:
+        yield axis.first, min(completeness.first_day - _DAY, last)
+    if completeness.last_known_day < last:
+        yield max(completeness.last_known_day + _DAY, axis.first), last
 
 
 def _average_lines(comparison: Comparison) -> Iterator[AverageLine]:
@@ -295,6 +324,8 @@ def _provisional_from(activity: Activity) -> date | None:
 
     The archive reports some ads late, so a drop in the last few days may still be undone.
     """
+    if not activity.completeness.covers(activity.checked_on, activity.checked_on):
+        return None  # Missed ads explain a drop, and not late ones.
     # `regular` omits ads that often skip days. Removed ads are added back, as they are not late.
     recent_counts = activity.regular[-CONFIRM_DAYS:]
     before = max(recent_counts[0], median_low(recent_counts))

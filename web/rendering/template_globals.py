@@ -18,6 +18,7 @@ from ppcfetch.archive.only_country import (
 )
 from ppcfetch.archive.pace import Lane, read_pace
 from ppcfetch.archive.sources.source import Feature
+from ppcfetch.catalogue.extent import format_minimum
 from ppcfetch.catalogue.figures import AsOf
 from ppcfetch.catalogue.words import AD_KIND_LABELS, FORMAT_LABELS, count_ads, public_error
 from ppcfetch.days import archive_day, archive_today
@@ -93,6 +94,7 @@ def install(app: Flask) -> None:
         direction_of=direction_of,
         duration=duration,
         exact_time_tag=exact_time_tag,
+        format_minimum=format_minimum,
         formats=FORMAT_LABELS,
         is_local_link=is_local_link,
         is_quiet=is_quiet,

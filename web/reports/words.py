@@ -86,9 +86,7 @@ def content_context(report: CompetitorReport, *, in_form: bool = False) -> Mappi
             if rival.domain in facts
         ),
         "idle": {
-            domain: shown.idle_ground
-            for domain, shown in facts.items()
-            if shown.facts.running_ads == 0
+            domain: shown.idle_ground for domain, shown in facts.items() if shown.facts.is_idle
         },
         "chapters": chapters_of(report, ticked_ads, in_form=in_form),
         "without_rows": _describe_rivals_without_rows(report, facts),
@@ -187,7 +185,7 @@ def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
             idle_ground=f"{IDLE}:{domain.name}/{since}/{facts.day}" if since else "",
         )
         # `rest` is the sentence after the count. Omit it where a row reports the stop.
-        is_explained = domain in with_ending and facts.running_ads == 0
+        is_explained = domain in with_ending and facts.is_idle
         displays[domain] = (
             replace(display, rest="") if is_explained or not report.brief.with_acts else display
         )

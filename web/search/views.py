@@ -299,7 +299,7 @@ def _domain_option(hit: DomainHit) -> Mapping[str, str]:
     return {
         "group": _("Domains"),
         "words": hit.domain.unicode,
-        "note": count_ads(hit.ads),
+        "note": hit.size,
         "address": url_for("domains.show", domain=hit.domain.name),
     }
 

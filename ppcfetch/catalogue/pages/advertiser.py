@@ -13,6 +13,7 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, newest_ads, stored_ad
+from ppcfetch.catalogue.extent import IS_PARTIAL_SQL, Extent, read_extents
 from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.payers import has_name_of
 from ppcfetch.catalogue.search.names import AdvertiserHit, find_advertisers
@@ -40,12 +41,14 @@ SELECT of_all.advertiser_id, of_all.name, CAST(coalesce(sum(held.ads), 0) AS big
     count(held.domain) FILTER (
         WHERE {archive_day_sql("held.last_shown")} > {ACTIVE_AFTER}
     ) AS active_domains,
+    bool_or(domains.is_partial) IS true AS is_partial,
     clock_timestamp() AS now
 FROM advertisers of_all
 LEFT JOIN domain_advertisers held ON held.advertiser_id = of_all.advertiser_id
     AND {is_domain_sql("held.domain")}
 LEFT JOIN LATERAL (
-    SELECT domain, checked_at FROM domains WHERE domain = held.domain OFFSET 0
+    SELECT domain, checked_at, {IS_PARTIAL_SQL} AS is_partial FROM domains
+    WHERE domain = held.domain OFFSET 0
 ) domains ON true
 WHERE of_all.advertiser_id = :advertiser
 GROUP BY of_all.advertiser_id
@@ -116,6 +119,7 @@ class PaidDomain:
     """Whether some of its ads have no first date, so that they may be older than `first_shown`."""
     running: int | None = None
     """The advertiser's running ads at the domain's last count; None if they were not recorded."""
+    extent: Extent = Extent()  # noqa: RUF009 - frozen
 
 
 @dataclass(frozen=True, slots=True)
@@ -134,6 +138,8 @@ class AdvertiserPage:
     newest: Sequence[StoredAd]
     namesakes: Sequence[AdvertiserHit]
     """Other advertisers with the same name."""
+    is_partial: bool = False
+    """Whether only a part of the ads is stored for any of its domains."""
 
 
 def read_advertiser(connection: Connection, advertiser_id: str) -> AdvertiserPage:
@@ -147,13 +153,13 @@ def read_advertiser(connection: Connection, advertiser_id: str) -> AdvertiserPag
     if advertiser is None:
         raise NotFound(f"there is no advertiser {advertiser_id} here")
     rows = connection.execute(_SELECT_PAID_DOMAINS, parameters).all()
-    figures = figures_of_all(
-        connection, [DomainName(row.paid_domain) for row in rows], advertiser_id
-    )
+    names = [DomainName(row.paid_domain) for row in rows]
+    figures = figures_of_all(connection, names, advertiser_id)
+    extents = read_extents(connection, names)
     domains = sorted(
         (
-            _build_paid_domain(row, figures[DomainName(row.paid_domain)], advertiser.name)
-            for row in rows
+            _build_paid_domain(row, figures[name], extents[name], advertiser.name)
+            for name, row in zip(names, rows, strict=True)
         ),
         key=lambda entry: (-entry.figures.active, -entry.ads, entry.domain.name),
     )
@@ -167,10 +173,13 @@ def read_advertiser(connection: Connection, advertiser_id: str) -> AdvertiserPag
         domains=domains,
         newest=_read_newest_ads(connection, domains, advertiser_id),
         namesakes=_find_namesakes(connection, advertiser),
+        is_partial=advertiser.is_partial,
     )
 
 
-def _build_paid_domain(row: Row[Any], figures: Figures, advertiser_name: str | None) -> PaidDomain:
+def _build_paid_domain(
+    row: Row[Any], figures: Figures, extent: Extent, advertiser_name: str | None
+) -> PaidDomain:
     domain = DomainName(row.paid_domain)
     return PaidDomain(
         domain=domain,
@@ -183,6 +192,7 @@ def _build_paid_domain(row: Row[Any], figures: Figures, advertiser_name: str | N
         has_its_name=has_name_of(advertiser_name, domain),
         may_be_earlier=row.undated,
         running=row.running_ads,
+        extent=extent,
     )
 
 

@@ -6,16 +6,19 @@ limited number of rows. A domain's label is the part before its first dot: `oak`
 
 import re
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
+from ppcfetch.catalogue.extent import IS_PARTIAL_SQL, Extent, read_extents
+from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import ads_once_sql, is_domain_sql
 from ppcfetch.infrastructure.database.planner import without_table_scans
 from ppcfetch.text.folding import edit_distance
+from ppcfetch.words import _
 
 MAX_CANDIDATES = 200
 """Each index scan returns at most this many names for ranking."""
@@ -33,6 +36,14 @@ class DomainHit:
     domain: DomainName
     ads: int
     checked_at: datetime | None
+    extent: Extent = Extent()  # noqa: RUF009 - frozen
+
+    @property
+    def size(self) -> str:
+        """The number of ads in words, such as "at least 300 ads", or why it is not known."""
+        if self.ads or (self.checked_at and not self.extent.is_lower_bound):
+            return self.extent.at_least(count_ads(self.ads))
+        return _("no ads found so far") if self.extent.is_partial else _("not checked yet")
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,6 +55,14 @@ class AdvertiserHit:
     ads: int
     domains: int
     last_shown: datetime | None
+    is_partial: bool = False
+    """Whether only a part of the ads is stored for the advertiser or any of its domains."""
+
+    @property
+    def size(self) -> str:
+        """The number of ads in words, such as "at least 300 ads"."""
+        ads = count_ads(self.ads)
+        return _("at least {}").format(ads) if self.is_partial else ads
 
 
 # One row per domain whose label is :part, or whose name begins with or contains it. The first two
@@ -84,7 +103,11 @@ WHERE shortened(split_part(domain, '.', 1)) && shortened(:label) AND ads > 0
 _SEARCH_ADVERTISERS = text(f"""
 SELECT named.advertiser_id, named.name, {ads_once_sql("held")} AS ads,
     count(*) FILTER (WHERE {is_domain_sql("held.domain")}) AS domains,
-    max(held.last_shown) AS last_shown
+    max(held.last_shown) AS last_shown,
+    EXISTS (
+        SELECT FROM unnest(array_agg(held.domain)) AS paid (name)
+        WHERE (SELECT {IS_PARTIAL_SQL} FROM domains WHERE domain = paid.name)
+    ) AS is_partial
 FROM (
     SELECT advertiser_id, name FROM advertisers
     WHERE pieces(coalesce(name, '')) @> CAST(:pieces AS text[])
@@ -109,7 +132,7 @@ def find_domains(connection: Connection, words: str, count: int) -> Sequence[Dom
     hits: dict[DomainHit, None] = {}
     for part in sorted({words.replace(" ", "-"), words.replace(" ", "")}):
         hits |= dict.fromkeys(_domains_containing(connection, part, count))
-    return list(hits)[:count]
+    return _with_extents(connection, list(hits)[:count])
 
 
 def find_advertisers(connection: Connection, words: str, count: int) -> Sequence[AdvertiserHit]:
@@ -149,7 +172,8 @@ def similar_domains(connection: Connection, typed: str, count: int) -> Sequence[
             hits.update(_domains_containing(connection, part, MAX_CANDIDATES))
     distances = {hit: edit_distance(label, hit.domain.unicode.partition(".")[0]) for hit in hits}
     close = [hit for hit in hits if hit.ads and distances[hit] <= 2]  # noqa: PLR2004 - see above
-    return sorted(close, key=lambda hit: (distances[hit], -hit.ads, hit.domain.name))[:count]
+    close.sort(key=lambda hit: (distances[hit], -hit.ads, hit.domain.name))
+    return _with_extents(connection, close[:count])
 
 
 def find_parts(name: str, words: str) -> Iterator[tuple[str, bool]]:
@@ -157,6 +181,12 @@ def find_parts(name: str, words: str) -> Iterator[tuple[str, bool]]:
     pattern = "|".join(map(re.escape, sorted(words.split(), key=len, reverse=True)))
     parts = re.split(f"({pattern})", name, flags=re.IGNORECASE) if pattern else [name]
     return ((part, bool(index % 2)) for index, part in enumerate(parts) if part)
+
+
+def _with_extents(connection: Connection, hits: Sequence[DomainHit]) -> Sequence[DomainHit]:
+    with without_table_scans(connection):
+        extents = read_extents(connection, [hit.domain for hit in hits])
+    return [replace(hit, extent=extents[hit.domain]) for hit in hits]
 
 
 def _domains_containing(connection: Connection, part: str, count: int) -> Iterator[DomainHit]:

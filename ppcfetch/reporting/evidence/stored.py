@@ -10,7 +10,9 @@ from datetime import datetime
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.catalogue.extent import Extent, read_extent
 from ppcfetch.content.store import CAPTURED_AT
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.reporting.evidence.record import AdRecord, AdSnapshot, merge_ad_rows
 
@@ -108,6 +110,8 @@ class EvidenceSubject:
     profile_at: datetime | None = None
     """When `legal_name`, `is_verified` and `is_political` were last requested from the archive."""
     choice: BrandAds | None = None
+    extent: Extent = Extent()  # noqa: RUF009 - frozen
+    """Whether the checks of the advertiser itself have found all its ads."""
 
 
 def read_subject(
@@ -126,7 +130,10 @@ def read_subject(
         raise NotFound(
             f"{what} of {advertiser_id} is stored; `ppcfetch fetch {advertiser_id}` reads its ads"
         )
-    return replace(EvidenceSubject(advertiser_id, creative_id, *row), choice=choice)
+    subject = EvidenceSubject(advertiser_id, creative_id, *row)
+    return replace(
+        subject, choice=choice, extent=read_extent(connection, DomainName(advertiser_id))
+    )
 
 
 def read_records(

@@ -11,8 +11,9 @@ from typing import Any, Self
 
 import msgspec
 
+from ppcfetch.catalogue.extent import format_minimum
 from ppcfetch.catalogue.wordings import DiffSegment
-from ppcfetch.words import _, isolate_bidi, number
+from ppcfetch.words import _, isolate_bidi
 
 MAX_DOMAINS = 50
 """The maximum number of domains in a webhook's data, and of rows in a notification."""
@@ -113,7 +114,7 @@ class RunningAdsRow:
     @property
     def figure(self) -> str:
         """The formatted count, such as "44" or "at least 13"."""
-        return (_("at least {}") if self.is_lower_bound else "{}").format(number(self.ads))
+        return format_minimum(self.ads, is_lower_bound=self.is_lower_bound)
 
 
 @dataclass(frozen=True, slots=True)

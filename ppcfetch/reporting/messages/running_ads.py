@@ -6,7 +6,7 @@ site's pages. `finding` adds the table to the e-mail's content, a `Notice`.
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
-from datetime import date, timedelta
+from datetime import date
 
 from sqlalchemy import Connection, text
 
@@ -18,11 +18,11 @@ from ppcfetch.activity.change_words import (
     describe_formats,
     remark_on,
 )
-from ppcfetch.activity.comparison import Comparison, compare, measure_difference
+from ppcfetch.activity.comparison import Comparison, compare_last_30_days, measure_difference
 from ppcfetch.activity.levels import Activity
 from ppcfetch.activity.store import read_activity, read_each_activity
+from ppcfetch.catalogue.extent import read_extents
 from ppcfetch.catalogue.titles import read_titles
-from ppcfetch.days import ACTIVE_PERIOD
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.messages.notice import Notice, NoticeLink, RunningAdsRow
 from ppcfetch.reporting.messages.scope import COVERED_DOMAINS
@@ -31,6 +31,7 @@ from ppcfetch.words import _, isolate_bidi, plural, sanitise_text
 
 _TOP_COUNT = 10
 _MAX_LISTS_PER_DOMAIN = 5
+_GAP_NOTE = _("A count that may lack ads is a minimum until a check has read them all.")
 
 _SELECT_DOMAINS = text(f"""
 SELECT wanted.domain FROM subscriptions CROSS JOIN LATERAL ({COVERED_DOMAINS}) AS wanted
@@ -56,13 +57,19 @@ def with_running_ads(
     domains = [*busiest, *(DomainName(name) for _size, name in changed[:_TOP_COUNT])]
     activities, titles = read_activity(connection, domains), read_titles(connection, domains)
     lists = _read_headings(connection, subscription_id, domains, names_list=bool(notice.list_name))
+    extents, notes = read_extents(connection, domains), list[str]()
     # Repeat a domain's row under each list that contains it. Keys are (list ID, heading).
     by_list: dict[tuple[int, str], list[RunningAdsRow]] = {}
     for domain in domains:
         link = NoticeLink(isolate_bidi(titles[domain]), f"/domains/{domain.name}")
         activity, headings = activities[domain.name], lists[domain][:_MAX_LISTS_PER_DOMAIN]
-        comparison = _compare_last_30_days(activity, today)
+        comparison = compare_last_30_days(activity, today)
         caption = _describe_change(activity, comparison, today)
+        if activity.completeness.is_lower_bound:
+            caption = "; ".join(filter(None, (caption, extents[domain].cause)))
+            notes.append(_GAP_NOTE)
+        if comparison.awaits_late_ads:
+            notes.append(LATE_ADS_NOTE)
         if omitted_lists := len(lists[domain]) - len(headings):
             lists_note = plural(omitted_lists, "also in {} more list", "also in {} more lists")
             caption = "; ".join(filter(None, (caption, lists_note)))
@@ -72,13 +79,12 @@ def with_running_ads(
             )
             by_list.setdefault((list_id, heading), []).append(row)
     table = tuple(row for rows in by_list.values() for row in rows)
-    lower_bound_note = LATE_ADS_NOTE if any(row.is_lower_bound for row in table) else ""
     advertiser_ids = (domain.name for domain in domains if domain.advertiser_id)
     omitted_notes = _describe_omitted(len(followed) - len(domains), len(changed[_TOP_COUNT:]))
     return replace(
         notice,
         running=table,
-        more_running=" ".join((*omitted_notes, lower_bound_note)).strip(),
+        more_running=" ".join((*omitted_notes, *dict.fromkeys(notes))),
         advertisers=tuple(sorted({*notice.advertisers, *advertiser_ids})),
     )
 
@@ -104,7 +110,7 @@ def read_differences(
     """Yield (absolute change in ads, name) for each much-changed domain not in `without`."""
     followed = map(DomainName, connection.scalars(_SELECT_DOMAINS, {"id": subscription_id}))
     for name, activity in read_each_activity(connection, [*{*followed}.difference(without)]):
-        if size := measure_difference(activity, _compare_last_30_days(activity, today)):
+        if size := measure_difference(activity, compare_last_30_days(activity, today)):
             yield size, name
 
 
@@ -127,10 +133,6 @@ def _read_headings(
         or unlisted
         for domain in domains
     }
-
-
-def _compare_last_30_days(activity: Activity, today: date) -> Comparison:
-    return compare(activity, today - ACTIVE_PERIOD + timedelta(days=1), today)
 
 
 def _describe_change(activity: Activity, comparison: Comparison, today: date) -> str:

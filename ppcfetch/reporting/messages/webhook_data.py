@@ -114,6 +114,7 @@ def _domain_data(
         "new_ads": sum(event.new_ads for event in events),
         "running_ads": status.running_ads,
         "active_ads": status.active,
+        **status.extent.fields,
         "new_advertisers": advertisers(arrivals.values()),
         "new_wordings": wordings[:MAX_NAMES],
         "more_wordings": len(wordings[MAX_NAMES:]),

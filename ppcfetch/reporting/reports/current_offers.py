@@ -14,9 +14,11 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
+from ppcfetch.catalogue.extent import IS_LOWER_BOUND_SQL
 from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.days import ARCHIVE_LAG, archive_day
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.gaps import DATES_AS_OF_SQL
 from ppcfetch.reporting.reports.edits import key_domain
 from ppcfetch.reporting.reports.offer_selection import OfferSelection
 from ppcfetch.reporting.reports.offers import Offer, offers_from_rows
@@ -28,13 +30,14 @@ from ppcfetch.tracking.news.reading.selection import read_tracking_began
 
 # `is_read` means that an empty list of offers can be trusted: the domain has no ads, has stored
 # offers, or has ad texts of which none still waits in `offer_queue`.
-_SELECT_CHECKED_DOMAINS = text("""
-SELECT domain, checked_at,
-    ads = 0 OR EXISTS (SELECT FROM offer_runs WHERE domain = domains.domain) OR (
+_SELECT_CHECKED_DOMAINS = text(f"""
+SELECT domain, {DATES_AS_OF_SQL} AS checked_at,
+    ads = 0 AND NOT {IS_LOWER_BOUND_SQL}
+    OR EXISTS (SELECT FROM offer_runs WHERE domain = domains.domain) OR (
         EXISTS (SELECT FROM ad_versions WHERE domain = domains.domain)
         AND NOT EXISTS (SELECT FROM offer_queue WHERE domain = domains.domain)
     ) AS is_read
-FROM domains WHERE domain = ANY(CAST(:domains AS text[])) AND checked_at >= :start
+FROM domains WHERE domain = ANY(CAST(:domains AS text[])) AND {DATES_AS_OF_SQL} >= :start
 """)
 
 

@@ -11,6 +11,9 @@ from functools import partial
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.catalogue.extent import read_extents
+from ppcfetch.catalogue.figures import RECENT_COUNTS_SQL
+from ppcfetch.days import end_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.current_offers import Shop, fill_shops, read_main_offers
 from ppcfetch.reporting.reports.offer_selection import OfferSelection
@@ -41,6 +44,21 @@ _HAS_PENDING_OFFERS = text("""
 SELECT EXISTS (SELECT FROM offer_queue WHERE domain = ANY(CAST(:domains AS text[])))
 """)
 
+# One row: the ads of the domains that ran in a period, and those among them whose words were read.
+_COUNT_READ_ADS = text(f"""
+SELECT (
+    SELECT count(*) FROM ad_content JOIN ads USING (domain, advertiser_id, creative_id)
+    WHERE domain = ANY(CAST(:domains AS text[]))
+        AND last_shown >= :start AND (first_shown > :end) IS NOT true
+        -- The state 'none' means that the ad has nothing to read. A picture also needs OCR.
+        AND state IN ('read', 'none') AND NOT to_transcribe AND unread IS NULL
+) AS read_ads, active AS ads
+FROM (
+    SELECT {RECENT_COUNTS_SQL} FROM ad_days
+    WHERE domain = ANY(CAST(:domains AS text[])) AND advertiser_id = '' AND day > :quiet
+) counted
+""")
+
 
 @dataclass(frozen=True, slots=True)
 class ListOffers:
@@ -54,6 +72,11 @@ class ListOffers:
     """The domains' offers at the period's end, clients first; up to `_MAX_CHARTS` in overviews."""
     is_incomplete: bool = False
     """Whether a worker is still storing offers of these domains, as after an upgrade."""
+    partial_domains: int = 0
+    """How many of the domains may have ads that no check has found."""
+    ads: int = 0
+    read_ads: int = 0
+    """The stored `ads` of the period whose words were read. Only those can show offers."""
 
     # The remaining fields are set only if `read_overview` limits the number of offers.
     count: int = 0
@@ -99,8 +122,23 @@ def read_list_offers(
     current = selection.current(domains, None)
     offers = read_all_offers(selection, current)
     shops = fill_shops(connection, domains, period, current=current, offers=offers)
-    is_incomplete = connection.scalar(_HAS_PENDING_OFFERS, {"domains": list(map(str, domains))})
-    return ListOffers(roles, offers, left_out, shops, is_incomplete)
+    parameters = {
+        "domains": list(map(str, domains)),
+        "start": period.start,
+        "end": end_of(period.last),
+    }
+    counts = connection.execute(_COUNT_READ_ADS, parameters | period.values).one()
+    extents = read_extents(connection, domains).values()
+    return ListOffers(
+        roles,
+        offers,
+        left_out,
+        shops,
+        is_incomplete=connection.scalar(_HAS_PENDING_OFFERS, parameters),
+        partial_domains=sum(extent.is_lower_bound for extent in extents),
+        ads=counts.ads,
+        read_ads=counts.read_ads,
+    )
 
 
 def read_overview(

@@ -11,6 +11,7 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.catalogue.extent import Extent, read_extents
 from ppcfetch.catalogue.figures import RECENT_COUNTS_SQL
 from ppcfetch.days import start_of
 from ppcfetch.domains.domain_name import DomainName
@@ -140,7 +141,8 @@ class DomainInPeriod:
     new: int
     chapter: Chapter | None
     before: int | None = None
-    """The previous period's ad count; None if ads may have expired before tracking began."""
+    """The previous period's ad count; None if ads may have expired or been missed."""
+    extent: Extent = Extent()  # noqa: RUF009 - frozen
 
 
 @dataclass(frozen=True, slots=True)
@@ -194,8 +196,12 @@ def read_base_report(connection: Connection, brief: Brief) -> Report:
     rows = connection.execute(_COUNT_ADS, parameters).all()
     # Compare with the previous period only if the archive still had its ads when tracking began.
     earlier = brief.period.before
+    extents = read_extents(connection, [DomainName(row.domain) for row in rows])
     comparable = [
-        row.domain for row in rows if row.created_at - ARCHIVE_RETENTION <= start_of(earlier.first)
+        row.domain
+        for row in rows
+        if row.created_at - ARCHIVE_RETENTION <= start_of(earlier.first)
+        and not extents[DomainName(row.domain)].is_lower_bound
     ]
     earlier_rows = connection.execute(_COUNT_EARLIER_ADS, {"domains": comparable, **earlier.values})
     earlier_counts = {row.domain: row.active for row in earlier_rows}
@@ -207,6 +213,7 @@ def read_base_report(connection: Connection, brief: Brief) -> Report:
             row.new,
             None,
             earlier_counts.get(row.domain),
+            extents[DomainName(row.domain)],
         )
         for row in rows
     ]

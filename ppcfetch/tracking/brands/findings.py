@@ -14,6 +14,7 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, TextClause, text
 
+from ppcfetch.catalogue.extent import IS_LOWER_BOUND_SQL
 from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
@@ -137,11 +138,11 @@ QUOTE_SQL = "jsonb_build_array(creative_id, word, quote, from_picture)"
 
 # One row per finding that matches the filter `{chosen}`, with the columns for a `Finding`. Its
 # quotes are distinct texts, from new ads first. `is_failing` means that the latest attempt to fetch
-# the suspect's ads did not complete.
+# the suspect's ads did not complete, or that checks have missed some.
 _DETAILS_SQL = f"""
 SELECT finding.*, checked_at, coalesce(domains.ads, 0) AS stored_ads,
     (SELECT political FROM advertisers WHERE advertiser_id = target) IS true AS is_political,
-    attempted_at > coalesce(checked_at, '-infinity') AS is_failing,
+    attempted_at > coalesce(checked_at, '-infinity') OR {IS_LOWER_BOUND_SQL} AS is_failing,
     (SELECT count(*) FROM {FINDING_ADS_SQL}) AS ads,
     ARRAY(
         SELECT {QUOTE_SQL} FROM (

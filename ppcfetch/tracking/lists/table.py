@@ -3,7 +3,7 @@
 Normally the database counts and sorts the domains' cached summaries, and only the page's rows are
 built. For a text search, a sort by advertiser or verdict, or while a summary is missing, all rows
 are built and filtered in Python. A test keeps both paths equal. A check is one fetch of a domain's
-ads. `checked_at` is when the last complete check ended, and `attempted_at` when any check last did.
+ads. `checked_at` is the time of the last complete check, and `attempted_at` that of any check.
 """
 
 from collections.abc import Mapping, Sequence
@@ -12,6 +12,7 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.catalogue.extent import IS_LOWER_BOUND_SQL, MAY_LACK_RUNNING_ADS_SQL
 from ppcfetch.tracking.lists.choice import RowChoice, Sort, Tab, filter_and_sort, is_in_tab
 from ppcfetch.tracking.lists.rows import (
     FROM_LIST_DOMAINS_SQL,
@@ -39,10 +40,10 @@ _TAB_FILTERS = {
     Tab.OTHERS: "is_warning",
     Tab.UNREVIEWED: "unreviewed > 0",
     Tab.NEW: "new > 0",
-    Tab.QUIET: "NOT has_failed AND active = 0 AND ads > 0",
-    Tab.NONE: "NOT has_failed AND active = 0 AND ads = 0",
+    Tab.QUIET: "NOT (has_failed OR may_lack_running_ads) AND active = 0 AND ads > 0",
+    Tab.NONE: "NOT (has_failed OR may_lack_running_ads) AND active = 0 AND ads = 0",
     Tab.FAILED: "has_failed",
-    Tab.UNREAD: "NOT has_failed AND checked_at IS NULL",
+    Tab.UNREAD: "NOT has_failed AND (checked_at IS NULL OR may_lack_running_ads AND active = 0)",
 }
 _SORT_COLUMNS = {
     Sort.DOMAIN: ["domain"],
@@ -74,7 +75,8 @@ WITH said AS (
     ) seen
     GROUP BY domain
 ), every AS MATERIALIZED (
-    SELECT {ROW_STATE_COLUMNS}, active, new, first_shown, last_shown,
+    SELECT {ROW_STATE_COLUMNS}, active, new, first_shown, last_shown, domains.total_lower,
+        {IS_LOWER_BOUND_SQL} AS is_lower_bound, {MAY_LACK_RUNNING_ADS_SQL} AS may_lack_running_ads,
         others && strangers OR others && namesakes AS is_warning,
         CASE WHEN listed.is_rival AND strangers IS NOT NULL THEN 0
             WHEN judged && strangers
@@ -97,8 +99,12 @@ SELECT now() AS now, bool_or(is_missing) AS is_missing, ARRAY[{_TAB_COUNTS_SQL}]
     min(checked_at) AS oldest,
     count(*) FILTER (WHERE attempted_at >= (SELECT now() - :pace)) AS ended,
     min(attempted_at) FILTER (WHERE attempted_at >= (SELECT now() - :pace)) AS ended_since,
-    count(checked_at) FILTER (WHERE running_ads IS NULL AND active > 0) AS uncounted,
-    count(*) FILTER (WHERE checked_at IS NULL AND ads > 0) AS partly_read,
+    count(checked_at) FILTER (
+        WHERE NOT has_failed AND active > 0
+            AND (running_ads IS NULL OR running_ads = 0 AND may_lack_running_ads)
+    ) AS uncounted,
+    count(*) FILTER (WHERE checked_at IS NULL AND (ads > 0 OR total_lower > 0)) AS partly_read,
+    count(checked_at) FILTER (WHERE is_lower_bound) AS lower_bounds,
     ARRAY(
         SELECT domain FROM every WHERE {{tab}} ORDER BY {{order}} domain OFFSET :start LIMIT :count
     ) AS domains
@@ -128,9 +134,11 @@ class Totals:
     """Checks that ended within `RATE_SAMPLE_PERIOD`, the earliest of them at `ended_since`."""
     ended_since: datetime | None
     uncounted: int = 0
-    """Checked domains that may have running ads, which a worker has yet to count."""
+    """Domains with active ads, for which it is not known whether any of them are running."""
     partly_read: int = 0
-    """The `unread` domains of which some ads are stored."""
+    """The `unread` domains that are known to have ads."""
+    lower_bounds: int = 0
+    """Domains whose counts are minimums, although they have a complete check."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -213,6 +221,7 @@ def totals_of(found: ListRows, window: timedelta = timedelta.max) -> Totals:
         oldest=min((row.checked_at for row in rows if row.checked_at), default=None),
         ended=len(recent_ends),
         ended_since=min(recent_ends, default=None),
-        uncounted=sum(row.running_ads is None and bool(row.active) for row in rows),
+        uncounted=sum(row.is_uncounted for row in rows),
         partly_read=sum(row.is_partly_read for row in rows),
+        lower_bounds=sum(row.extent.is_lower_bound for row in rows if row.checked_at),
     )

@@ -116,11 +116,13 @@ class Event:
     act: Act | None = None
     is_explained: bool = False
     """Whether an act implies this event: an ending in a stop, or a new phrase in a launch."""
-    # For display. `with_details` loads these three fields for acts.
+    # For display. `with_details` loads these four fields for acts.
     shared_words: str = ""
     """The text that most ads of a launch have in common."""
     running_ads: int | None = None
     """The domain's number of running ads at its last check."""
+    is_lower_bound: bool = False
+    """Whether checks have missed ads of the domain, so that its counts are minimums."""
     resumed_on: date | None = None
     """The day on which a stop ended."""
 

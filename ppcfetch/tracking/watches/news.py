@@ -11,6 +11,7 @@ from datetime import UTC, datetime
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.catalogue.extent import Extent, read_extents
 from ppcfetch.catalogue.titles import read_disambiguated_names, read_names
 from ppcfetch.days import ACTIVE_PERIOD, RECENT_PERIOD, archive_day
 from ppcfetch.domains.domain_name import DomainName
@@ -95,7 +96,7 @@ class DomainStatus:
 
     domain: DomainName
     checked_at: datetime | None
-    """End of the last complete check; None if there was none."""
+    """The time of the last complete check; None if there was none."""
     compared: datetime | None
     """End of the baseline check; None if there is nothing to compare with yet."""
     active: int = 0
@@ -110,6 +111,8 @@ class DomainStatus:
     twins: Mapping[str, str] = field(default_factory=dict, hash=False)
     """Distinct labels for advertisers that have the same name, by advertiser ID."""
     running_ads: int | None = None
+    """Until a check is complete, this is the early count."""
+    extent: Extent = Extent()  # noqa: RUF009 - frozen
 
     @property
     def title(self) -> str:
@@ -167,14 +170,16 @@ def _read_status_batch(
         "now": [archive_day(row.checked_at) for row in checked],
     }
     figures = {row.domain: row for row in connection.execute(COUNT_ADS_SINCE, date_ranges)}
+    extents = read_extents(connection, domains)
     for check in checks:
-        ad_counts = figures.get(check.domain)
+        ad_counts, extent = figures.get(check.domain), extents[DomainName(check.domain)]
         yield DomainStatus(
             domain=DomainName(check.domain),
             checked_at=check.checked_at,
             compared=None if check.is_only else check.compared,
             active=ad_counts.active if ad_counts else 0,
-            quiet=ad_counts.quiet if ad_counts else 0,
+            quiet=extent.gone_quiet(ad_counts.quiet) if ad_counts else 0,
             failing_since=check.failing_since,
-            running_ads=check.running_ads,
+            running_ads=extent.running_ads(check.running_ads),
+            extent=extent,
         )

@@ -169,7 +169,7 @@ def test_a_large_domain_has_the_same_numbers_beside_its_filters_as_a_small_one(
         assert {value: count for value, count in large.counts[facet].items() if count} == known
 
 
-def test_a_domain_that_was_never_read_to_its_end_knows_how_far_it_was_read(
+def test_a_domain_that_was_never_read_to_its_end_has_only_minimums(
     engine: Engine, catalogue: Catalogue
 ) -> None:
     lease = lease_of(engine)
@@ -178,7 +178,7 @@ def test_a_domain_that_was_never_read_to_its_end_knows_how_far_it_was_read(
     found = catalogue.domain_page(DomainQuery(SHOES))
 
     assert (found.complete, found.months) == (None, {})
-    assert found.read_back_to == (NOON - 9 * DAY).date()
+    assert found.extent.reason == "unfinished"
 
 
 def test_the_figures_of_a_domain_are_about_its_last_complete_check(

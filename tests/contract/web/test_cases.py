@@ -189,7 +189,7 @@ def test_an_advertiser_has_one_table_of_domains_and_is_marked_there(site, worker
     [section] = html.fromstring(ada.get(page).text).xpath("//section[@aria-labelledby='domains']")
     cells = [[" ".join(one.text_content().split()) for one in row] for row in section.iter("tr")]
     assert [(row[0], row[1], row[cells[0].index("All")]) for row in cells[1:]] == [
-        ("moss.example", "Not reviewed", "5"),
+        ("moss.example", "Not reviewed", "at least 5"),
         ("fern.example named in the ads", "Partner", "1"),
     ]
     assert section.xpath("p/a[not(starts-with(@href, '/help'))]/@href") == [case]

@@ -63,7 +63,7 @@ def test_the_bar_links_to_a_check_that_says_the_same(
         {"state": FetchState.PARTIAL, "needs_consent": True},
         {"broke_off": True},
         {"shrunk": True},
-        {"total": LARGE},
+        {"has_recent_gap": True},
     ],
     ids=str,
 )

@@ -65,7 +65,7 @@ def test_a_partly_checked_domain_is_listed_by_name_and_an_advertiser_nowhere(sit
     browser = site.visitor()
 
     assert pages_from(browser, "/domains") == [[]]
-    assert words(browser.get("/domains?by=name"), "tbody") == f"{DOMAIN} not counted {NAME} partly"
+    assert words(browser.get("/domains?by=name"), "tbody") == f"{DOMAIN} at least 1 {NAME} partly"
     assert addresses_in(browser, "/sitemap.xml") == [f"http://localhost{ADDRESS}"]
 
 

@@ -128,19 +128,19 @@ def test_checking_only_recent_ads_again_changes_nothing_about_the_others(site: S
 
 
 def test_half_a_domain_is_never_shown_as_a_whole_one(site: Site) -> None:
-    """The first check reads the newest ads first, so some figures are final before its end."""
     running = a_fetch(FetchState.ACTIVE, id=42, pages=2, found=3, new=3)
     ads = [an_ad(0), an_ad(12), an_ad(31, first_shown=NOW - timedelta(days=90))]
     site.store(running, ads=ads, count=3)
 
     page = site.visitor().get(ADDRESS).text
 
-    # Nothing is said of the ads that have gone quiet, or of all.
-    assert option_counts(site.visitor(), ADDRESS) == {"active": 2, "new": 1}
+    # Nothing is said of the ads that have gone quiet.
+    assert option_counts(site.visitor(), ADDRESS) == {"active": 2, "new": 1, "all": 3}
+    assert "All ads (at least 3)" in page
     assert "at least <b>1</b>" in page
     assert "From the ads found so far" in page
-    assert "2 ads shown in the last 30 days</h2>" in site.visitor().get(ADDRESS + TABLE).text
-    assert "3 ads so far</h2>" in site.visitor().get(f"{ADDRESS}?shown=all").text
+    assert "At least 2 ads shown in the last 30 days<" in site.visitor().get(ADDRESS + TABLE).text
+    assert "At least 3 ads</h2>" in site.visitor().get(f"{ADDRESS}?shown=all").text
     assert "The chart needs a complete check." in page
     assert '<ol class="months' not in page
 

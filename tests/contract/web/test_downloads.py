@@ -21,7 +21,7 @@ def test_nothing_measures_a_download_before_it_is_sent(site, who):
     [
         ("UPDATE domains SET checked_at = now()", False),
         ("UPDATE domains SET checked_at = NULL, complete_fetch_id = NULL", True),
-        ("UPDATE fetches SET needs_consent = true, state = 'partial'", True),
+        ("UPDATE domains SET stays_short = true", True),
     ],
 )
 def test_files_and_the_api_say_when_only_the_newest_ads_were_read(site, change, is_partial):

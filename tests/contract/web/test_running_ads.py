@@ -145,7 +145,8 @@ def test_nothing_is_drawn_from_an_incomplete_first_check(site):
     assert texts(site.visitor(), f"/domains/{CLIENT}", ".year") == [
         f"at least 9 running ads on {day(archive_today())} The chart needs a complete check."
     ]
-    assert site.visitor().get(f"/api/v1/domains/{CLIENT}").json["running_ads"] is None
+    record = site.visitor().get(f"/api/v1/domains/{CLIENT}").json
+    assert (record["running_ads"], record["is_running_ads_minimum"]) == (9, True)
 
 
 def test_the_eleventh_domain_is_on_the_next_page_and_old_periods_have_no_figures(site, ada):

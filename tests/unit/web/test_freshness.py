@@ -7,6 +7,7 @@ import pytest
 
 from ppcfetch.accounts.users import User
 from ppcfetch.archive.ad import TotalRange
+from ppcfetch.catalogue.extent import Extent, PartialReason
 from ppcfetch.catalogue.views import DomainPage, PreviewProgress, WaitStatus
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchKind, FetchState, Freshness
 from ppcfetch.pool import Pool
@@ -55,8 +56,13 @@ def bar(
         ),
         (
             [done(12 * DAY)],
-            {"total": TOTAL},
-            "Checked 12 days ago. Only 231 ads stored; the archive lists 2,000–3,000.",
+            {"total": TOTAL, "extent": Extent(PartialReason.SHORT_LIST)},
+            "Checked 12 days ago. Only 231 of 2,000–3,000 ads were found.",
+        ),
+        (
+            [done(12 * DAY)],
+            {"extent": Extent(PartialReason.DELAYED)},
+            "Checked 12 days ago. Some ads may be missing.",
         ),
         ([done(12 * DAY)], {}, "Checked 12 days ago."),
         (

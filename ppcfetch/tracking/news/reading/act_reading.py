@@ -21,6 +21,7 @@ from ppcfetch.activity.thresholds import (
     MIN_CHANGE_ADS,
     MIN_LAUNCH_ADS,
 )
+from ppcfetch.catalogue.extent import IS_LOWER_BOUND_SQL
 from ppcfetch.days import ARCHIVE_LAG
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.news_kinds import Kind, MoveKind
@@ -44,14 +45,15 @@ WHERE domain = ANY(CAST(:domains AS text[])) AND running_ads = 0
     AND checked_on - last_shown_on <= {MAX_DELAY_DAYS}
 """)
 
-# One row per domain: its running ads, and the days on which its ads returned after a gap.
+# One row per domain: its running ads, whether that is a minimum, and the days on which its ads
+# returned after a pause.
 _SELECT_STATUS = planned_once(f"""
-SELECT domain, running_ads, ARRAY(
+SELECT domain, running_ads, {IS_LOWER_BOUND_SQL}, ARRAY(
     SELECT day FROM events
     WHERE domain = domain_activity.domain AND kind = '{Kind.ADS_RESUMED}' AND NOT is_withdrawn
     ORDER BY day
 ) AS returns
-FROM domain_activity WHERE domain = ANY(CAST(:domains AS text[]))
+FROM domain_activity JOIN domains USING (domain) WHERE domain = ANY(CAST(:domains AS text[]))
 """)
 
 
@@ -173,18 +175,18 @@ def with_act_details(connection: Connection, events: Sequence[Event]) -> list[Ev
     """Add what the sentence about each act needs. The events' `shown` ads must be loaded."""
     domains = list({event.domain.name for event in events if event.act})
     rows = connection.execute(_SELECT_STATUS, {"domains": domains}) if domains else ()
-    status_by_domain = {
-        domain: (running_ads, return_days) for domain, running_ads, return_days in rows
-    }
+    status_by_domain = {domain: status for domain, *status in rows}
 
     def add_details(event: Event) -> Event:
-        running_ads, return_days = status_by_domain.get(event.domain.name, (None, ()))
+        status = status_by_domain.get(event.domain.name, (None, False, ()))
+        running_ads, is_lower_bound, return_days = status
         later_returns = (day for day in return_days if day > event.day)
         return replace(
             event,
             shown=distinct_ads(event.shown),
             shared_words=shared_words(event.shown, event.brand, _sampled_fraction(event)),
             running_ads=running_ads,
+            is_lower_bound=is_lower_bound,
             resumed_on=next(later_returns, None) if event.kind is Kind.ADS_STOPPED else None,
         )
 

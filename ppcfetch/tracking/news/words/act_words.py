@@ -227,7 +227,7 @@ def _format_running(ads: int) -> str:
 
 def _describe_growth(event: Event, act: Act, today: date) -> str:
     """Describe the counts before and after a launch, unless as many other ads ended meanwhile."""
-    if act.after <= act.before:
+    if act.after <= act.before or event.is_lower_bound:  # Minimums make a poor comparison.
         return ""
     is_current = not event.is_past and (today - event.day).days <= LOOKBACK_DAYS
     if event.is_owners and event.running_ads == act.after and is_current:

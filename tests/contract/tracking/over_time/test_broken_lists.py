@@ -106,7 +106,7 @@ def test_a_list_that_stays_short_is_checked_as_usual_and_is_no_takedown(start):
     assert "left the archive" not in told + shown(site)
     assert count(site).running_ads == 200
     assert site.postgres.run("SELECT FROM fetches WHERE is_doubted OR lost > 0") == []
-    assert "200 of 4,000–5,000 ads. It has stayed that short" in shown(site)
+    assert "minimums, because the archive’s list of ads keeps breaking off" in shown(site)
     assert kinds_of_news(site) == ["tracking_began"]
 
 

@@ -98,7 +98,8 @@ def test_pages_and_reports_keep_the_count_and_its_day_through_checks_of_the_newe
     assert f"{count} on 1 Nov 2026" in read(site.ada, path, "//table")
     assert read(site.ada, link, REASONS) == ""
     assert "no figures for shop" not in read(site.ada, link, "//body")
-    assert site.ada.get(f"/api/v1/domains/{SHOP}").json["running_ads"] is None
+    record = site.ada.get(f"/api/v1/domains/{SHOP}").json
+    assert (record["running_ads"], record["early_count_on"]) == (min(running, 300), "2026-11-01")
     assert site.postgres.run("SELECT domain FROM domain_activity") == [(CLIENT,)]
 
 

@@ -1,0 +1,235 @@
+"""Say whether the stored ads of a target (a domain or advertiser) are all or a part, and why.
+
+Pages, reports, notifications, downloads, the API and the commands all take this from an `Extent`,
+so that none of them presents a part as the whole. `ppcfetch.fetching.refresh.reading` explains how
+a check (one update of the target's ads) comes to miss ads.
+"""
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from enum import StrEnum
+from typing import Any
+
+from sqlalchemy import Connection, Row, text
+
+from ppcfetch.archive.ad import TotalRange
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import is_domain_sql
+from ppcfetch.fetching.refresh.early_count import EarlyCount
+from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
+from ppcfetch.fetching.refresh.gaps import HAS_GAP_SQL
+from ppcfetch.fetching.refresh.postgres.early_counts import read_early_counts
+from ppcfetch.fetching.refresh.postgres.fetches import total_of
+from ppcfetch.words import _, number
+
+
+class PartialReason(StrEnum):
+    """Why only a part of the ads is stored. Counts are minimums, except after `interrupted`."""
+
+    UNFINISHED = "unfinished"
+    """No check is complete yet."""
+    SHORT_LIST = "short_list"
+    """The archive's listing keeps breaking off."""
+    DELAYED = "delayed"
+    """The last complete check was held up, and may have missed running ads."""
+    INTERRUPTED = "interrupted"
+    """A check has ended midway since the last complete one, whose counts are still exact."""
+
+
+_CAUSES = {
+    PartialReason.UNFINISHED: _("no check is complete yet"),
+    PartialReason.SHORT_LIST: _("the archive’s list of ads keeps breaking off"),
+    PartialReason.DELAYED: _("the last check was held up and may have missed ads"),
+    PartialReason.INTERRUPTED: _("the last check read only the newest ads"),
+}
+_REMEDIES = {
+    PartialReason.UNFINISHED: _("A check that runs to its end will find the other ads."),
+    PartialReason.SHORT_LIST: _("That ends when a check gets the whole list."),
+    PartialReason.DELAYED: _("The next check that runs without a break will catch up."),
+    PartialReason.INTERRUPTED: _("Running ads are counted as of the last complete check."),
+}
+
+_REASON_SQL = f"""
+CASE
+    WHEN domains.checked_at IS NULL THEN
+        CASE WHEN domains.ads > 0 OR domains.total_lower > 0 THEN '{PartialReason.UNFINISHED}' END
+    WHEN domains.stays_short THEN '{PartialReason.SHORT_LIST}'
+    WHEN domains.gap_after IS NOT NULL THEN
+        CASE WHEN (SELECT broke_off FROM fetches WHERE id = domains.complete_fetch_id)
+            THEN '{PartialReason.SHORT_LIST}' ELSE '{PartialReason.DELAYED}' END
+    -- Comparing the times spares most domains the look-up of their checks.
+    WHEN domains.attempted_at > domains.checked_at THEN (
+        SELECT '{PartialReason.INTERRUPTED}' FROM fetches
+        WHERE domain = domains.domain AND id > domains.complete_fetch_id
+            AND state IN ('partial', 'cancelled') AND (pages > 0 OR needs_consent)
+        LIMIT 1
+    )
+END
+"""  # noqa: S608 -- our own names
+IS_PARTIAL_SQL = f"{_REASON_SQL} IS NOT NULL"
+"""`Extent.is_partial` for a row of `domains`."""
+IS_LOWER_BOUND_SQL = HAS_GAP_SQL
+"""`Extent.is_lower_bound` for a row of `domains` that has a complete check."""
+MAY_LACK_RUNNING_ADS_SQL = "(domains.gap_after IS NOT NULL)"
+"""`Extent.may_lack_running_ads` for a row of `domains` that has a complete check."""
+EXTENT_COLUMNS = f"""
+{_REASON_SQL} AS partial_reason, {MAY_LACK_RUNNING_ADS_SQL} AS has_recent_gap,
+domains.total_lower, domains.total_upper
+"""
+"""What `extent_of` needs from a row of `domains`."""
+
+_SELECT_EXTENTS = text(f"""
+SELECT domain, {EXTENT_COLUMNS} FROM domains WHERE domain = ANY(CAST(:targets AS text[]))
+""")  # noqa: S608 -- our own text
+_SELECT_PARTIAL_DOMAINS = text(f"""
+SELECT domain, {EXTENT_COLUMNS} FROM domains
+WHERE {is_domain_sql("domain")} AND {IS_PARTIAL_SQL} ORDER BY domain
+""")  # noqa: S608 -- our own text
+
+
+@dataclass(frozen=True, slots=True)
+class Extent:
+    """How much of a target's ads is stored. The default means that none are known to be missing."""
+
+    reason: PartialReason | None = None
+    may_lack_running_ads: bool = False
+    """If true, an ad's last-shown date may be outdated, so nothing is known to have stopped."""
+    total: TotalRange | None = None
+    """The archive's own estimate of the number of ads."""
+    early_count: EarlyCount | None = None
+    """The running ads, until a check is complete."""
+
+    @property
+    def is_partial(self) -> bool:
+        """Whether the stored ads may be only a part of those in the archive."""
+        return self.reason is not None
+
+    @property
+    def is_lower_bound(self) -> bool:
+        """Whether counts of ads and advertisers are minimums. An early count may be exact."""
+        return self.reason not in {None, PartialReason.INTERRUPTED}
+
+    @property
+    def is_running_lower_bound(self) -> bool:
+        """Whether the count of running ads is a minimum."""
+        return not self.early_count.is_exact if self.early_count else self.is_lower_bound
+
+    @property
+    def cause(self) -> str:
+        """A clause such as "no check is complete yet"; empty if the ads are whole."""
+        return _CAUSES[self.reason] if self.reason else ""
+
+    @property
+    def note(self) -> str:
+        """Two sentences on why ads may be missing, and what will change that; or nothing."""
+        if self.reason is None:
+            return ""
+        template = _("The counts are minimums, because {}.")
+        if not self.is_lower_bound:
+            template = _("Some ads may be missing, because {}.")
+        elif not self.is_running_lower_bound:
+            template = _("Only the count of running ads is exact, because {}.")
+        return f"{template.format(self.cause)} {_REMEDIES[self.reason]}"
+
+    def running_ads(self, counted: int | None) -> int | None:
+        """Return the ads `counted` after a complete check, or else the early count, if any."""
+        return self.early_count.ads if self.early_count else counted
+
+    def gone_quiet(self, counted: int) -> int:
+        """Return how many of the ads that were `counted` as gone quiet are known to be so."""
+        return 0 if self.may_lack_running_ads else counted
+
+    def format_count(self, count: int | None) -> str:
+        """Format a count of the target's ads or advertisers for a table: see `format_minimum`."""
+        return format_minimum(count, is_lower_bound=self.is_lower_bound)
+
+    def at_least(self, phrase: str) -> str:
+        """Put "at least" before a phrase such as "12 ads", if counts are minimums."""
+        return _("at least {}").format(phrase) if self.is_lower_bound else phrase
+
+    @property
+    def fields(self) -> dict[str, Any]:
+        """The values of `EXTENT_FIELDS` by name, ready for JSON."""
+        values = (
+            self.is_partial,
+            self.reason,
+            self.is_running_lower_bound,
+            self.early_count and self.early_count.day.isoformat(),
+            self.total and self.total.lower,
+            self.total and self.total.upper,
+        )
+        return dict(zip(EXTENT_FIELDS, values, strict=True))
+
+
+EXTENT_FIELDS = (
+    *("is_partial", "partial_reason", "is_running_ads_minimum", "early_count_on"),
+    *("archive_total_min", "archive_total_max"),
+)
+"""The keys and columns with which the API, webhooks, files and commands describe an extent."""
+
+
+def format_minimum(count: int | None, *, is_lower_bound: bool) -> str:
+    """Format a count as "12", or a lower bound as "at least 12" or "none found"."""
+    if count is None or not is_lower_bound:
+        return number(count)
+    return _("at least {}").format(number(count)) if count else _("none found")
+
+
+def has_missed_ads(check: Fetch) -> bool:
+    """Return whether a check may lack ads that it had to read, even if it counts as complete."""
+    return check.state is not FetchState.DONE or bool(describe_missed_ads(check))
+
+
+def describe_missed_ads(check: Fetch) -> str:
+    """Say why a check that ran to its end may have missed ads; return "" if it has not."""
+    if check.broke_off:
+        return _("The archive’s list of ads broke off, so this check may have missed some.")
+    if check.has_recent_gap:
+        return _("This check was held up, so it may have missed running ads.")
+    return ""
+
+
+def extent_of(row: Row[Any]) -> Extent:
+    """Return the extent in a row with `EXTENT_COLUMNS`, without its early count."""
+    reason = row.partial_reason and PartialReason(row.partial_reason)
+    return Extent(reason, row.has_recent_gap or reason is PartialReason.UNFINISHED, total_of(row))
+
+
+def extents_of(connection: Connection, rows: Sequence[Row[Any]]) -> Mapping[str, Extent]:
+    """Return the extents in rows with `domain` and `EXTENT_COLUMNS`, with their early counts."""
+    extents = {row.domain: extent_of(row) for row in rows}
+    unfinished = [
+        DomainName(name)
+        for name, extent in extents.items()
+        if extent.reason is PartialReason.UNFINISHED
+    ]
+    early_counts = read_early_counts(connection, unfinished) if unfinished else {}
+    for target, count in early_counts.items():
+        extents[target.name] = replace(extents[target.name], early_count=count)
+    return extents
+
+
+def read_extents(
+    connection: Connection, targets: Collection[DomainName]
+) -> Mapping[DomainName, Extent]:
+    """Return the extent of each target, also of those that nobody has looked up."""
+    names = [target.name for target in targets]
+    rows = connection.execute(_SELECT_EXTENTS, {"targets": names}).all() if names else ()
+    extents = extents_of(connection, rows)
+    return {target: extents.get(target.name, Extent()) for target in targets}
+
+
+def read_extent(connection: Connection, target: DomainName) -> Extent:
+    """Return the extent of one target."""
+    return read_extents(connection, [target])[target]
+
+
+def read_partial_domains(connection: Connection) -> Mapping[DomainName, Extent]:
+    """Return all domains of which only a part of the ads is stored, in alphabetical order."""
+    extents = extents_of(connection, connection.execute(_SELECT_PARTIAL_DOMAINS).all())
+    return {DomainName(name): extent for name, extent in extents.items()}
+
+
+def describe_partial(extents: Iterable[tuple[DomainName, Extent]]) -> list[str]:
+    """Return a line such as "oak.example: The counts are minimums, …" for each partial target."""
+    return [f"{target.unicode}: {extent.note}" for target, extent in extents if extent.is_partial]
