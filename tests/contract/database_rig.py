@@ -17,7 +17,8 @@ from ppcfetch.fetching.refresh.postgres.ends import JOB_HOOKS, stop_check
 from ppcfetch.fetching.refresh.postgres.fetches import PostgresFetches
 from ppcfetch.fetching.refresh.postgres.requesters import PostgresRequesters
 from ppcfetch.fetching.refresh.request import Fetches, RefreshRequest, RefreshResult
-from ppcfetch.fetching.walk.checkpoint import Checkpoint, checkpoint_after
+from ppcfetch.fetching.walk.checkpoint import Checkpoint
+from ppcfetch.fetching.walk.passes import checkpoint_after
 from ppcfetch.fetching.walk.postgres.page_write import PostgresPages
 from ppcfetch.fetching.walk.run_job import Pages, Progress
 from ppcfetch.infrastructure.audit import PostgresAudit

@@ -17,7 +17,8 @@ from datetime import datetime
 from ppcfetch.archive.ad import ArchivePage, Query
 from ppcfetch.archive.order import listed_back_to
 from ppcfetch.fetching.refresh.fetch import WalkTask
-from ppcfetch.fetching.walk.checkpoint import Checkpoint, has_doubted_reply
+from ppcfetch.fetching.walk.checkpoint import Checkpoint
+from ppcfetch.fetching.walk.doubts import has_doubted_reply
 from ppcfetch.queue.job import Job
 
 

@@ -24,17 +24,15 @@ from ppcfetch.errors import (
 from ppcfetch.fetching.refresh.fetch import REREAD_TOP_AFTER
 from ppcfetch.fetching.refresh.reading import MAX_READING_TIME
 from ppcfetch.fetching.walk.billing import CheckHistory
-from ppcfetch.fetching.walk.checkpoint import (
+from ppcfetch.fetching.walk.checkpoint import Checkpoint
+from ppcfetch.fetching.walk.doubts import (
     EMPTY_PAGE_ERROR,
-    Checkpoint,
-    RequestTimes,
-    checkpoint_after,
     has_doubted_reply,
     is_suspicious_end,
-    keeps_order,
     lacks_cursor,
-    newest_on,
 )
+from ppcfetch.fetching.walk.notes import RequestTimes
+from ppcfetch.fetching.walk.passes import checkpoint_after, keeps_order, newest_on
 from ppcfetch.queue.job import Job
 
 Failure = Permanent | ArchiveUnavailable | ArchiveThrottled

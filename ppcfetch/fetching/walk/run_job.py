@@ -25,10 +25,7 @@ from ppcfetch.errors import (
 )
 from ppcfetch.fetching.refresh.fetch import WalkTask
 from ppcfetch.fetching.walk.billing import CheckHistory, Provider
-from ppcfetch.fetching.walk.checkpoint import (
-    Checkpoint,
-    RequestTimes,
-)
+from ppcfetch.fetching.walk.checkpoint import Checkpoint
 from ppcfetch.fetching.walk.fetch_page import (
     ArchiveAccess,
     GatePort,
@@ -45,6 +42,7 @@ from ppcfetch.fetching.walk.next_step import (
     WalkState,
     decide_next_step,
 )
+from ppcfetch.fetching.walk.notes import RequestTimes
 from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.queue.job import Job, JobState
 from ppcfetch.queue.lease import Lease

@@ -1,6 +1,6 @@
 """Store and read early counts: a domain's running ads as known before its first complete check.
 
-`ends` stores the count when a check (one update of the domain's ads) ends incomplete, and the site
+The count is stored when a check (one update of the domain's ads) ends incomplete, and the site
 displays it. `refresh.early_count` has the rules.
 """
 

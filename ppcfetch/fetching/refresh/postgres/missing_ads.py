@@ -2,8 +2,8 @@
 
 A check is one update of a domain's ads: a full check reads all of them, and a short check only the
 running ads. In a takedown, almost all ads vanish from Google's ad archive. A check that first
-sees this is "doubted" until another confirms it. `ends` calls this module as a check finishes, and
-`refresh.missing_ads` has the rules.
+sees this is "doubted" until another confirms it. `ended_checks` calls this module as a check
+finishes, and `refresh.missing_ads` has the rules.
 """
 
 import json

@@ -13,7 +13,8 @@ from ppcfetch.content.details import store_details
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchReason, WalkScope
 from ppcfetch.fetching.refresh.request import RefreshRequest
-from ppcfetch.fetching.walk.checkpoint import Checkpoint, keeps_order
+from ppcfetch.fetching.walk.checkpoint import Checkpoint
+from ppcfetch.fetching.walk.passes import keeps_order
 from ppcfetch.fetching.walk.postgres.profile_write import store_profile
 from tests.contract.archive.paced_rig import PacedWorker
 from tests.support.archives.emulated import InProcess

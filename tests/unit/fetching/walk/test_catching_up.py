@@ -7,7 +7,8 @@ from random import Random
 import pytest
 
 from ppcfetch.fetching.refresh.fetch import FetchState
-from ppcfetch.fetching.walk.checkpoint import MAX_LAPS, Checkpoint, checkpoint_after
+from ppcfetch.fetching.walk.checkpoint import Checkpoint
+from ppcfetch.fetching.walk.passes import MAX_LAPS, checkpoint_after
 from tests.support.builders import NOON, a_page, an_ad
 from tests.support.stage import Stage
 

@@ -9,7 +9,8 @@ from hypothesis import strategies as st
 
 from ppcfetch.archive.ad import ArchivePage
 from ppcfetch.archive.order import MIN_ROWS
-from ppcfetch.fetching.walk.checkpoint import MAX_LAPS, Checkpoint, checkpoint_after, keeps_order
+from ppcfetch.fetching.walk.checkpoint import Checkpoint
+from ppcfetch.fetching.walk.passes import MAX_LAPS, checkpoint_after, keeps_order
 from tests.support.builders import NOON, a_page, an_ad
 
 HOUR = timedelta(hours=1)

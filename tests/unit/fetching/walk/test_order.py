@@ -8,7 +8,8 @@ from fixtures.emulator.behaviour import Behaviour
 from ppcfetch.archive.ad import Query
 from ppcfetch.archive.client import ArchiveClient
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.walk.checkpoint import Checkpoint, checkpoint_after
+from ppcfetch.fetching.walk.checkpoint import Checkpoint
+from ppcfetch.fetching.walk.passes import checkpoint_after
 from ppcfetch.settings import Settings
 from tests.support.archives.emulated import NOW, InProcess
 from tests.unit.fetching.walk.test_checkpoint import after, at, down_to, page
