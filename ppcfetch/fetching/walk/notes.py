@@ -11,6 +11,7 @@ from datetime import datetime
 from msgspec.structs import replace as replace_struct
 
 from ppcfetch.archive.ad import ArchivePage
+from ppcfetch.archive.wire.page import PAGE_SIZE
 from ppcfetch.fetching.refresh.reading import MAX_READING_TIME, ListingEnd, Reading
 from ppcfetch.fetching.walk.checkpoint import Checkpoint
 
@@ -65,20 +66,21 @@ def _end_of_pass(
         return ListingEnd.FAR_ENOUGH
     if page.next_cursor is not None:
         return ListingEnd.NONE
-    return ListingEnd.UNSURE if page.is_full else ListingEnd.LAST_PAGE
+    if not page.is_full:
+        return ListingEnd.LAST_PAGE
+    # `assess` compares the ads of pass 0 with the total. For a later pass, only its pages can tell.
+    is_cut = before.lap and page.total and after.lap_pages * PAGE_SIZE < page.total.lower
+    return ListingEnd.FAULT if is_cut else ListingEnd.UNSURE
 
 
 def _with_reading(before: Checkpoint, after: Checkpoint, current: Reading) -> Checkpoint:
     """Store the reading of the `current` pass. A later pass that catches up redates the walk."""
     if not after.lap:
         return replace(after, reading=current)
-    is_sound = current.end is not ListingEnd.FAULT
-    if is_sound and after.newest == before.until:  # No ad has moved since the previous pass began.
-        reading = replace_struct(before.reading, top_at=current.top_at, delayed_at=None)
-    elif current.end in {ListingEnd.FAR_ENOUGH, ListingEnd.LAST_PAGE}:
-        reading = replace_struct(
-            before.reading, top_at=current.top_at, delayed_at=current.delayed_at
-        )
-    else:
-        reading = before.reading
+    reading = before.reading
+    if current.end is not ListingEnd.FAULT:
+        if after.newest == before.until:  # No ad has moved since the previous pass began.
+            reading = replace_struct(reading, top_at=current.top_at, delayed_at=None)
+        elif current.end is not ListingEnd.NONE:
+            reading = replace_struct(reading, top_at=current.top_at, delayed_at=current.delayed_at)
     return replace(after, reading=reading, rereading=current)

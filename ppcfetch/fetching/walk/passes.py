@@ -16,6 +16,7 @@ from math import ceil
 from ppcfetch.archive.ad import ArchivePage
 from ppcfetch.archive.order import last_shown_times, listed_back_to, without_strays
 from ppcfetch.archive.wire.page import PAGE_SIZE
+from ppcfetch.fetching.refresh.reading import ListingEnd
 from ppcfetch.fetching.walk.checkpoint import Checkpoint
 from ppcfetch.fetching.walk.notes import RequestTimes, note_page
 
@@ -119,6 +120,9 @@ def _next_pass(after: Checkpoint) -> Checkpoint:
     """Return the start of the next pass if one is needed, else the checkpoint as it is."""
     # A one-page pass has missed nothing.
     if not after.ended or after.lap_pages == 1 or after.dirty or after.lap == MAX_LAPS:
+        return after
+    # A further pass would catch up with this one, but not with the ads that this one has missed.
+    if after.rereading.end is ListingEnd.FAULT:
         return after
     # With `leaves_top`, a pass under 20 pages is accepted, unless it may lack running ads.
     is_cheap = after.leaves_top and after.lap_pages < _LONG_PASS_PAGES
