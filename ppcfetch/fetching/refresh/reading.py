@@ -27,6 +27,8 @@ from ppcfetch.days import ARCHIVE_LAG, archive_day, start_of
 
 MAX_READING_TIME = timedelta(minutes=2)
 """Pages that arrive within this time after the first page count as read at the same moment."""
+_MIN_LISTED_SHARE = 0.75
+"""A listing that seems to end normally, but below this share of its total, supports no past."""
 
 
 class ListingEnd(StrEnum):
@@ -69,7 +71,7 @@ class EarlierChecks:
     """What a domain's earlier checks add to the assessment. The defaults mean a first check."""
 
     mark: datetime | None = None
-    """The high-water mark: all ads that were last shown before it were already stored."""
+    """A time before which all ads were already stored, usually the high-water mark."""
     missing_ads: int = 0
     """The known ads that this check has not found, and that are too young to have expired."""
     broke_off_after: int | None = None
@@ -83,7 +85,7 @@ class Knowledge:
     as_of: datetime
     """The time that the result describes."""
     gap_at: datetime | None = None
-    """The position at which the reading ended too early; None if it did not."""
+    """The position before which ads may be missing; None if the check has read far enough."""
     broke_off: bool = False
     has_recent_gap: bool = False
     is_outdated: bool = False
@@ -110,7 +112,8 @@ def assess(
     """
     is_outdated = reading.top_at is not None and now - reading.top_at > MAX_READING_TIME
     as_of = reading.top_at if reading.top_at and is_outdated else now
-    lacks_ads = total is not None and found + _odd_rows(total.lower) < total.lower
+    expected = total.lower if total else 0
+    lacks_ads, may_have_moved = is_below_total(found, expected), False
 
     match reading.end:
         case ListingEnd.NONE:
@@ -118,8 +121,9 @@ def assess(
         case ListingEnd.FAR_ENOUGH:
             broke_off, ends_early = False, earlier.mark is None
         case ListingEnd.LAST_PAGE:
-            # A delay explains a lack of ads, because some have moved to the top.
-            broke_off = ends_early = lacks_ads and reading.delayed_at is None
+            # During a delay, the missing ads may have moved to the top. The next check shows that.
+            may_have_moved = lacks_ads and reading.delayed_at is not None
+            broke_off, ends_early = lacks_ads and not may_have_moved, lacks_ads
         case ListingEnd.UNSURE:
             broke_off = ends_early = lacks_ads or _may_hide_known_ads(found, total, earlier)
         case _:  # a fault
@@ -128,8 +132,17 @@ def assess(
     gap_at = (reading.back_to or as_of) if ends_early else None
     # The check must cover the running ads, and all that was shown since the previous check.
     needed = min(_running_from(as_of), earlier.mark or as_of)
-    has_recent_gap = reading.may_lack_running_ads or (gap_at is not None and gap_at >= needed)
+    ends_too_soon = gap_at is not None and gap_at >= needed
+    has_recent_gap = reading.may_lack_running_ads or may_have_moved or ends_too_soon
+    # Nothing shows where such a listing lacks its ads, and so many of them can fake any change.
+    if reading.end is ListingEnd.LAST_PAGE and lacks_ads and found < _MIN_LISTED_SHARE * expected:
+        gap_at = as_of
     return Knowledge(as_of, gap_at, broke_off, has_recent_gap, is_outdated)
+
+
+def is_below_total(ads: int, total_lower: int) -> bool:
+    """Return whether some ads fall short of a total's lower bound by more than a few odd rows."""
+    return ads + _odd_rows(total_lower) < total_lower
 
 
 def _may_hide_known_ads(found: int, total: TotalRange | None, earlier: EarlierChecks) -> bool:

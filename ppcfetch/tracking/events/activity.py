@@ -19,7 +19,7 @@ from ppcfetch.activity.levels import Activity, Completeness
 from ppcfetch.activity.store import read_activity, store_activity
 from ppcfetch.activity.thresholds import HORIZON, LAG_DAYS
 from ppcfetch.days import archive_day
-from ppcfetch.fetching.refresh.gaps import Gaps
+from ppcfetch.fetching.refresh.gaps import WAS_EXACT_SQL, Gaps
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.news_kinds import Kind
 from ppcfetch.tracking.events.act_store import CountedCheck, write_acts
@@ -66,10 +66,7 @@ SELECT checks.id, checks.checked_at, checks.finished_at, stays_short, gap_before
         WHERE domain = :domain AND kind = '{Kind.TRACKING_BEGAN}' AND advertiser_id IS NULL
     ) AS tracked_from,
     (counted.rules < {COUNTING_RULES}) IS true AS has_earlier_rules,
-    -- Whether any check has read all running ads.
-    gap_after IS NULL OR EXISTS (
-        SELECT FROM complete_checks WHERE domain = :domain AND NOT has_recent_gap
-    ) AS was_exact,
+    {WAS_EXACT_SQL} AS was_exact,
     -- Whether a full check has ended since the previous count.
     (walked_in > counted.fetch_id) IS true AS follows_full_check,
     -- The whole, full check before the latest one.

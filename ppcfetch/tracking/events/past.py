@@ -13,7 +13,6 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.days import ACTIVE_PERIOD, archive_day_sql, start_of_sql
-from ppcfetch.fetching.refresh.gaps import DATES_AS_OF_SQL
 from ppcfetch.news_kinds import Kind
 from ppcfetch.tracking.events.day_queue import QueuedDays, process_day_queue
 from ppcfetch.tracking.events.kinds import MAX_AD_IDS
@@ -39,6 +38,8 @@ WHERE domain = :domain AND kind = '{Kind.TRACKING_BEGAN}' AND advertiser_id IS N
 _SELECT_RECENT_ADVERTISERS = text(f"""
 SELECT advertiser_id FROM domain_advertisers
 WHERE domain = :domain AND state IS NOT NULL
+    -- Missing ads would fake arrivals and pauses. The check that fills the gap queues this again.
+    AND (SELECT gap_before IS NULL AND gap_after IS NULL FROM domains WHERE domain = :domain)
     AND last_shown >= {start_of_sql(f"CAST(:first_day AS date) - {ACTIVE_PERIOD.days}")}
 ORDER BY advertiser_id
 """)
@@ -124,7 +125,7 @@ INSERT INTO events (domain, kind, fetch_id, is_news, advertiser_id, day, away_si
 SELECT :domain, kind, :fetch, false, advertiser_id, turns.day, away_since, active
 FROM turns LEFT JOIN reported USING (advertiser_id)
 WHERE turns.day BETWEEN :first_day
-        AND (SELECT {archive_day_sql(DATES_AS_OF_SQL)} FROM domains WHERE domain = :domain)
+        AND (SELECT {archive_day_sql("checked_at")} FROM domains WHERE domain = :domain)
     AND (turns.day >= reported.day OR concat(kind, away_since) = ANY(reported.turns)) IS NOT true
     AND (advertiser_id <> :domain OR away_since IS NOT NULL)
 ORDER BY turns.day, advertiser_id

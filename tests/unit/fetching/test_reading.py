@@ -28,6 +28,7 @@ CUT_IN_THE_PAST = Knowledge(NOON, OLD, broke_off=True)
 CUT_AMONG_RUNNING = Knowledge(NOON, RUNNING, broke_off=True, has_recent_gap=True)
 CUT_AT_THE_TOP = Knowledge(NOON, NOON, broke_off=True, has_recent_gap=True)
 DELAYED = Knowledge(NOON, has_recent_gap=True)
+DELAYED_AND_SHORT = Knowledge(NOON, OLD, has_recent_gap=True)
 
 # The end, the positions (read back to, delayed at), the ads (found, total), and earlier checks.
 TABLE = {
@@ -79,7 +80,16 @@ TABLE = {
         *(NONE, (RUNNING_FROM, None), (200, 900, 1000), {}),
         Knowledge(NOON, RUNNING_FROM, has_recent_gap=True),
     ),
-    "delayed among running ads": (LAST_PAGE, (OLD, RUNNING_FROM), (189, 300, 400), {}, DELAYED),
+    "delayed among running ads": (LAST_PAGE, (OLD, RUNNING_FROM), (289, 300, 400), {}, DELAYED),
+    "delayed, and below its total": (
+        *(LAST_PAGE, (OLD, OLD), (250, 300, 400), {}),
+        DELAYED_AND_SHORT,
+    ),
+    "three quarters of its total": (LAST_PAGE, (OLD, None), (225, 300, 400), {}, CUT_IN_THE_PAST),
+    "fewer, which may be missing anywhere": (
+        *(LAST_PAGE, (OLD, None), (224, 300, 400), {}),
+        Knowledge(NOON, NOON, broke_off=True),
+    ),
     "delayed beyond them": (LAST_PAGE, (OLD, RUNNING_FROM - SECOND), (777, 700, 800), {}, WHOLE),
     "a delayed short check": (FAR_ENOUGH, (OLD, RUNNING), (200, 900, 1000), CHECKED, DELAYED),
 }
@@ -122,6 +132,10 @@ GAPS = {
     "a delayed first check": (Gaps(), DELAYED, True, True, Gaps(gap_after=NOON)),
     "a delayed later check": (Gaps(), DELAYED, False, False, BEHIND),
     "a cut among running ads": (Gaps(), CUT_AMONG_RUNNING, True, False, BEHIND),
+    "a delay fills no old gap": (
+        *(HOLE, DELAYED_AND_SHORT, True, False),
+        Gaps(stays_short=True, gap_before=OLD, gap_after=LAST_WEEK),
+    ),
     "a recent gap lasts": (Gaps(gap_after=OLD), DELAYED, False, False, Gaps(gap_after=OLD)),
     "any check fills a recent gap": (BEHIND, WHOLE, False, False, Gaps()),
 }
@@ -133,5 +147,18 @@ def test_the_gaps_after_a_complete_check(case):
     earlier = None if is_first else LAST_WEEK
 
     after = gaps_after_check(before, knowledge, is_full=is_full, mark=earlier, checked_at=earlier)
+
+    assert after == expected
+
+
+@pytest.mark.parametrize(("lacks_ads", "expected"), [(False, Gaps()), (True, HOLE)])
+def test_the_next_check_shows_whether_a_delay_explains_a_lack_of_ads(lacks_ads, expected):
+    undecided = gaps_after_check(
+        Gaps(), DELAYED_AND_SHORT, is_full=True, mark=None, checked_at=None
+    )
+
+    after = gaps_after_check(
+        undecided, WHOLE, is_full=False, mark=NOON, checked_at=NOON, lacks_ads=lacks_ads
+    )
 
     assert after == expected

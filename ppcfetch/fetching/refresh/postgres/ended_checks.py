@@ -110,7 +110,7 @@ def _read_knowledge(raw: RawConnection, row: Any) -> Knowledge:
         reading = msgspec.structs.replace(reading, end=end)
     is_unsure = reading.end is ListingEnd.UNSURE
     earlier = EarlierChecks(
-        mark=row.mark or (row.until if row.checked_at else None),
+        mark=row.mark or row.doubted_from or (row.until if row.checked_at else None),
         missing_ads=count_missing_ads(raw, row.domain, row.id, row.walked_in) if is_unsure else 0,
         broke_off_after=row.broke_off_after,
     )

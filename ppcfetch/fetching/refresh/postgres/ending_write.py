@@ -18,60 +18,53 @@ from ppcfetch.fetching.refresh.postgres.missing_ads import (
 from ppcfetch.infrastructure.database.driver import RawConnection, run_prepared
 from ppcfetch.tracking.events.checks import CompleteCheck, write_events
 
-# Stores the endings, and returns each check's ID, its end, and the time of its result.
-# `over` updates `fetches`:
-# - `is_doubted` is an unconfirmed loss of ads, `shrunk` a large one, and `lost` a confirmed number.
-# - `unseen` is the stored ads that the check did not find. Subtracting avoids counting millions.
-# - The IDs are passed twice, because the planner cannot see how few rows the JSON has.
-# The main statement then updates `domains`:
-# - `attempted_at` is the time of any check, and `checked_at` of a complete one. Until there is a
-#   complete check, `partly_read_at` is when a check last stopped at its spending limit (ceiling).
-# - `mark` is the time before which all ads are stored. Null makes the next check read all pages.
-# - `walked_at`, `walked_ads` and `walked_in` are the end, ad count and ID of the last full check.
-#   A check that is doubted, or whose reading ended early, leaves the count and ID unchanged.
-# - `agreed_ads` is the most ads of any complete check. Reading as many again needs no consent.
-# A retried job may end an older check after a newer one, so only the `newest` moves the mark.
+# Stores the endings. One row per check, with its ID, its end, and the time of its result.
 _END_FETCHES = b"""
 WITH over AS (
     UPDATE fetches SET
         state = ended.state,
         finished_at = clock_timestamp(),
         error = ended.error,
-        shrunk = ended.shrunk,
-        is_doubted = ended.is_doubted,
-        lost = ended.lost,
+        is_doubted = ended.is_doubted,  -- an unconfirmed loss of ads
+        shrunk = ended.shrunk,  -- a large one
+        lost = ended.lost,  -- the ads of a confirmed one
         broke_off = ended.broke_off,
         as_of = ended.as_of,
         has_recent_gap = ended.has_recent_gap,
         fills_gap = ended.fills_gap,
         needs_consent = ended.at_ceiling,
+        -- The stored ads that the check did not find. Subtracting avoids counting millions.
         unseen = CASE WHEN %(saw_all)s AND ended.state = 'done' AND NOT ended.shrunk
                 AND NOT ended.broke_off
             THEN greatest(domains.ads - fetches.found, 0) END
     FROM domains, json_to_recordset(%(endings)s) AS ended (
         id bigint, state text, error text, at_ceiling boolean, broke_off boolean,
         shrunk boolean, is_doubted boolean, lost bigint, doubted_from timestamptz,
-        as_of timestamptz, has_recent_gap boolean, fills_gap boolean, ends_early boolean,
+        as_of timestamptz, has_recent_gap boolean, fills_gap boolean, keeps_mark boolean,
         stays_short boolean, gap_before timestamptz, gap_after timestamptz
     )
     WHERE fetches.id = ended.id AND domains.domain = fetches.domain
+        -- The IDs are passed twice, because the planner cannot see how few rows the JSON has.
         AND fetches.id = ANY(CAST(%(ids)s AS bigint[]))
     RETURNING fetches.id, fetches.domain, fetches.state, fetches.finished_at,
         coalesce(fetches.as_of, fetches.finished_at) AS checked_at,
-        ended.stays_short, ended.gap_before, ended.gap_after, ended.ends_early,
+        ended.stays_short, ended.gap_before, ended.gap_after,
         fetches.total_lower, fetches.total_upper, fetches.found, ended.at_ceiling,
+        -- The time before which all ads are stored. Null makes the next check read all pages.
         CASE
-            -- The next check must read back to the old mark, to fill the gap.
-            WHEN ended.ends_early AND ended.has_recent_gap AND domains.mark IS NOT NULL
-                THEN domains.mark
+            WHEN ended.keeps_mark AND domains.mark IS NOT NULL THEN domains.mark
             WHEN fetches.in_order AND NOT ended.is_doubted THEN fetches.start_mark
         END AS mark,
-        fetches.kind = 'full' AND NOT ended.shrunk AS walked, ended.is_doubted, ended.doubted_from,
+        fetches.kind = 'full' AND NOT ended.shrunk AS walked, ended.doubted_from,
+        NOT (ended.is_doubted OR ended.keeps_mark) AS is_trusted,
+        -- A retried job may end an older check after a newer one.
         ended.state = 'done' AND fetches.id >= coalesce(domains.complete_fetch_id, 0) AS newest
 )
 UPDATE domains SET
+    -- The time of any check. It equals `checked_at` if that check was complete.
     attempted_at = CASE WHEN over.state = 'done' THEN over.checked_at ELSE over.finished_at END,
     checked_at = CASE WHEN over.state = 'done' THEN over.checked_at ELSE domains.checked_at END,
+    -- Until there is a complete check: when a check last stopped at its spending limit (ceiling).
     partly_read_at = CASE WHEN over.state = 'done' OR domains.checked_at IS NOT NULL THEN NULL
         WHEN over.at_ceiling AND over.found > 0 THEN over.finished_at
         ELSE domains.partly_read_at END,
@@ -82,12 +75,14 @@ UPDATE domains SET
     gap_before = CASE WHEN over.newest THEN over.gap_before ELSE domains.gap_before END,
     gap_after = CASE WHEN over.newest THEN over.gap_after ELSE domains.gap_after END,
     doubted_from = CASE WHEN over.newest THEN over.doubted_from ELSE domains.doubted_from END,
+    -- The most ads of any complete check. Reading as many again needs no consent.
     agreed_ads = greatest(domains.agreed_ads, CASE WHEN over.state = 'done' THEN over.found END),
+    -- The end of the last full check, and the ad count and ID of the last one that is trusted.
     walked_at = CASE WHEN over.newest AND over.walked
         THEN over.finished_at ELSE domains.walked_at END,
-    walked_ads = CASE WHEN over.newest AND over.walked AND NOT (over.is_doubted OR over.ends_early)
+    walked_ads = CASE WHEN over.newest AND over.walked AND over.is_trusted
         THEN over.found ELSE domains.walked_ads END,
-    walked_in = CASE WHEN over.newest AND over.walked AND NOT (over.is_doubted OR over.ends_early)
+    walked_in = CASE WHEN over.newest AND over.walked AND over.is_trusted
         THEN over.id ELSE domains.walked_in END,
     total_lower = coalesce(over.total_lower, domains.total_lower),
     total_upper = coalesce(over.total_upper, domains.total_upper)
@@ -126,7 +121,8 @@ def _ending_row(raw: RawConnection, check: EndedCheck, ending: Ending) -> dict[s
         "as_of": knowledge.as_of if knowledge.is_outdated else None,
         "broke_off": knowledge.broke_off,
         "has_recent_gap": knowledge.has_recent_gap,
-        "ends_early": knowledge.gap_at is not None,
+        # If the check ended among recent ads, the next one must read back to the old mark.
+        "keeps_mark": knowledge.gap_at is not None and knowledge.has_recent_gap,
         "fills_gap": ending.state is FetchState.DONE and check.gaps.is_filled_in(gaps),
         **asdict(gaps),
         **asdict(check.shrinkage),
@@ -146,7 +142,6 @@ def _write_events(raw: RawConnection, check: EndedCheck, ending: Ending, times: 
         lost=check.shrinkage.lost,
         as_of=times.checked_at,
         has_recent_gap=check.knowledge.has_recent_gap,
-        lacks_old_ads=check.gaps_afterwards.gap_before is not None,
         may_fill_gap=check.gaps.gap_after is not None
         or (not is_partial and check.gaps.is_filled_in(check.gaps_afterwards)),
     )

@@ -5,6 +5,7 @@ from contextlib import ExitStack, nullcontext
 import pytest
 
 from tests.contract.tracking.over_time.billed_rig import BilledSite
+from tests.contract.tracking.over_time.steady_shop import MORNING, Checker
 from tests.contract.tracking.over_time.year.installation import installed, prepare_for_installing
 from tests.support.servers.embedded import heal
 from tests.support.servers.plans import keeping_plans
@@ -34,3 +35,15 @@ def start(product):
             return site
 
         yield started
+
+
+@pytest.fixture
+def checker_of(start):
+    """Start the product with a large plan, to check one steady shop."""
+
+    def started(shop, source="serpapi", *, by_advertiser=False, **settings):
+        plan = {"per_month": 30_000, "per_hour": 6_000}
+        site = start(source, {"ask_above_pages": 1000, **settings}, start=MORNING, **plan)
+        return Checker(site, shop, by_advertiser=by_advertiser)
+
+    return started

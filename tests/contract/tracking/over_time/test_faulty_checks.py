@@ -1,5 +1,6 @@
 """Under any fault or pause, a check claims no more than it has read, and later checks repair it."""
 
+from dataclasses import replace
 from datetime import timedelta
 from random import Random
 
@@ -9,7 +10,7 @@ from fixtures.emulator.faults import FAULTS
 from ppcfetch.days import RECENT_PERIOD, archive_day, end_of
 from ppcfetch.fetching.refresh.reading import MAX_READING_TIME
 from tests.contract.tracking.over_time.billed_rig import DAY, HOUR
-from tests.contract.tracking.over_time.steady_shop import MORNING, Checker, SteadyShop
+from tests.contract.tracking.over_time.steady_shop import MORNING, SteadyShop
 from tests.support.tiers import first_only, sample
 
 SHOPS = (SteadyShop(20, 1), SteadyShop(130, 1), SteadyShop(290, 1), SteadyShop(40, 2))
@@ -58,10 +59,14 @@ def assert_is_repaired(checker):
     assert not checker.count.is_minimum
 
 
-def begin(start, random, source):
+def begin(checker_of, random, source):
     """Return a checker whose shop may have been checked before, and whether to check it in full."""
-    site = start(source, {"ask_above_pages": 1000}, start=MORNING, per_month=30_000, per_hour=6_000)
-    checker = Checker(site, random.choice(SHOPS))
+    shop, by_advertiser = random.choice(SHOPS), random.random() < 0.3
+    if by_advertiser:
+        shop = replace(shop, partner_ads=0)
+    if source == "provider":
+        source = random.choice(("serpapi", "searchapi"))
+    checker = checker_of(shop, source, by_advertiser=by_advertiser)
     if was_checked := random.random() < 0.6:
         checker.check()
         checker.passes(random.choice((DAY, 7 * DAY)))
@@ -72,23 +77,26 @@ ROUNDS = range(sample(1, soak=10))
 FAULT_CASES = [
     (fault, source, seed)
     for seed in (*ROUNDS, *(f"more {number}" for number in range(3)))
-    for source in ("serpapi", "emulator")
+    for source in ("provider", "emulator")
     for fault in (GAPS if isinstance(seed, str) else (*GAPS, *sorted(FAULTS.keys() - {*GAPS})))
 ]
 
 
 @pytest.mark.parametrize("case", first_only(FAULT_CASES, 4), ids=str)
-def test_a_fault_at_any_page(start, case):
+def test_a_fault_at_any_page(checker_of, case):
     fault, source, seed = case
     random = Random(f"{fault} {source} {seed}")
-    checker, is_full = begin(start, random, source)
+    checker, is_full = begin(checker_of, random, source)
     after_calls, for_calls = random.randrange(5), random.choice((1, 3, None, None))
     if fault in NO_ADS and not after_calls:
         for_calls = 1
     tolerance = FALSE_ROWS.get(fault, 0) * 4
 
     for _check in range(random.randint(1, 3)):
-        checker.check(full=is_full, fault=fault, after_calls=after_calls, for_calls=for_calls)
+        pause = (random.randint(1, 4), random.choice(PAUSES[:4])) if random.random() < 0.3 else None
+        checker.check(
+            full=is_full, pause=pause, fault=fault, after_calls=after_calls, for_calls=for_calls
+        )
         assert_claims_are_true(checker, MORNING, tolerance)
         checker.passes(random.choice((2 * HOUR, DAY, 7 * DAY)))
     checker.check()
@@ -102,15 +110,15 @@ PAUSE_CASES = [
     (pause, source, seed)
     for seed in range(sample(3, soak=30))
     for pause in reversed(PAUSES)
-    for source in ("serpapi", "emulator")
+    for source in ("provider", "emulator")
 ]
 
 
 @pytest.mark.parametrize("case", first_only(PAUSE_CASES, 2), ids=str)
-def test_a_pause_at_any_page(start, case):
+def test_a_pause_at_any_page(checker_of, case):
     pause, source, seed = case
     random = Random(f"{pause} {source} {seed}")
-    checker, is_full = begin(start, random, source)
+    checker, is_full = begin(checker_of, random, source)
 
     check = checker.check(full=is_full, pause=(random.randint(1, 4), pause))
     assert check.state == "done"

@@ -1,39 +1,18 @@
-"""A listing that is cut short, or a check that is held up, causes no news and no exact count."""
-
-from datetime import timedelta
+"""A listing that is cut short causes no news and no exact count."""
 
 import pytest
-from msgspec.structs import replace
 
+from fixtures.emulator.behaviour import Behaviour
 from ppcfetch.activity.comparison import compare
-from ppcfetch.activity.store import read_activity
-from ppcfetch.catalogue.pages.check import read_outcome
 from ppcfetch.days import archive_day
+from ppcfetch.tracking.events.activity import count_queued
 from tests.contract.tracking.over_time.billed_rig import DAY, HOUR
-from tests.contract.tracking.over_time.steady_shop import MORNING, SHOP, Checker, SteadyShop
+from tests.contract.tracking.over_time.steady_shop import MORNING, SHOP, SteadyShop, shop_ad
 
 pytestmark = pytest.mark.proof
 
 MOSTLY_OLD, MOSTLY_RUNNING = SteadyShop(20, 2), SteadyShop(450, 1)
 NO_CURSOR, NO_RESULTS = {"fault": "list_without_cursor"}, {"fault": "list_without_results"}
-
-
-@pytest.fixture
-def checker_of(start):
-    def started(shop, source="serpapi"):
-        plan = {"per_month": 30_000, "per_hour": 6_000}
-        return Checker(start(source, {"ask_above_pages": 1000}, start=MORNING, **plan), shop)
-
-    return started
-
-
-def activity_of(checker):
-    return checker.site.site.services.catalogue.read(read_activity, [SHOP])[SHOP]
-
-
-def new_ads_of(checker, check):
-    fetch = checker.site.postgres.fetches.get(check.id)
-    return checker.site.site.services.catalogue.read(read_outcome, fetch).new_ads
 
 
 def show_only(checker, count, withheld=0):
@@ -49,9 +28,6 @@ def show_only(checker, count, withheld=0):
         NO_RESULTS,
         NO_CURSOR,
         {"fault": "repeat_cursor", "after_calls": 2},
-        {"fault": "repeat_page", "after_calls": 2},
-        {"fault": "empty_page", "after_calls": 2},
-        {"fault": "endless_pages", "after_calls": 2},
         {"fault": "missing_dates", "after_calls": 1},
     ],
     ids=lambda fault: fault["fault"],
@@ -66,8 +42,18 @@ def test_the_next_check_repairs_a_first_check_with_a_gap(checker_of, source, fau
 
     checker.passes(DAY)
     second = checker.check()
-    assert (second.kind, second.state, new_ads_of(checker, second)) == ("full", "done", 0)
+    assert (second.kind, second.state, checker.new_ads_of(second)) == ("full", "done", 0)
     assert (checker.count.is_minimum, checker.invented) == (False, [])
+
+
+@pytest.mark.parametrize("fault", ["repeat_cursor", "repeat_page", "empty_page", "endless_pages"])
+def test_a_list_that_never_ends_is_not_whole_at_the_lower_bound_of_its_total(checker_of, fault):
+    checker = checker_of(SteadyShop(20, 3), "emulator")
+
+    check = checker.check(fault=fault, after_calls=9 if fault == "repeat_cursor" else 10)
+
+    assert (check.found, check.total_lower) == (1000, 1000)
+    assert (check.state, checker.invented) == ("partial", [])
 
 
 @pytest.mark.parametrize(
@@ -79,14 +65,29 @@ def test_two_later_checks_with_a_gap_remove_nothing(checker_of, fault):
     checker.passes(7 * DAY)
 
     assert [checker.check(**fault).state for _check in range(2)] == ["partial", "done"]
-    assert (checker.count.is_minimum, activity_of(checker).removed) == (True, {})
-    numbers = compare(activity_of(checker), MORNING.date(), checker.count.checked_on)
+    assert (checker.count.is_minimum, checker.activity.removed) == (True, {})
+    numbers = compare(checker.activity, MORNING.date(), checker.count.checked_on)
     assert (numbers.direction, numbers.before, numbers.is_lower_bound) == (0, None, True)
 
     checker.passes(20 * DAY)
     assert checker.check().kind == "refresh"
     assert checker.count.running_ads == checker.shop.running(checker.shown_at)
     assert (checker.count.is_minimum, checker.invented) == (False, [])
+
+
+def test_a_short_check_reads_back_to_the_last_check_without_a_recent_gap(checker_of):
+    ended_on = MORNING.date() + 2 * DAY
+    ending = tuple(shop_ad(500 + number, last_day=ended_on) for number in range(200))
+    checker = checker_of(SteadyShop(250, 0, ending))
+    checker.check()
+    checker.passes(10 * DAY)
+    for _check in range(2):
+        checker.check(**NO_CURSOR)
+
+    checker.check()
+
+    stored = checker.site.postgres.run("SELECT last_shown FROM ads")
+    assert sum(archive_day(ad.last_shown) == ended_on for ad in stored) == 200
 
 
 def test_a_list_that_stays_short_is_checked_as_usual_until_a_full_check_fills_it(checker_of):
@@ -99,27 +100,97 @@ def test_a_list_that_stays_short_is_checked_as_usual_until_a_full_check_fills_it
 
     states = [(check.kind, check.state) for check in checks]
     assert states == [("full", "partial"), ("full", "done"), ("refresh", "done")]
-    completeness = activity_of(checker).completeness
+    completeness = checker.activity.completeness
     assert (completeness.is_lower_bound, checker.invented) == (True, [])
     assert completeness.covers(MORNING.date() - 60 * DAY, MORNING.date())
     assert not completeness.covers(MORNING.date() - 90 * DAY, MORNING.date())
 
     filling = checker.check(full=True)
     assert (checker.count.is_minimum, checker.invented) == (False, [])
-    assert new_ads_of(checker, filling) <= 2 * MOSTLY_OLD.daily
+    assert checker.new_ads_of(filling) <= 2 * MOSTLY_OLD.daily
 
 
-def test_a_list_that_hides_ads_keeps_its_news(checker_of):
-    checker = checker_of(SteadyShop(20, 0))
-    launched, long_ago = MORNING.date() - 5 * DAY, MORNING.date() - 300 * DAY
-    ads = checker.shop.listed(MORNING)
-    ads += [replace(ads[-1], number=500 + number, first_day=launched) for number in range(30)]
-    ads.append(replace(ads[-1], number=600, first_day=long_ago, last_day=long_ago))
-    checker.show(ads, withheld=100)
+LAUNCHED, LONG_AGO = MORNING.date() - 5 * DAY, MORNING.date() - 300 * DAY
+LAUNCH = tuple(shop_ad(500 + number, LAUNCHED) for number in range(30))
+
+
+@pytest.mark.parametrize(
+    ("withheld", "acts"),
+    [(10, [("ads_launched", LAUNCHED, 30)]), (100, [])],
+    ids=["a few", "most"],
+)
+def test_a_list_that_hides_ads_keeps_the_news_that_it_supports(checker_of, withheld, acts):
+    checker = checker_of(SteadyShop(20, 0, (*LAUNCH, shop_ad(600, LONG_AGO, LONG_AGO)), withheld))
 
     assert [checker.check().state for _check in range(2)] == ["partial", "done"]
     assert (checker.count.running_ads, checker.count.is_minimum) == (50, True)
-    assert checker.invented == [("ads_launched", launched, 30)]
+    assert checker.invented == acts
+    started = "SELECT sum(ads) FROM events WHERE kind = 'new_ads' AND day >= :day"
+    assert checker.site.postgres.run(started, day=LONG_AGO) == [(31,)]
+
+
+def test_a_check_that_fills_a_gap_announces_an_ad_that_was_listed_late(checker_of):
+    checker = checker_of(MOSTLY_OLD)
+    for _check in range(2):
+        checker.check(**NO_CURSOR)
+    late, hidden = shop_ad(500, MORNING.date() - 2 * DAY), shop_ad(501, MORNING.date() - 20 * DAY)
+    checker.shop = SteadyShop(20, 2, (late, hidden))
+    checker.passes(HOUR / 30)
+
+    assert checker.new_ads_of(checker.check(full=True)) == 1
+
+
+@pytest.mark.parametrize("was_checked", [False, True])
+def test_a_delay_does_not_excuse_a_list_that_hides_ads(checker_of, was_checked):
+    checker = checker_of(SteadyShop(20, 1, withheld=600))
+    for _check in range(2 * was_checked):
+        checker.check()
+
+    checker.check(full=True, pause=(2, HOUR / 4))
+    assert checker.count.is_minimum
+    checker.passes(DAY)
+    assert checker.check().kind == "refresh"
+
+    assert checker.count.is_minimum
+    assert not checker.activity.completeness.covers(LONG_AGO, MORNING.date())
+
+
+def test_a_short_check_with_rows_of_other_domains_removes_nothing(checker_of):
+    checker = checker_of(SteadyShop(330, 1), "emulator")
+    checker.check()
+    checker.passes(DAY)
+
+    check = checker.check(fault="foreign_rows")
+
+    assert checker.activity.removed == {}
+    assert (check.kind, check.state) == ("refresh", "partial")
+
+
+def test_a_short_list_that_loses_its_running_ads_buys_one_full_check(checker_of):
+    old = tuple(shop_ad(500 + age, LONG_AGO, LONG_AGO + age * DAY) for age in range(250))
+    checker = checker_of(SteadyShop(150, 0, old, withheld=120))
+    for _check in range(2):
+        checker.check()
+    checker.shop = SteadyShop(0, 0, old, withheld=120)
+    acts = checker.invented
+
+    kinds = []
+    for days in (16, 1, 1, 1, 1):
+        checker.passes(days * DAY)
+        kinds.append(checker.check().kind)
+
+    assert kinds == ["refresh", "full", "refresh", "refresh", "refresh"]
+    assert [act for act in checker.invented if act.kind != "advertiser_quiet"] == acts
+
+
+def test_a_list_that_stays_short_can_be_taken_down(checker_of):
+    checker = checker_of(MOSTLY_OLD)
+    for _check in range(2):
+        checker.check(**NO_CURSOR)
+    checker.shop = SteadyShop(0, 0)
+    checker.passes(DAY)
+
+    assert [checker.check().lost for _check in range(2)] == [0, 200]
 
 
 def test_a_cut_within_the_total_removes_nothing_until_another_check_agrees(checker_of):
@@ -128,7 +199,7 @@ def test_a_cut_within_the_total_removes_nothing_until_another_check_agrees(check
     checker.passes(DAY)
 
     assert checker.check(**NO_CURSOR).state == "partial"
-    assert (checker.count.running_ads, activity_of(checker).removed) == (296, {})
+    assert (checker.count.running_ads, checker.activity.removed) == (296, {})
     assert checker.check(**NO_CURSOR).state == "done"
     assert checker.count.running_ads == 200
 
@@ -182,49 +253,24 @@ def test_only_the_first_check_of_a_domain_without_ads_asks_again(checker_of):
     assert checker.searches == 1
 
 
-@pytest.mark.parametrize(
-    ("after", "pause", "extra", "is_minimum"),
-    [
-        (1, timedelta(seconds=119), 0, False),
-        (1, HOUR / 2, 1, False),
-        pytest.param(1, 17 * DAY, 1, True, marks=pytest.mark.quick),
-        (6, 17 * DAY, 0, False),
-    ],
-    ids=["prompt", "the top reaches back", "the top does not", "beyond the running ads"],
-)
-def test_a_held_up_check_sends_at_most_one_more_search(
-    checker_of, after, pause, *, extra, is_minimum
-):
-    checker = checker_of(MOSTLY_RUNNING)
+def test_reading_all_starts_at_the_top_if_a_check_of_the_newest_ads_has_broken_off(checker_of):
+    checker = checker_of(SteadyShop(450, 1), "emulator", ask_above_pages=6)
+    site = checker.site
+    site.look_up(SHOP)
+    site.worker.finish()
+    site.watch([SHOP])
+    checker.passes(4 * DAY)
+    site.postgres.run("UPDATE domains SET continued_at = now()")  # Do not continue it now.
+    site.emulator.calls.director.put(Behaviour(fault="repeat_cursor", after_calls=1))
+    site.schedule()
+    site.worker.finish()
+    assert site.checks(SHOP) == [("full", "partial"), ("refresh", "partial")]
+    site.emulator.calls.behave_well()
 
-    check = checker.check(pause=(after, pause))
+    site.press(SHOP)
+    site.worker.finish()
+    count_queued(site.worker.engine, DAY)
 
-    pages = checker.site.postgres.run("SELECT FROM page_log WHERE cursor_in IS NOT NULL")
-    assert (check.state, checker.searches) == ("done", 1 + len(pages) + extra)
-    assert (checker.count.is_minimum, checker.invented) == (is_minimum, [])
-    assert checker.count.checked_on == archive_day(MORNING)
-    assert activity_of(checker).completeness.is_lower_bound == is_minimum
-    if extra and not is_minimum:
-        assert checker.count.running_ads == checker.shop.running(checker.shown_at)
-
-
-def test_the_next_short_check_makes_a_held_up_check_exact_and_announces_no_old_ad(checker_of):
-    checker = checker_of(MOSTLY_RUNNING)
-    checker.check(pause=(1, DAY))
-    assert checker.count.is_minimum
-
-    checker.passes(HOUR)
-    check = checker.check()
-
-    assert (check.kind, check.new > 200, new_ads_of(checker, check)) == ("refresh", True, 0)
+    assert site.checks(SHOP)[-1] == ("full", "done")
     assert checker.count.running_ads == checker.shop.running(checker.shown_at)
-    assert (checker.count.is_minimum, checker.invented) == (False, [])
-
-
-def test_a_held_up_check_that_cannot_afford_the_top_ends_without_it(start):
-    site = start("serpapi", {"ask_above_pages": 5}, start=MORNING)
-    checker = Checker(site, SteadyShop(490, 0))
-
-    check = checker.check(pause=(1, HOUR / 4))
-
-    assert (check.state, checker.searches, checker.count.is_minimum) == ("done", 5, True)
+    assert not checker.count.is_minimum
