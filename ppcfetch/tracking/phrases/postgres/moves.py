@@ -14,7 +14,7 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, archive_day
-from ppcfetch.fetching.refresh.gaps import DATES_AS_OF_SQL
+from ppcfetch.fetching.refresh.gaps import DATES_AS_OF_SQL, WAS_EXACT_SQL
 from ppcfetch.news_kinds import Kind, MoveKind
 from ppcfetch.tracking.events.checks import BACKFILL_PERIOD, PHRASE_END_AGE
 from ppcfetch.tracking.events.day_queue import QueuedDays
@@ -40,6 +40,7 @@ VERSION_BATCH_SIZE = 2_000
 _SELECT_DOMAIN = text(f"""
 SELECT complete_fetch_id, {DATES_AS_OF_SQL} AS checked_at, clock_timestamp() AS now,
     began.day AS tracked_from, began.fetch_id AS first_fetch_id,
+    {WAS_EXACT_SQL} AS was_exact, gap_before,
     EXISTS (SELECT FROM takedowns WHERE domain = :domain) AS is_taken_down
 FROM domains JOIN events began USING (domain)
 WHERE domain = :domain AND kind = '{Kind.TRACKING_BEGAN}' AND advertiser_id IS NULL
@@ -91,6 +92,8 @@ def _process_batch(
     active_ads = read_all_older(connection, queued.domain)
     ready = read_readiness(connection, active_ads, domain_row)
     batch.note_days(active_ads.active)
+    if not domain_row.was_exact:
+        return None  # A running ad that was missed would turn two prices into a cut.
     batch.usual["read_ads"] = ready.read_ads
     if not batch.judge(ready.groups) or (ready.is_all and not batch.review()):
         return unfinished
@@ -185,6 +188,8 @@ class _Batch:
             for event in detector.judge(
                 map(versions.__getitem__, group_ids), is_inferred=not columns["is_news"]
             ):
+                if group.pending in INFERRED and self._is_in_gap(event):
+                    continue
                 is_major_offer = (
                     history.phrases[event.move.phrase_id].terms and not event.move.is_minor
                 )
@@ -215,10 +220,19 @@ class _Batch:
         self._downgrade_endings(endings)
         moves += [(event, event.day >= news_from) for event in endings]
         update_moves(self._connection, detector.revise(topics), history.phrases)
-        events = ((event, self.usual | {"is_news": is_news}) for event, is_news in moves)
+        events = (
+            (event, self.usual | {"is_news": is_news})
+            for event, is_news in moves
+            if is_news or not self._is_in_gap(event)
+        )
         insert_moves(self._connection, events, history.phrases)
         sightings.mark_reviewed(self._connection, versions, self._today, history)
         return len(ids) < self._limit
+
+    def _is_in_gap(self, move: DatedMove) -> bool:
+        """Return whether ads that no check has found may have run around the day of a move."""
+        gap_before = self._domain.gap_before
+        return gap_before is not None and move.day - ARCHIVE_LAG <= archive_day(gap_before)
 
     def _downgrade_endings(self, endings: Sequence[DatedMove]) -> None:
         """Downgrade "ended" to "unseen" if a newer, unread text ad may still show the offer."""
