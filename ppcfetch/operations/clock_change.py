@@ -42,6 +42,7 @@ _CORRECTIONS = (
     """
     UPDATE fetches SET asked_at = least(asked_at, now()),
         started_at = CASE WHEN started_at > now() THEN now() ELSE started_at END,
+        as_of = CASE WHEN as_of > now() THEN now() ELSE as_of END,
         finished_at = CASE WHEN finished_at > now() THEN now() ELSE finished_at END
     WHERE greatest(asked_at, finished_at) > now()
     """,

@@ -62,8 +62,8 @@ _SELECT_FACTS = text(f"""
 SELECT sub.id, count(domain) > 0 AS has_domains,
     count(*) FILTER (WHERE is_untold) > 0 AS has_untold,
     count(*) FILTER (WHERE is_untold AND is_being_read) > 0 AS is_being_read,
-    min(attempted_at) FILTER (WHERE is_untold) AS first_check_at,
-    max(attempted_at) FILTER (WHERE is_untold) AS last_check_at,
+    min(attempt_ended_at) FILTER (WHERE is_untold) AS first_check_at,
+    max(attempt_ended_at) FILTER (WHERE is_untold) AS last_check_at,
     rhythm = 'at once' AND EXISTS (
         SELECT FROM brand_alerts alert
         LEFT JOIN LATERAL ({list_entry_sql("sub.list_id", "alert.domain")}) listed ON true,
@@ -90,19 +90,28 @@ SELECT sub.id, count(domain) > 0 AS has_domains,
 FROM subscriptions sub
 LEFT JOIN LATERAL ({followed_domains_sql("sub.user_id", "sub.list_id")}) followed ON true
 LEFT JOIN LATERAL (
-    SELECT checked_at, attempted_at, rhythm = 'at once' AND (
+    SELECT checked_at, check_ended_at, attempt_ended_at, rhythm = 'at once' AND (
         EXISTS (SELECT FROM events WHERE domain = domains.domain AND position > told_position)
         OR EXISTS (SELECT FROM mentions WHERE client = domains.domain AND position > told_position)
         OR checked_at IS NOT NULL AND greatest(since, chosen_at) >= told_until
-        OR attempted_at > told_until AND (
+        OR attempt_ended_at > told_until AND (
             even_if_nothing OR attempted_at IS DISTINCT FROM checked_at
             OR complete_fetch_id IN (SELECT id FROM fetches WHERE shrunk)
         )
         OR held_events <> '{{}}' AND EXISTS (
             SELECT FROM events WHERE id = ANY(held_events) AND domain = domains.domain
-        ) AND checked_at > told_until
+        ) AND check_ended_at > told_until
     ) AS is_untold
-    FROM domains WHERE domain = followed.domain OFFSET 0
+    FROM (
+        -- The domain's times are those of its result, which a delayed check dates before its end.
+        SELECT domain, checked_at, attempted_at, complete_fetch_id,
+            greatest(checked_at, ended.finished_at) AS check_ended_at,
+            greatest(attempted_at, ended.finished_at) AS attempt_ended_at
+        FROM domains LEFT JOIN LATERAL (
+            SELECT finished_at FROM fetches WHERE id = complete_fetch_id AND as_of IS NOT NULL
+        ) ended ON true
+        WHERE domain = followed.domain OFFSET 0
+    ) domains
 ) stored ON true
 CROSS JOIN LATERAL (
     SELECT EXISTS (
@@ -118,7 +127,7 @@ CROSS JOIN LATERAL (
 CROSS JOIN LATERAL (
     SELECT rhythm <> 'at once' AND (
         EXISTS (SELECT FROM fetches WHERE domain = followed.domain AND state = 'active')
-        OR checked_at > next_at AND is_being_read
+        OR check_ended_at > next_at AND is_being_read
     ) AS is_busy
 ) checking
 WHERE sub.id = ANY(:ids) GROUP BY sub.id

@@ -18,6 +18,8 @@ class Account:
     ads: int
     running: int
     since: date = LONG_AGO
+    spacing_us: int = 10**6
+    """The microseconds between the last showings of two neighbouring ads."""
 
 
 class _Ads(Portfolio):
@@ -28,7 +30,7 @@ class _Ads(Portfolio):
 
     def last_us(self, index):
         end = self.base_us if index < self._account.running else _OLD_ONES_ENDED
-        return end - 1 - index * 10**6
+        return end - 1 - index * self._account.spacing_us
 
     def _first_us(self, index, last_us, wording):
         return min(midnight_us(self._account.since) - DAY_US // 2, last_us)

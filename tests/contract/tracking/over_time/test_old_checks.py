@@ -3,8 +3,9 @@
 import pytest
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.fetch import FetchReason, WalkScope
 from ppcfetch.fetching.refresh.request import RefreshRequest
+from ppcfetch.tracking.events.activity import count_queued
 from tests.contract.tracking.over_time.billed_rig import DAY, HOUR
 from tests.contract.tracking.over_time.shops import Account
 from tests.contract.tracking.over_time.test_watches import SHOP
@@ -40,6 +41,7 @@ def wait(site, length):
 
 
 def assert_running_ads(site, count):
+    count_queued(site.worker.engine, DAY)
     assert site.states() == {SHOP: "done"}
     assert "stopped advertising" not in site.page(SHOP)
     assert site.postgres.run(RECENT_ACTS) == []
@@ -115,7 +117,7 @@ def test_an_old_first_check_continues_when_its_watcher_agrees(interrupted):
 
     assert site.billed - SPENT_ELSEWHERE == 24
     assert site.checks(SHOP) == [("full", "done")]
-    assert_running_ads(site, 450)
+    assert_running_ads(site, 448)  # Two of the 450 have no date.
 
 
 def test_the_30_hours_for_agreeing_begin_when_the_check_stops(interrupted):
@@ -126,3 +128,20 @@ def test_the_30_hours_for_agreeing_begin_when_the_check_stops(interrupted):
 
     site.passes(2 * HOUR)
     assert site.billed - SPENT_ELSEWHERE == 21, "the newest ads are read again"
+
+
+def test_a_second_pass_over_ads_of_one_second_that_waits_for_weeks_reports_no_stop(site):
+    site.shops[SHOP] = [Account(450, 150, spacing_us=1000)]
+    allow(site, 250)
+    full = RefreshRequest(
+        DomainName(SHOP), FetchReason.IMPORT, force=True, reach=WalkScope(full=True)
+    )
+    site.postgres.fetches.request(full)
+    allow(site, 6)
+    [(checkpoint,)] = site.postgres.run("SELECT checkpoint FROM jobs WHERE state = 'queued'")
+    assert (checkpoint["lap"], checkpoint["lap_pages"]) == (1, 1)
+    wait(site, 17 * DAY)
+
+    allow(site, 250)
+
+    assert_running_ads(site, 150)
