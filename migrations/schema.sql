@@ -1582,7 +1582,7 @@ COMMENT ON COLUMN domains.is_early_count_exact IS 'True if the provisional count
 
 COMMENT ON COLUMN domains.stays_short IS 'True if Google''s list of the domain''s ads keeps breaking off, so that counts of its ads are lower bounds. A check that reads the whole list resets it.';
 
-COMMENT ON COLUMN domains.gap_before IS 'Ads that were last shown before this time may be missing, because Google''s list has always broken off there. Null if a check has read the older ads.';
+COMMENT ON COLUMN domains.gap_before IS 'Ads that were last shown before this time may be missing, because no check has got all of Google''s list. Null if a check has read the older ads.';
 
 COMMENT ON COLUMN domains.gap_after IS 'If not null, the last complete check may have missed running ads, so that counts are lower bounds, and the ads'' last-shown dates are reliable only up to this time.';
 

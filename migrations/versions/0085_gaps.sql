@@ -30,8 +30,8 @@ COMMENT ON COLUMN domains.stays_short IS
     'True if Google''s list of the domain''s ads keeps breaking off, so that counts of its ads are '
     'lower bounds. A check that reads the whole list resets it.';
 COMMENT ON COLUMN domains.gap_before IS
-    'Ads that were last shown before this time may be missing, because Google''s list has always '
-    'broken off there. Null if a check has read the older ads.';
+    'Ads that were last shown before this time may be missing, because no check has got all of '
+    'Google''s list. Null if a check has read the older ads.';
 COMMENT ON COLUMN domains.gap_after IS
     'If not null, the last complete check may have missed running ads, so that counts are lower '
     'bounds, and the ads'' last-shown dates are reliable only up to this time.';
@@ -42,30 +42,38 @@ SELECT id, domain, finished_at, kind, start_mark, is_doubted,
 FROM fetches WHERE state = 'done' AND NOT shrunk;
 
 -- A listing that a full check had accepted although it ended below three quarters of its total.
+-- Nothing shows where it lacks ads. It had no chart, so its ads are counted, without notifications.
 WITH cut AS (
-    UPDATE domains SET stays_short = true, gap_before = (
-        SELECT min(last_shown) FROM ads WHERE domain = domains.domain
-    )
+    UPDATE domains SET stays_short = true, gap_before = coalesce(walked_at, checked_at)
     WHERE checked_at IS NOT NULL AND coalesce(walked_ads, ads) < 0.75 * least(
         total_lower, (SELECT total_lower FROM fetches WHERE id = walked_in)
     )
-    RETURNING domain
+    RETURNING domain, CAST(checked_at AS date) AS day
 )
-UPDATE domain_activity SET rules = 0 WHERE domain IN (SELECT domain FROM cut);
+INSERT INTO event_queue (domain, task, first_day, last_day)
+SELECT domain, 'activity', day, day FROM cut
+ON CONFLICT (domain, task) DO NOTHING;
 
--- A check that can still continue has read the top when it began.
-UPDATE jobs SET checkpoint = checkpoint || jsonb_build_object('reading', jsonb_strip_nulls(
-    jsonb_build_object(
+-- The notes of a check that can still continue; see ppcfetch/fetching/refresh/reading.py. It has
+-- read the top when it began, or later. If it has been slow, the delay may have begun anywhere.
+UPDATE jobs SET checkpoint = checkpoint || jsonb_strip_nulls(jsonb_build_object(
+    'read_at', coalesce(progressed_at, fetches.started_at),
+    'reading', jsonb_build_object(
         'top_at', fetches.started_at,
         'back_to', CASE WHEN checkpoint ? 'dirty' THEN NULL
             WHEN checkpoint ? 'lap' THEN to_jsonb(fetches.until)
             ELSE checkpoint -> 'oldest' END,
+        'delayed_at', CASE
+            WHEN coalesce(progressed_at, created_at) > fetches.started_at + interval '2 minutes'
+            THEN fetches.started_at END,
         'end', CASE WHEN NOT checkpoint ? 'lap' THEN NULL
             WHEN checkpoint ? 'whole' THEN 'last_page' ELSE 'far_enough' END
-    )
+    ),
+    'rereading', CASE WHEN checkpoint ? 'lap' AND checkpoint ? 'lap_pages'
+        THEN jsonb_build_object('top_at', fetches.started_at) END
 ))
 FROM fetches
-WHERE fetches.job_id = jobs.id AND jobs.kind = 'walk' AND jobs.state <> 'done'
+WHERE fetches.job_id = jobs.id AND jobs.kind = 'walk' AND fetches.state <> 'done'
     AND fetches.started_at IS NOT NULL;
 
 CREATE OR REPLACE FUNCTION note_pause() RETURNS trigger

@@ -36,7 +36,7 @@ DROPPED = {
     "report_choices": ("draft",),
 }
 """What only older processes used. Earlier migrations have moved what users had stored there."""
-AS_BEFORE = {"checkpoint": "checkpoint - 'reading'"}
+AS_BEFORE = {"checkpoint": "checkpoint - 'reading' - 'rereading' - 'read_at'"}
 """Columns without what an upgrade adds to them."""
 RENEWED = {
     "facts": {"value"},

@@ -9,6 +9,7 @@ import pytest
 
 from ppcfetch.archive.ad import ArchivePage
 from ppcfetch.fetching.refresh.fetch import FetchState
+from ppcfetch.fetching.refresh.reading import Reading
 from ppcfetch.fetching.walk.checkpoint import Checkpoint
 from ppcfetch.infrastructure.database import migrate
 from tests.contract.database_rig import RealRig, an_ad
@@ -125,7 +126,7 @@ def test_every_fetch_continues_with_one_job_to_its_end(upgraded: RealRig) -> Non
         )
         job_id = int(unfinished.id)
         stored = Checkpoint.from_json(upgraded.row(job_id).checkpoint)
-        assert replace(stored, reading=checkpoint.reading) == checkpoint
+        assert replace(stored, reading=Reading(), rereading=Reading(), read_at=None) == checkpoint
         if unfinished.state == "dead":
             upgraded.dead.retry(job_id)
 
