@@ -43,6 +43,8 @@ class ListingEnd(StrEnum):
     UNSURE = "unsure"
     """A full page had no cursor, or a delayed cursor led to an empty reply. Both are normal if no
     ads are left, but a listing that breaks off looks the same."""
+    EMPTY = "empty"
+    """A prompt cursor led to an empty reply. That is a fault, unless the last ads have moved."""
     FAULT = "fault"
     """The cursors went in a circle, or a page had no rows, or mostly unusable ones."""
 
@@ -57,6 +59,8 @@ class Reading(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_fi
     delayed_at: datetime | None = None
     """The position from which pages came more than `MAX_READING_TIME` after `top_at`."""
     end: ListingEnd = ListingEnd.NONE
+    empty_after: int = 0
+    """If the end is `EMPTY`, how many ads the check had found by then."""
 
     @property
     def may_lack_running_ads(self) -> bool:
@@ -124,7 +128,8 @@ def assess(
             # During a delay, the missing ads may have moved to the top. The next check shows that.
             may_have_moved = lacks_ads and reading.delayed_at is not None
             broke_off, ends_early = lacks_ads and not may_have_moved, lacks_ads
-        case ListingEnd.UNSURE:
+        # If ads were found after an empty reply, the rest of the listing had moved to the top.
+        case ListingEnd.UNSURE | ListingEnd.EMPTY if found > reading.empty_after:
             broke_off = ends_early = lacks_ads or _may_hide_known_ads(found, total, earlier)
         case _:  # a fault
             broke_off = ends_early = True

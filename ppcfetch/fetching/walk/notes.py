@@ -25,10 +25,13 @@ class RequestTimes:
 
 
 def note_page(
-    before: Checkpoint, after: Checkpoint, page: ArchivePage, times: RequestTimes
+    before: Checkpoint, after: Checkpoint, page: ArchivePage, times: RequestTimes, *, found: int
 ) -> Checkpoint:
-    """Add a page to the readings of the checkpoint `after`, which has the position after it."""
-    return _with_reading(before, after, _reading_of_pass(before, after, page, times))
+    """Add a page to the readings of the checkpoint `after`. Earlier pages have `found` ads."""
+    reading = _reading_of_pass(before, after, page, times)
+    if reading.end is ListingEnd.EMPTY:
+        reading = replace_struct(reading, empty_after=found)
+    return _with_reading(before, after, reading)
 
 
 def _reading_of_pass(
@@ -59,9 +62,10 @@ def _end_of_pass(
     has_rows = bool(page.ads or page.dropped_rows)
     # Only the first pass of a check may find an empty listing.
     if not has_rows and (before.cursor or before.lap or page.next_cursor):
-        # During a delay, all remaining ads may have moved to the top.
-        may_be_over = is_delayed and page.next_cursor is None and not before.lap
-        return ListingEnd.UNSURE if may_be_over else ListingEnd.FAULT
+        if before.lap or page.next_cursor:
+            return ListingEnd.FAULT
+        # During a delay, all remaining ads may well have moved to the top.
+        return ListingEnd.UNSURE if is_delayed else ListingEnd.EMPTY
     if after.until and after.oldest and after.oldest < after.until:
         return ListingEnd.FAR_ENOUGH
     if page.next_cursor is not None:

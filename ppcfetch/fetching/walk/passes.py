@@ -84,7 +84,7 @@ def checkpoint_after(
         is_held_up=before.is_held_up,
         read_at=times.received_at,
     )
-    after = note_page(before, after, page, times)
+    after = note_page(before, after, page, times, found=found)
     return after if _cannot_catch_up(after, walk_pages, found) else _next_pass(after)
 
 

@@ -20,7 +20,7 @@ from tests.support.builders import NOON
 DAY, SECOND = timedelta(days=1), timedelta(seconds=1)
 RUNNING_FROM = start_of(archive_day(NOON) - ARCHIVE_LAG)
 RUNNING, LAST_WEEK, OLD = NOON - DAY, NOON - 7 * DAY, NOON - 40 * DAY
-NONE, FAR_ENOUGH, LAST_PAGE, UNSURE, FAULT = ListingEnd
+NONE, FAR_ENOUGH, LAST_PAGE, UNSURE, EMPTY, FAULT = ListingEnd
 CHECKED = {"mark": RUNNING}
 
 WHOLE = Knowledge(NOON)
@@ -108,6 +108,16 @@ def test_what_a_check_knows(case):
     )
 
     assert knowledge == expected
+
+
+@pytest.mark.parametrize(
+    ("found", "lower", "expected"),
+    [(200, 200, CUT_IN_THE_PAST), (201, 200, WHOLE), (201, 300, CUT_IN_THE_PAST)],
+)
+def test_an_empty_reply_is_a_break_unless_the_last_ads_turn_up_at_the_top(found, lower, expected):
+    reading, total = Reading(NOON, OLD, None, EMPTY, empty_after=200), TotalRange(lower, 400)
+
+    assert assess(reading, now=NOON, found=found, total=total, earlier=EarlierChecks()) == expected
 
 
 @pytest.mark.parametrize(

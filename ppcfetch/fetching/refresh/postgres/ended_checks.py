@@ -108,7 +108,7 @@ def _read_knowledge(raw: RawConnection, row: Any) -> Knowledge:
         # A job that ends without a page, as that of an unknown advertiser does, has read all.
         end = ListingEnd.LAST_PAGE if row.kind == FetchKind.FULL else ListingEnd.FAR_ENOUGH
         reading = msgspec.structs.replace(reading, end=end)
-    is_unsure = reading.end is ListingEnd.UNSURE
+    is_unsure = reading.end in {ListingEnd.UNSURE, ListingEnd.EMPTY}
     earlier = EarlierChecks(
         mark=row.mark or row.doubted_from or (row.until if row.checked_at else None),
         missing_ads=count_missing_ads(raw, row.domain, row.id, row.walked_in) if is_unsure else 0,

@@ -230,8 +230,8 @@ def test_nothing_behind_a_cursor_is_a_gap_when_it_is_said_three_times() -> None:
     stage = Stage(pages=3)
     asked = stage.request()
     worker = stage.worker()
-    first = a_page(an_ad(1), next_cursor="1")
-    stage.archive.answers = [first, a_page(), ArchiveUnavailable("503"), a_page(), a_page()]
+    first, top = a_page(an_ad(1), next_cursor="1"), a_page(an_ad(1))
+    stage.archive.answers = [first, a_page(), ArchiveUnavailable("503"), a_page(), a_page(), top]
 
     outcomes = []
     while stage.database.get(asked.fetch.id).state is FetchState.ACTIVE:
