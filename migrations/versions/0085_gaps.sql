@@ -41,13 +41,18 @@ SELECT id, domain, finished_at, kind, start_mark, is_doubted,
     coalesce(as_of, finished_at) AS checked_at, has_recent_gap
 FROM fetches WHERE state = 'done' AND NOT shrunk;
 
--- A listing that a full check had accepted although it ended below three quarters of its total.
--- Nothing shows where it lacks ads. It had no chart, so its ads are counted, without notifications.
+-- A listing that a full check had accepted although it ended below nine tenths of its total. Its
+-- ads are counted again, without notifications.
 WITH cut AS (
-    UPDATE domains SET stays_short = true, gap_before = coalesce(walked_at, checked_at)
-    WHERE checked_at IS NOT NULL AND coalesce(walked_ads, ads) < 0.75 * least(
-        total_lower, (SELECT total_lower FROM fetches WHERE id = walked_in)
-    )
+    UPDATE domains SET stays_short = true,
+        -- Below three quarters, nothing shows where it lacks ads, so none of its past is known.
+        gap_before = CASE WHEN listing.ads < 0.75 * total THEN coalesce(walked_at, checked_at) END
+    FROM (
+        SELECT domain AS name, coalesce(walked_ads, ads) AS ads,
+            least(total_lower, (SELECT total_lower FROM fetches WHERE id = walked_in)) AS total
+        FROM domains WHERE checked_at IS NOT NULL
+    ) listing
+    WHERE domain = name AND listing.ads < 0.9 * total - 1
     RETURNING domain, CAST(checked_at AS date) AS day
 )
 INSERT INTO event_queue (domain, task, first_day, last_day)
