@@ -127,7 +127,7 @@ def build_site_config(settings: Settings, limiter_storage: str) -> SiteConfig:
         trusted_hosts=configured_hosts or _default_trusted_hosts(settings.host),
         proxy_hops=settings.proxy_hops,
         address=settings.links_to,
-        **decide_access(settings, is_demo=invented),
+        **decide_access(settings, is_demo=invented and not settings.may_be_real),
         access_to_real_ads=decide_access(settings, is_demo=False),
         stale_window=settings.stale_after,
         reach=settings.reach,

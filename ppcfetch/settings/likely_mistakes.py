@@ -84,7 +84,7 @@ def find_likely_mistakes(
 def describe_harm(slip: LikelyMistake, settings: Mapping[str, Any], *, is_real: bool) -> str | None:
     """Describe the harm of starting despite the mistake `slip`, or return None if it is safe.
 
-    `is_real` says whether the configured source has real ads rather than emulated ones.
+    `is_real` says whether the configured source may have real ads rather than emulated ones.
     """
     if slip.meant is None:
         return None

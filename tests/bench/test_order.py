@@ -29,9 +29,7 @@ class BusySite(Deployment):
         seconds = {"INTERACTIVE": 20, "BULK": 60, "SWEEP": 15}
         self.settings |= {f"PPCFETCH_{name}_SECONDS": str(s / SPEED) for name, s in seconds.items()}
         self.settings |= {
-            "PPCFETCH_ARCHIVE_REQUESTS_PER_SECOND": ""
-            if SPEED == 1
-            else str(CAUTIOUS_RATE * SPEED),
+            "PPCFETCH_ARCHIVE_REQUESTS_PER_SECOND": str(CAUTIOUS_RATE * SPEED),
             "PPCFETCH_INTERACTIVE_PAGES": "20",
             "PPCFETCH_PROXY_HOPS": "1",
         }

@@ -128,6 +128,7 @@ class Deployment:
             "PPCFETCH_DATA_DIR": str(self.folder / "var"),
             "PPCFETCH_DATABASE_URL": self.database,
             "PPCFETCH_REDIS_URL": self.redis,
+            "PPCFETCH_SOURCE": "emulator",
             "PPCFETCH_ARCHIVE_URL": self.archive,
             "PPCFETCH_ARCHIVE_REQUESTS_PER_SECOND": "10000",
             "PPCFETCH_PREVIEWS_PER_SECOND": "10000",

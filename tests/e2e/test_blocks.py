@@ -21,7 +21,9 @@ def test_a_rest_outlasts_its_worker_and_redis_and_the_checks_finish_afterwards(d
             redis.flushall()
         return deployment.start_worker()
 
-    deployment.settings["PPCFETCH_ARCHIVE_REQUESTS_PER_SECOND"] = ""
+    # An archive that may be the real one gets a cautious rate and long rests by default.
+    deployment.settings |= {"PPCFETCH_ARCHIVE_REQUESTS_PER_SECOND": "", "PPCFETCH_SOURCE": ""}
+    deployment.settings["PPCFETCH_READERS"] = "everyone"
     deployment.behave(fault="captcha_redirect", after_calls=2)
     deployment.start_site()
     worker = deployment.start_worker()

@@ -45,6 +45,17 @@ def test_a_site_with_a_real_source_is_closed_from_its_first_start(stranger_may, 
     assert stranger_may({"source": source}) == set()
 
 
+@pytest.mark.parametrize("address", ["https://relay.example", "http://127.0.0.1:8100"])
+def test_an_archive_that_is_named_only_by_its_url_may_relay_real_ads(stranger_may, address):
+    assert stranger_may({"archive_url": address}, "invented") == set()
+
+
+@pytest.mark.parametrize("declared", [{"source": "emulator"}, {"archive_emulated": True}])
+def test_an_emulator_that_the_settings_declare_is_open(stranger_may, declared):
+    settings = {"archive_url": "http://127.0.0.1:8100"} | declared
+    assert stranger_may(settings, "invented") == {READ, BROWSE, REGISTER}
+
+
 def test_real_ads_that_were_restored_without_their_settings_are_closed(stranger_may):
     assert stranger_may(DEMO, "real") == set()
 
