@@ -6,7 +6,7 @@ query detects that this release has become too old for the schema, and that the 
 a restore.
 """
 
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import replace
 from threading import Lock
 from time import monotonic
@@ -27,36 +27,41 @@ _HEALTH_PATHS = frozenset({"/livez", "/readyz"})
 
 
 def install(app: Flask, catalogue: Catalogue) -> None:
-    """Add the hook that updates the configuration. Call this before adding hooks that read it."""
+    """Add the hook that updates the configuration. Call this before adding hooks that read it.
+
+    Until the database has answered once, every request asks it, and only monitoring works without
+    an answer: the database may hold real ads, or have been restored.
+    """
     initial: SiteConfig = app.extensions["ppcfetch.site"]
-    # Any database may hold real ads, until it has said otherwise.
     app.extensions["ppcfetch.site"] = initial.without_demo_access()
     lock = Lock()
-    recheck_at = 0.0
+    recheck_at: float | None = None
+
+    def update_config() -> None:
+        origin, outdated, is_closed = catalogue.read(
+            lambda db: (read_origin(db), why_outdated(db), is_closed_after_restore(db))
+        )
+        config = replace(_apply_origin(initial, origin), outdated=outdated, is_closed=is_closed)
+        if config != app.extensions["ppcfetch.site"]:
+            app.extensions["ppcfetch.site"] = config
+            app.extensions["ppcfetch.pages"] = PageCache(catalogue)
 
     @app.before_request
     def follow_origin() -> None:
         nonlocal recheck_at
-        if monotonic() < recheck_at or request.path in _HEALTH_PATHS:
+        if request.path in _HEALTH_PATHS:
             return
-        if not lock.acquire(blocking=not recheck_at):  # Block only until the first query has run.
-            return
-        try:
-            if monotonic() < recheck_at:
-                return
-            with suppress(DatabaseUnavailable):
-                origin, outdated, is_closed = catalogue.read(
-                    lambda db: (read_origin(db), why_outdated(db), is_closed_after_restore(db))
-                )
-                config = replace(
-                    _apply_origin(initial, origin), outdated=outdated, is_closed=is_closed
-                )
-                if config != app.extensions["ppcfetch.site"]:
-                    app.extensions["ppcfetch.site"] = config
-                    app.extensions["ppcfetch.pages"] = PageCache(catalogue)
-            recheck_at = monotonic() + _RECHECK_SECONDS
-        finally:
-            lock.release()
+        if recheck_at is None:
+            with suppress(DatabaseUnavailable) if request.path == "/metrics" else nullcontext():
+                update_config()
+                recheck_at = monotonic() + _RECHECK_SECONDS
+        elif monotonic() >= recheck_at and lock.acquire(blocking=False):
+            try:
+                with suppress(DatabaseUnavailable):
+                    update_config()
+                recheck_at = monotonic() + _RECHECK_SECONDS
+            finally:
+                lock.release()
 
 
 def _apply_origin(initial: SiteConfig, origin: DataOrigin) -> SiteConfig:

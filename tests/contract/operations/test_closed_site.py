@@ -63,6 +63,24 @@ def test_only_monitoring_signing_in_and_unsubscribing_stay_open(site):
             assert (before[name], statuses[name]) == (200, 503), name
 
 
+def test_a_site_that_started_without_its_database_is_closed_as_soon_as_that_answers(site):
+    store_examples(site)
+    restore(site)
+    feed, metrics = ROUTES["pages.watch_feed"], ROUTES["health.metrics"]
+
+    site.run("ALTER TABLE facts RENAME TO unreadable_facts")
+    try:
+        without_database = site.visitor().get(feed.address)
+        assert site.visitor().get("/livez").status_code == 200
+        assert site.visitor().get(metrics.address, headers=metrics.headers).status_code == 200
+    finally:
+        site.run("ALTER TABLE unreadable_facts RENAME TO facts")
+    with_database = site.visitor().get(feed.address)
+
+    assert (without_database.status_code, with_database.status_code) == (503, 503)
+    assert (COMMAND in without_database.text, COMMAND in with_database.text) == (False, True)
+
+
 def test_keys_are_refused_until_the_command_that_the_refusal_names_has_run(site, commands):
     store_examples(site)
     site.run("UPDATE users SET operator = true")  # Even an operator's key may have been deleted.
