@@ -110,8 +110,10 @@ _SET_SEQUENCE = text("SELECT setval(quote_ident(:name)::regclass, :value)")
 _SELECT_EPOCH = text("SELECT value FROM facts WHERE name = 'epoch'")
 _RENEW_EPOCH = text("UPDATE facts SET value = gen_random_uuid() WHERE name = 'epoch'")
 """The epoch is a random ID that Redis also stores. Changing it makes the workers refill Redis."""
-_FORGET_RUNNING_WORKERS = text("DELETE FROM worker_runs WHERE died_at IS NULL")
-"""The workers that ran during the backup are gone, but must not count as crashed."""
+_FORGET_RUNNING_WORKERS = text("""
+WITH registrations AS (DELETE FROM workers) DELETE FROM worker_runs WHERE died_at IS NULL
+""")
+"""The workers that ran during the backup are gone, and must count as neither alive nor crashed."""
 
 
 @dataclass(frozen=True, slots=True)

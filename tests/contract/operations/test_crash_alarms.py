@@ -14,6 +14,7 @@ from ppcfetch.infrastructure.redis.keys import CONSUMER_GROUP, Keys
 from ppcfetch.operations.alarms import Alarms
 from ppcfetch.operations.crashes import describe_crash_loop
 from ppcfetch.operations.monitoring.metrics import Metrics
+from ppcfetch.operations.running_releases import read_running_releases
 from ppcfetch.operations.servers.postgres import database_facts
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.queue.lease import LeaseHolder
@@ -96,6 +97,18 @@ def test_one_crash_and_a_restore_are_no_loop(commands, empty_database_url):
         with restored.engine.connect() as connection:
             assert describe_crash_loop(connection, LEASE) is None
         assert restored.run("SELECT count(died_at) FROM worker_runs") == [(1,)]
+
+
+def test_the_workers_in_a_backup_do_not_count_as_running(commands, empty_database_url):
+    old_worker = LeaseHolder("bulk.1", "alder pid 7 release 0.16.3 schema 0083 uuid")
+    register_worker(commands.database.engine, old_worker, timedelta(days=9), threads=1)
+    with commands.database.engine.connect() as connection:
+        assert len(read_running_releases(connection).processes) == 1
+
+    restore(empty_database_url, BytesIO(backup_of(commands.database_url)))
+
+    with closing(RealRig(empty_database_url)) as restored, restored.engine.connect() as connection:
+        assert read_running_releases(connection).processes == []
 
 
 @pytest.mark.proof

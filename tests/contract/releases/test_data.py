@@ -22,7 +22,7 @@ FILE = Path(__file__).with_name("0.2.0.backup")
 WHOLE = FILE.read_bytes()
 RECOUNTED = {"ad_days"}
 """Counters that migrations compute again from the ads."""
-ENDED = {"sessions", "password_links"}
+ENDED = {"sessions", "password_links", "workers"}
 """Tables that a restore empties."""
 DROPPED_TABLES = ("domain_days", "new_wordings")
 DROPPED = {
