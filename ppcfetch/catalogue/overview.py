@@ -50,6 +50,10 @@ LEFT JOIN LATERAL (
 ORDER BY asked.place
 """)  # noqa: S608 -- our own text
 
+_SELECT_CHECKED_ADVERTISERS = text(f"""
+SELECT domain FROM domains WHERE ads > 0 AND NOT ({is_domain_sql("domain")}) ORDER BY domain
+""")  # noqa: S608 -- our own text
+
 _SELECT_CHECKED_DOMAINS = text(f"""
 SELECT domain FROM domains
 WHERE domain > :after AND checked_at IS NOT NULL AND {is_domain_sql("domain")}
@@ -124,3 +128,8 @@ def checked_domains(connection: Connection, after: str = "") -> Sequence[DomainN
         _SELECT_CHECKED_DOMAINS, {"after": after, "count": OVERVIEW_BATCH_SIZE}
     )
     return list(map(DomainName, names))
+
+
+def read_checked_advertisers(connection: Connection) -> Sequence[str]:
+    """Return the IDs of the advertisers that were checked by themselves, and have stored ads."""
+    return connection.scalars(_SELECT_CHECKED_ADVERTISERS).all()

@@ -25,6 +25,7 @@ from ppcfetch.catalogue.overview import (
     OVERVIEW_COLUMNS,
     DomainOverview,
     checked_domains,
+    read_checked_advertisers,
     read_domain_overviews,
 )
 from ppcfetch.catalogue.period import Period
@@ -144,6 +145,12 @@ def export(
                 click.echo(
                     f"{target.unicode}: some ads may be missing, because {extent.cause}.", err=True
                 )
+        for advertiser_id in read(read_checked_advertisers) if every else ():
+            click.echo(
+                f"{advertiser_id}: ads that only the check of this advertiser has found are left"
+                f" out. To get them, run: ppcfetch export {advertiser_id}",
+                err=True,
+            )
 
 
 def _table_row(row: DomainOverview) -> dict[str, object]:

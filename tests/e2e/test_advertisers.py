@@ -43,7 +43,7 @@ def test_a_check_finds_all_its_ads_and_changes_nothing_about_domains(deployment)
             ann.client.get(f"/api/v1/search?q={RESELLER[5:11]}").json()["domains"],
             ann.client.get(f"/api/v1{PAGE}").json() | {"all_ads": None},
             deployment.run("show", "--all", "--csv"),
-            deployment.run("export", "--all"),
+            [line for line in deployment.run("export", "--all")[1].splitlines() if BRAND in line],
         )
 
     before, known = about_domains(), rows_of(ann.client.get(f"{PAGE}/ads.csv"))

@@ -2,6 +2,7 @@
 
 import csv
 import io
+from dataclasses import replace
 from pathlib import Path
 
 from tests.contract.cli.commands_rig import Commands
@@ -38,6 +39,21 @@ def test_stored_ads_are_exported_without_a_request(commands: Commands) -> None:
     assert one.stdout.startswith("domain,advertiser_id,advertiser,ad_id,")
     assert one.stdout.count(f"\n{SHOP},") == 2
     assert commands.run("export").exit_code == commands.run("show").exit_code == 2
+
+
+def test_an_export_of_all_domains_names_the_advertisers_whose_ads_it_leaves_out(commands):
+    advertiser = f"AR{1:020}"
+    shared, other = (replace(ad(number), advertiser_id=advertiser) for number in (1, 2))
+    fetched(commands.database.engine, shared, domain=SHOP)
+    assert commands.run("export", "--all").stderr == ""
+    fetched(commands.database.engine, shared, other, domain=advertiser)
+
+    every = commands.run("export", "--all")
+
+    assert (every.stdout.count("\n"), every.exit_code) == (2, 0)
+    assert every.stderr.endswith(f"run: ppcfetch export {advertiser}\n")
+    assert commands.run("export", advertiser).stdout.count("\n") == 3
+    assert commands.run("export", SHOP).stderr == ""
 
 
 def test_an_export_is_filtered_and_says_what_it_cannot_tell(commands):
