@@ -45,8 +45,6 @@ class _Remark(NamedTuple):
     words: str = ""
     is_provisional: bool = False
     """Whether ads that the archive lists late may still undo the drop."""
-    is_news: bool = False
-    """Whether the remark reports a change within the period. Replacing ads is not a change."""
     began: int = 0
     """The number of new ads that the remark mentions."""
     none_since: date | None = None
@@ -150,9 +148,7 @@ def _explain_no_ads(activity: Activity, comparison: Comparison, today: date) -> 
         return _Remark()
     words = _("none since {}").format(day_in_words(last_shown, today))
     is_provisional = (activity.checked_on - last_shown).days < CONFIRM_DAYS
-    return _Remark(
-        words, is_provisional, last_shown >= comparison.first - _DAY, none_since=last_shown
-    )
+    return _Remark(words, is_provisional, none_since=last_shown)
 
 
 def _is_emptied_by_removal(activity: Activity, last_shown: date, removed: int) -> bool:
@@ -194,7 +190,7 @@ def _trim_outlying_days(ads_by_day: Mapping[date, int]) -> Mapping[date, int]:
 
 def _remark_with_total(template: str, ads_by_day: Mapping[date, int], today: date) -> _Remark:
     total = number(sum(ads_by_day.values()))
-    return _Remark(template.format(total, _format_date_range(ads_by_day, today)), is_news=True)
+    return _Remark(template.format(total, _format_date_range(ads_by_day, today)))
 
 
 def _format_date_range(ads_by_day: Mapping[date, int], today: date) -> str:

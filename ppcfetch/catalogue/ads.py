@@ -274,16 +274,11 @@ def list_ads(
 
 
 def newest_ads(
-    connection: Connection,
-    query: AdQuery,
-    count: int,
-    *,
-    before: datetime | None = None,
-    few: int = MAX_COLLECTED_ADS,
+    connection: Connection, query: AdQuery, count: int, *, before: datetime | None = None
 ) -> Sequence[StoredAd]:
     """Return up to `count` ads in the query's order, going back from `before` if given."""
     start = None if before is None else PageToken(query.sort, before, "", "")
-    collect = _is_small_advertiser(connection, query, few)
+    collect = _is_small_advertiser(connection, query, MAX_COLLECTED_ADS)
     rows = _read_rows(connection, query, _SELECT_OLDER_ADS, start, collect=collect, count=count)
     return stored_ads(rows)
 

@@ -282,11 +282,9 @@ def plan_reading(connection: Connection, domain: str, window: int) -> PendingPre
     return PendingPreviews(list(due.values()), min(retry_times, default=None))
 
 
-def due_ads(
-    connection: Connection, domain: str, window: int, count: int | None = None
-) -> Sequence[DueAd]:
-    """Return up to `count` ads whose previews are due, most urgent first."""
-    return plan_reading(connection, domain, window).due[:count]
+def due_ads(connection: Connection, domain: str, window: int) -> Sequence[DueAd]:
+    """Return the ads whose previews are due, most urgent first."""
+    return plan_reading(connection, domain, window).due
 
 
 def unread_among(connection: Connection, domain: str, ads: Collection[AdKey]) -> Sequence[AdKey]:

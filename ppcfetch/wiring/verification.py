@@ -38,8 +38,6 @@ from ppcfetch.wiring.addresses import find_source
 from ppcfetch.wiring.connections import open_client
 from ppcfetch.wiring.pacing import Limiters
 
-Acquire = Callable[[], Permit | timedelta]
-"""A function that returns a permit, or else how long to wait before trying again."""
 LONGEST_WAIT = timedelta(minutes=5)
 
 

@@ -10,7 +10,6 @@ from flask import redirect, request, url_for
 from werkzeug.wrappers import Response
 
 from ppcfetch.errors import UnacceptedLosses
-from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest
 from ppcfetch.words import _, plural
 from web.http.confirmation import accepts_losses, ask_to_accept
 from web.http.notes import FlashMessage, set_flash
@@ -24,14 +23,6 @@ REFRESHES = {"": None, "daily": timedelta(days=1), "weekly": timedelta(days=7)}
 """Maps the form's `refresh` value to the interval between a list's automatic checks."""
 
 SHARED = _("Everybody who signs in here can see this list now, but cannot change it.")
-
-
-def list_check_options(user_id: int, window: timedelta | None = None) -> BulkRequest:
-    """Return the options for checking a user's lists.
-
-    `window` overrides the age at which a domain's last check counts as outdated.
-    """
-    return check_service().wish(user_id, window)
 
 
 @blueprint.post("/lists/<int:list_id>/check")

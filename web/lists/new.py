@@ -21,7 +21,6 @@ from web.http.notes import FlashMessage, set_flash
 from web.http.requests import check_service
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint
-from web.lists.changes import list_check_options
 from web.lists.draft import (
     MAX_BYTES,
     MAX_REFUSED,
@@ -143,7 +142,7 @@ def _render_preview(
     offers_columns = bool(contents) and any(len(part.columns) > 1 for part in parts.values())
     # Count, without requesting anything, the domains that were checked recently (`fresh`) or have
     # an unfinished check (`active`). The latter include the stopped checks in `asking`.
-    check_counts = services().imports.look(draft.domains, list_check_options(require_user().id))
+    check_counts = services().imports.look(draft.domains, check_service().wish(require_user().id))
     page = render_template(
         "lists/preview.html",
         kept=domain_list,

@@ -66,7 +66,6 @@ def overview_context(kept: UserDomainList) -> Mapping[str, object]:
     )
     secret = offer_links().secret_of(kept.id, user.id) if kept.can_edit else None
     # The largest domain decides whether to warn that only some ads have had their text read.
-    max_active_ads = max((trend.active for trend in overview.trends.values() if trend), default=0)
     return {
         "overview": overview,
         "periods": named_periods(user_local_date()),
@@ -82,7 +81,7 @@ def overview_context(kept: UserDomainList) -> Mapping[str, object]:
         "states": STATES,
         "offers_left_out": describe_left_out(overview.listed),
         "offers_address": secret and f"{site().address}/reports/{secret}/offers.csv",
-        "wording_limit": describe_wording_limit(site().previews, max_active_ads),
+        "wording_limit": describe_wording_limit(site().previews, overview.max_active_ads),
         **_facts_context(overview),
         "offer_bars": partial(offer_bars, period=period),
         "describe": describe_row,

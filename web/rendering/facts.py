@@ -346,9 +346,6 @@ def _event_marker(event: Event) -> ChartMark:
     line = describe(event)
     # A cutback or stop is dated to the ads' last day, so the chart drops one day later.
     edge = event.day + _DAY if event.kind in FALL_KINDS else event.day
-    level = max(event.act.before, event.act.after) if event.act else 0
     ads = abs(event.act.after - event.act.before) if event.act else 0
     label = _MARKER_LABELS[event.kind]
-    return ChartMark(
-        edge, event.kind, label, line.sentence, line.path, level, event_id=event.id, ads=ads
-    )
+    return ChartMark(edge, event.kind, label, line.sentence, line.path, event_id=event.id, ads=ads)

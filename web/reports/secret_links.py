@@ -125,7 +125,7 @@ def report_context(report: CompetitorReport, *, in_form: bool = False) -> dict[s
     `in_form` adds the author's editing controls.
     """
     # Warn if a domain has more ads than the site reads the text of (`previews`).
-    max_ads = max((entry.trend.active for entry in report.compared.values()), default=0)
+    max_ads = max(report.compared.values(), default=0)
     limit_note = describe_wording_limit(site().previews, max_ads)
     # Take the fingerprint for `create_link`, then redact the author's texts and notes on ads.
     seen, brief = fingerprint(report), report_links().without_hidden_names(report.brief)

@@ -41,14 +41,14 @@ def correct_spelling(connection: Connection, words: Sequence[str]) -> str | None
     return " ".join(corrections) if corrections != [*words] else None
 
 
-def misspelled(name: str, letters: str = LETTERS) -> Iterator[str]:
+def misspelled(name: str) -> Iterator[str]:
     """Yield the name and every variant with one letter deleted, swapped, inserted or replaced."""
     yield name
     for index in range(len(name) + 1):
         before, after = name[:index], name[index:]
         yield before + after[1:]
         yield before + after[1:2] + after[:1] + after[2:]
-        for letter in letters:
+        for letter in LETTERS:
             yield before + letter + after
             yield before + letter + after[1:]
 

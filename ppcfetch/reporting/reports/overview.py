@@ -1,4 +1,4 @@
-"""Read the overview page of a domain list with rivals: trends, news and offers for a period.
+"""Read the overview page of a domain list with rivals: its news and offers for a period.
 
 `viewer` is the ID of the user who opens the page; callers must already have checked their access to
 the list. A move is a change to an offer, such as a price cut, and a topic is an offer's ID.
@@ -15,6 +15,7 @@ from ppcfetch.catalogue.extent import read_extents
 from ppcfetch.catalogue.figures import RECENT_COUNTS_SQL
 from ppcfetch.days import end_of
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.reporting.reports.active_ads import count_active_ads
 from ppcfetch.reporting.reports.current_offers import Shop, fill_shops, read_main_offers
 from ppcfetch.reporting.reports.offer_selection import OfferSelection
 from ppcfetch.reporting.reports.offer_steps import OfferInAd, OfferSteps, read_steps
@@ -22,7 +23,6 @@ from ppcfetch.reporting.reports.offers import Offer, OfferState, offers_from_row
 from ppcfetch.reporting.reports.period import ReportPeriod
 from ppcfetch.reporting.reports.report import MAX_COMPARED
 from ppcfetch.reporting.reports.tense import in_tense_of
-from ppcfetch.reporting.reports.trends import Trend, read_trends
 from ppcfetch.tracking.brands.news import read_brand_events
 from ppcfetch.tracking.lists.roles import Roles, read_roles
 from ppcfetch.tracking.news.event import Event
@@ -95,8 +95,8 @@ class ListOverview:
 
     period: ReportPeriod
     listed: ListOffers
-    trends: Mapping[DomainName, Trend | None]
-    """The charted domains' trends, clients first; None if unchecked since the period began."""
+    max_active_ads: int
+    """The most active ads that any of the charted domains has at the end of the period."""
     events: Sequence[Event]
     """One page of updates. Warnings and every domain's three biggest come before all others."""
     warnings: int
@@ -192,7 +192,7 @@ def read_overview(
     changed = sorted(
         {*extra_counts, *minor_domains, *news.changed}, key=lambda name: (-extra_counts[name], name)
     )
-    trends = read_trends(connection, compared[:_MAX_CHARTS], period)
+    active_ads = count_active_ads(connection, compared[:_MAX_CHARTS], period)
     # Choose the top story, preferably a rival's. A row that `is_only_listed` is not eligible.
     opening = news.opening(row for row in ranked if row.domain in rivals)
     if opening is None and (leading := [row for row in ranked if not row.is_only_listed]):
@@ -200,7 +200,7 @@ def read_overview(
     return ListOverview(
         period=period,
         listed=list_offers,
-        trends={domain: trends.get(domain) for domain in compared[:_MAX_CHARTS]},
+        max_active_ads=max(active_ads.values(), default=0),
         events=[in_tense_of(period, row, is_over=is_over) for row in events],
         warnings=sum(map(is_warning, ranked)),
         page=page,

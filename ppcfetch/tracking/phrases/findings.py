@@ -147,16 +147,11 @@ class MoveLog:
 
 
 def build_move(
-    kind: MoveKind,
-    day: date,
-    shown: Sequence[Sighting],
-    *,
-    size: float = 0,
-    family: int | None = None,
+    kind: MoveKind, day: date, shown: Sequence[Sighting], *, size: float = 0
 ) -> DatedMove:
     """Build a move that quotes the best phrase in `shown`. Its ads are counted later."""
     phrase = best_phrase(shown)
-    move = Move(kind, phrase.id, phrase.topic, family=family, size=round(min(size, 100), 4))
+    move = Move(kind, phrase.id, phrase.topic, size=round(min(size, 100), 4))
     if phrase.terms:
         move = replace(move, wording=wording_hash(phrase), is_lower=kind is MoveKind.PRICE_CUT)
     if phrase.terms and _is_perk(phrase.terms):

@@ -8,7 +8,7 @@ similar change in the number of ads, and its `move` a change to their text, such
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from datetime import date, datetime, timedelta
+from datetime import date, timedelta
 
 from babel.dates import format_interval
 from sqlalchemy import Connection, text
@@ -106,12 +106,10 @@ def first_day_of(event: Event) -> date:
     return min(part.day for part in event.parts or (event,))
 
 
-def read_entries(
-    connection: Connection, events: Sequence[Event], now: datetime | None = None
-) -> list[HistoryRow]:
+def read_entries(connection: Connection, events: Sequence[Event]) -> list[HistoryRow]:
     """Load the events' details, and return a history row for each."""
     return [
-        HistoryRow(_format_days(event), describe(event, now))
+        HistoryRow(_format_days(event), describe(event))
         for event in with_details(connection, events)
     ]
 

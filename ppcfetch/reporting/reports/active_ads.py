@@ -1,12 +1,11 @@
-"""Count each domain's active ads week by week, for list overviews and client reports.
+"""Count each domain's active ads at the end of a period, for list overviews and client reports.
 
 An ad is active on a day if it was shown within the 30 days up to that day.
 """
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
-from datetime import date, timedelta
+from datetime import date
 
 from sqlalchemy import Connection, text
 
@@ -14,9 +13,7 @@ from ppcfetch.catalogue.figures import AsOf
 from ppcfetch.days import ACTIVE_PERIOD, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.period import ReportPeriod
-from ppcfetch.tracking.news.reading.takedowns import read_removal_days, read_takedowns
-
-_WEEK = timedelta(days=7)
+from ppcfetch.tracking.news.reading.takedowns import read_removal_days
 
 _SELECT_CHECKED_DOMAINS = text("""
 SELECT domain, checked_at FROM domains
@@ -33,50 +30,27 @@ CROSS JOIN LATERAL (
 """)
 
 
-@dataclass(frozen=True, slots=True)
-class Trend:
-    """A domain's figures for a period."""
-
-    weeks: Sequence[tuple[date, int]]
-    """(day, active ads) at weekly intervals, oldest first, ending on the last day with data."""
-    new: int
-    """How many ads were first shown in the period."""
-    is_taken_down: bool
-
-    @property
-    def active(self) -> int:
-        """The ads that were active at the end of the period, or at the last check before that."""
-        return self.weeks[-1][1]
-
-
-def read_trends(
+def count_active_ads(
     connection: Connection, domains: Sequence[DomainName], period: ReportPeriod
-) -> Mapping[DomainName, Trend]:
-    """Return the trends over `period.charted` of the domains checked since the period began."""
+) -> Mapping[DomainName, int]:
+    """Return each domain's active ads at the end of a period, or at its last check before that.
+
+    Domains that have not been checked since the period began are left out.
+    """
     names = [domain.name for domain in domains]
     rows = connection.execute(_SELECT_CHECKED_DOMAINS, {"domains": names, "start": period.start})
     last_days = {row.domain: min(archive_day(row.checked_at), period.last) for row in rows}
-    first = period.charted.first
     days = defaultdict(list)
     daily_rows = connection.execute(
-        _SELECT_DAILY_COUNTS, {"domains": list(last_days), "after": first - ACTIVE_PERIOD}
+        _SELECT_DAILY_COUNTS, {"domains": list(last_days), "after": period.first - ACTIVE_PERIOD}
     )
     for domain, day, started, ended in daily_rows:
         days[domain].append((day, started, ended))
-    taken_down = {event.domain.name: event.day for event in read_takedowns(connection, last_days)}
     removed = read_removal_days(connection, last_days)
-    trends = {}
-    for name, last in last_days.items():
-        weeks = [last - back * _WEEK for back in range((last - first) // _WEEK, -1, -1)]
-        removed_on = removed.get(name, date.max)
-        trends[DomainName(name)] = Trend(
-            weeks=[(day, _active_on(day, days[name], removed_on)) for day in weeks],
-            new=sum(
-                started for day, started, _ in days[name] if period.first <= day <= period.last
-            ),
-            is_taken_down=taken_down.get(name, date.max) <= period.last,
-        )
-    return trends
+    return {
+        DomainName(name): _active_on(last, days[name], removed.get(name, date.max))
+        for name, last in last_days.items()
+    }
 
 
 def _active_on(day: date, days: Sequence[tuple[date, int, int]], taken_down: date) -> int:
