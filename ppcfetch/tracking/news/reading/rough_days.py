@@ -31,8 +31,9 @@ CROSS JOIN LATERAL (
     OFFSET 0  -- One index lookup per ad.
 ) edit
 LEFT JOIN LATERAL (
-    SELECT {archive_day_sql("finished_at")} AS day FROM complete_checks
-    WHERE domain = name AND id <= edit.fetch_id AND finished_at < {start_of_sql("edited_on")}
+    SELECT {archive_day_sql("checked_at")} AS day FROM complete_checks
+    WHERE domain = name AND id <= edit.fetch_id AND checked_at < {start_of_sql("edited_on")}
+        AND NOT has_recent_gap  -- Such a check may have missed the ad.
     ORDER BY id DESC LIMIT 1
 ) previous_check ON true
 -- Without a previous check, the day is rough too.

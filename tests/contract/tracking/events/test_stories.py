@@ -53,6 +53,22 @@ def test_a_return_is_no_rise_within_30_days_also_if_the_cut_is_out_of_view(shop,
     ]
 
 
+@pytest.mark.parametrize(
+    "delay", ["as_of = finished_at - interval '20 days'", "has_recent_gap = true"]
+)
+def test_a_check_that_was_held_up_does_not_date_the_next_edit(shop, delay):
+    play(shop, (-30, "Jackets $157"))
+    held_up = shop.check(-1, shop.ad(1, -900, -1))
+    shop.check(0, shop.ad(1, -900, 0))
+    edit(shop, 1, "Jackets $121")
+    shop.sweep()
+    assert "noticed on" not in sentences(shop)[0]
+
+    shop.run(f"UPDATE fetches SET {delay} WHERE id = :id", id=held_up)  # noqa: S608
+
+    assert "noticed on" in sentences(shop)[0]
+
+
 @pytest.mark.proof
 def test_no_length_is_claimed_for_a_cut_that_only_one_check_saw(shop):
     play(shop, (-40, "Jackets $157"), (-28, "Jackets $121"), (0, "Jackets $157"))
