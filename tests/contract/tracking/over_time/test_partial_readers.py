@@ -10,7 +10,8 @@ import re
 import subprocess
 import sys
 from dataclasses import dataclass
-from io import StringIO
+from io import BytesIO, StringIO
+from zipfile import ZipFile
 
 import pytest
 from click.testing import CliRunner
@@ -27,6 +28,8 @@ from ppcfetch.reporting.messages.running_ads import with_running_ads
 from tests.contract.tracking.over_time.billed_rig import DAY, HOUR
 from tests.contract.tracking.over_time.steady_shop import MORNING, SHOP, Checker, SteadyShop
 from tests.contract.web.test_competitor_report import link_of
+from tests.support.links import store_as_earlier
+from tests.support.site import send
 from tests.support.waiting import wait_until
 
 pytestmark = pytest.mark.proof
@@ -463,3 +466,41 @@ def test_offers_warn_of_ads_whose_words_are_unread(start):
     assert re.search(r"The words of only 0 of \d{3} ads have been read", warning)
     assert "Checks may have missed ads of 1 domain." in warning
     assert readers.csv(offers.replace("?", ".csv?"))[-1]["headline"] == warning
+
+
+@pytest.mark.parametrize("layout", ["with_changes = true", "with_changes = false"])
+def test_a_link_without_a_stored_page_gives_minimums(start, layout):
+    readers = Readers(start, held_up_after_a_complete_check, MOSTLY_RUNNING)
+    link = readers.report()
+    store_as_earlier(readers.site.postgres, layout)
+
+    report = readers.text(link, "//article")
+
+    assert re.search(r"at least \d{3}", report)
+    assert CAUSES["delayed"] in report
+    assert not re.search(r"down from|none since|stopped advertising", report)
+
+
+@pytest.mark.parametrize(
+    ("produce", "reason"), [(held_up, "delayed"), (broke_off_twice, "short_list")]
+)
+def test_an_advertiser_its_evidence_and_its_brand_finding_admit_a_gap(start, produce, reason):
+    readers = Readers(start, lambda _checker: None, MOSTLY_RUNNING)
+    site, checker = readers.site, Checker(readers.site, MOSTLY_RUNNING, by_advertiser=True)
+    produce(checker)
+    page, brand = f"/advertisers/{checker.target}", "/brands/oak-shoes.example"
+    send(site.ada.browser, f"{brand}/settings", "/account", words="oak")
+    site.postgres.run(
+        "INSERT INTO brand_findings (alert_id, target, name, named, found_at)"
+        " SELECT id, :target, 'Oak', 'oak', now() FROM brand_alerts ON CONFLICT DO NOTHING",
+        target=checker.target,
+    )
+
+    texts = [readers.text(page + path) for path in ("", "/ads", "/evidence")]
+    with site.ada.get(f"{page}/evidence.zip") as file, ZipFile(BytesIO(file.data)) as evidence:
+        texts.append(evidence.read("index.html").decode())
+
+    assert [CAUSES[reason] in text for text in texts] == [True] * 4
+    assert leading_count(readers.text(page, "//h2[@id='running']"))[0]
+    assert readers.json(page)["all_ads"]["partial_reason"] == reason
+    assert "Its last check is incomplete." in readers.text(brand)
