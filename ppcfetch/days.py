@@ -44,7 +44,7 @@ def first_new_day(found_on: date, compared_on: date, *, after_gap: bool = False)
 
     That is 30 days before `found_on`, the day of the check that found the ad. After a long time
     without checks, it is the start of the week up to `compared_on`, the day of the previous check.
-    It is the same day if earlier checks may have missed ads (`after_gap`), as in a first check.
+    That week's start also applies if earlier checks may have missed ads (`after_gap`).
     """
     week_start = compared_on - RECENT_PERIOD + timedelta(days=1)
     return week_start if after_gap else min(found_on - MAX_LISTING_DELAY, week_start)

@@ -92,7 +92,7 @@ def read_countries(
     """
     task, checkpoint = run.lease.job.task, run.lease.job.checkpoint
     domain, placements = DomainName(task["domain"]), task.get("placements", countries)
-    if "times" not in checkpoint:  # a new job, or one begun by an earlier release
+    if "times" not in checkpoint:  # a new job, or a stored checkpoint without this key
         checkpoint = _initial_checkpoint(database, domain, window, task.get("ads"))
     remaining = [placement for placement in placements if placement not in checkpoint["shown"]]
     while remaining:

@@ -79,8 +79,8 @@ def session_token() -> str:
     """Return the token issued during this request, or else the cookie's. Empty if there is none."""
     if "new_token" in g:
         return str(g.new_token)
-    # Earlier releases put no port in the cookie's name. If the fallback picks up the token of
-    # another site on this host, it simply matches no session.
+    # Some browsers still hold a cookie without the port in its name. If the fallback picks up
+    # the token of another site on this host, it simply matches no session.
     return cookie(SESSION_COOKIE) or request.cookies.get(_prefixed_cookie_name(SESSION_COOKIE), "")
 
 

@@ -191,7 +191,7 @@ def _with_ids(feed: Feed) -> Iterator[tuple[str, FeedItem]]:
         if item.name:
             yield item.name, item
         elif legacy_until is not None and item.updated <= legacy_until:
-            # Earlier releases published this entry with its URL as the ID.
+            # Feed readers have stored this entry with its URL as the ID.
             yield item.address, item
         else:
             path = item.address.removeprefix(request.root_url)

@@ -43,7 +43,7 @@ def chapters_of(
     offered = {rival.domain: rival for rival in report.choices} if in_form else {}
     with_ads = [domain for domain, facts in report.facts.items() if facts.ads]
     rivals = [domain for domain in report.facts if domain != report.brief.client]
-    if not report.brief.with_acts:  # The author of this link from an old release saw only rows.
+    if not report.brief.with_acts:  # The author of this legacy link saw only rows.
         rivals = []
     first = report.brief.period.first
     with_news = [

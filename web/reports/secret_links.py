@@ -79,7 +79,7 @@ def _with_date_headings(corrections: Sequence[Correction]) -> Sequence[tuple[str
 
 
 def _show_legacy_link(secret: str) -> tuple[str, int]:
-    """Rebuild the report of a link from a release that stored no HTML, or respond with 404."""
+    """Rebuild the report of a link that has no stored page, or respond with 404."""
     brief, read = report_links().find(secret), services().catalogue.read
     if brief is None:
         return render_template("reports/shared.html", report=None), HTTPStatus.NOT_FOUND

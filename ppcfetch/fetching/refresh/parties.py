@@ -14,7 +14,9 @@ from dataclasses import dataclass, replace
 COMMAND = "command"
 IMPORT = "import"
 UNKNOWN = "unknown"
-"""A placeholder for a party that joined under an older release, or before the check continued."""
+"""A placeholder for a party that a stored job does not name.
+
+Such a job has no `wanted_by`, or the party joined before the check was continued."""
 
 
 def party_of(requester: str) -> str:

@@ -124,7 +124,7 @@ class Backup:
     revision: str
     made_at: str
     epoch: str | None = None
-    """The random ID of the database. Backups from before release 0.17.0 have none."""
+    """The random ID of the database. None if the backup's header lacks it."""
     rows: int = 0
     left_out: tuple[str, ...] = ()
     """Tables, views, columns and sequences that ppcfetch did not create."""
@@ -386,7 +386,7 @@ def _read_tables(
         or not isinstance(section.get("sequences"), dict)
     ):
         raise PpcFetchError(DAMAGED)
-    if not rows:  # Releases before 0.16.2 could copy the wrong schema.
+    if not rows:  # Some existing backups have copied the wrong schema.
         raise PpcFetchError("the backup holds no data: use another one")
     return rows, section["sequences"]
 

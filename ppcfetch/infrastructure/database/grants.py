@@ -294,7 +294,7 @@ def _replace_privileges(connection: Connection, login: str, purpose: LoginPurpos
         rights = f"USAGE, SELECT ON SEQUENCE {sequence.name}"
         if sequence.is_needed:
             statements.append(f"GRANT {rights} TO {role.quoted}")
-        else:  # Releases before 0.17.0 granted every sequence in the schema.
+        else:  # An existing login may have rights on every sequence in the schema.
             statements.append(f"REVOKE {rights} FROM {role.quoted} CASCADE")
     run_script(connection, ";".join(statements))
 

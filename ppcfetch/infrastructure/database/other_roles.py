@@ -13,7 +13,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.infrastructure.database.grants import run_script
 
 SHARED_ROLE = "ppcfetch_reader"
-"""The role through which releases before 0.17.0 read, in all installations on a server.
+"""The role that the first migration creates, and that all installations on a server share.
 
 The early migrations still let it read our whole schema. It is never dropped and keeps its members,
 because another installation may still use it.

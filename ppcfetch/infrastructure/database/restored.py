@@ -54,7 +54,7 @@ class RestoreNotice:
     made_at: datetime
     restored_at: datetime
     closes_site: bool = False
-    """False for a drill, and for a notice that was stored before release 0.17.0."""
+    """False for a drill, and for a stored notice without this key."""
 
     @classmethod
     def parse(cls, fact: str | None) -> "RestoreNotice | None":

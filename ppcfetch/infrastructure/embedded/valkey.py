@@ -90,7 +90,7 @@ class EmbeddedValkey(EmbeddedServer):
         if (self.folder / "data").exists():
             last_program = files.read(self.folder / PROGRAM_FILE)
             if last_program is None and wheels.has_wheel(wheels.VALKEY_PACKAGE):
-                return wheels.valkey_program()  # Release 0.2 ran no other, and kept no record.
+                return wheels.valkey_program()  # It wrote the data folders that have no record.
             if last_program is not None and os.access(last_program, os.X_OK):
                 return Path(last_program)
         return self._installed[0] if self._installed else None

@@ -55,7 +55,7 @@ UPDATE subscriptions SET problem = NULL, mail_failing_since = NULL,
     sent_at = CASE WHEN :sent THEN clock_timestamp() ELSE sent_at END
 WHERE id = :id
 """)
-# Notices saved by earlier releases have a time but no position. This derives the position.
+# Some notices in queued jobs have a time but no position. This derives the position.
 _SELECT_POSITION_AT = text("""
 SELECT coalesce(min(position) - 1, last_position()) FROM (
     SELECT position, known_at FROM events

@@ -2,7 +2,7 @@
 
 `layout` builds a notice, and `writing` renders it as e-mail, chat message or JSON. The notice is
 stored with its job, so that a retry sends the same content. It contains no secrets, and links are
-paths without the site's URL. Notices stored by earlier releases must stay readable.
+paths without the site's URL. Notices in queued jobs and backups must stay readable.
 """
 
 from collections.abc import Mapping
@@ -150,7 +150,7 @@ class Notice:
     more_data: Mapping[str, Any] = field(default_factory=dict, hash=False)
     """For webhooks: how many `data` and `findings` objects were omitted, and where to get them."""
     position: int | None = None
-    """The serial number of the last event covered; None in notices of earlier releases."""
+    """The serial number of the last event covered; None in some stored notices."""
     advertisers: tuple[str, ...] = ()
     """The IDs of the advertisers named, so that the notice is rebuilt if a name must be hidden."""
     watch_position: int = 0

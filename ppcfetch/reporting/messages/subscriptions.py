@@ -293,7 +293,7 @@ class Subscriptions:
             lock_user_limits(connection, user)
             parameters = {**self._parameters(connection, user, choice), "id": subscription_id}
             parameters["address"] = connection.scalar(_SELECT_ADDRESS, parameters)
-            # Duplicates that an earlier release has stored can still be edited.
+            # Duplicates that are already stored can still be edited.
             same_ids = connection.scalars(_SELECT_SAME, parameters).all()
             if same_ids and subscription_id not in same_ids:
                 raise _already_subscribed()

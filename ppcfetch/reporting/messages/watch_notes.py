@@ -82,7 +82,7 @@ def read_watch_notes(connection: Connection, subscription_id: int, user_id: int)
         connection, [notice.domain for notice in notices if notice.kind is WatchConcern.COST]
     )
     postponed = [notice.domain for notice in notices if notice.kind is WatchConcern.POSTPONED]
-    # Keep only first checks: release 0.12.0 also recorded postponed monthly checks.
+    # Keep only first checks: some stored notices are about postponed monthly checks.
     postponed = [check.domain for check in read_first_checks(connection, postponed)]
     # Each later assignment overrides the subject with a more important topic.
     subject = _("Watching has become dearer") if cost_note else _("A full check is postponed")

@@ -17,7 +17,7 @@ _ROW_QUOTATIONS_XPATH = "ancestor-or-self::li[1]//*[@class='quotation']"
 
 
 def has_clauses(body: HtmlElement) -> bool:
-    """Return whether a page's clauses name their grounds, as they do from 0.11.0 on."""
+    """Return whether a page's clauses name their grounds. `page_cuts` handles the others."""
     return body.find(".//*[@data-clauses]") is not None
 
 

@@ -74,7 +74,7 @@ def correct_page(
         for claim, correction in described
         if not (claim.kind in {FALL, IDLE} and claim.domain in domains_with_fall)
     }
-    # Pages from older releases do not mark their clauses, so `cut_claims` parses their text.
+    # Some stored pages do not mark their clauses, so `cut_claims` parses their text.
     (cut_clauses if has_clauses(body) else cut_claims)(body, losses.claims)
     return page.with_body(body), sorted(corrections)
 

@@ -151,7 +151,7 @@ def read_shops_of_report(connection: Connection, basis: Report) -> Sequence[Shop
     selection = OfferSelection(
         connection, domains, brief.period, brief.user_id, clients=[brief.client]
     )
-    # Links from earlier releases keep the lowest prices: their authors could untick no others.
+    # Legacy links without acts keep the lowest prices: their authors could untick no others.
     select = selection.current if brief.with_acts else selection.best
     # Both are keyed by (domain, topic). Pinned offers are added first, so that they lead.
     pins, rows = {}, {}

@@ -1,8 +1,8 @@
 """Create, open and revoke the secret links by which authors share client reports.
 
 A link stores the HTML that its author saw. If a price in it later proves to be misread, `open`
-returns the page without that claim, and with a correction. Legacy links, from earlier releases,
-store only the report's parameters (`Brief`), which `find` returns so that it can be rebuilt.
+returns the page without that claim, and with a correction. Legacy links have no stored page. They
+hold only the report's parameters (`Brief`), which `find` returns so that it can be rebuilt.
 
 PostgreSQL generates each secret, and queries use its hash, so the secret is in no statement that
 could be logged. It is stored unhashed, so that the author can copy the link again.

@@ -1,4 +1,4 @@
-"""Remove withdrawn claims from a report stored by release 0.9.0 or 0.10.0, by parsing its text.
+"""Remove withdrawn claims from a stored report that lacks `data-clauses`, by parsing its text.
 
 Suppose a row reports a launch and, after a semicolon, quotes one of its offers. If we withdraw the
 offer, only that clause goes. If we withdraw the launch, the row's opening claim, the whole row
@@ -6,7 +6,7 @@ goes, together with its summary sentence, its ad and the totals that count it.
 
 An element's `data-rests-on` lists its grounds, the keys of the claims that it depends on, such as
 `event:12`. The patterns and CSS classes here match stored HTML, and must not change.
-`corrections` calls this module for those old pages, and `clause_cuts` for later ones.
+`corrections` calls this module for those pages, and `clause_cuts` for all others.
 """
 
 import re

@@ -1,7 +1,7 @@
 """A client report's parameters (`Brief`), and the ad counts of the client and its rivals.
 
 `competitor_report` builds the full report on these counts. The simpler `Report` is shown only by
-legacy links: shared links from earlier releases, whose report is rebuilt on each visit. A report's
+legacy links: shared links without a stored page, whose report is rebuilt on each visit. A report's
 size is bounded, however long the user's domain list is.
 """
 

@@ -114,7 +114,7 @@ class Move:
 
     @property
     def is_small(self) -> bool:
-        """Whether a price changed only slightly. Only links from earlier releases use this."""
+        """Whether a price changed only slightly. Only legacy report links use this."""
         return (self.kind in PRICE_MOVES or self.changes_price) and self.size <= SMALL_CHANGE
 
 

@@ -20,9 +20,9 @@ from ppcfetch.tracking.shares.consent import FirstCheck, read_first_checks
 from ppcfetch.tracking.shares.share import DueDomain
 from ppcfetch.words import _, sanitise_text
 
-# One row per agreement whose domain is still only partly checked, for `AgreedAttempt`. `goes_first`
-# excludes agreements from before 0.12.0. `counted_searches` is how many of the job's searches have
-# already been deducted. `needs_consent` marks a check that has stopped at its spending limit.
+# One row per agreement whose domain is still only partly checked, for `AgreedAttempt`. Stored
+# agreements without `goes_first` are left out. `counted_searches` is how many of the job's searches
+# have already been deducted. `needs_consent` marks a check that has stopped at its spending limit.
 #
 # `is_read_all_stopped` is true if, since agreeing, the user has withdrawn consent from a check, or
 # has paid for a "Read all" that was cancelled or stopped with nobody's consent (`confirmed_by`).

@@ -35,8 +35,8 @@ MAX_CONSENT_DOMAINS = 200
 """The most domains that a user can agree to in one form. The inbox asks about the others."""
 
 # The watches of domains that have neither a complete check nor the watcher's agreement. Two things
-# count as agreement only while their check is active: clicking "Read all", and an agreement from
-# before 0.12.0 (`goes_first` false), which promised to delay no other watch.
+# count as agreement only while their check is active: clicking "Read all", and a stored agreement
+# without `goes_first`, which promised to delay no other watch.
 _UNAGREED = f"""
 SELECT user_id, domain, every, partly_read_at
 FROM ({WANTED_DOMAINS_SQL}) wanted JOIN domains USING (domain)
@@ -85,7 +85,7 @@ ON CONFLICT DO NOTHING
 """)
 
 # Deletes an enabled user's agreement once the domain is completely checked or no longer watched,
-# and any agreement from before 0.12.0 that no longer counts.
+# and any stored agreement without `goes_first` that no longer counts.
 _END_AGREEMENTS = text(f"""
 DELETE FROM watch_agreements WHERE (user_id, domain) IN (
     SELECT user_id, domain FROM watch_agreements JOIN users ON id = user_id AND disabled_at IS NULL

@@ -186,6 +186,7 @@ def _queued_by(row: Row[Any]) -> str | None:
 def _background_parties(row: Row[Any]) -> tuple[str, ...]:
     if row.wanted_by is not None:
         return tuple(row.wanted_by)
+    # Some stored jobs have no `wanted_by`, and `also_wanted` says only that others had joined.
     queued_by = _queued_by(row)
     # Stored imports may have `also_wanted` from a repeated import, which is not another party.
     has_others = row.is_promoted_by_command if queued_by == IMPORT else row.also_wanted

@@ -86,7 +86,7 @@ def attribute_acts(connection: Connection, events: list[Event], viewer: int | No
 
 
 def without_third_parties(events: Iterable[Event]) -> list[Event]:
-    """Drop third parties' acts, as report links of earlier releases did.
+    """Drop third parties' acts, for a report that must not show them.
 
     Stops and returns stay, but lose their advertiser and example ads.
     """

@@ -55,7 +55,7 @@ class BiggestEvents:
     kinds: Collection[Kind] = REPORTED_KINDS
     """The kinds that are wanted besides moves and acts."""
 
-    # Only report links that were created by earlier releases override these defaults.
+    # Only report links without a stored page override these defaults.
     with_acts: bool = True
     with_payers: bool = True
     """Whether to include the acts of third-party advertisers."""

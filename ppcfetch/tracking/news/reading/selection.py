@@ -162,7 +162,7 @@ class EventFilter:
     """A filter for events. An event must satisfy every limit that is set.
 
     Limits on the position or `known_after` select only news. Limits on days alone also select
-    backfilled events, which supersede the legacy events about whole headlines.
+    backfilled events, which supersede the stored events about whole headlines.
     """
 
     after: int | None = None
@@ -381,7 +381,7 @@ def _build_query(
 ) -> TextClause:
     """Fill a template's `{limits}` with the conditions for the named fields of `EventFilter`."""
     where = " AND ".join(_SPAN_CONDITIONS[name] for name in limits) or "true"
-    # A query by days skips the events that early releases wrote about whole headlines. A query for
+    # A query by days skips the stored events about whole headlines (`is_superseded`). A query for
     # news includes ads found too late to be new (`only_warns`) only if they are somebody else's.
     if not {"after", "known_after"}.intersection(limits):
         where += " AND NOT is_superseded"

@@ -301,7 +301,7 @@ class _Batch:
     def _event_columns(self, group: PendingGroup) -> dict[str, Any]:
         """Return the column values for a group's events, including whether they are news."""
         columns = self.usual | {"fetch": group.fetch_id, "is_news": group.pending not in INFERRED}
-        # An earlier release may have reported these ads, so backdate their events.
+        # Stored events may already have reported inherited ads, so backdate the new events.
         if group.pending == "inherited":
             columns["known_at"] = group.found_at or self._domain.now
             columns["position"] = self._connection.scalar(_SELECT_POSITION_AT, columns)

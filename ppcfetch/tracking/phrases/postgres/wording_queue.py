@@ -113,7 +113,8 @@ _RELEASE_INHERITED = text("""
 UPDATE wording_queue SET retry_at = NULL WHERE id = ANY(CAST(:ids AS bigint[])) AND is_inherited
 """)
 
-# If versions from the latest check must wait, an earlier release cannot have reported them either.
+# An *inherited* ad was queued by a migration, and stored events may have reported its words.
+# If its versions from the latest check must wait, they cannot have been reported yet.
 # Those from earlier checks may have been reported, before an unread ad was listed.
 _MARK_AS_NEWS = text("""
 UPDATE ad_versions SET pending = 'news'
