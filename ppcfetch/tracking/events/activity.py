@@ -158,7 +158,11 @@ def _count_and_store(
 def _completeness(gaps: Gaps, *, was_exact: bool) -> Completeness:
     """Return the days that a domain's gaps leave complete. None are, unless a check `was_exact`."""
     first_day, last_day = date.min, date.max
-    if gaps.gap_before:  # An ad counts as running for some days after it was last shown.
+    # The ads that a delayed first check lacks have probably moved to the top. Its chart stays, with
+    # every day marked as a minimum, unless the next check finds that the listing is short.
+    is_only_delayed = not (was_exact or gaps.stays_short)
+    if gaps.gap_before and not is_only_delayed:
+        # An ad counts as running for some days after it was last shown.
         first_day = archive_day(gaps.gap_before) + timedelta(days=LAG_DAYS + 1)
     if gaps.gap_after:
         last_day = archive_day(gaps.gap_after) if was_exact else date.min
