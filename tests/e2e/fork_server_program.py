@@ -19,6 +19,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
+import gunicorn.config
+
 import ppcfetch.cli
 from ppcfetch.cli import main
 from ppcfetch.domains.domain_name import DomainName
@@ -114,6 +116,8 @@ def fork(command: dict[str, Any]) -> int:
         os.setsid()  # as under `up`; Linux shares the cores between sessions
         os.execv = os.execve = run_module
         os.chdir(command["folder"])
+        # gunicorn would return to the folder of its import: the clone, whose .env has real keys.
+        gunicorn.config.Chdir.default = command["folder"]
         log = os.open(command["log"], os.O_WRONLY | os.O_CREAT | os.O_APPEND)
         nothing = os.open(os.devnull, os.O_RDONLY)
         for target, source in ((0, nothing), (1, log), (2, log)):
