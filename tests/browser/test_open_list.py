@@ -57,3 +57,14 @@ def test_a_link_shows_what_has_arrived_in_the_same_period(site, address, page):
 
     expect(page.get_by_role("heading", name="Later")).to_be_visible()
     expect(page).to_have_url(chosen)
+
+
+@pytest.mark.parametrize("width", [1200, 390])
+def test_a_date_with_its_year_stays_within_its_row(page, width):
+    page.set_viewport_size({"width": width, "height": 800})
+    page.goto("/lists/5")
+    date = page.locator(".inbox-events time").first
+    # Only dates of an earlier year have a year, so the test supplies one, whatever today is.
+    date.evaluate("date => date.textContent = '28 Sept 2025'")
+
+    assert date.evaluate("date => date.scrollWidth - date.clientWidth") == 0
