@@ -109,7 +109,10 @@ def _event_card(page: DomainPage, event: Event) -> _NewsCard:
             suffix += plural(day_count, " over {} day", " over {} days")
         if event.ads > 1:
             suffix += _(", counting any that have ended since")
-        line = replace(line, subject=count_ads(event.ads), rest=suffix)
+        ads = count_ads(event.ads)
+        if page.extent.is_lower_bound:
+            ads = _("At least {}").format(ads)
+        line = replace(line, subject=ads, rest=suffix)
     # Minor changes, routine new ads and events that may not be a top story get a minor card.
     is_major = is_update(event) and not event.is_only_listed
     return _NewsCard(line, label, *days, url, _example_ad(page, event), is_major)

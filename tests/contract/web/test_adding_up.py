@@ -201,6 +201,16 @@ def test_new_ads_of_several_days_say_how_many_days(site):
     ]
 
 
+def test_new_ads_are_a_minimum_while_the_listing_keeps_breaking_off(site):
+    check(site, *ads_of(OWNER, [0], 400, 20), at=ago(20))
+    check(site, *ads_of(OWNER, [0], 400), *ads_of(OWNER, (1, 2), first=12, last=10))
+    site.run("UPDATE domains SET stays_short = true")
+
+    assert latest_news(site.visitor(), PAGE) == [
+        "New ads: At least 2 ads began, counting any that have ended since"
+    ]
+
+
 @pytest.mark.parametrize(("removed", "is_marked"), [(2, False), (8, True)])
 def test_a_removal_that_the_chart_marks_last_is_among_the_latest(site, removed, is_marked):
     gone = ads_of(OWNER, range(20, 20 + removed), 400, 60)
