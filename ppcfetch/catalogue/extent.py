@@ -44,7 +44,7 @@ _CAUSES = {
 }
 _REMEDIES = {
     PartialReason.UNFINISHED: _("A check that runs to its end will find the other ads."),
-    PartialReason.SHORT_LIST: _("That ends when a check gets the whole list."),
+    PartialReason.SHORT_LIST: _("That ends when a full check gets the whole list."),
     PartialReason.DELAYED: _("The next check that runs without a break will catch up."),
     PartialReason.INTERRUPTED: _("Running ads are counted as of the last complete check."),
 }

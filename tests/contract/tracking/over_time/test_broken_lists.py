@@ -110,6 +110,26 @@ def test_a_list_that_stays_short_is_checked_as_usual_and_is_no_takedown(start):
     assert kinds_of_news(site) == ["tracking_began"]
 
 
+def test_the_page_names_the_kind_of_check_that_ends_a_short_list(start):
+    site = start("emulator", {"full_walk_days": 3})
+    site.shops[SHOP] = [Account(450, 50)]
+    break_off(site)
+    site.look_up(SHOP)
+    site.press(SHOP)
+    site.worker.work()
+    site.emulator.calls.behave_well()
+
+    site.worker.passes(2 * DAY)
+    site.look_up(SHOP)
+    assert site.checks(SHOP)[-1] == ("refresh", "done")
+    assert "That ends when a full check gets the whole list." in shown(site)
+
+    site.worker.passes(2 * DAY)
+    site.look_up(SHOP)
+    assert site.checks(SHOP)[-1] == ("full", "done")
+    assert "keeps breaking off" not in shown(site)
+
+
 def test_a_new_advertiser_is_told_at_once_and_only_once(start):
     site = watched(start, Account(450, 350))
     before = count(site).running_ads
