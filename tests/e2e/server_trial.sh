@@ -1,8 +1,10 @@
 #!/bin/sh
 # Follow docs/install.md on a fresh Debian in a container, and check the site that results.
 # Pebble issues the certificate and the emulator is the provider. It tries the last commit.
+# A user's API key, secret links and subscription must survive each installation and restore.
 # SUITE=trixie takes Debian 13 instead of 12. FROM=COMMIT installs that older release first, updates
-# it, and returns to it by a backup in the end. A breaking upgrade is first made to fail.
+# it, and returns to it by a backup in the end. A breaking upgrade is first made to fail, and is then
+# made with one check half done and another queued.
 #
 # Run it with `make trial`; CI does not. It needs root, Debian's debootstrap and systemd-container,
 # access to Debian's and Python's packages (MIRROR and PIP_INDEX_URL choose other servers), and 2 GB.
@@ -12,7 +14,7 @@ set -eu
 cd "$(dirname "$0")/../.."
 
 ports='80 443 5432 6379 6380 8000 12525 14000 15000'
-site=ppc.agency.example email=operator@agency.example password=long-enough-for-a-trial
+site=ppc.agency.example email=operator@agency.example user=ann@agency.example password=long-enough-for-a-trial
 suite=${SUITE:-bookworm} source=/opt/ppcfetch/source
 acme=https://localhost:14000/dir
 
@@ -38,16 +40,59 @@ as_operator() {
 }
 run_installer() { as_operator $source/deploy/install --site $site --acme-server $acme "$@"; }
 
-check_site() {
+# Post fields to the second path with the token of the page at the first, and print the resulting page.
+submit() {
+    page=https://$site$1 action=https://$site$2 && shift 2
+    token=$(visit "$page" | sed -n 's/.*name="csrf_token" value="\([^"]*\)".*/\1/p' | head -n 1)
+    [ -n "$token" ] || fail "there is no form at $page with Pebble's certificate"
+    visit --location -e "$page" -d "csrf_token=$token" "$@" "$action"
+}
+sign_in() {
     inside rm -f /root/cookies
-    token=$(visit https://$site/login | sed -n 's/.*name="csrf_token" value="\([^"]*\)".*/\1/p')
-    [ -n "$token" ] || fail "there is no sign-in form over https with Pebble's certificate"
-    visit -o /dev/null -e https://$site/login -d "csrf_token=$token" -d email=$email -d password=$password https://$site/login
+    submit /login /login -d "email=$1" -d password=$password >/dev/null
+}
+newest_backup() { inside sh -c 'ls -t /var/backups/ppcfetch-? | head -n 1'; }
+run_nightly_backup() {
+    inside systemctl is-active --quiet ppcfetch-backup.timer || fail "the timer of backups is off"
+    inside systemctl start ppcfetch-backup || fail "the nightly backup failed"
+}
+
+check_site() {
+    sign_in $email
     [ "$(visit -o /dev/null -w '%{http_code}' https://$site/ops)" = 200 ] || fail "the operator cannot sign in"
     for unit in ppcfetch-web ppcfetch-worker@interactive ppcfetch-worker@bulk; do
         inside systemctl is-active --quiet $unit || fail "$unit is not active"
     done
-    inside sh -c 'ppcfetch restore --check /var/backups/ppcfetch-?' || fail "there is no sound backup"
+    inside ppcfetch restore --check "$(newest_backup)" || fail "there is no sound backup"
+}
+
+visit_signed_out() { inside curl -sS -m 30 --cacert /root/issuer.pem "$@"; }
+status_of() { visit_signed_out -o /dev/null -w '%{http_code}' "$@"; }
+# Each process of the site learns within seconds that the site is open.
+opens_reports() { for _ in $(seq 20); do [ "$(status_of "$report_link")" = 200 ] || return; done; }
+api() { path=$1 && shift && visit_signed_out --fail -H "Authorization: Bearer $key" "$@" "https://$site/api/v1$path"; }
+first_match() { grep -Eo "$1" | head -n 1 | grep . || fail "the page has nothing like $1"; }
+list_has_offers() { visit https://$site/lists/1 | grep /lists/1/offers/address; }
+add_user_data() {
+    inside sh -c "echo $password | ppcfetch user add $user"
+    inside timeout 200 ppcfetch fetch --wait ads-20.example || fail "nothing is checked"
+    sign_in $user
+    key=$(submit /account /account/keys -d name=script -d may_request=on | first_match 'ppcfetch_[A-Za-z0-9_-]{40,}')
+    submit /lists/new /lists -d name=Alder -d domains=ads-20.example -d rivals=sofa-foundry.example -d watch=on >/dev/null
+    wait_for list_has_offers
+    report_link=$(submit /lists/1 /lists/1/report/links -d client=ads-20.example -d comment=Well+done \
+        -d "from=$(date -d '-9 days' +%F)" -d "to=$(date -d '-2 days' +%F)" |
+        first_match "https://$site/reports/[0-9a-f]{32}")
+    csv_link=$(submit /lists/1 /lists/1/offers/address | first_match "https://$site/reports/[0-9a-f]{32}/offers.csv")
+    feed_link=https://$site$(visit https://$site/ | first_match '/watch/[0-9a-f-]{36}\.atom')
+    submit /messages /messages -d channel=mail -d time=daily >/dev/null
+}
+check_user_data() {
+    api /lists | grep -q Alder || fail "the API key does not show the list"
+    visit_signed_out "$report_link" | grep -q 'Well done' || fail "the report's link does not work"
+    for link in "$csv_link" "$feed_link"; do [ "$(status_of "$link")" = 200 ] || fail "$link does not work"; done
+    sign_in $user
+    visit https://$site/messages | grep -q /messages/1/delete || fail "the subscription is missing"
 }
 
 sql() { inside runuser -u postgres -- psql -XAtq "$@" 2>/dev/null; }
@@ -62,7 +107,25 @@ refuses_backup() {
 }
 
 schema() { sql ppcfetch -c 'SELECT version_num FROM alembic_version'; }
-ads() { sql ppcfetch -c 'SELECT count(*) FROM ads'; }
+ads() { sql ppcfetch -c "SELECT count(*) FROM ads WHERE domain = '$1'"; }
+has_ads() { [ "$(ads "$1")" -gt 0 ]; }
+state_of_check() { sql ppcfetch -c "SELECT state FROM fetches WHERE domain = '$1'"; }
+has_checked() { [ "$(state_of_check "$1") $(ads "$1")" = "done $2" ]; }
+# The archive is slow meanwhile, so that the workers stop long before the last page.
+leave_checks_unfinished() {
+    curl -fsS -o /dev/null -X PUT -d '{"latency_ms": 5000}' "$archive/_emulator/behaviour"
+    api /domains/ads-1500.example/checks -X POST -o /dev/null
+    wait_for has_ads ads-1500.example
+    inside systemctl stop 'ppcfetch-worker@*'
+    curl -fsS -o /dev/null -X DELETE "$archive/_emulator/behaviour"
+    api /domains/ads-40.example/checks -X POST -o /dev/null
+    [ "$(state_of_check ads-1500.example) $(state_of_check ads-40.example)" = 'active active' ] ||
+        fail "the two checks are not waiting"
+}
+wait_for_unfinished_checks() {
+    wait_for has_checked ads-1500.example 1500
+    wait_for has_checked ads-40.example 40
+}
 # Expect the installer to fail with the given words, and then return as it advises.
 upgrade_fails() {
     ! run_installer >"$work/upgrade.log" 2>&1 || fail "the upgrade went ahead"
@@ -164,7 +227,6 @@ if [ -n "${FROM:-}" ]; then
     inside git -C $source checkout --quiet "$older"
     run_installer || fail "the older installer failed"
     inside git -C $source checkout --quiet -
-    inside timeout 200 ppcfetch fetch --wait ads-20.example || fail "nothing is checked"
     old_schema=$(schema)
 else
     step "Refusing a system without a recent PostgreSQL"
@@ -179,6 +241,12 @@ else
     run_installer || fail "the installer failed"
 fi
 check_site
+
+step "Using the site, and making the nightly backup"
+add_user_data
+check_user_data
+run_nightly_backup
+inside cp "$(newest_backup)" /root/backup
 
 is_breaking=''
 if [ -n "${FROM:-}" ] && git diff "$FROM" HEAD -- migrations/versions | grep -q "^+.*'oldest release'"; then
@@ -203,6 +271,9 @@ if [ -n "${FROM:-}" ] && git diff "$FROM" HEAD -- migrations/versions | grep -q 
     sql ppcfetch -c 'ALTER TABLE alembic_version DROP CONSTRAINT stays'
     inside git -C $source checkout --quiet -
     check_site
+
+    step "Leaving one check half done and another queued"
+    leave_checks_unfinished
 fi
 
 step "Installing again, after its owner's edits and a change of Python"
@@ -218,6 +289,9 @@ cmp "$root/etc/ppcfetch/settings" "$work/settings" || fail "the second run chang
 [ "$(grep -c 'proxy_http_version 1.1\|visitors 77' "$nginx_site")" = 2 ] || fail "$(cat "$nginx_site")"
 ! inside nginx -t 2>&1 | grep warn || fail "nginx warns"
 check_settings
+[ -z "$is_breaking" ] || wait_for_unfinished_checks
+check_user_data
+run_nightly_backup
 check_site
 inside ppcfetch mail test $email || fail "no mail is sent"
 inside ppcfetch doctor >"$work/doctor.log" || true
@@ -252,7 +326,7 @@ wait_for has_new_certificate
 check_site
 
 step "Refusing a damaged backup, also after a run without it"
-inside sh -c 'cp /var/backups/ppcfetch-? /root/backup && head -c 2000 /root/backup >/root/damaged'
+inside sh -c 'head -c 2000 /root/backup >/root/damaged'
 before=$(first_account)
 drop_database
 refuses_backup /root/damaged 'incomplete or damaged'
@@ -274,6 +348,13 @@ check_site
 for _ in 1 2; do restore_by_manual /root/backup || fail "the restore failed"; done
 check_site
 
+step "Opening the restored site"
+[ "$(status_of "$report_link")" = 503 ] || fail "the restored site is not closed"
+submit /ops /ops/restore/dismiss >/dev/null
+wait_for opens_reports
+check_user_data
+run_nightly_backup
+
 if [ -n "${FROM:-}" ]; then
     step "Returning to $FROM as the manual says"
     way_back=/root/backup
@@ -282,12 +363,15 @@ if [ -n "${FROM:-}" ]; then
     restore_by_manual "$way_back" || fail "the restore failed"
     [ "$(schema)" = "$old_schema" ] || fail "the schema is not the old one"
     if [ -n "$is_breaking" ]; then
-        [ "$(ads)" = 27 ] || fail "the backup does not hold the ads from just before the upgrade"
+        [ "$(ads ads-7.example)" = 7 ] || fail "the backup does not hold the ads from just before the upgrade"
         [ "$(find "$root/var/backups" -name 'ppcfetch-before-upgrade-*' | wc -l)" = 3 ] ||
             fail "an attempt has not kept a backup of its own"
+        wait_for_unfinished_checks
     fi
     inside timeout 200 ppcfetch fetch --wait ads-5.example || fail "the old release checks nothing"
     check_settings
+    check_user_data
+    run_nightly_backup
     check_site
 fi
 
