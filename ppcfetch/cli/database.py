@@ -221,8 +221,8 @@ def _write_backup(url: str, file: Path) -> tuple[Backup, int]:
         summary = back_up(url, cast("IO[bytes]", writer))
     if older.kept_as:
         click.echo(
-            f"The older file is kept as {older.kept_as}, because it is damaged or may be the backup"
-            " of another database. Delete it when you no longer need it.",
+            f"The older file is kept as {older.kept_as}, because it is from before release 0.17.0,"
+            " of another database, or damaged. Delete it when you no longer need it.",
             err=True,
         )
     return summary, writer.size

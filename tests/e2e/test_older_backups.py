@@ -72,7 +72,7 @@ def test_every_other_backup_is_kept_under_an_unused_name(back_up, compose, file)
 
     for number, content in enumerate(others, 1):
         file.write_bytes(content)
-        assert f"kept as {file}.kept-{number}," in back_up(file)
+        assert f"as {file}.kept-{number}, because it is from before release 0.17.0" in back_up(file)
 
     assert [kept.read_bytes() for kept in sorted(file.parent.glob("*.kept-*"))] == others
     assert [epoch_of(file)] == compose.sql("SELECT value FROM facts WHERE name = 'epoch'")
