@@ -1011,7 +1011,7 @@ COMMENT ON TABLE ad_details IS 'One row holds the data from one ad''s detail pag
 
 COMMENT ON COLUMN ad_details.read_at IS 'When the ad''s detail page was last downloaded.';
 
-COMMENT ON COLUMN ad_details.details IS 'The data from the ad''s detail page, as JSON. Gaps in the latest download are filled from earlier downloads. AdDetails in ppcfetch/archive/details.py explains the keys.';
+COMMENT ON COLUMN ad_details.details IS 'The data from the ad''s detail page, as JSON. Gaps in the latest download are filled from earlier downloads. docs/database.md says where the keys are explained.';
 
 COMMENT ON COLUMN ad_details.summary IS 'The part of the ad''s details that exports and the API provide, as JSON: its topic, its audience targeting and its impressions by country. Null if no summary has been stored.';
 
@@ -1064,7 +1064,7 @@ COMMENT ON COLUMN ad_versions.ad_began_on IS 'The day on which the ad was first 
 
 COMMENT ON COLUMN ad_versions.ad_stopped_on IS 'The day on which a stopped ad was last shown, copied from the table ads. An ad counts as stopped after more than 7 days without being shown. Null if the ad has not stopped or has resumed, or if this text is waiting to be analysed.';
 
-COMMENT ON COLUMN ad_versions.pending IS 'Marks a text that is waiting to be analysed for new offers and price changes, and says how to report the results: for example, "news" notifies users, and "past" only adds to the history. ppcfetch/tracking/phrases/postgres/pending.py explains all values. Null if no analysis is due.';
+COMMENT ON COLUMN ad_versions.pending IS 'Marks a text that is waiting to be analysed for new offers and price changes, and says how to report the results: for example, "news" notifies users, and "past" only adds to the history. docs/database.md says where all values are explained. Null if no analysis is due.';
 
 COMMENT ON COLUMN ad_versions.picture IS 'The hash of the picture from which OCR read the text when this row was created, or a placeholder if that picture was no longer known. Null if the text needed no OCR then.';
 
@@ -1472,17 +1472,17 @@ COMMENT ON COLUMN fetches.is_doubted IS 'True if the check found none or almost 
 
 COMMENT ON COLUMN fetches.needs_consent IS 'True if the check stopped with ads still unread, normally at its spending limit. If it is the domain''s latest check, it can continue once somebody agrees to the cost.';
 
-COMMENT ON COLUMN fetches.broke_off IS 'True if Google''s list of ads ended below its total, or had an unusable page; see ppcfetch/fetching/refresh/reading.py. The check then ends as "partial", or as "done" if the previous check broke off too.';
+COMMENT ON COLUMN fetches.broke_off IS 'True if Google''s list of ads ended below its total, or had an unusable page. The check then ends as "partial", or as "done" if the previous check broke off too.';
 
 COMMENT ON COLUMN fetches.promoted_at IS 'The time from which the check counts towards the usage limits of the user in promoted_by. If promoted_by is null, it is when the check was given priority from the command line. Null if neither is recorded.';
 
-COMMENT ON COLUMN fetches.promoted_by IS 'A user (users.id) whose usage limits the check counts towards, in addition to asked_by. This user either asked for a background check to get priority, or pays for part of the check (see ppcfetch/fetching/refresh/postgres/handover.py). Null if there is no such user.';
+COMMENT ON COLUMN fetches.promoted_by IS 'A user (users.id) whose usage limits the check counts towards, in addition to asked_by. This user either asked for a background check to get priority, or pays for part of the check. Null if there is no such user.';
 
 COMMENT ON COLUMN fetches.promoted_from IS 'The check''s previous requester (jobs.requester), saved when a background check gets priority because a user opens the domain''s page. A value here means that the user in promoted_by only visited the page, rather than asking for priority. Null if no such visitor is recorded.';
 
 COMMENT ON COLUMN fetches.as_of IS 'When a delayed check read the top of Google''s list of ads. Its result describes that time. Null if the result describes finished_at, or if the check has not ended.';
 
-COMMENT ON COLUMN fetches.has_recent_gap IS 'True if the check may have missed running ads, so that it proves nothing about ads that have stopped or gone; see ppcfetch/fetching/refresh/reading.py.';
+COMMENT ON COLUMN fetches.has_recent_gap IS 'True if the check may have missed running ads, so that it proves nothing about ads that have stopped or gone.';
 
 COMMENT ON COLUMN fetches.fills_gap IS 'True if the check has read ads that earlier complete checks had missed. Old ads that it finds are not new.';
 
@@ -1661,7 +1661,7 @@ CREATE TABLE domain_activity (
     rules smallint DEFAULT 0 NOT NULL
 );
 
-COMMENT ON TABLE domain_activity IS 'One row holds a domain''s number of running ads and a year of daily counts for its charts. The row is normally recalculated after each complete check of the domain''s ads; see ppcfetch/tracking/events/activity.py.';
+COMMENT ON TABLE domain_activity IS 'One row holds a domain''s number of running ads and a year of daily counts for its charts. The row is normally recalculated after each complete check of the domain''s ads.';
 
 COMMENT ON COLUMN domain_activity.fetch_id IS 'The check after which the domain''s ads were counted (fetches.id).';
 
@@ -1673,11 +1673,11 @@ COMMENT ON COLUMN domain_activity.tracked_from IS 'The day of the domain''s firs
 
 COMMENT ON COLUMN domain_activity.last_shown_on IS 'The last day on which Google showed any of the domain''s ads that are still in its ad archive, in US Pacific time. Null if none of them was shown in the year up to checked_on.';
 
-COMMENT ON COLUMN domain_activity.series IS 'The daily numbers of running, started and ended ads for the year up to checked_on, as JSON. Activity in ppcfetch/activity/levels.py explains the series.';
+COMMENT ON COLUMN domain_activity.series IS 'The daily numbers of running, started and ended ads for the year up to checked_on, as JSON. docs/database.md says where the series are explained.';
 
-COMMENT ON COLUMN domain_activity.running IS 'The number of the domain''s running ads for each advertiser and format, as JSON, with the search conditions that pages use to list those ads. RunningAds in ppcfetch/activity/running.py explains the keys. Null or out of date if an older release made the latest count.';
+COMMENT ON COLUMN domain_activity.running IS 'The number of the domain''s running ads for each advertiser and format, as JSON, with the search conditions that pages use to list those ads. docs/database.md says where the keys are explained. Null or out of date if an older release made the latest count.';
 
-COMMENT ON COLUMN domain_activity.rules IS 'The version of the counting code that produced this row (COUNTING_RULES in ppcfetch/tracking/events/activity.py). Workers recalculate rows that have an older version.';
+COMMENT ON COLUMN domain_activity.rules IS 'The version of the counting code that produced this row. Workers recalculate rows that have an older version.';
 
 CREATE TABLE domain_advertisers (
     domain text NOT NULL COLLATE "C",
@@ -1825,11 +1825,11 @@ COMMENT ON COLUMN events.fetch_id IS 'The check of the domain''s ads to which th
 
 COMMENT ON COLUMN events.known_at IS 'When ppcfetch learnt of the event. This can be long after the day on which it happened.';
 
-COMMENT ON COLUMN events.ads IS 'The number of ads that the event is about, such as the ads that started, were removed or show a new price. It is 0 for the kind "advertiser_quiet", which counts no ads. The class Kind in ppcfetch/news_kinds.py describes each kind of event.';
+COMMENT ON COLUMN events.ads IS 'The number of ads that the event is about, such as the ads that started, were removed or show a new price. It is 0 for the kind "advertiser_quiet", which counts no ads.';
 
 COMMENT ON COLUMN events.day IS 'The day on which the event happened, in US Pacific time. Some events happen only after a waiting period: for example, an "advertiser_quiet" event is dated 30 days after the advertiser''s ads were last shown.';
 
-COMMENT ON COLUMN events.away_since IS 'For an event about an absence or a return, the day from which the absence is counted. This is the last day on which the advertiser or the ad text was shown, or the day on which the domain''s ads were removed from Google''s ad archive. Null for kinds of event that record no such day; see Kind in ppcfetch/news_kinds.py.';
+COMMENT ON COLUMN events.away_since IS 'For an event about an absence or a return, the day from which the absence is counted. This is the last day on which the advertiser or the ad text was shown, or the day on which the domain''s ads were removed from Google''s ad archive. Null for kinds of event that record no such day.';
 
 COMMENT ON COLUMN events.read_ads IS 'The download limit, in ads per domain (PPCFETCH_PREVIEWS), when this change in ad text was found. It is recorded only if the domain had more active ads than the limit, to warn that the event may be based on only some of them. Null if there is no such warning, and for other kinds of event.';
 
@@ -1839,7 +1839,7 @@ COMMENT ON COLUMN events.is_doubted IS 'True if the event reports a change in ad
 
 COMMENT ON COLUMN events.domain IS 'The domain whose ads the event is about, or the advertiser''s ID if an advertiser was looked up directly (domains.domain).';
 
-COMMENT ON COLUMN events.kind IS 'The type of event, such as "new_ads", "advertiser_active", "ads_launched" or "wording_changed". Kind in ppcfetch/news_kinds.py explains all values.';
+COMMENT ON COLUMN events.kind IS 'The type of event, such as "new_ads", "advertiser_active", "ads_launched" or "wording_changed". docs/database.md says where all values are explained.';
 
 COMMENT ON COLUMN events.advertiser_id IS 'The advertiser that the event is about, or whose ads serve as its examples (advertisers.advertiser_id). Null if the event concerns only the domain as a whole.';
 
@@ -1849,15 +1849,15 @@ COMMENT ON COLUMN events.old_creative_id IS 'For a change in ad text, the ID of 
 
 COMMENT ON COLUMN events.is_offer IS 'True if the event is about ad text that contains an amount or an offer, such as a price, a discount or free delivery.';
 
-COMMENT ON COLUMN events.move IS 'The details of a change in ad text, as JSON: its kind, such as "price_cut", and the IDs of the new and old text in the table phrases. Move in ppcfetch/tracking/phrases/moves.py explains the keys. Null for other events, and for text changes stored by early releases.';
+COMMENT ON COLUMN events.move IS 'The details of a change in ad text, as JSON: its kind, such as "price_cut", and the IDs of the new and old text in the table phrases. docs/database.md says where the keys are explained. Null for other events, and for text changes stored by early releases.';
 
 COMMENT ON COLUMN events.is_superseded IS 'True if the event is left out of the domain''s history. Either it was withdrawn as wrong, or it is a text change that an early release stored in a form that has since been replaced.';
 
 COMMENT ON COLUMN events.is_withdrawn IS 'True if ppcfetch has retracted the event, because newer data or improved detection rules no longer support it.';
 
-COMMENT ON COLUMN events.is_undone IS 'True if the event reported the removal of a domain''s ads from Google''s ad archive (kind "taken_down"), and a later check concluded that the ads are back. ppcfetch/tracking/events/checks.py has the rule for how many ads must return.';
+COMMENT ON COLUMN events.is_undone IS 'True if the event reported the removal of a domain''s ads from Google''s ad archive (kind "taken_down"), and a later check concluded that the ads are back.';
 
-COMMENT ON COLUMN events.act IS 'The figures behind an event about the amount of advertising, such as "ads_launched" or "ads_stopped", as JSON: for example, the number of running ads before and after. Act in ppcfetch/activity/acts.py explains the keys. Null for other events.';
+COMMENT ON COLUMN events.act IS 'The figures behind an event about the amount of advertising, such as "ads_launched" or "ads_stopped", as JSON: for example, the number of running ads before and after. docs/database.md says where the keys are explained. Null for other events.';
 
 COMMENT ON COLUMN events.only_warns IS 'True for a "new_ads" event whose ads started too long ago to be announced as new, but which can still warn that a third party runs ads to the domain. The event is announced only to users for whom the advertiser is marked as "somebody else" (see the table verdicts).';
 
@@ -2012,11 +2012,11 @@ COMMENT ON COLUMN jobs.discarded_at IS 'When an operator dismissed the permanent
 
 COMMENT ON COLUMN jobs.admitted IS 'True once the job has been released to the workers through Redis, and false while it waits for its turn. Only a few jobs are released at a time, so that one user''s many jobs cannot hold up everybody else''s.';
 
-COMMENT ON COLUMN jobs.checkpoint IS 'The job''s saved progress as a JSON object, from which its next run resumes. The keys depend on the kind of job; see ppcfetch/queue/job.py.';
+COMMENT ON COLUMN jobs.checkpoint IS 'The job''s saved progress as a JSON object, from which its next run resumes. The keys depend on the kind of job. docs/database.md says where they are explained.';
 
 COMMENT ON COLUMN jobs.subject IS 'A label for lists and logs that says what the job is about, such as a domain or an ad''s ID.';
 
-COMMENT ON COLUMN jobs.task IS 'The job''s parameters as a JSON object, such as the domain to fetch. The keys depend on the kind of job; see ppcfetch/queue/job.py.';
+COMMENT ON COLUMN jobs.task IS 'The job''s parameters as a JSON object, such as the domain to fetch. The keys depend on the kind of job. docs/database.md says where they are explained.';
 
 COMMENT ON COLUMN jobs.requester IS 'On whose behalf the job is queued, such as "user:7" for user 7, or "schedule:7" for that user''s automatic checks. The queue serves requesters round-robin.';
 
@@ -2030,9 +2030,9 @@ COMMENT ON COLUMN jobs.searches IS 'The number of billable searches that the job
 
 COMMENT ON COLUMN jobs.max_searches IS 'The most billable searches that the job may use at a paid data provider. If it is null or below the site''s default limit per job, that default applies.';
 
-COMMENT ON COLUMN jobs.payer IS 'Who is charged for the job''s searches at a paid data provider: a user''s ID as text, such as "7", or "command" for the command line. Null means that whoever requested the work is charged; see ppcfetch/fetching/permits/meter.py.';
+COMMENT ON COLUMN jobs.payer IS 'Who is charged for the job''s searches at a paid data provider: a user''s ID as text, such as "7", or "command" for the command line. Null means that whoever requested the work is charged.';
 
-COMMENT ON COLUMN jobs.wait_reason IS 'A machine-readable code for why the job was postponed or has to be retried, such as "daily_allowance" if a user had no searches left that day. It can remain after the wait is over. WaitReason in ppcfetch/errors.py lists the codes. Null if no code was recorded, or if it was cleared, for example when the job saved progress.';
+COMMENT ON COLUMN jobs.wait_reason IS 'A machine-readable code for why the job was postponed or has to be retried, such as "daily_allowance" if a user had no searches left that day. It can remain after the wait is over. docs/database.md says where the codes are explained. Null if no code was recorded, or if it was cleared, for example when the job saved progress.';
 
 COMMENT ON COLUMN jobs.process_key IS 'The key of the PostgreSQL advisory lock that the job''s worker process holds while it is alive. If the lock disappears, other workers can take over the job early. Null if no worker has recorded a key.';
 
@@ -2443,7 +2443,7 @@ COMMENT ON COLUMN phrases.is_variant IS 'True if the phrase repeats a known offe
 
 COMMENT ON COLUMN phrases.place IS 'The part of the ad in which the phrase appears: "headline", "description" or "further title" (such as a sitelink).';
 
-COMMENT ON COLUMN phrases.terms IS 'What the phrase offers, such as a price of $80, as JSON. Terms in ppcfetch/text/prices/terms.py explains the keys. Null if the phrase contains no offer or amount.';
+COMMENT ON COLUMN phrases.terms IS 'What the phrase offers, such as a price of $80, as JSON. docs/database.md says where the keys are explained. Null if the phrase contains no offer or amount.';
 
 COMMENT ON COLUMN phrases.name_id IS 'Another phrase of the domain (phrases.id) that is quoted with this one to give it context, usually the ad''s whole headline. Null if the phrase is quoted alone.';
 
@@ -2657,7 +2657,7 @@ COMMENT ON TABLE report_pages IS 'One row is the HTML snapshot of a shared repor
 
 COMMENT ON COLUMN report_pages.style IS 'The stylesheet with which the snapshot is displayed (report_styles.hash).';
 
-COMMENT ON COLUMN report_pages.markup IS 'The HTML body of the report, with numbered placeholders such as {7} in place of its texts. ppcfetch/reporting/reports/stored_page.py explains the format.';
+COMMENT ON COLUMN report_pages.markup IS 'The HTML body of the report, with numbered placeholders such as {7} in place of its texts. docs/database.md says where the format is explained.';
 
 COMMENT ON COLUMN report_pages.texts IS 'The texts for the numbered placeholders in markup, beginning with the page''s title. They are stored separately so that a hidden advertiser name can be erased without touching the HTML.';
 
@@ -2963,7 +2963,7 @@ COMMENT ON COLUMN subscriptions.sent_at IS 'When the mail server or webhook last
 
 COMMENT ON COLUMN subscriptions.problem IS 'The error from a failed notification, for display to the user. Null if none is recorded. It is cleared when a later attempt succeeds or finds nothing to send, or when the user resumes the subscription.';
 
-COMMENT ON COLUMN subscriptions.chosen_at IS 'When the user created the subscription, or last changed which list it covers. It is used to tell which domains are new to the subscription (see ppcfetch/reporting/messages/scope.py). Null if the time is unknown.';
+COMMENT ON COLUMN subscriptions.chosen_at IS 'When the user created the subscription, or last changed which list it covers. It is used to tell which domains are new to the subscription. Null if the time is unknown.';
 
 COMMENT ON COLUMN subscriptions.told_position IS 'The serial number (events.position) up to which news has been processed for this subscription. The next notification continues after it.';
 
