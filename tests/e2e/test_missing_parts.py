@@ -7,7 +7,7 @@ from tests.support.waiting import wait_until
 
 
 @pytest.mark.proof
-def test_an_export_says_that_a_stopped_check_has_only_the_newest_ads(deployment):
+def test_an_export_says_that_a_stopped_check_lacks_ads(deployment):
     deployment.settings["PPCFETCH_ASK_ABOVE_PAGES"] = "1"
     deployment.start_worker()
     deployment.ask("ads-350.example", "ads-5.example")
@@ -16,7 +16,7 @@ def test_an_export_says_that_a_stopped_check_has_only_the_newest_ads(deployment)
 
     _, output = deployment.run("export", "--all")
 
-    assert "ads-350.example: no check is complete, so this covers only the newest 100 ads" in output
+    assert "ads-350.example: some ads may be missing, because no check is complete yet" in output
     assert "ads-5.example:" not in output
 
 

@@ -139,7 +139,8 @@ class Reader:
             for row in page.xpath(f"//{of_class('sorted')}//tbody/tr[th]"):
                 if seen := self._seen_of(texts(row, "th")[0]):
                     [cell] = texts(row, "td[contains(@data-after, 'running')]")
-                    assert int(cell.split()[0]) == seen.count(seen.checked_on)
+                    count = int(cell.removeprefix("at least ").split()[0])
+                    assert count == seen.count(seen.checked_on)
 
     def _read_averages_in_file(self, query, first, last):
         file = self.get(f"{self.player.list_path}/domains.csv{query}").text.lstrip("\ufeff")

@@ -37,7 +37,7 @@ DROPPED = {
 }
 """What only older processes used. Earlier migrations have moved what users had stored there."""
 AS_BEFORE = {"checkpoint": "checkpoint - 'reading' - 'rereading' - 'read_at'"}
-"""Columns without what an upgrade adds to them."""
+"""Columns without what migration 0085 adds to them."""
 RENEWED = {
     "facts": {"value"},
     "jobs": {"task"},
@@ -71,13 +71,15 @@ def flipped(seed):
 
 def assert_every_row_is_stored(connection, content, *, but, empty=(), hidden=""):
     """`hidden` is a name that an operator has hidden, and that the upgrade erases in reports."""
+    header = json.loads(gzip.decompress(content).partition(b"\n")[0])
+    as_before = AS_BEFORE if header["revision"] < "0085" else {}
     for name, columns, written in tables(content):
         is_erased = hidden and name in {"reports", "report_choices"}
         rows = [one.replace(hidden, "[…]") for one in written] if is_erased else written
         assert rows or name in empty, name
         if name not in {*but, *ENDED, *DROPPED_TABLES}:
             kept = [column for column in columns if column not in DROPPED.get(name, ())]
-            query = f"SELECT {', '.join(AS_BEFORE.get(one, one) for one in kept)} FROM {name}"  # noqa: S608 - our own
+            query = f"SELECT {', '.join(as_before.get(one, one) for one in kept)} FROM {name}"  # noqa: S608 - our own
             with connection.cursor().copy(f"COPY ({query}) TO STDOUT") as copy:
                 stored = [bytes(row).decode()[:-1] for row in copy]
             assert values(name, columns, rows) - values(name, kept, stored) == set(), name

@@ -79,7 +79,7 @@ def test_a_list_that_breaks_off_still_warns_of_somebody_else(player):
 
     [mail] = player.play_day(MONDAY, [listing], client=SHOP)
 
-    assert "broke off after 1 of 3 ads" in page_text(player.person.get(PAGE))
+    assert "list of ads keeps breaking off" in page_text(player.person.get(PAGE))
     for told in (" ".join(mail_text(mail).split()), page_text(player.person.get("/"))):
         assert re.search(rf"{STRANGER},? has 1 new ad", told)
         assert "left the archive" not in told
