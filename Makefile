@@ -262,9 +262,9 @@ test-needs: .venv/dev.stamp
 	@$(if $(MICROMAMBA),$(BIN)/python -m tests.support.servers.chosen)
 
 .venv/conda/%.stamp: .venv/created.stamp
-	@.venv/bin/python -m ppcfetch.infrastructure.embedded.conda_forge $*
+	@.venv/bin/python -m ppcfetch.infrastructure.local_servers.conda_forge $*
 
 .venv/ocr/installed.lock: requirements/ocr.lock .venv/created.stamp | .venv/dev.stamp
 	@echo "Installing RapidOCR ..."
-	@$(BIN)/python -m ppcfetch.content.ocr.install requirements/ocr.lock && touch $@ \
+	@$(BIN)/python -m ppcfetch.ad_content.ocr.install requirements/ocr.lock && touch $@ \
 		|| echo "Going on without RapidOCR."

@@ -39,9 +39,9 @@ from sqlalchemy import make_url
 from xdist.scheduler import LoadFileScheduling
 
 from ppcfetch.days import archive_day
-from ppcfetch.infrastructure.embedded.choice import describe_server
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
-from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.local_servers.choice import describe_server
+from ppcfetch.infrastructure.local_servers.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.local_servers.valkey import EmbeddedValkey
 from tests.e2e.fork_server import ForkServer, open_fork_server
 from tests.support.programs import IS_BARE, link_all_but_optional, summary_of_skips
 from tests.support.servers.chosen import (

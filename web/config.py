@@ -12,7 +12,7 @@ from urllib.parse import urlsplit
 from ppcfetch.accounts.registration import Registration
 from ppcfetch.archive.sources import GOOGLE
 from ppcfetch.archive.sources.source import Source
-from ppcfetch.fetching.refresh.fetch import WalkScope
+from ppcfetch.checks.lifecycle.fetch import WalkScope
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import (
     EXAMPLE_DOMAINS,

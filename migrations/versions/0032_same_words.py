@@ -5,8 +5,8 @@ import json
 import sqlalchemy as sa
 from alembic import op
 
+from ppcfetch.brand_alerts.suspects import searches_for
 from ppcfetch.text.comparing.index import build_tsvector
-from ppcfetch.tracking.brands.suspects import searches_for
 
 revision = "0032"
 down_revision = "0031"

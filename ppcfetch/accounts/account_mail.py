@@ -22,12 +22,12 @@ from ppcfetch.accounts.passwords import INVITED, UNCONFIRMED
 from ppcfetch.accounts.undelivered import set_invitation_error
 from ppcfetch.accounts.users import EmailAddress, UserAccount, Users
 from ppcfetch.errors import MessageNotSent, MessageRefused
+from ppcfetch.followed import visible_lists_sql
+from ppcfetch.formatting import _, duration
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.releases import refuse_if_outdated
 from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.infrastructure.mail import Mail, render
-from ppcfetch.tracking.scope import visible_lists_sql
-from ppcfetch.words import _, duration
 
 FIRST_DELAY = timedelta(minutes=1)
 """The first retry delay outlasts any attempt, so no other process sends the e-mail meanwhile."""

@@ -15,9 +15,9 @@ from ppcfetch.accounts.links import LINK_TTL, LinkExpired
 from ppcfetch.accounts.passwords import NO_PASSWORD
 from ppcfetch.accounts.tokens import new_token, token_hash
 from ppcfetch.accounts.users import AddressTaken, EmailAddress, User
+from ppcfetch.formatting import _, duration
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, record_audit
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.words import _, duration
 
 _CONFIRM_SUBJECT = _("Confirm your new address for ppcfetch")
 _CONFIRM_TEXT = _("""\

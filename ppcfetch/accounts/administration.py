@@ -12,16 +12,16 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.accounts.passwords import NO_PASSWORD, Passwords
 from ppcfetch.accounts.users import SIGN_OUT, EmailAddress, User, Users, add_user
+from ppcfetch.checks.lifecycle.postgres.requesters import withdraw_look_ups
 from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.fetching.refresh.postgres.requesters import withdraw_look_ups
+from ppcfetch.formatting import _
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, PostgresAudit, record_audit
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.tracking.lists.attached_alerts import detach_alerts_of
-from ppcfetch.tracking.lists.cancelling import cancel_orphans
-from ppcfetch.tracking.lists.people import LAST_VISITS, lock_alerts, transfer_shared_lists
-from ppcfetch.tracking.lists.team import end_access_of, hand_over_team_lists, is_member
+from ppcfetch.lists.attached_alerts import detach_alerts_of
+from ppcfetch.lists.cancelling import cancel_orphans
+from ppcfetch.lists.people import LAST_VISITS, lock_alerts, transfer_shared_lists
+from ppcfetch.lists.team import end_access_of, hand_over_team_lists, is_member
 from ppcfetch.verdicts.store import share_verdicts_with_team
-from ppcfetch.words import _
 
 _SELECT_USERS = text(f"""
 SELECT id, email, operator, disabled_at, created_at,

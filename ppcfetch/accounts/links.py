@@ -8,8 +8,8 @@ from ppcfetch.accounts.revocation import RevokedSecrets
 from ppcfetch.accounts.tokens import new_token, token_hash
 from ppcfetch.accounts.users import User, UserAccount, store_password
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.words import _
 
 LINK_TTL = timedelta(hours=1)
 INVITATION_TTL = timedelta(days=7)

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from babel.lists import format_list
 from sqlalchemy import Connection, text
 
-from ppcfetch.tracking.watches.visits import renew_feed_secret
-from ppcfetch.words import LOCALE, _, plural
+from ppcfetch.formatting import LOCALE, _, plural
+from ppcfetch.watches.visits import renew_feed_secret
 
 _DELETE_API_KEYS = text("DELETE FROM api_keys WHERE user_id = :user")
 _DELETE_CSV_LINKS = text("DELETE FROM offer_links WHERE user_id = :user")

@@ -23,9 +23,9 @@ from sqlalchemy import Connection, Engine, Row, text
 from ppcfetch.accounts.administration import audit_own_action
 from ppcfetch.accounts.tokens import token_hash
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.formatting import _, duration
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, record_audit
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.words import _, duration
 
 _RECOVERY_CODE_COUNT = 10
 _LOCKOUT_THRESHOLD = 5

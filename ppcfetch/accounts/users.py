@@ -11,9 +11,9 @@ from sqlalchemy import Connection, Engine, text
 from ppcfetch.accounts.passwords import INVITED, NO_PASSWORD, Passwords
 from ppcfetch.accounts.revocation import RevokedSecrets, revoke_secrets
 from ppcfetch.errors import NotAllowedNow, NotFound
+from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.mail import ascii_domain
-from ppcfetch.words import _
 
 MAX_EMAIL_LENGTH = 254
 _EMAIL_PATTERN = re.compile(r"""[^\s@"<>(),:;\\]+@[^\s@."<>(),:;\\]+(?:\.[^\s@."<>(),:;\\]+)+""")

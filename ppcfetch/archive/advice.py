@@ -7,7 +7,7 @@ tests/contract/archive/test_advice.py checks the advice for each fault that the 
 import re
 from enum import StrEnum
 
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 
 _SEND_RECORDING = "send its maintainers the file from 'ppcfetch archive record DOMAIN FILE'"
 

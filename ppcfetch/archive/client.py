@@ -36,8 +36,8 @@ from ppcfetch.errors import (
     NotOffered,
     PreviewGone,
 )
+from ppcfetch.formatting import _
 from ppcfetch.infrastructure.clock import Clock
-from ppcfetch.words import _
 
 DEFAULT_CONTROL_DOMAIN = DomainName("google.com")
 

@@ -1,7 +1,7 @@
 """An ad's text and picture, as extracted from its preview in the ad archive.
 
 A preview is the script, picture or web page that shows an ad. `archive.preview` parses previews
-into these types, and `ppcfetch.content` stores them.
+into these types, and `ppcfetch.ad_content` stores them.
 """
 
 from dataclasses import dataclass

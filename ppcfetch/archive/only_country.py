@@ -9,7 +9,7 @@ from collections.abc import Iterable
 
 from ppcfetch.archive.placements import is_platform
 from ppcfetch.archive.regions import parse_country
-from ppcfetch.words import _, country
+from ppcfetch.formatting import _, country
 
 _WITH_ARTICLE = frozenset(
     ("AE", "BQ", "BS", "CF", "DO", "GB", "GM", "IM", "IO", "KM", "MV", "NL", "PH", "PS", "TF", "US")

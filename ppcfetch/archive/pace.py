@@ -22,8 +22,8 @@ from ppcfetch.archive.postgres.blocks import BlockStatus, read_block_statuses
 from ppcfetch.archive.postgres.outages import describe_outage
 from ppcfetch.archive.postgres.quota import Quota, QuotaHold, read_quota
 from ppcfetch.archive.postgres.request_count import next_midnight, requests_today
+from ppcfetch.formatting import _, format_moment
 from ppcfetch.pool import Pool
-from ppcfetch.words import _, format_moment
 
 RATE_LIMITED_PREFIX = "the archive may be asked again in"
 """The prefix of a job's error message when our own rate limit has postponed the job."""

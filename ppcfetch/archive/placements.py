@@ -13,7 +13,7 @@ from ppcfetch.archive.regions import REGIONS, parse_country
 from ppcfetch.days import start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter
-from ppcfetch.words import _, country
+from ppcfetch.formatting import _, country
 
 PLATFORM_NAMES: Mapping[str, str] = {
     Platform.SEARCH: _("Google Search"),

@@ -10,8 +10,8 @@ from functools import cache
 from babel.core import get_global
 
 from ppcfetch.errors import InvalidFilter
+from ppcfetch.formatting import _, country
 from ppcfetch.text.folding import fold_text
-from ppcfetch.words import _, country
 
 _OFFSET = 2000
 _RENUMBERED = {"DE": 276, "ET": 231, "FR": 250, "SD": 736, "YE": 887}

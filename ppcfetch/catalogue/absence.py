@@ -19,7 +19,7 @@ from ppcfetch.catalogue.read_ads import FROM_CONTENT_SQL, ad_filter_sql
 from ppcfetch.catalogue.views import DomainQuery, PlacementAbsence
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import archive_day
-from ppcfetch.words import _, day
+from ppcfetch.formatting import _, day
 
 # Counts the ads that a search in :answering covered (`looked_up`), but did not find in :placement.
 # `at` is an ad's latest such search, which may be repeated if undated or older than :fresh.

@@ -22,7 +22,7 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.activity.running import IS_LISTED
+from ppcfetch.ad_volume.running import IS_LISTED
 from ppcfetch.archive.ad import Ad, AdFormat, Preview, PreviewKind
 from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS_BY_CODE, PREVIEW_KINDS_BY_CODE
 from ppcfetch.archive.content import Words, WordsOrigin

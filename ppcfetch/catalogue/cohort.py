@@ -17,7 +17,7 @@ from ppcfetch.catalogue.read_ads import format_codes
 from ppcfetch.catalogue.views import AdQuery, AdSort
 from ppcfetch.days import start_of
 from ppcfetch.errors import InvalidFilter
-from ppcfetch.words import _, day
+from ppcfetch.formatting import _, day
 
 _EXCLUSIVE_FILTERS = ("started", "ended", "shown", "from", "to", "platform")
 """A cohort cannot be combined with these filters: the daily counters cannot count the result."""

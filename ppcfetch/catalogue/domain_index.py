@@ -16,8 +16,8 @@ from typing import Any
 import msgspec
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.activity.busiest import first_recent_day
-from ppcfetch.activity.running import RunningAds
+from ppcfetch.ad_volume.busiest import first_recent_day
+from ppcfetch.ad_volume.running import RunningAds
 from ppcfetch.catalogue.running_count import RunningCount, read_running_counts
 from ppcfetch.catalogue.titles import read_advertiser_names
 from ppcfetch.days import start_of_sql

@@ -12,7 +12,7 @@ from itertools import islice
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.activity.store import read_activity
+from ppcfetch.ad_volume.store import read_activity
 from ppcfetch.catalogue.absence import read_absences
 from ppcfetch.catalogue.ads import newest_ads
 from ppcfetch.catalogue.extent import read_extent

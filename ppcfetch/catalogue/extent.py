@@ -1,7 +1,7 @@
 """Say whether the stored ads of a target (a domain or advertiser) are all or a part, and why.
 
 Pages, reports, notifications, downloads, the API and the commands all take this from an `Extent`,
-so that none of them presents a part as the whole. `ppcfetch.fetching.refresh.reading` explains how
+so that none of them presents a part as the whole. `ppcfetch.checks.lifecycle.reading` explains how
 a check (one update of the target's ads) comes to miss ads.
 """
 
@@ -13,14 +13,14 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.archive.ad import TotalRange
+from ppcfetch.checks.lifecycle.early_count import EarlyCount
+from ppcfetch.checks.lifecycle.fetch import Fetch, FetchState
+from ppcfetch.checks.lifecycle.gaps import HAS_GAP_SQL
+from ppcfetch.checks.lifecycle.postgres.early_counts import read_early_counts
+from ppcfetch.checks.lifecycle.postgres.fetches import total_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
-from ppcfetch.fetching.refresh.early_count import EarlyCount
-from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
-from ppcfetch.fetching.refresh.gaps import HAS_GAP_SQL
-from ppcfetch.fetching.refresh.postgres.early_counts import read_early_counts
-from ppcfetch.fetching.refresh.postgres.fetches import total_of
-from ppcfetch.words import _, number
+from ppcfetch.formatting import _, number
 
 
 class PartialReason(StrEnum):

@@ -22,7 +22,7 @@ from functools import cached_property
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.activity.running import ListedAdsFilter, RunningAds
+from ppcfetch.ad_volume.running import ListedAdsFilter, RunningAds
 from ppcfetch.archive.ad import Ad, AdFormat
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, RECENT_PERIOD, archive_day, end_of, start_of
@@ -75,7 +75,7 @@ class Shown(StrEnum):
     """A category of ads, by when they were shown."""
 
     RUNNING = "running"
-    """Shown within three days and still in the archive; see `ppcfetch.activity.running`."""
+    """Shown within three days and still in the archive; see `ppcfetch.ad_volume.running`."""
     ACTIVE = "active"
     NEW = "new"
     QUIET = "quiet"

@@ -8,7 +8,7 @@ from datetime import date, datetime
 from ppcfetch.archive.ad import Ad
 from ppcfetch.days import archive_day, end_of, start_of
 from ppcfetch.errors import InvalidFilter
-from ppcfetch.words import _, day
+from ppcfetch.formatting import _, day
 
 _DAY_PATTERN = re.compile("[0-9]{4}-[0-9]{2}-[0-9]{2}")
 _MAX_QUOTED_LENGTH = 40

@@ -16,13 +16,13 @@ from ppcfetch.catalogue.backlog import read_backlog
 from ppcfetch.catalogue.extent import EXTENT_COLUMNS, extent_of
 from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.views import DomainPage, PreviewProgress, WaitStatus
+from ppcfetch.checks.lifecycle.fetch import Fetch, FetchReason, FetchState, Freshness
+from ppcfetch.checks.lifecycle.postgres.fetches import FETCH_COLUMNS, fetch_of, total_of
+from ppcfetch.checks.lifecycle.postgres.hold import read_any_pause
+from ppcfetch.checks.lifecycle.postgres.promotion import awaits_visit
+from ppcfetch.checks.permits.forecast import read_forecast
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import WaitReason
-from ppcfetch.fetching.permits.forecast import read_forecast
-from ppcfetch.fetching.refresh.fetch import Fetch, FetchReason, FetchState, Freshness
-from ppcfetch.fetching.refresh.postgres.fetches import FETCH_COLUMNS, fetch_of, total_of
-from ppcfetch.fetching.refresh.postgres.hold import read_any_pause
-from ppcfetch.fetching.refresh.postgres.promotion import awaits_visit
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.pool import Pool
 from ppcfetch.verdicts.store import verdicts_version_sql

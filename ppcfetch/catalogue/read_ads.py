@@ -11,7 +11,7 @@ from typing import Any
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.activity.running import IS_LISTED
+from ppcfetch.ad_volume.running import IS_LISTED
 from ppcfetch.archive.ad import Ad, AdFormat, Preview, PreviewKind
 from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS_BY_CODE
 from ppcfetch.archive.content import Words
@@ -33,7 +33,7 @@ READ_SINCE_SQL = f"""(
     SELECT least(max(last_shown), now()) - interval '{ACTIVE_PERIOD.days + 1} days'
     FROM domain_advertisers WHERE domain = :domain
 )"""  # noqa: S608 -- our own names
-"""Ads shown after this time are read by `content.window`, and news of wordings waits for them.
+"""Ads shown after this time are read by `ad_content.window`, and news of wordings waits for them.
 It is measured from the domain's newest ad, not from today. The extra day allows for whole days."""
 
 # The same join in two orders: starting from `ads`, and from `ad_content`. OFFSET 0 keeps the

@@ -28,11 +28,11 @@ from ppcfetch.catalogue.views import (
     DomainSummary,
 )
 from ppcfetch.catalogue.words import describe_gaps
+from ppcfetch.checks.lifecycle.fetch import Fetch
+from ppcfetch.checks.lifecycle.postgres.fetches import fetch_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.errors import NotFound
-from ppcfetch.fetching.refresh.fetch import Fetch
-from ppcfetch.fetching.refresh.postgres.fetches import fetch_of
 from ppcfetch.infrastructure.database.snapshot import snapshot
 
 P = ParamSpec("P")

@@ -5,9 +5,9 @@ from datetime import date, timedelta
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.activity.counting import group_running_ads
-from ppcfetch.activity.running import RunningAds
-from ppcfetch.activity.store import read_running
+from ppcfetch.ad_volume.counting import group_running_ads
+from ppcfetch.ad_volume.running import RunningAds
+from ppcfetch.ad_volume.store import read_running
 from ppcfetch.catalogue.figures import AsOf, Shown, read_as_of
 from ppcfetch.days import ARCHIVE_LAG, start_of
 from ppcfetch.domains.domain_name import DomainName

@@ -1,7 +1,7 @@
 """The count of running ads that a domain's page opens with, for the pages that repeat it.
 
 The count is a minimum if checks may have missed ads (see `extent`), or if it has just fallen and
-the archive may still list ads late (see `ppcfetch.activity.comparison`).
+the archive may still list ads late (see `ppcfetch.ad_volume.comparison`).
 """
 
 from collections.abc import Collection, Mapping
@@ -10,9 +10,9 @@ from datetime import date
 
 from sqlalchemy import Connection
 
-from ppcfetch.activity.comparison import compare_last_30_days
-from ppcfetch.activity.levels import Activity
-from ppcfetch.activity.store import read_activity
+from ppcfetch.ad_volume.comparison import compare_last_30_days
+from ppcfetch.ad_volume.levels import Activity
+from ppcfetch.ad_volume.store import read_activity
 from ppcfetch.catalogue.extent import Extent, format_minimum, read_extents
 from ppcfetch.domains.domain_name import DomainName
 

@@ -9,9 +9,9 @@ from collections.abc import Collection, Mapping
 from sqlalchemy import Connection, text
 
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.formatting import _, sanitise_text
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.verdicts.names import brand_name
-from ppcfetch.words import _, sanitise_text
 
 ID_DIGITS = 6
 

@@ -12,10 +12,10 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.advice import advice_for
 from ppcfetch.archive.details import Exposure
 from ppcfetch.catalogue.views import DomainPage
+from ppcfetch.checks.lifecycle.fetch import Fetch, FetchState
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import UNEXPECTED
-from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
-from ppcfetch.words import _, day, number, plural, shown_day
+from ppcfetch.formatting import _, day, number, plural, shown_day
 
 FORMAT_LABELS = {
     AdFormat.TEXT: _("text"),

@@ -46,7 +46,7 @@ def archive() -> None:
 @click.option("--demo", is_flag=True, help="Add the demo's ads, and advance the date every day.")
 def serve(host: str, port: int, seed: int, today: str | None, *, demo: bool = False) -> None:
     """Run the archive emulator until SIGTERM."""
-    from ppcfetch.infrastructure.embedded.wheels import emulator_module
+    from ppcfetch.infrastructure.local_servers.wheels import emulator_module
 
     arguments = ["--host", host, "--port", str(port), "--seed", str(seed)]
     if today is not None:

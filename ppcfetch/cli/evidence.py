@@ -15,10 +15,10 @@ from ppcfetch.archive.postgres.origin import AdKind, read_kind
 from ppcfetch.cli.files import FILE, is_standard_output, new_file
 from ppcfetch.cli.terminal import audit_entry, json_option, prefix_errors, print_json, reason_option
 from ppcfetch.domains.targets import parse_advertiser
+from ppcfetch.evidence.bundle import write_evidence
+from ppcfetch.evidence.unmark import release_pictures
 from ppcfetch.infrastructure.audit import AuditAction
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.reporting.evidence.bundle import write_evidence
-from ppcfetch.reporting.evidence.unmark import release_pictures
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE, find_addresses, is_invented
 from ppcfetch.wiring.commands import open_commands

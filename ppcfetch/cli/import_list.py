@@ -18,21 +18,21 @@ import click
 
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.archive.postgres.quota import read_quota
+from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.import_domains import ImportResult, import_domains
+from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest
 from ppcfetch.cli.terminal import json_option, prefix_errors, print_json, progress_bar
-from ppcfetch.domains.domain_list import DomainList, ListEntry, UnknownColumn
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.domains.list_text import NotText
 from ppcfetch.errors import NotAllowedNow, PpcFetchError, Unavailable
-from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.import_domains import ImportResult, import_domains
-from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest
+from ppcfetch.formatting import plural
+from ppcfetch.list_import import DomainList, ListEntry, UnknownColumn
+from ppcfetch.list_import.list_text import NotText
+from ppcfetch.lists.cancelling import requester_of
+from ppcfetch.lists.lists import MAX_DOMAINS
+from ppcfetch.lists.roles import Role
 from ppcfetch.settings import load_settings
-from ppcfetch.tracking.lists.cancelling import requester_of
-from ppcfetch.tracking.lists.lists import MAX_DOMAINS
-from ppcfetch.tracking.lists.roles import Role
-from ppcfetch.tracking.shares.cost import read_cost
+from ppcfetch.watches.budget.cost import read_cost
 from ppcfetch.wiring.commands import CommandServices, open_commands
-from ppcfetch.words import plural
 
 MAX_PRINTED_REFUSALS = 20
 """How many rejected lines are printed without `--json`."""

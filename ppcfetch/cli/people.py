@@ -33,12 +33,12 @@ from ppcfetch.cli.terminal import (
     reason_option,
 )
 from ppcfetch.errors import NotFound
+from ppcfetch.formatting import duration
 from ppcfetch.infrastructure.audit import AuditAction
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.settings import Settings, load_settings
 from ppcfetch.wiring.addresses import is_local_link
 from ppcfetch.wiring.commands import CommandServices, open_commands
-from ppcfetch.words import duration
 
 link_option = click.option(
     "--link", is_flag=True, help="Do not ask for a password; print a link that sets it."

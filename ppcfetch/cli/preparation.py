@@ -20,17 +20,17 @@ from ppcfetch.accounts.first_operator import first_operator
 from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.users import EmailAddress, add_user
 from ppcfetch.archive.postgres.origin import AdKind
+from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.request import RefreshRequest, request_refresh
 from ppcfetch.cli import EXIT_CONFIGURATION, EXIT_FAILED
 from ppcfetch.cli.database import upgrade
 from ppcfetch.cli.up import DEMO_LOGIN
 from ppcfetch.cli.upgrade_backup import back_up_before_upgrade
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ConfigurationError, PpcFetchError
-from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.request import RefreshRequest, request_refresh
 from ppcfetch.infrastructure import logs
 from ppcfetch.infrastructure.database.busy import retry_while_busy
-from ppcfetch.infrastructure.embedded import folder as files
+from ppcfetch.infrastructure.local_servers import folder as files
 from ppcfetch.settings import Settings, load_settings, why_country_is_unread
 from ppcfetch.wiring.addresses import (
     DEMO_CLIENT,

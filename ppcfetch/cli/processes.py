@@ -16,15 +16,15 @@ from threading import Event
 import click
 import structlog
 
-from ppcfetch.cli.terminal import json_option, log_unknown_settings, print_rows
-from ppcfetch.content.model import (
+from ppcfetch.ad_content.model import (
     has_rapid_wheels,
     installed_engines,
     installed_models,
     ocr_install_advice,
     rapid_model_files,
 )
-from ppcfetch.content.ocr.install import ensure_engine
+from ppcfetch.ad_content.ocr.install import ensure_engine
+from ppcfetch.cli.terminal import json_option, log_unknown_settings, print_rows
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure import logs
 from ppcfetch.settings import load_settings
@@ -101,9 +101,9 @@ def transcribe(
         signal.pause()
     if install_ocr is None and (missing := ocr_install_advice()):
         raise ConfigurationError(missing)
+    from ppcfetch.ad_content.reader_process import ReaderProcess
+    from ppcfetch.ad_content.transcribe import read_sample, sending_heartbeats, transcribe_all
     from ppcfetch.archive.content import Words
-    from ppcfetch.content.reader_process import ReaderProcess
-    from ppcfetch.content.transcribe import read_sample, sending_heartbeats, transcribe_all
     from ppcfetch.infrastructure.database.engine import make_engine
     from ppcfetch.infrastructure.database.releases import with_release
     from ppcfetch.operations.running_releases import TRANSCRIBER_CONNECTION
@@ -128,7 +128,7 @@ def transcribe(
                 install_ocr, partial(sending_heartbeats, engine, "RapidOCR (being installed)")
             )
         if sample is not None:
-            from ppcfetch.content.screenshots import PictureReader
+            from ppcfetch.ad_content.screenshots import PictureReader
 
             read_picture = stack.enter_context(PictureReader(rapid_models=rapid_models)).read
             rows = [asdict(words or Words()) for words in read_sample(engine, read_picture, sample)]

@@ -16,15 +16,15 @@ from ppcfetch.archive.recording.journal import Journal
 from ppcfetch.archive.recording.reading import read_exchange
 from ppcfetch.archive.sources import SOURCES
 from ppcfetch.archive.sources.source import Source
+from ppcfetch.checks.paging.dry_run import dry_run
 from ppcfetch.cli.files import holds_data, new_file
 from ppcfetch.cli.terminal import prefix_errors, printable
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import PpcFetchError
-from ppcfetch.fetching.walk.dry_run import dry_run
+from ppcfetch.formatting import plural
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.drill import settings_for_searches
 from ppcfetch.wiring.verification import open_session
-from ppcfetch.words import plural
 
 _KEY_SEARCH_BYTES = 40
 """A recording's first key, which names its format, lies within this many bytes."""

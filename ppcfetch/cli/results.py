@@ -32,12 +32,12 @@ from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.cli.import_list import open_domain_file, print_parser_notes
 from ppcfetch.cli.terminal import json_option, print_json, print_rows
-from ppcfetch.domains.domain_list import Stored
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import InvalidFilter
+from ppcfetch.list_import import Stored
+from ppcfetch.lists.rows import domains_of_list
 from ppcfetch.settings import load_settings
-from ppcfetch.tracking.lists.rows import domains_of_list
 from ppcfetch.wiring.commands import open_commands
 
 

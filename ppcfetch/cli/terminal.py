@@ -19,9 +19,9 @@ from rich.table import Table
 from rich.text import Text
 
 from ppcfetch.errors import ConfigurationError, PpcFetchError, Unavailable
+from ppcfetch.formatting import sanitise_text
 from ppcfetch.pool import Pool
 from ppcfetch.settings import setting_warnings
-from ppcfetch.words import sanitise_text
 
 if TYPE_CHECKING:  # `up` needs this module, and must not load the database's libraries.
     from ppcfetch.infrastructure.audit import AuditAction, OperatorAction

@@ -17,7 +17,7 @@ import click
 
 from ppcfetch.cli.files import refuse_dash
 from ppcfetch.cli.processes import install_ocr_option
-from ppcfetch.infrastructure.embedded.supervisor import Supervisor
+from ppcfetch.infrastructure.local_servers.supervisor import Supervisor
 from ppcfetch.settings import Settings, load_settings
 from ppcfetch.wiring.addresses import DEMO_EMAIL, DEMO_RIVALS
 from ppcfetch.wiring.local_stack import LocalStack

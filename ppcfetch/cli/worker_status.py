@@ -10,10 +10,10 @@ from datetime import datetime, timedelta
 import click
 
 from ppcfetch.cli.terminal import print_json, printable
+from ppcfetch.formatting import duration, plural
 from ppcfetch.operations.console.workers import Worker, WorkersSnapshot
 from ppcfetch.operations.explain import format_utc_time
 from ppcfetch.operations.jobs import JobView, describe_kind
-from ppcfetch.words import duration, plural
 
 
 def print_workers(found: WorkersSnapshot, *, as_json: bool) -> None:

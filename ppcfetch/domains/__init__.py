@@ -1,4 +1,4 @@
 """Parse the domain names that users type, paste and upload.
 
-Start at `domain_name`. `domain_list` reads whole files.
+Start at `domain_name`. `ppcfetch.list_import` reads whole files.
 """

@@ -16,7 +16,7 @@ from publicsuffixlist import PublicSuffixList
 
 from ppcfetch.domains.link_wrappers import unwrapped
 from ppcfetch.errors import InvalidDomain
-from ppcfetch.words import _, number
+from ppcfetch.formatting import _, number
 
 MAX_LENGTH = 1024
 """Longer input is rejected without being parsed."""

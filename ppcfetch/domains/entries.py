@@ -10,7 +10,7 @@ from contextlib import suppress
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 
 _ENTRY_PATTERN = re.compile(
     r"""

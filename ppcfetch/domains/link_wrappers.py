@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from urllib.parse import unquote
 
 from ppcfetch.errors import InvalidDomain
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 
 MAX_DEPTH = 5
 """How many nested wrappers are removed: each mail filter wraps a forwarded link again."""

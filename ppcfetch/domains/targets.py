@@ -15,7 +15,7 @@ from functools import lru_cache
 from ppcfetch.domains.domain_name import MAX_LENGTH, DomainName
 from ppcfetch.domains.link_wrappers import innermost_link
 from ppcfetch.errors import InvalidAdvertiser, InvalidDomain
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 
 _ID_PATTERN = re.compile(r"AR[0-9]{20}")
 _ID_LIKE_PATTERN = re.compile(

@@ -8,7 +8,7 @@ import time
 from collections import Counter
 from datetime import timedelta
 
-from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.checks.lifecycle.fetch import FetchReason
 from ppcfetch.incidents.evidence import Figures, Replay, fetches_of, losses, wait_until_all_ended
 from ppcfetch.incidents.naive import NaiveQueue
 from ppcfetch.incidents.rig import Rig

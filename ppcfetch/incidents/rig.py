@@ -24,16 +24,16 @@ from urllib.request import urlopen
 
 from redis import Redis
 
+from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.request import RefreshRequest, request_refresh
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import PpcFetchError
-from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.request import RefreshRequest, request_refresh
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.infrastructure.embedded import choice
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
-from ppcfetch.infrastructure.embedded.process import start_child
-from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
-from ppcfetch.infrastructure.embedded.wheels import require_local
+from ppcfetch.infrastructure.local_servers import choice
+from ppcfetch.infrastructure.local_servers.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.local_servers.process import start_child
+from ppcfetch.infrastructure.local_servers.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.local_servers.wheels import require_local
 from ppcfetch.settings import PREFIX, Settings, load_settings
 from ppcfetch.wiring.commands import CommandServices, open_commands
 from ppcfetch.wiring.connections import open_redis

@@ -1,7 +1,7 @@
 """Repair stored timestamps after the database's clock was set back, so that work does not stall.
 
 Workers call this during their periodic maintenance. A domain's time of its last complete check is
-left alone, because `tracking.watches.due` schedules such a domain again.
+left alone, because `watches.due` schedules such a domain again.
 """
 
 from datetime import timedelta

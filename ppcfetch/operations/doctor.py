@@ -13,12 +13,13 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import timedelta
 from enum import StrEnum
 
+from ppcfetch.ad_content.model import install_command, ocr_install_advice
 from ppcfetch.archive.advice import Advice, advice_for
 from ppcfetch.archive.egress import EgressFacts
 from ppcfetch.archive.postgres.failing_hosts import FailingHost
 from ppcfetch.catalogue.backlog import Transcriber
-from ppcfetch.content.model import install_command, ocr_install_advice
-from ppcfetch.fetching.refresh.fetch import WALK
+from ppcfetch.checks.lifecycle.fetch import WALK
+from ppcfetch.formatting import duration
 from ppcfetch.operations.alarms import Alarm
 from ppcfetch.operations.console.dead_groups import DeadGroup
 from ppcfetch.operations.console.workers import Worker
@@ -26,7 +27,6 @@ from ppcfetch.operations.servers import Diagnosis, Severity, good, warn
 from ppcfetch.operations.status import MAX_COUNTED_JOBS, PoolState
 from ppcfetch.operations.sweeper import FailedChore, SweeperTurn
 from ppcfetch.operations.verification import Verification
-from ppcfetch.words import duration
 
 
 class PoolCondition(StrEnum):

@@ -18,16 +18,18 @@ from typing import Any
 
 from sqlalchemy import Engine, Row, text
 
+from ppcfetch.ad_content.request import PREVIEWS
 from ppcfetch.archive.pace import Lane, Pace, read_pace, read_pace_limits
 from ppcfetch.catalogue.backlog import Backlog, read_backlog
-from ppcfetch.content.request import PREVIEWS
+from ppcfetch.checks.lifecycle.postgres.hold import HELD_BY, read_any_pause
+from ppcfetch.checks.lifecycle.postgres.parties import STOPPED_BY_USER
+from ppcfetch.checks.permits.forecast import Forecast, Upcoming, read_forecast, read_upcoming
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound, StreamUnavailable, WaitReason
-from ppcfetch.fetching.permits.forecast import Forecast, Upcoming, read_forecast, read_upcoming
-from ppcfetch.fetching.refresh.postgres.hold import HELD_BY, read_any_pause
-from ppcfetch.fetching.refresh.postgres.parties import STOPPED_BY_USER
+from ppcfetch.formatting import duration
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.redis.keys import Keys
+from ppcfetch.notifications.due import MESSAGE
 from ppcfetch.operations.jobs import VIEW_COLUMNS, JobView, job_view_from_row
 from ppcfetch.operations.plan import diagnose_plan
 from ppcfetch.operations.rate_limits import describe_rate
@@ -40,9 +42,7 @@ from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import LeaseLimits
 from ppcfetch.queue.pause import Pause
 from ppcfetch.queue.sweep import max_sweep_gap
-from ppcfetch.reporting.messages.due import MESSAGE
 from ppcfetch.settings import Settings
-from ppcfetch.words import duration
 
 NOTHING = timedelta(0)
 PUBLISHING_CHORES = frozenset({"rebuilt", "admitted", "published"})

@@ -9,8 +9,8 @@ from sqlalchemy import Connection, Engine, text
 from ppcfetch.errors import NotFound
 from ppcfetch.infrastructure.audit import OperatorAction, record_audit
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.reporting.messages.scope import COVERED_DOMAINS
-from ppcfetch.tracking.suggestions.forgetting import hide_suggested
+from ppcfetch.name_search.forgetting import hide_suggested
+from ppcfetch.notifications.scope import COVERED_DOMAINS
 
 # Waits for transactions that write names, and blocks new ones; see `hidden_pattern` in the schema.
 _LOCK_NAMES = text("SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.hidden names', 0))")

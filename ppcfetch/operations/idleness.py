@@ -11,10 +11,10 @@ without a column always runs.
 from sqlalchemy import Engine, TextClause, exc, text
 
 from ppcfetch.errors import PpcFetchError
+from ppcfetch.events.activity import COUNTING_RULES
+from ppcfetch.followed import IS_ANY_FOLLOWED
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.operations.running_releases import MAY_HAVE_OTHER_RELEASE
-from ppcfetch.tracking.events.activity import COUNTING_RULES
-from ppcfetch.tracking.scope import IS_ANY_FOLLOWED
 from ppcfetch.verdicts.store import MARKED_OTHER
 
 # One row with a flag per chore; no row while any chore is failing, so that all chores run.

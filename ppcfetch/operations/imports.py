@@ -9,14 +9,14 @@ from collections.abc import Iterator, Sequence
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.fetching.refresh.parties import IMPORT
-from ppcfetch.fetching.refresh.postgres.ends import close_fetches
-from ppcfetch.fetching.refresh.postgres.parties import leave_checks, lock_parties
-from ppcfetch.fetching.refresh.postgres.requesters import lock_requests
+from ppcfetch.checks.lifecycle.parties import IMPORT
+from ppcfetch.checks.lifecycle.postgres.ends import close_fetches
+from ppcfetch.checks.lifecycle.postgres.parties import leave_checks, lock_parties
+from ppcfetch.checks.lifecycle.postgres.requesters import lock_requests
+from ppcfetch.followed import is_in_a_list, is_wanted
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.lists.cancelling import BATCH
 from ppcfetch.queue.postgres.kinds import cancel
-from ppcfetch.tracking.lists.cancelling import BATCH
-from ppcfetch.tracking.scope import is_in_a_list, is_wanted
 
 # `fetches` has one row per check. Selects those that an import has queued or joined (`wanted_by`).
 # Checks for users' lists also have the reason 'import', but have a user in `asked_by`.

@@ -10,14 +10,14 @@ from typing import Any
 
 from sqlalchemy import Engine, Row, text
 
-from ppcfetch.content.request import PREVIEWS
+from ppcfetch.ad_content.request import PREVIEWS
+from ppcfetch.checks.lifecycle.fetch import WALK
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
-from ppcfetch.fetching.refresh.fetch import WALK
+from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
-from ppcfetch.words import _
 
 _KIND_LABELS = {WALK: _("check"), PREVIEWS: _("words and pictures")}
 

@@ -11,7 +11,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.archive.pace import Pace, read_pace
 from ppcfetch.archive.postgres.origin import read_origin
-from ppcfetch.fetching.refresh.fetch import FetchState
+from ppcfetch.checks.lifecycle.fetch import FetchState
 from ppcfetch.operations.verification import Verification, last_verification
 from ppcfetch.pool import Pool
 

@@ -15,10 +15,10 @@ from functools import partial
 
 from sqlalchemy import Engine, TextClause, text
 
+from ppcfetch.evidence.kept import KEPT_PICTURES
+from ppcfetch.followed import is_tracked_sql, is_wanted
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.reporting.evidence.kept import KEPT_PICTURES
-from ppcfetch.tracking.scope import is_tracked_sql, is_wanted
-from ppcfetch.tracking.suggestions.forgetting import prune_suggestions
+from ppcfetch.name_search.forgetting import prune_suggestions
 
 
 @dataclass(frozen=True, slots=True)

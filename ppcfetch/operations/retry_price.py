@@ -9,7 +9,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.archive.postgres.quota import read_quota
-from ppcfetch.words import _, number
+from ppcfetch.formatting import _, number
 
 _SUM_CEILINGS = text("""
 SELECT CAST(sum(greatest(max_searches, :ordinary)) AS bigint) FROM jobs

@@ -14,9 +14,9 @@ from datetime import timedelta
 
 from sqlalchemy import Engine, text
 
+from ppcfetch.checks.lifecycle.fetch import Fetch
+from ppcfetch.checks.lifecycle.postgres.fetches import FETCH_COLUMNS, fetch_of
 from ppcfetch.errors import StreamUnavailable
-from ppcfetch.fetching.refresh.fetch import Fetch
-from ppcfetch.fetching.refresh.postgres.fetches import FETCH_COLUMNS, fetch_of
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.planned_waiting import is_pool_throttled
@@ -25,7 +25,7 @@ from ppcfetch.operations.worker_liveness import read_liveness
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
 from ppcfetch.queue.postgres.pauses import PostgresPauses
-from ppcfetch.tracking.watches.watches import PostgresWatches
+from ppcfetch.watches.watches import PostgresWatches
 
 MAX_FETCHES = 50
 RECENT = timedelta(days=7)

@@ -13,10 +13,10 @@ from sqlalchemy import Connection, exc, text
 
 from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.errors import PpcFetchError
+from ppcfetch.formatting import duration, sanitise_text
 from ppcfetch.infrastructure.database.engine import maintenance_engine, translate_db_errors
 from ppcfetch.infrastructure.database.restored import read_restore_notice
 from ppcfetch.operations.servers import Diagnosis, good, warn
-from ppcfetch.words import duration, sanitise_text
 
 _MAX_BACKUP_AGE = timedelta(days=2)
 """If the last backup is this old, a nightly run has been missed."""

@@ -5,14 +5,14 @@ The queue never interprets a job's task or checkpoint. Each kind of job supplies
 
 The keys of `jobs.task` and `jobs.checkpoint` are documented for each kind, where they are read:
 
-- `walk`: `fetching.refresh.fetch.WalkTask` and `fetching.walk.checkpoint.Checkpoint`
-- `previews`: `content.previews.read_previews`
-- `countries`: `content.countries.read_countries`, or `content.details.read_many_details` if the
-  task has the key `creatives`
-- `details`: `content.details.read_details`
-- `profile`: `content.profile.read_profile`
-- `suggestions`: `tracking.suggestions.job.fetch_suggestions`
-- `message`: `reporting.messages.delivery.send_message`
+- `walk`: `checks.lifecycle.fetch.WalkTask` and `checks.paging.checkpoint.Checkpoint`
+- `previews`: `ad_content.previews.read_previews`
+- `countries`: `ad_content.countries.read_countries`, or `ad_content.details.read_many_details` if
+  the task has the key `creatives`
+- `details`: `ad_content.details.read_details`
+- `profile`: `ad_content.profile.read_profile`
+- `suggestions`: `name_search.job.fetch_suggestions`
+- `message`: `notifications.delivery.send_message`
 """
 
 from collections.abc import Mapping

@@ -9,9 +9,9 @@ from datetime import datetime, timedelta
 from typing import Protocol
 
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.formatting import _
 from ppcfetch.infrastructure.audit import OperatorAction
 from ppcfetch.pool import Pool
-from ppcfetch.words import _
 
 _DURATION_PATTERN = re.compile("".join(rf"(?:([0-9]{{1,7}}) *{unit} *)?" for unit in "dhms"))
 _MAX_DURATION = timedelta(days=7)

@@ -20,8 +20,8 @@ from babel.languages import get_official_languages
 from cleanco import prepare_default_terms
 
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.formatting import LOCALE, sanitise_text
 from ppcfetch.text.folding import fold_text
-from ppcfetch.words import LOCALE, sanitise_text
 
 MIN_LETTERS = 3
 """A shorter domain label proves nothing, so it is rated `SIMILAR` at best."""

@@ -2,9 +2,9 @@
 
 from collections.abc import Iterator, Mapping
 
+from ppcfetch.formatting import _, duration
 from ppcfetch.verdicts.names import Likeness
 from ppcfetch.verdicts.rule import SAME_START_MARGIN, AccountRecord, Verdict
-from ppcfetch.words import _, duration
 
 VERDICT_LABELS: Mapping[Verdict | None, str] = {
     Verdict.OWN: _("Own account"),

@@ -16,9 +16,9 @@ from pydantic import SecretStr
 from ppcfetch.archive.sources import EMULATOR, GOOGLE, SOURCES
 from ppcfetch.archive.sources.source import Source
 from ppcfetch.errors import ConfigurationError
-from ppcfetch.infrastructure.embedded import folder as files
-from ppcfetch.infrastructure.embedded import running
-from ppcfetch.infrastructure.embedded.running import Addresses
+from ppcfetch.infrastructure.local_servers import folder as files
+from ppcfetch.infrastructure.local_servers import running
+from ppcfetch.infrastructure.local_servers.running import Addresses
 from ppcfetch.settings import Settings
 
 PUBLIC_ARCHIVE = GOOGLE.address

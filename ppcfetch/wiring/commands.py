@@ -12,14 +12,15 @@ from functools import partial
 
 from ppcfetch.accounts.users import Users
 from ppcfetch.catalogue.reader import Catalogue
+from ppcfetch.checks.lifecycle.postgres.bulk_request import PostgresImports
+from ppcfetch.checks.lifecycle.postgres.fetches import PostgresFetches
 from ppcfetch.errors import DatabaseUnavailable, ReleaseOutdated
-from ppcfetch.fetching.refresh.postgres.bulk_request import PostgresImports
-from ppcfetch.fetching.refresh.postgres.fetches import PostgresFetches
 from ppcfetch.infrastructure.audit import PostgresAudit
 from ppcfetch.infrastructure.database.engine import Engine
 from ppcfetch.infrastructure.database.releases import why_outdated
 from ppcfetch.infrastructure.redis.connections import Connections
 from ppcfetch.infrastructure.redis.keys import Keys
+from ppcfetch.lists.lists import PostgresLists
 from ppcfetch.operations.alarms import Alarms
 from ppcfetch.operations.jobs import JobViews
 from ppcfetch.operations.ledger import LedgerSnapshot, read_ledger_snapshot
@@ -32,7 +33,6 @@ from ppcfetch.queue.redis.dead_letters import RedisDeadLetters
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
 from ppcfetch.queue.redis.stream import RedisPublisher
 from ppcfetch.settings import Settings
-from ppcfetch.tracking.lists.lists import PostgresLists
 from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.connections import make_alarms, open_engine, open_redis
 from ppcfetch.wiring.kinds import KINDS

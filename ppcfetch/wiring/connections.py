@@ -25,7 +25,7 @@ from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.infrastructure.database.elastic_pool import IDLE_SECONDS
 from ppcfetch.infrastructure.database.engine import Engine, make_engine
 from ppcfetch.infrastructure.database.restored import is_drill
-from ppcfetch.infrastructure.embedded import running
+from ppcfetch.infrastructure.local_servers import running
 from ppcfetch.infrastructure.redis.connections import Connections, connect
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.alarms import Alarms, build_alarm_causes

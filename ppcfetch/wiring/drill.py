@@ -3,7 +3,7 @@
 A *drill* is a rehearsal of disaster recovery: `ppcfetch restore --drill` makes a copy of the site
 that must not, for example, e-mail real users or spend paid searches.
 
-Workers suspend all jobs in a drill (`fetching.refresh.postgres.hold`), and account e-mails stay
+Workers suspend all jobs in a drill (`checks.lifecycle.postgres.hold`), and account e-mails stay
 queued. Any other code that connects to the outside must test for a drill first: alarms, the
 certificate check, the archive verifier, provider account queries, e-mail address probes and
 commands.

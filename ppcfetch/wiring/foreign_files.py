@@ -10,7 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from ppcfetch.errors import ConfigurationError
-from ppcfetch.infrastructure.embedded import folder as files
+from ppcfetch.infrastructure.local_servers import folder as files
 from ppcfetch.wiring.addresses import SECRET_FILE
 
 _DATA_FOLDER_NAMES = ("lock", "logs", "running.json")

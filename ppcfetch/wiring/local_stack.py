@@ -21,23 +21,23 @@ from pathlib import Path
 
 import structlog
 
-from ppcfetch.content.model import ocr_install_advice, rapid_model_files
+from ppcfetch.ad_content.model import ocr_install_advice, rapid_model_files
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure import logs
 from ppcfetch.infrastructure.database import DB_WAIT_MESSAGE
-from ppcfetch.infrastructure.embedded import choice, running
-from ppcfetch.infrastructure.embedded import folder as files
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
-from ppcfetch.infrastructure.embedded.running import Addresses
-from ppcfetch.infrastructure.embedded.server import EmbeddedServer
-from ppcfetch.infrastructure.embedded.supervisor import (
+from ppcfetch.infrastructure.local_servers import choice, running
+from ppcfetch.infrastructure.local_servers import folder as files
+from ppcfetch.infrastructure.local_servers.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.local_servers.running import Addresses
+from ppcfetch.infrastructure.local_servers.server import EmbeddedServer
+from ppcfetch.infrastructure.local_servers.supervisor import (
     FIRST_PAUSE_SECONDS,
     MAX_PAUSE_SECONDS,
     Program,
     Supervisor,
 )
-from ppcfetch.infrastructure.embedded.system_user import find_data_root
-from ppcfetch.infrastructure.embedded.wheels import require_local
+from ppcfetch.infrastructure.local_servers.system_user import find_data_root
+from ppcfetch.infrastructure.local_servers.wheels import require_local
 from ppcfetch.infrastructure.memory import fill_heap_gaps, release_memory
 from ppcfetch.pool import Pool
 from ppcfetch.settings import Settings
@@ -59,7 +59,7 @@ LOOPBACK = "127.0.0.1"
 _DEMO_SHOPS_FILE = "demo-shops"
 _SHARED_CODE = (
     "gunicorn.app.wsgiapp",
-    "ppcfetch.content.transcribe",
+    "ppcfetch.ad_content.transcribe",
     "ppcfetch.wiring.first_look",
     "sqlalchemy.dialects.postgresql.psycopg",
     "web.wsgi",

@@ -6,7 +6,7 @@
 from contextlib import suppress
 
 from ppcfetch.errors import ConfigurationError
-from ppcfetch.infrastructure.embedded import choice
+from ppcfetch.infrastructure.local_servers import choice
 from ppcfetch.settings import load_settings
 
 

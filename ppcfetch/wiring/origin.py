@@ -20,8 +20,8 @@ from ppcfetch.archive.postgres.origin import (
     record_source,
 )
 from ppcfetch.archive.sources.source import Source
+from ppcfetch.checks.lifecycle.postgres.hold import GuardedPauses, ReleasePauses
 from ppcfetch.errors import ConfigurationError
-from ppcfetch.fetching.refresh.postgres.hold import GuardedPauses, ReleasePauses
 from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.infrastructure.database.engine import Engine, translate_db_errors
 from ppcfetch.operations.verification import forget_verification

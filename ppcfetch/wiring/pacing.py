@@ -17,7 +17,7 @@ from ppcfetch.archive.postgres.quota import choose_provider, read_quota
 from ppcfetch.archive.rate_limit.billed import BilledRateLimiter
 from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
 from ppcfetch.archive.rate_limit.shared import RateRules, RedisRateLimiter
-from ppcfetch.fetching.permits.gate import Gate
+from ppcfetch.checks.permits.gate import Gate
 from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.infrastructure.database.engine import Engine, translate_db_errors
 from ppcfetch.infrastructure.redis.connections import Connections

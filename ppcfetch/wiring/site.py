@@ -21,35 +21,35 @@ from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.second_factor import SecondFactors
 from ppcfetch.accounts.sessions import Sessions
 from ppcfetch.accounts.users import EmailAddress, Users
+from ppcfetch.ad_content.request import ContentRequests
+from ppcfetch.brand_alerts.alerts import Alerts
 from ppcfetch.catalogue.reader import Catalogue
-from ppcfetch.content.request import ContentRequests
-from ppcfetch.fetching.refresh.postgres.bulk_request import PostgresImports
-from ppcfetch.fetching.refresh.postgres.fetches import PostgresFetches
-from ppcfetch.fetching.refresh.postgres.requesters import PostgresRequesters
+from ppcfetch.checks.lifecycle.postgres.bulk_request import PostgresImports
+from ppcfetch.checks.lifecycle.postgres.fetches import PostgresFetches
+from ppcfetch.checks.lifecycle.postgres.requesters import PostgresRequesters
+from ppcfetch.evidence.bundle import write_evidence
 from ppcfetch.infrastructure.database.engine import Engine
 from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.infrastructure.mail import Mail, MailServer, can_send_to, send
 from ppcfetch.infrastructure.redis.form_answers import FormAnswers
 from ppcfetch.infrastructure.redis.keys import Keys
+from ppcfetch.lists.lists import PostgresLists
+from ppcfetch.name_search.request import SuggestionRequests
+from ppcfetch.notifications.subscriptions import Subscriptions
 from ppcfetch.operations.monitoring.metrics import Metrics
 from ppcfetch.operations.servers import DatabaseFacts, database_facts, require_writes
 from ppcfetch.operations.servers.new_connections import ConnectionProbe
 from ppcfetch.queue.redis.stream import RedisPublisher
-from ppcfetch.reporting.evidence.bundle import write_evidence
-from ppcfetch.reporting.messages.subscriptions import Subscriptions
-from ppcfetch.reporting.reports.choices import ReportChoices
-from ppcfetch.reporting.reports.links import ReportLinks
-from ppcfetch.reporting.reports.list_addresses import ListAddresses
-from ppcfetch.reporting.reports.logos import Logos
-from ppcfetch.reporting.reports.offer_links import OfferLinks
-from ppcfetch.reporting.reports.saved_ads import SavedAds
+from ppcfetch.reports.choices import ReportChoices
+from ppcfetch.reports.links import ReportLinks
+from ppcfetch.reports.list_addresses import ListAddresses
+from ppcfetch.reports.logos import Logos
+from ppcfetch.reports.offer_links import OfferLinks
+from ppcfetch.reports.saved_ads import SavedAds
 from ppcfetch.settings import Settings
-from ppcfetch.tracking.brands.alerts import Alerts
-from ppcfetch.tracking.lists.lists import PostgresLists
-from ppcfetch.tracking.suggestions.request import SuggestionRequests
-from ppcfetch.tracking.watches.visits import Visits
-from ppcfetch.tracking.watches.watches import PostgresWatches
 from ppcfetch.verdicts.store import PostgresVerdicts
+from ppcfetch.watches.visits import Visits
+from ppcfetch.watches.watches import PostgresWatches
 from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.connections import make_alarms, open_engine, open_redis
 from ppcfetch.wiring.console import Console, make_console

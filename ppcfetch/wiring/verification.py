@@ -19,9 +19,9 @@ from ppcfetch.archive.rate_limit.local import LocalRateLimiter
 from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
 from ppcfetch.archive.recording.journal import Journal
 from ppcfetch.archive.verify import ProbeContext, answers_as_expected, verify
+from ppcfetch.checks.permits.gate import Gate
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotYet, Retryable
-from ppcfetch.fetching.permits.gate import Gate
 from ppcfetch.infrastructure.clock import Clock, SystemClock
 from ppcfetch.infrastructure.database.engine import Engine, translate_db_errors
 from ppcfetch.infrastructure.database.restored import is_drill

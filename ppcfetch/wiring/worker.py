@@ -14,6 +14,17 @@ from datetime import timedelta
 from functools import partial
 from threading import Event
 
+from ppcfetch.ad_content.chart_samples import ChartSampler
+from ppcfetch.ad_content.countries import read_countries
+from ppcfetch.ad_content.details import read_details, read_many_details
+from ppcfetch.ad_content.line import PREVIEW_SLOTS
+from ppcfetch.ad_content.picture_cache import PictureCache
+from ppcfetch.ad_content.previews import SAVE_BATCH_SIZE, PreviewAccess, read_previews
+from ppcfetch.ad_content.profile import read_profile
+from ppcfetch.ad_content.request import COUNTRIES, DETAILS, PREVIEWS, PROFILE, fill_preview_slots
+from ppcfetch.ad_content.summary import finish_queued, finish_walk
+from ppcfetch.ad_copy.postgres.rules_upgrade import queue_outdated
+from ppcfetch.ad_copy.postgres.wording_queue import process_wording_queue
 from ppcfetch.archive.ad import PreviewKind
 from ppcfetch.archive.egress import Proxy
 from ppcfetch.archive.only_country import allowed_placements
@@ -23,30 +34,30 @@ from ppcfetch.archive.postgres.failing_hosts import HostFailures
 from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.archive.transport import Transport
-from ppcfetch.content.chart_samples import ChartSampler
-from ppcfetch.content.countries import read_countries
-from ppcfetch.content.details import read_details, read_many_details
-from ppcfetch.content.line import PREVIEW_SLOTS
-from ppcfetch.content.picture_cache import PictureCache
-from ppcfetch.content.previews import SAVE_BATCH_SIZE, PreviewAccess, read_previews
-from ppcfetch.content.profile import read_profile
-from ppcfetch.content.request import COUNTRIES, DETAILS, PREVIEWS, PROFILE, fill_preview_slots
-from ppcfetch.content.summary import finish_queued, finish_walk
+from ppcfetch.brand_alerts.chore import update_alerts
+from ppcfetch.checks.lifecycle.fetch import WALK
+from ppcfetch.checks.lifecycle.postgres.bulk_request import PostgresImports
+from ppcfetch.checks.paging.billing import Provider
+from ppcfetch.checks.paging.fetch_page import ArchiveAccess
+from ppcfetch.checks.paging.postgres.history import read_history
+from ppcfetch.checks.paging.postgres.page_write import PostgresPages
+from ppcfetch.checks.paging.run_job import run_job
+from ppcfetch.checks.permits.gate import Gate
+from ppcfetch.checks.permits.meter import Meter
 from ppcfetch.errors import ConfigurationError, DatabaseUnavailable, StreamUnavailable, Unavailable
-from ppcfetch.fetching.permits.gate import Gate
-from ppcfetch.fetching.permits.meter import Meter
-from ppcfetch.fetching.refresh.fetch import WALK
-from ppcfetch.fetching.refresh.postgres.bulk_request import PostgresImports
-from ppcfetch.fetching.walk.billing import Provider
-from ppcfetch.fetching.walk.fetch_page import ArchiveAccess
-from ppcfetch.fetching.walk.postgres.history import read_history
-from ppcfetch.fetching.walk.postgres.page_write import PostgresPages
-from ppcfetch.fetching.walk.run_job import run_job
+from ppcfetch.events.activity import count_queued
+from ppcfetch.events.day_queue import DeferredErrors
+from ppcfetch.events.past import backfill_events
 from ppcfetch.infrastructure.clock import Clock, SystemClock
 from ppcfetch.infrastructure.database.engine import Engine
-from ppcfetch.infrastructure.embedded.running import Addresses
+from ppcfetch.infrastructure.local_servers.running import Addresses
 from ppcfetch.infrastructure.redis.connections import Connections
 from ppcfetch.infrastructure.redis.keys import Keys
+from ppcfetch.lists.summary import store_missing_summaries
+from ppcfetch.name_search.job import fetch_suggestions
+from ppcfetch.name_search.request import SUGGESTIONS
+from ppcfetch.notifications.delivery import NotificationSender, send_message
+from ppcfetch.notifications.due import MESSAGE, queue_due
 from ppcfetch.operations.clock_change import correct_future_times
 from ppcfetch.operations.idleness import idle_chores
 from ppcfetch.operations.monitoring.shared_counts import sharing_counts
@@ -73,20 +84,9 @@ from ppcfetch.queue.redis.signs_of_life import RedisSignsOfLife
 from ppcfetch.queue.redis.stream import RedisAcknowledger, RedisDeliveries, RedisPublisher
 from ppcfetch.queue.sweep import SWEEP_LOCK_ROUNDS, SweepChore
 from ppcfetch.queue.worker_ports import Handler, JobRun, WorkerPorts
-from ppcfetch.reporting.messages.delivery import NotificationSender, send_message
-from ppcfetch.reporting.messages.due import MESSAGE, queue_due
 from ppcfetch.settings import Settings, why_country_is_unread
-from ppcfetch.tracking.brands.chore import update_alerts
-from ppcfetch.tracking.events.activity import count_queued
-from ppcfetch.tracking.events.day_queue import DeferredErrors
-from ppcfetch.tracking.events.past import backfill_events
-from ppcfetch.tracking.lists.summary import store_missing_summaries
-from ppcfetch.tracking.phrases.postgres.rules_upgrade import queue_outdated
-from ppcfetch.tracking.phrases.postgres.wording_queue import process_wording_queue
-from ppcfetch.tracking.suggestions.job import fetch_suggestions
-from ppcfetch.tracking.suggestions.request import SUGGESTIONS
-from ppcfetch.tracking.watches.schedule import schedule
-from ppcfetch.tracking.watches.watches import PostgresWatches
+from ppcfetch.watches.schedule import schedule
+from ppcfetch.watches.watches import PostgresWatches
 from ppcfetch.wiring.addresses import find_addresses, find_source, is_invented
 from ppcfetch.wiring.connections import (
     make_alarms,

@@ -11,11 +11,11 @@ from time import perf_counter
 
 from sqlalchemy import text
 
-from ppcfetch.content.summary import finish_queued, finish_walk
-from ppcfetch.fetching.walk.checkpoint import Checkpoint
-from ppcfetch.fetching.walk.postgres.page_write import PostgresPages
+from ppcfetch.ad_content.summary import finish_queued, finish_walk
+from ppcfetch.checks.paging.checkpoint import Checkpoint
+from ppcfetch.checks.paging.postgres.page_write import PostgresPages
+from ppcfetch.events.activity import count_queued
 from ppcfetch.settings import Settings
-from ppcfetch.tracking.events.activity import count_queued
 from tests.bench.huge import HUGE, SMALL
 from tests.contract.pages_rig import ad, lease_of, page, row
 

@@ -8,12 +8,12 @@ import pytest
 
 from fixtures.emulator.behaviour import Behaviour
 from fixtures.emulator.providers.billing import Plan
+from ppcfetch.checks.lifecycle.fetch import FetchReason, WalkScope
+from ppcfetch.checks.lifecycle.postgres.spending import read_sizes
+from ppcfetch.checks.lifecycle.price import price_check
+from ppcfetch.checks.lifecycle.request import RefreshRequest
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.fetch import FetchReason, WalkScope
-from ppcfetch.fetching.refresh.postgres.spending import read_sizes
-from ppcfetch.fetching.refresh.price import price_check
-from ppcfetch.fetching.refresh.request import RefreshRequest
 from tests.bench.test_requests import DOMAINS, fewest_pages
 from tests.contract.archive.paced_rig import PacedWorker
 from tests.contract.database_rig import RealRig

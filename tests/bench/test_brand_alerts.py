@@ -4,11 +4,11 @@ from datetime import timedelta
 from statistics import median
 from time import perf_counter
 
+from ppcfetch.brand_alerts.alerts import Alerts
+from ppcfetch.brand_alerts.chore import update_alerts
+from ppcfetch.brand_alerts.news import read_alert_events
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.brands.alerts import Alerts
-from ppcfetch.tracking.brands.chore import update_alerts
-from ppcfetch.tracking.brands.news import read_alert_events
-from ppcfetch.tracking.news.reading.selection import EventFilter
+from ppcfetch.news.queries.selection import EventFilter
 from tests.contract.database_rig import RealRig
 
 STORED, NEW, ROUNDS = 20_000, 1_000, 9

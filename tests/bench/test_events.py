@@ -12,12 +12,12 @@ from time import perf_counter
 import pytest
 from sqlalchemy import create_engine, text
 
+from ppcfetch.events.past import backfill_events
 from ppcfetch.text.folding import wording_key
-from ppcfetch.tracking.events.past import backfill_events
 from tests.bench.baseline import GUARDED_RELEASE, unpack_baseline
 from tests.bench.huge import ADS, HUGE
+from tests.contract.events.events_rig import Shop
 from tests.contract.pages_rig import ad, lease_of, page, row, walk
-from tests.contract.tracking.events.events_rig import Shop
 from tests.e2e.deployment import Deployment
 from tests.support.servers.embedded import flush
 from tests.support.source import ROOT

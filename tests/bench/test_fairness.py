@@ -7,7 +7,7 @@ from statistics import median, quantiles
 
 import pytest
 
-from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.checks.lifecycle.fetch import FetchReason
 from tests.e2e.deployment import Deployment
 from tests.support.waiting import wait_until
 

@@ -18,8 +18,8 @@ from ppcfetch.archive.ad import Query
 from ppcfetch.archive.rate_limit.shared import RateRules, burst_of
 from ppcfetch.archive.transport import ArchiveRequest, Transport
 from ppcfetch.archive.wire.page import PATH, request_body
+from ppcfetch.checks.lifecycle.fetch import FetchReason
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.fetch import FetchReason
 from tests.e2e.deployment import Deployment
 from tests.support.waiting import wait_until
 

@@ -14,7 +14,7 @@ from contextlib import suppress
 import psutil
 import psycopg
 
-from ppcfetch.infrastructure.embedded import running
+from ppcfetch.infrastructure.local_servers import running
 from ppcfetch.wiring.local_stack import free_port
 from tests.bench.baseline import GUARDED_RELEASE, unpack_baseline
 from tests.e2e.loopback import ask, open_client

@@ -13,7 +13,7 @@ MAX_WORKBOOK_MIB = 280
 READ = """
 import os, resource, sys
 from pathlib import Path
-from ppcfetch.domains.domain_list import DomainList
+from ppcfetch.list_import import DomainList
 before = sum(os.times()[:4])
 with open(sys.argv[1], "rb") as file:
     count = sum(entry.domain is not None for entry in DomainList(file))

@@ -5,10 +5,10 @@ from statistics import mean
 import pytest
 
 from tests.bench.test_requests import DOMAINS
-from tests.contract.tracking.over_time import small_plans
-from tests.contract.tracking.over_time.billed_rig import DAY, HOUR, RENEWAL, START, BilledSite
-from tests.contract.tracking.over_time.test_month import live_a_month
-from tests.contract.tracking.over_time.year.installation import installed, prepare_for_installing
+from tests.contract.over_time import small_plans
+from tests.contract.over_time.billed_rig import DAY, HOUR, RENEWAL, START, BilledSite
+from tests.contract.over_time.test_month import live_a_month
+from tests.contract.over_time.year.installation import installed, prepare_for_installing
 
 
 def test_200_domains_are_checked_daily(empty_database_url, redis_url):

@@ -7,9 +7,9 @@ from time import perf_counter
 from lxml import html
 
 from ppcfetch.text.folding import wording_key
-from tests.contract.tracking.over_time.conftest import product  # noqa: F401 - a fixture
-from tests.contract.tracking.over_time.year.installation import DEFAULTS, Person
-from tests.contract.tracking.over_time.year.model import Ad
+from tests.contract.over_time.conftest import product  # noqa: F401 - a fixture
+from tests.contract.over_time.year.installation import DEFAULTS, Person
+from tests.contract.over_time.year.model import Ad
 
 OLD, PAGE, LOOKS = 20_000, 500, 40
 LIMIT = 1.5

@@ -8,11 +8,11 @@ from time import perf_counter
 
 from ppcfetch.days import archive_today
 from ppcfetch.infrastructure.database.snapshot import snapshot
-from ppcfetch.reporting.messages.finding import prepare_and_hold
-from ppcfetch.reporting.messages.rhythm import Rhythm
-from ppcfetch.reporting.messages.running_ads import with_running_ads
-from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions
-from ppcfetch.reporting.messages.writing import NoticeUrls, write_html, write_text
+from ppcfetch.notifications.finding import prepare_and_hold
+from ppcfetch.notifications.rhythm import Rhythm
+from ppcfetch.notifications.running_ads import with_running_ads
+from ppcfetch.notifications.subscriptions import SubscriptionOptions
+from ppcfetch.notifications.writing import NoticeUrls, write_html, write_text
 from tests.bench.test_inbox import CASES, LIMIT, ROUNDS, WARM_UP, pages_of
 from tests.support.site import ADA, open_test_site
 

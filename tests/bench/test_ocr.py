@@ -11,14 +11,20 @@ from pathlib import Path
 import pytest
 from PIL import Image, ImageOps
 
-from ppcfetch.content.model import PACKAGES, RAPID, TESSERACT, installed_engines, installed_models
-from ppcfetch.content.ocr.choice import LATIN, Models
-from ppcfetch.content.ocr.photos import without_photos
-from ppcfetch.content.screenshots import BORDER, WIDTH, PictureReader
-from tests.contract.content.test_emulated import check_headlines
+from ppcfetch.ad_content.model import (
+    PACKAGES,
+    RAPID,
+    TESSERACT,
+    installed_engines,
+    installed_models,
+)
+from ppcfetch.ad_content.ocr.choice import LATIN, Models
+from ppcfetch.ad_content.ocr.photos import without_photos
+from ppcfetch.ad_content.screenshots import BORDER, WIDTH, PictureReader
+from tests.contract.ad_content.test_emulated import check_headlines
 from tests.contract.database_rig import RealRig
 from tests.support.programs import require
-from tests.unit.content.test_writing_systems import ADS, ENGLISH, SYSTEMS, picture_of
+from tests.unit.ad_content.test_writing_systems import ADS, ENGLISH, SYSTEMS, picture_of
 
 pytestmark = pytest.mark.bench
 
@@ -26,7 +32,7 @@ LOOKS = range(8)
 READ_IN_A_PROCESS = """
 import json, re, sys, time
 from pathlib import Path
-from ppcfetch.content.screenshots import PictureReader
+from ppcfetch.ad_content.screenshots import PictureReader
 
 found = {}
 with PictureReader(sys.argv[1]) as reader:

@@ -14,8 +14,8 @@ from time import thread_time
 import pytest
 
 from tests.bench.test_news import say
+from tests.contract.over_time.year.model import Ad
 from tests.contract.pages_rig import ad, fetched
-from tests.contract.tracking.over_time.year.model import Ad
 from tests.support.routes import store_list
 from tests.support.site import open_test_site
 from tests.support.wordings import judge_now

@@ -22,9 +22,9 @@ from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.catalogue.search.results import look_up_words
 from ppcfetch.catalogue.views import AdQuery, AdSort
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.events.activity import record_activity
 from ppcfetch.infrastructure.database.engine import make_engine
-from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
-from ppcfetch.tracking.events.activity import record_activity
+from ppcfetch.infrastructure.local_servers.valkey import EmbeddedValkey
 from tests.bench.huge import HUGE, SMALL
 from tests.support.servers.embedded import libpq
 from tests.support.site import ADA, Site, open_test_site

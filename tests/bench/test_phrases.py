@@ -17,13 +17,13 @@ from time import perf_counter, thread_time
 import pytest
 from sqlalchemy import text
 
+from ppcfetch.ad_copy.postgres.wording_queue import process_wording_queue
 from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.settings import Settings
-from ppcfetch.tracking.phrases.postgres.wording_queue import process_wording_queue
 from tests.bench.test_news import LETTERS, check, say
-from tests.contract.tracking.over_time.conftest import product  # noqa: F401 - a fixture
-from tests.contract.tracking.over_time.year.installation import DEFAULTS
-from tests.contract.tracking.over_time.year.model import Ad
+from tests.contract.over_time.conftest import product  # noqa: F401 - a fixture
+from tests.contract.over_time.year.installation import DEFAULTS
+from tests.contract.over_time.year.model import Ad
 
 DOMAIN, LIMIT, USUAL = "tents.example", 12, Settings()
 NEIGHBOUR = 4_000

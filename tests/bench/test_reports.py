@@ -6,10 +6,10 @@ from statistics import median
 
 import pytest
 
+from ppcfetch.ad_copy.postgres.offer_store import store_offers
 from ppcfetch.days import archive_today
-from ppcfetch.tracking.events.activity import record_activity
-from ppcfetch.tracking.lists.summary import store_summaries
-from ppcfetch.tracking.phrases.postgres.offer_store import store_offers
+from ppcfetch.events.activity import record_activity
+from ppcfetch.lists.summary import store_summaries
 from tests.bench.huge import HUGE, SMALL, load
 from tests.bench.test_pages import open_page, times
 from tests.support.routes import store_list

@@ -22,10 +22,10 @@ from PIL import Image
 
 from fixtures.emulator.faults import Reply
 from ppcfetch.archive.pace import Lane
+from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.request import RefreshRequest
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.request import RefreshRequest
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.pacing import build_pace_limits
 from tests.contract.archive.paced_rig import PacedWorker

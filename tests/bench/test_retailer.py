@@ -2,10 +2,10 @@
 
 from datetime import timedelta
 
-from tests.contract.tracking.over_time.billed_rig import HOUR, BilledSite
-from tests.contract.tracking.over_time.conftest import product as product  # noqa: PLC0414 - a fixture
-from tests.contract.tracking.over_time.retailer import RETAILER, watch_a_retailer
-from tests.contract.tracking.over_time.shops import Account
+from tests.contract.over_time.billed_rig import HOUR, BilledSite
+from tests.contract.over_time.conftest import product as product  # noqa: PLC0414 - a fixture
+from tests.contract.over_time.retailer import RETAILER, watch_a_retailer
+from tests.contract.over_time.shops import Account
 
 READ = """
 SELECT count(*) AS ads, count(DISTINCT read_from) AS previews

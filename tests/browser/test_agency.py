@@ -8,7 +8,7 @@ from playwright.sync_api import expect
 
 from tests.browser.agency import CLIENTS, Market, last_month, owner_of
 from tests.browser.walk_throughs import Reader, create_list
-from tests.contract.tracking.over_time.year.installation import migrate_with_clock
+from tests.contract.over_time.year.installation import migrate_with_clock
 from tests.e2e.deployment import Deployment
 from tests.support.servers.mail import mailbox
 from tests.support.site import PASSWORD

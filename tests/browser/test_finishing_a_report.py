@@ -3,8 +3,8 @@
 import pytest
 from playwright.sync_api import expect
 
-from ppcfetch.reporting.reports.edits import MAX_WORDING
-from ppcfetch.reporting.reports.logos import MAX_LOGO_BYTES
+from ppcfetch.reports.edits import MAX_WORDING
+from ppcfetch.reports.logos import MAX_LOGO_BYTES
 from tests.browser.accessibility import violations
 from tests.browser.test_site_in_a_browser import sign_in
 from tests.contract.web.test_competitor_report import FORM

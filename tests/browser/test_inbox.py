@@ -10,7 +10,7 @@ from playwright.sync_api import expect
 from ppcfetch.domains.domain_name import DomainName
 from tests.browser.accessibility import violations
 from tests.browser.walk_throughs import BUSY, Reader, subscribe, watch_rivals
-from tests.contract.tracking.over_time.year.installation import Receiver
+from tests.contract.over_time.year.installation import Receiver
 from tests.e2e.deployment import Deployment
 from tests.e2e.loopback import ask
 from tests.support.evidence import unpack

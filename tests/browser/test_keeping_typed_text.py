@@ -6,7 +6,7 @@ import pytest
 from playwright.sync_api import expect
 
 from ppcfetch.days import archive_today
-from ppcfetch.reporting.reports.period import DAY, ReportPeriod
+from ppcfetch.reports.period import DAY, ReportPeriod
 from tests.browser.accessibility import violations
 from tests.browser.test_site_in_a_browser import sign_in
 from tests.contract.web.test_competitor_report import FORM

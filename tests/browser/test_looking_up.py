@@ -4,9 +4,9 @@ import psycopg
 import pytest
 from playwright.sync_api import expect
 
+from ppcfetch.checks.lifecycle.fetch import FetchReason
 from ppcfetch.cli.up import DEMO_LOGIN
-from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.infrastructure.embedded import running
+from ppcfetch.infrastructure.local_servers import running
 from tests.browser import walk_throughs as steps
 from tests.contract.web.test_account_mail import link_in
 from tests.support.screenshots import running_site

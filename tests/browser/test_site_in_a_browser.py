@@ -10,7 +10,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from ppcfetch.archive.ad import AdFormat, TotalRange
-from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
+from ppcfetch.checks.lifecycle.fetch import Fetch, FetchState
 from tests.browser.accessibility import OF_APPEARANCE, load_axe, violations
 from tests.browser.conftest import Window
 from tests.e2e.deployment import Deployment

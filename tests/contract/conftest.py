@@ -11,7 +11,7 @@ import pytest
 from sqlalchemy import Engine
 
 from ppcfetch.infrastructure.database.engine import make_engine
-from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.local_servers.valkey import EmbeddedValkey
 from tests.contract import database_rig
 from tests.contract.cli.commands_rig import Commands
 from tests.contract.queue.redis.stream_rig import FakeRig, RealRig, Rig

@@ -10,19 +10,20 @@ from typing import Any
 from sqlalchemy import Engine, Row, text
 
 from ppcfetch.archive.ad import Ad, ArchivePage
+from ppcfetch.checks.lifecycle.fetch import WALK, FetchReason, Freshness, WalkTask
+from ppcfetch.checks.lifecycle.postgres.bulk_request import PostgresImports
+from ppcfetch.checks.lifecycle.postgres.ends import JOB_HOOKS, stop_check
+from ppcfetch.checks.lifecycle.postgres.fetches import PostgresFetches
+from ppcfetch.checks.lifecycle.postgres.requesters import PostgresRequesters
+from ppcfetch.checks.lifecycle.request import Fetches, RefreshRequest, RefreshResult
+from ppcfetch.checks.paging.checkpoint import Checkpoint
+from ppcfetch.checks.paging.passes import checkpoint_after
+from ppcfetch.checks.paging.postgres.page_write import PostgresPages
+from ppcfetch.checks.paging.run_job import Pages, Progress
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.fetch import WALK, FetchReason, Freshness, WalkTask
-from ppcfetch.fetching.refresh.postgres.bulk_request import PostgresImports
-from ppcfetch.fetching.refresh.postgres.ends import JOB_HOOKS, stop_check
-from ppcfetch.fetching.refresh.postgres.fetches import PostgresFetches
-from ppcfetch.fetching.refresh.postgres.requesters import PostgresRequesters
-from ppcfetch.fetching.refresh.request import Fetches, RefreshRequest, RefreshResult
-from ppcfetch.fetching.walk.checkpoint import Checkpoint
-from ppcfetch.fetching.walk.passes import checkpoint_after
-from ppcfetch.fetching.walk.postgres.page_write import PostgresPages
-from ppcfetch.fetching.walk.run_job import Pages, Progress
 from ppcfetch.infrastructure.audit import PostgresAudit
 from ppcfetch.infrastructure.database.engine import make_engine
+from ppcfetch.lists.lists import PostgresLists
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job
@@ -34,8 +35,7 @@ from ppcfetch.queue.postgres.dead_jobs import PostgresDeadJobs
 from ppcfetch.queue.postgres.jobs import PostgresJobs, job_of
 from ppcfetch.queue.postgres.pauses import PostgresPauses
 from ppcfetch.queue.postgres.sweep import PostgresSweepStore
-from ppcfetch.tracking.lists.lists import PostgresLists
-from ppcfetch.tracking.watches.watches import PostgresWatches
+from ppcfetch.watches.watches import PostgresWatches
 from tests.support import builders
 from tests.support.fakes.database import FakeDatabase
 from tests.support.fakes.tables import LIMITS

@@ -9,14 +9,14 @@ from typing import Any
 from sqlalchemy import Engine, text
 
 from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage, Preview, PreviewKind, TotalRange
+from ppcfetch.checks.lifecycle.fetch import WALK, FetchReason, WalkScope, WalkTask
+from ppcfetch.checks.lifecycle.postgres.ends import JOB_HOOKS
+from ppcfetch.checks.lifecycle.postgres.fetches import PostgresFetches
+from ppcfetch.checks.lifecycle.request import RefreshRequest
+from ppcfetch.checks.paging.checkpoint import Checkpoint
+from ppcfetch.checks.paging.postgres.page_write import PostgresPages
+from ppcfetch.checks.paging.run_job import Progress
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.fetch import WALK, FetchReason, WalkScope, WalkTask
-from ppcfetch.fetching.refresh.postgres.ends import JOB_HOOKS
-from ppcfetch.fetching.refresh.postgres.fetches import PostgresFetches
-from ppcfetch.fetching.refresh.request import RefreshRequest
-from ppcfetch.fetching.walk.checkpoint import Checkpoint
-from ppcfetch.fetching.walk.postgres.page_write import PostgresPages
-from ppcfetch.fetching.walk.run_job import Progress
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Lease, LeaseHolder
 from ppcfetch.queue.ports import LeaseRequest

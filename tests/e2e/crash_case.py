@@ -9,10 +9,10 @@ from time import monotonic
 
 from redis import Redis
 
+from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.request import RefreshRequest, request_refresh
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
-from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.request import RefreshRequest, request_refresh
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.site import Services, open_site
 from tests.e2e.crash_points import Point

@@ -22,8 +22,8 @@ import click
 import structlog
 from sqlalchemy import Connection, Engine, event
 
+from ppcfetch.checks.lifecycle.fetch import WALK
 from ppcfetch.errors import StreamUnavailable
-from ppcfetch.fetching.refresh.fetch import WALK
 from ppcfetch.infrastructure import logs
 from ppcfetch.pool import Pool
 from ppcfetch.queue.worker_ports import WorkerPorts

@@ -21,10 +21,10 @@ import psycopg
 from bs4 import BeautifulSoup
 from redis import Redis
 
+from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.request import RefreshRequest, request_refresh
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.request import RefreshRequest, request_refresh
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.local_stack import free_port
 from ppcfetch.wiring.site import open_site

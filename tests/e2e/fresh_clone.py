@@ -9,7 +9,7 @@ from contextlib import ExitStack, closing
 
 import pytest
 
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.local_servers.postgres import EmbeddedPostgres
 from ppcfetch.wiring.local_stack import free_port
 from tests.e2e.terminal import CTRL_C, terminal
 from tests.e2e.visitor import PASSWORD, Visitor

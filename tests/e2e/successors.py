@@ -9,7 +9,7 @@ from datetime import datetime
 
 import psycopg
 
-from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.checks.lifecycle.fetch import FetchReason
 from ppcfetch.wiring.local_stack import free_port
 from tests.e2e.deployment import SLOW_PAGE_MS, Process
 from tests.e2e.test_compose import SERVICES

@@ -3,7 +3,7 @@
 import pytest
 from redis import Redis
 
-from ppcfetch.words import format_moment
+from ppcfetch.formatting import format_moment
 from tests.e2e.deployment import assert_truth
 from tests.e2e.loopback import ask
 from tests.support.waiting import wait_until

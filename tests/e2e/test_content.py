@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from ppcfetch.content.model import ocr_install_advice
+from ppcfetch.ad_content.model import ocr_install_advice
 from tests.e2e.deployment import SHORT_LEASES, Deployment
 from tests.e2e.loopback import ask
 from tests.support.servers.embedded import require

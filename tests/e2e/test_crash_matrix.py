@@ -21,8 +21,8 @@ from typing import Any, get_type_hints
 import pytest
 
 from ppcfetch.archive.ports import Archive, RateLimiter
-from ppcfetch.fetching.walk.run_job import Pages
-from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
+from ppcfetch.checks.paging.run_job import Pages
+from ppcfetch.infrastructure.local_servers.valkey import EmbeddedValkey
 from ppcfetch.queue.worker_ports import WorkerPorts
 from tests.e2e.crash_case import Case, Lane, Late, NotReached
 from tests.e2e.crash_points import ACTIONS, STEPS, Point, points

@@ -14,9 +14,9 @@ from typing import Any
 
 import pytest
 
+from ppcfetch.checks.lifecycle.fetch import FetchReason
 from ppcfetch.days import archive_today
-from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.local_servers.valkey import EmbeddedValkey
 from tests.e2e.crash_case import SETTINGS
 from tests.e2e.crashing_worker import REACHED, VARIABLE, WRITES
 from tests.e2e.deployment import Deployment

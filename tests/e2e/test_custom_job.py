@@ -8,7 +8,7 @@ from pathlib import Path
 import psycopg
 import pytest
 
-from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.checks.lifecycle.fetch import FetchReason
 from tests.e2e.deployment import Deployment
 from tests.support.servers.embedded import libpq
 from tests.support.source import ROOT

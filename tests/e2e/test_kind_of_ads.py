@@ -6,9 +6,9 @@ from contextlib import closing
 import pytest
 
 from tests.contract.database_rig import RealRig
+from tests.contract.notifications.messages_rig import Reader, new_ad
+from tests.contract.notifications.test_receivers import receiver
 from tests.contract.pages_rig import ad
-from tests.contract.reporting.messages.messages_rig import Reader, new_ad
-from tests.contract.reporting.messages.test_receivers import receiver
 from tests.e2e.deployment import Deployment, assert_truth
 from tests.e2e.loopback import ask
 from tests.support.archives.sources import environment_for

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from ppcfetch.wiring.local_stack import free_port
-from tests.contract.content.test_install import lock_for
+from tests.contract.ad_content.test_install import lock_for
 from tests.support.source import ROOT
 
 pytestmark = pytest.mark.proof

@@ -7,7 +7,7 @@ from zipfile import ZipFile
 
 import pytest
 
-from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.checks.lifecycle.fetch import FetchReason
 from tests.support.archives.sources import environment_for
 from tests.support.waiting import wait_until
 

@@ -2,9 +2,9 @@
 
 import pytest
 
-from ppcfetch.infrastructure.embedded.installed import postgres_servers, stream_servers
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
-from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.local_servers.installed import postgres_servers, stream_servers
+from ppcfetch.infrastructure.local_servers.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.local_servers.valkey import EmbeddedValkey
 from tests.e2e.deployment import Deployment, assert_truth
 from tests.support.programs import require
 from tests.support.servers.embedded import Databases, short_folder

@@ -6,8 +6,8 @@ import pytest
 from redis import Redis
 
 from ppcfetch.infrastructure.database.connection import SHORT_TIMEOUT_SECONDS
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
-from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.local_servers.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.local_servers.valkey import EmbeddedValkey
 from tests.e2e.deployment import SHORT_LEASES, SLOW_PAGE_MS, Deployment, assert_truth
 from tests.e2e.loopback import ask
 from tests.e2e.test_fetches import DOMAIN, LAP, PAGES

@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.local_servers.postgres import EmbeddedPostgres
 from tests.e2e.terminal import CTRL_C, terminal
 from tests.e2e.visitor import PASSWORD
 from tests.support.archives.emulated import running_emulator

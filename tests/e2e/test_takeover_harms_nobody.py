@@ -7,10 +7,10 @@ from threading import Event
 
 import pytest
 
-from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.checks.lifecycle.fetch import FetchReason
 from tests.contract.database_rig import RealRig
-from tests.contract.reporting.messages.messages_rig import Reader
-from tests.contract.reporting.messages.test_receivers import queue
+from tests.contract.notifications.messages_rig import Reader
+from tests.contract.notifications.test_receivers import queue
 from tests.e2e.deployment import assert_truth
 from tests.e2e.successors import LONG
 from tests.e2e.test_recovery import AN_HOUR, let_pass

@@ -15,11 +15,11 @@ import psutil
 import psycopg
 import pytest
 
-from ppcfetch.infrastructure.embedded import running
-from ppcfetch.infrastructure.embedded.choice import describe_server
+from ppcfetch.infrastructure.local_servers import running
+from ppcfetch.infrastructure.local_servers.choice import describe_server
 from ppcfetch.wiring.addresses import DEMO_CLIENT, DEMO_LIST, DEMO_RIVALS
 from ppcfetch.wiring.local_stack import free_port
-from tests.contract.infrastructure.embedded.servers_rig import processes_in
+from tests.contract.infrastructure.local_servers.servers_rig import processes_in
 from tests.e2e.loopback import ask
 from tests.e2e.visitor import Visitor
 from tests.support.servers.embedded import libpq, short_folder

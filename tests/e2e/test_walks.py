@@ -6,7 +6,7 @@ from typing import Any
 import httpx
 import pytest
 
-from ppcfetch.fetching.walk.run_job import MAX_BARREN_PAGES
+from ppcfetch.checks.paging.run_job import MAX_BARREN_PAGES
 from tests.e2e.deployment import Deployment, assert_truth
 
 DOMAIN = "ads-950.example"

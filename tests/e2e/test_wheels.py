@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from packaging.requirements import Requirement
 
-from ppcfetch.content.model import has_rapid_wheels
+from ppcfetch.ad_content.model import has_rapid_wheels
 from tests.support.programs import require
 from tests.support.pythons import NEWEST, OLDEST, VERSIONS
 from tests.support.source import ROOT

@@ -9,7 +9,7 @@ import pytest
 import yaml
 from redis import Redis
 
-from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.local_servers.valkey import EmbeddedValkey
 from ppcfetch.operations.servers.new_connections import check_redis_login
 from tests.e2e.deployment import SHORT_LEASES, Deployment
 from tests.support.servers.embedded import heal, libpq

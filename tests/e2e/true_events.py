@@ -6,7 +6,7 @@ from datetime import date, datetime, timedelta
 from sqlalchemy import create_engine
 
 from ppcfetch.days import archive_day
-from ppcfetch.tracking.events.past import backfill_events
+from ppcfetch.events.past import backfill_events
 from tests.support.waiting import wait_until
 
 DAY = timedelta(days=1)

@@ -3,8 +3,8 @@
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from ppcfetch.fetching.refresh.fetch import WALK, FetchState
-from ppcfetch.fetching.walk.run_job import MAX_BARREN_PAGES
+from ppcfetch.checks.lifecycle.fetch import WALK, FetchState
+from ppcfetch.checks.paging.run_job import MAX_BARREN_PAGES
 from ppcfetch.queue.job import ACTIVE_JOB_STATES, JobState
 from ppcfetch.queue.outcome import MAX_DELAY
 from tests.simulation.process import Process

@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from datetime import datetime
 
 from ppcfetch.archive.ad import ArchivePage
+from ppcfetch.checks.lifecycle.fetch import WalkTask
 from ppcfetch.errors import ArchiveRejected, ArchiveUnavailable, ArchiveUnreadable
-from ppcfetch.fetching.refresh.fetch import WalkTask
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job
 from ppcfetch.queue.lease import Lease, LeaseLimits

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
+from ppcfetch.checks.lifecycle.fetch import WALK
+from ppcfetch.checks.paging.run_job import Progress, run_job
 from ppcfetch.errors import LeaseLost, PpcFetchError, StreamUnavailable
-from ppcfetch.fetching.refresh.fetch import WALK
-from ppcfetch.fetching.walk.run_job import Progress, run_job
 from ppcfetch.pool import Pool
 from ppcfetch.queue.worker_ports import JobRun, WorkerPorts
 from tests.simulation.scheduler import Scheduler, Signal

@@ -9,7 +9,7 @@ from typing import Any
 
 import structlog
 
-from ppcfetch.fetching.refresh.fetch import FetchKind
+from ppcfetch.checks.lifecycle.fetch import FetchKind
 from tests.simulation.ledger import Ledger
 from tests.simulation.world import World
 

@@ -8,6 +8,9 @@ from typing import TYPE_CHECKING
 
 from ppcfetch.archive.ad import Ad, ArchivePage, Query
 from ppcfetch.archive.egress import DIRECT, Permit
+from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.paging.checkpoint import Checkpoint
+from ppcfetch.checks.paging.run_job import Progress
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import (
     ArchiveRejected,
@@ -17,9 +20,6 @@ from ppcfetch.errors import (
     PpcFetchError,
     Retryable,
 )
-from ppcfetch.fetching.refresh.fetch import FetchState
-from ppcfetch.fetching.walk.checkpoint import Checkpoint
-from ppcfetch.fetching.walk.run_job import Progress
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Lease, LeaseHolder, LeaseLimits, LeaseRefusal, SessionlessLease
 from ppcfetch.queue.outcome import Outcome

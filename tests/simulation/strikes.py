@@ -5,13 +5,13 @@ from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING
 
+from ppcfetch.checks.lifecycle.fetch import FetchState
 from ppcfetch.errors import (
     ArchiveBlocked,
     ArchiveRejected,
     ArchiveThrottled,
     ArchiveUnreadable,
 )
-from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState, NewJob
 from ppcfetch.queue.pause import Pause

@@ -8,9 +8,9 @@ from functools import partial
 from typing import Any
 
 from ppcfetch.archive.rate_limit.shared import RateRules
+from ppcfetch.checks.lifecycle.fetch import FetchReason, WalkScope
+from ppcfetch.checks.lifecycle.request import RefreshRequest, request_refresh
 from ppcfetch.errors import DatabaseUnavailable, NotAllowedNow, StreamUnavailable
-from ppcfetch.fetching.refresh.fetch import FetchReason, WalkScope
-from ppcfetch.fetching.refresh.request import RefreshRequest, request_refresh
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import LeaseLimits, RunBudget
 from tests.simulation.fates import Fates

@@ -4,8 +4,8 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage, Preview, PreviewKind
+from ppcfetch.checks.lifecycle.fetch import WALK, WalkTask
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.fetch import WALK, WalkTask
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job, JobState
 from ppcfetch.queue.lease import Lease, LeaseHolder, LeaseLimits

@@ -1,6 +1,6 @@
 """Any number of watched domains, some of them with news."""
 
-from ppcfetch.tracking.lists.summary import store_summaries
+from ppcfetch.lists.summary import store_summaries
 
 # Daily checks. Of the first domains, each third has a new wording and each sixth a new advertiser.
 _EACH = """

@@ -23,9 +23,9 @@ with atheris.instrument_imports(include=["ppcfetch"]):
     from ppcfetch.archive.sources.serpapi import responses as serpapi
     from ppcfetch.archive.transport import ArchiveResponse
     from ppcfetch.archive.wire.page import read_page
-    from ppcfetch.domains.domain_list import DomainList
     from ppcfetch.domains.domain_name import DomainName
     from ppcfetch.errors import PpcFetchError
+    from ppcfetch.list_import import DomainList
     from ppcfetch.pool import Pool
     from ppcfetch.queue.lease import DeliveryToken
     from ppcfetch.queue.redis.stream import decode, encode

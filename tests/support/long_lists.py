@@ -1,6 +1,6 @@
 """Lists of any length, whose domains are in all the states that a list can show."""
 
-from ppcfetch.tracking.lists.summary import store_summaries
+from ppcfetch.lists.summary import store_summaries
 
 _EACH = """
 WITH each AS (

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from ppcfetch.content.model import RAPID, has_rapid_wheels
+from ppcfetch.ad_content.model import RAPID, has_rapid_wheels
 
 IS_BARE = os.environ.get("BARE") == "1"
 OPTIONAL = {

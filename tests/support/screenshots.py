@@ -17,7 +17,7 @@ from PIL import Image
 from playwright.sync_api import Locator, Page, sync_playwright
 
 from ppcfetch.cli.up import DEMO_DOMAIN, DEMO_LOGIN
-from ppcfetch.infrastructure.embedded import running
+from ppcfetch.infrastructure.local_servers import running
 from ppcfetch.wiring.local_stack import free_port
 from tests.browser import walk_throughs as steps
 from tests.browser.conftest import CHROMIUM, FLAGS

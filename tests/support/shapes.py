@@ -1,4 +1,4 @@
-"""Make the weights of `ppcfetch.content.ocr.shapes`: `python -m tests.support.shapes`.
+"""Make the weights of `ppcfetch.ad_content.ocr.shapes`: `python -m tests.support.shapes`.
 
 Lines are drawn from the names of countries, languages and units in Babel's locales. It takes about
 two minutes, RapidOCR's NumPy, and Debian's fonts-croscore, fonts-dejavu-core, fonts-freefont-ttf,
@@ -15,8 +15,8 @@ from babel import Locale
 from PIL import Image, ImageDraw, ImageFont
 
 from fixtures.emulator.previews.fonts import font
-from ppcfetch.content.model import RAPID_FOLDER
-from ppcfetch.content.ocr.shapes import SYSTEM_NAMES, UNIT, WEIGHTS, ZERO, patterns
+from ppcfetch.ad_content.model import RAPID_FOLDER
+from ppcfetch.ad_content.ocr.shapes import SYSTEM_NAMES, UNIT, WEIGHTS, ZERO, patterns
 
 EUROPEAN = ["Roboto", "Arimo-Regular", "NotoSans-Regular", "DejaVuSans", "FreeSans"]
 EUROPEAN += ["Arimo-Bold", "Tinos-Regular", "Arimo-Regular"]

@@ -12,11 +12,11 @@ from queue import SimpleQueue
 from ppcfetch.archive.ad import Ad, ArchivePage, Query
 from ppcfetch.archive.egress import DIRECT, Permit
 from ppcfetch.archive.ports import Archive
+from ppcfetch.checks.lifecycle.fetch import WALK, FetchReason
+from ppcfetch.checks.lifecycle.request import RefreshRequest, RefreshResult, request_refresh
+from ppcfetch.checks.paging.billing import CheckHistory
+from ppcfetch.checks.paging.run_job import Progress, run_job
 from ppcfetch.errors import ArchiveUnreadable, Retryable
-from ppcfetch.fetching.refresh.fetch import WALK, FetchReason
-from ppcfetch.fetching.refresh.request import RefreshRequest, RefreshResult, request_refresh
-from ppcfetch.fetching.walk.billing import CheckHistory
-from ppcfetch.fetching.walk.run_job import Progress, run_job
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import LeaseLimits, RunBudget
 from ppcfetch.queue.outcome import Outcome

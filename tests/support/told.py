@@ -2,11 +2,11 @@
 
 from typing import Any, NamedTuple
 
-from ppcfetch.reporting.messages.webhook_data import read_domains_data
-from ppcfetch.tracking.news.reading.selection import EventFilter, read_events, with_details
-from ppcfetch.tracking.news.rows.ranking import merge
-from ppcfetch.tracking.news.words.descriptions import describe
-from ppcfetch.tracking.watches.news import read_domain_statuses, read_now
+from ppcfetch.news.grouping.ranking import merge
+from ppcfetch.news.queries.selection import EventFilter, read_events, with_details
+from ppcfetch.news.sentences.descriptions import describe
+from ppcfetch.notifications.webhook_data import read_domains_data
+from ppcfetch.watches.news import read_domain_statuses, read_now
 
 
 class Told(NamedTuple):

@@ -2,9 +2,9 @@
 
 from datetime import timedelta
 
-from ppcfetch.tracking.events.activity import count_queued
-from ppcfetch.tracking.events.past import backfill_events
-from ppcfetch.tracking.phrases.postgres.wording_queue import process_wording_queue
+from ppcfetch.ad_copy.postgres.wording_queue import process_wording_queue
+from ppcfetch.events.activity import count_queued
+from ppcfetch.events.past import backfill_events
 
 
 def judge_now(engine):

@@ -5,7 +5,7 @@
 
 from datetime import timedelta
 
-from ppcfetch.fetching.refresh.fetch import FetchState
+from ppcfetch.checks.lifecycle.fetch import FetchState
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import RunBudget

@@ -11,7 +11,7 @@ from werkzeug.wrappers import Response
 from ppcfetch.accounts.address_changes import AddressChanges
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 from web.accounts.own_password import INCORRECT_PASSWORD, knows_password
 from web.accounts.password_links import require_reachable, send_queued_mail
 from web.accounts.views import account_page

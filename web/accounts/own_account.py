@@ -9,7 +9,7 @@ from werkzeug.wrappers import Response as BaseResponse
 
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 from web.accounts.own_password import INCORRECT_PASSWORD, knows_password
 from web.accounts.views import account_page
 from web.http.notes import FlashMessage, set_flash

@@ -5,7 +5,7 @@ from flask import request
 from ppcfetch.accounts.second_factor import SecondFactors
 from ppcfetch.accounts.users import EmailAddress, User
 from ppcfetch.errors import NotFound
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 from web.http.visitor import services
 
 INCORRECT_PASSWORD = _("Your current password is incorrect.")

@@ -17,9 +17,9 @@ from ppcfetch.accounts.passwords import MIN_PASSWORD_LENGTH
 from ppcfetch.accounts.revocation import RevokedSecrets
 from ppcfetch.accounts.users import MAX_EMAIL_LENGTH, EmailAddress, User
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.formatting import _, duration
 from ppcfetch.infrastructure.mail import parse_address
 from ppcfetch.queue.sweep import try_chore
-from ppcfetch.words import _, duration
 from web.accounts.own_password import second_factors
 from web.http.after_restore import require_admission
 from web.http.notes import FlashMessage, set_flash

@@ -21,7 +21,7 @@ from werkzeug.wrappers import Response
 from ppcfetch.accounts.second_factor import CodeKind
 from ppcfetch.accounts.users import User
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 from web.accounts.own_password import INCORRECT_PASSWORD, knows_password, second_factors
 from web.accounts.views import finish_sign_in
 from web.http.notes import FlashMessage, set_flash

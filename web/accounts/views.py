@@ -22,7 +22,7 @@ from ppcfetch.accounts.users import (
     add_user,
 )
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.words import _, duration
+from ppcfetch.formatting import _, duration
 from web.accounts.own_password import INCORRECT_PASSWORD, knows_password, second_factors
 from web.accounts.password_links import LINK_SENT_MESSAGE, report_revoked, send_link
 from web.http.after_restore import require_admission

@@ -22,9 +22,9 @@ from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.views import DomainPage, StoredAd
 from ppcfetch.catalogue.wordings import SameAds, landing_page
 from ppcfetch.catalogue.words import public_error
+from ppcfetch.checks.lifecycle.fetch import Fetch, FetchState, WalkScope
+from ppcfetch.checks.lifecycle.price import CheckCost, DomainSize, price_check
 from ppcfetch.days import archive_day
-from ppcfetch.fetching.refresh.fetch import Fetch, FetchState, WalkScope
-from ppcfetch.fetching.refresh.price import CheckCost, DomainSize, price_check
 from ppcfetch.verdicts import Verdict
 from web.domain_page.payers import explain_verdict
 from web.http.visitor import current_user, may_browse, services

@@ -4,10 +4,10 @@ from datetime import datetime
 
 from pydantic import Field
 
+from ppcfetch.brand_alerts.alerts import read_alerts
+from ppcfetch.brand_alerts.findings import FINDINGS_PER_PAGE, Finding, Review, read_findings
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
-from ppcfetch.tracking.brands.alerts import read_alerts
-from ppcfetch.tracking.brands.findings import FINDINGS_PER_PAGE, Finding, Review, read_findings
 from ppcfetch.verdicts import Verdict
 from web.api.answers import Answer
 from web.api.questions import Question

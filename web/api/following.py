@@ -14,9 +14,9 @@ from pydantic import Field
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, NotFound
-from ppcfetch.tracking.lists.lists import MAX_DOMAINS, MAX_NAME_LENGTH, UserDomainList
-from ppcfetch.tracking.lists.roles import Role
-from ppcfetch.tracking.lists.rows import Standing, read_list_rows, with_takedowns
+from ppcfetch.lists.lists import MAX_DOMAINS, MAX_NAME_LENGTH, UserDomainList
+from ppcfetch.lists.roles import Role
+from ppcfetch.lists.rows import Standing, read_list_rows, with_takedowns
 from ppcfetch.verdicts import Verdict
 from web.api.answers import Answer, RunningAds, WithExtent, day_of
 from web.api.operations import ApiResponse

@@ -12,16 +12,16 @@ from typing import Any
 from flask import request, url_for
 from pydantic import Field, field_validator
 
+from ppcfetch.inbox.news import NewsSelection
+from ppcfetch.inbox.watched import NewsPage, read_news_page
+from ppcfetch.news.event import Event
+from ppcfetch.news.grouping.act_rows import is_third_party_act
+from ppcfetch.news.queries.selection import EventFilter
+from ppcfetch.news.sentences.act_words import act_data
+from ppcfetch.news.sentences.descriptions import describe
 from ppcfetch.news_kinds import Kind, MoveKind
-from ppcfetch.reporting.inbox.news import NewsSelection
-from ppcfetch.reporting.inbox.watched import NewsPage, read_news_page
-from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.reading.selection import EventFilter
-from ppcfetch.tracking.news.rows.act_rows import is_third_party_act
-from ppcfetch.tracking.news.words.act_words import act_data
-from ppcfetch.tracking.news.words.descriptions import describe
-from ppcfetch.tracking.watches.watch_list import read_news_start
 from ppcfetch.verdicts import Verdict
+from ppcfetch.watches.watch_list import read_news_start
 from web.api.answers import Answer, RunningAds, WithExtent
 from web.api.questions import Question
 from web.http.visitor import require_user, services

@@ -4,13 +4,13 @@ from datetime import date
 
 from pydantic import Field
 
+from ppcfetch.ad_copy.splitting import Place
+from ppcfetch.lists.roles import Role
 from ppcfetch.news_kinds import MoveKind
-from ppcfetch.reporting.reports.offers import OfferState
-from ppcfetch.reporting.reports.overview import read_list_offers
+from ppcfetch.reports.offers import OfferState
+from ppcfetch.reports.overview import read_list_offers
 from ppcfetch.text.prices.benefits import Benefit
 from ppcfetch.text.prices.roles import AmountRole
-from ppcfetch.tracking.lists.roles import Role
-from ppcfetch.tracking.phrases.splitting import Place
 from web.api.answers import Answer
 from web.api.following import parse_list_id
 from web.api.questions import Day, Question

@@ -7,8 +7,8 @@ from ppcfetch.catalogue.views import DomainPage, DomainQuery
 from ppcfetch.catalogue.words import describe_no_ads
 from ppcfetch.domains.targets import parse_advertiser
 from ppcfetch.errors import NotFound
-from ppcfetch.tracking.lists.search import search_for
-from ppcfetch.words import sanitise_text
+from ppcfetch.formatting import sanitise_text
+from ppcfetch.lists.search import search_for
 from web.api.answers import (
     Ad,
     Advertiser,

@@ -2,7 +2,7 @@
 
 An alert searches for a domain's brand words, such as "Oak". Each advertiser or look-alike domain
 that uses one is a finding. A verdict says whether an advertiser is the domain's own account, a
-partner or somebody else; the first two may use the brand. See `ppcfetch.tracking.brands`.
+partner or somebody else; the first two may use the brand. See `ppcfetch.brand_alerts`.
 """
 
 import re
@@ -14,34 +14,34 @@ from flask import Blueprint, make_response, redirect, render_template, request, 
 from werkzeug.exceptions import BadRequest
 from werkzeug.wrappers import Response
 
-from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.domains.targets import parse_advertiser, parse_target
-from ppcfetch.errors import InvalidAdvertiser, NotAllowedNow, NotFound
-from ppcfetch.reporting.inbox.reviews import read_review
-from ppcfetch.reporting.messages.rhythm import Rhythm
-from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions
-from ppcfetch.tracking.brands.accounts import (
+from ppcfetch.brand_alerts.accounts import (
     MAX_OFFERED_ACCOUNTS,
     BrandAccount,
     read_brand_accounts,
 )
-from ppcfetch.tracking.brands.ads import MAX_ADVERTISERS
-from ppcfetch.tracking.brands.alerts import Alert, Alerts, read_alerts
-from ppcfetch.tracking.brands.companies import read_companies
-from ppcfetch.tracking.brands.findings import FINDINGS_PER_PAGE, Review
-from ppcfetch.tracking.brands.matching import DISTINCTIVE_LENGTH, MAX_WORDS
-from ppcfetch.tracking.brands.progress import has_pending_search
-from ppcfetch.tracking.brands.suspects import LARGE_SUSPECT_ADS, MAX_CHECKED_SUSPECTS
-from ppcfetch.tracking.suggestions.answers import read_cached_suggestions
+from ppcfetch.brand_alerts.ads import MAX_ADVERTISERS
+from ppcfetch.brand_alerts.alerts import Alert, Alerts, read_alerts
+from ppcfetch.brand_alerts.companies import read_companies
+from ppcfetch.brand_alerts.findings import FINDINGS_PER_PAGE, Review
+from ppcfetch.brand_alerts.matching import DISTINCTIVE_LENGTH, MAX_WORDS
+from ppcfetch.brand_alerts.progress import has_pending_search
+from ppcfetch.brand_alerts.suspects import LARGE_SUSPECT_ADS, MAX_CHECKED_SUSPECTS
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import parse_advertiser, parse_target
+from ppcfetch.errors import InvalidAdvertiser, NotAllowedNow, NotFound
+from ppcfetch.formatting import _, plural
+from ppcfetch.inbox.reviews import read_review
+from ppcfetch.name_search.answers import read_cached_suggestions
+from ppcfetch.notifications.rhythm import Rhythm
+from ppcfetch.notifications.subscriptions import SubscriptionOptions
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.words import VERDICT_LABELS
-from ppcfetch.words import _, plural
-from web.deciding import rows
-from web.deciding.rows import REVIEW_LABELS
 from web.domain_page.selection import parse_enum
 from web.http.notes import FlashMessage, set_flash
 from web.http.visitor import require_user, services, site
 from web.inbox.menu import count_waiting
+from web.review import rows
+from web.review.rows import REVIEW_LABELS
 
 blueprint = Blueprint("brands", __name__, url_prefix="/brands")
 

@@ -11,28 +11,28 @@ from markupsafe import Markup
 from werkzeug.exceptions import BadRequest
 from werkzeug.wrappers import Response
 
-from ppcfetch.catalogue.profiles import read_profiles
-from ppcfetch.catalogue.titles import read_disambiguated_names
-from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.domains.targets import parse_target
-from ppcfetch.errors import NotFound
-from ppcfetch.reporting.evidence.stored import BrandAds
-from ppcfetch.tracking.brands.cases import (
+from ppcfetch.brand_alerts.cases import (
     MAX_ADS,
     Case,
     read_case,
     read_exhibits,
     read_look_alike_advertisers,
 )
-from ppcfetch.tracking.brands.findings import Review
-from ppcfetch.tracking.brands.marking import find_brand
-from ppcfetch.words import _
+from ppcfetch.brand_alerts.findings import Review
+from ppcfetch.brand_alerts.marking import find_brand
+from ppcfetch.catalogue.profiles import read_profiles
+from ppcfetch.catalogue.titles import read_disambiguated_names
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import parse_target
+from ppcfetch.errors import NotFound
+from ppcfetch.evidence.stored import BrandAds
+from ppcfetch.formatting import _
 from web.brands import evidence
-from web.deciding.rows import REVIEW_LABELS
 from web.domain_page.selection import parse_enum
 from web.http.notes import FlashMessage, set_flash
 from web.http.visitor import require_user, services
 from web.rendering.formatting import MAX_TEXT_LENGTH, ad_text, highlight_matches
+from web.review.rows import REVIEW_LABELS
 
 CASE_PAGE_SIZE = 48
 

@@ -16,23 +16,23 @@ from flask import Blueprint, Response, g, redirect, render_template, request, ur
 from werkzeug.utils import secure_filename
 from werkzeug.wrappers import Response as BaseResponse
 
+from ppcfetch.ad_content.request import MAX_DETAILS_ADS
 from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.archive.sources.source import Feature
-from ppcfetch.content.request import MAX_DETAILS_ADS
+from ppcfetch.checks.lifecycle.price import describe_price, with_margin
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.fetching.refresh.price import describe_price, with_margin
-from ppcfetch.infrastructure.database.spool import spooled
-from ppcfetch.reporting.evidence.gaps import (
+from ppcfetch.evidence.gaps import (
     EvidenceGaps,
     min_ad_count,
     read_gaps,
     request_countries,
     request_unread,
 )
-from ppcfetch.reporting.evidence.kept import MAX_KEPT_PICTURES, read_picture_retention
-from ppcfetch.reporting.evidence.stored import BrandAds, EvidenceSubject, read_subject
+from ppcfetch.evidence.kept import MAX_KEPT_PICTURES, read_picture_retention
+from ppcfetch.evidence.stored import BrandAds, EvidenceSubject, read_subject
+from ppcfetch.formatting import _, number
+from ppcfetch.infrastructure.database.spool import spooled
 from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE
-from ppcfetch.words import _, number
 from web.http.requests import require_feature
 from web.http.visitor import require_user, services, site
 from web.inbox.selection import whole_number

@@ -12,13 +12,21 @@ from ppcfetch.catalogue.words import (
     count_ads,
     public_error,
 )
+from ppcfetch.checks.lifecycle.fetch import Fetch
+from ppcfetch.checks.lifecycle.postgres.agreement import RemainingCost
+from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMITS
+from ppcfetch.checks.permits.forecast import Forecast
 from ppcfetch.errors import WaitReason
-from ppcfetch.fetching.permits.forecast import Forecast
-from ppcfetch.fetching.refresh.fetch import Fetch
-from ppcfetch.fetching.refresh.postgres.agreement import RemainingCost
-from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS
+from ppcfetch.formatting import (
+    _,
+    duration,
+    format_moment,
+    number,
+    plural,
+    rough_duration,
+    sanitise_text,
+)
 from ppcfetch.queue.pause import Pause
-from ppcfetch.words import _, duration, format_moment, number, plural, rough_duration, sanitise_text
 from web.domain_page.bar import BarState, FreshnessBar, describe_total, join_details
 from web.domain_page.estimates import (
     PICKUP_TIME,

@@ -10,8 +10,8 @@ from enum import StrEnum
 from markupsafe import Markup, escape
 
 from ppcfetch.archive.ad import TotalRange
-from ppcfetch.fetching.refresh.fetch import Fetch
-from ppcfetch.words import _, number
+from ppcfetch.checks.lifecycle.fetch import Fetch
+from ppcfetch.formatting import _, number
 
 EMPTY_HTML = Markup()
 

@@ -13,7 +13,7 @@ from ppcfetch.catalogue.figures import Shown
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter, NotAllowedNow
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 from web.domain_page.every_ad import list_query
 from web.domain_page.selection import selection_from
 from web.http.visitor import services, site

@@ -21,10 +21,10 @@ from ppcfetch.catalogue.words import (
     describe_no_ads,
     public_error,
 )
-from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
-from ppcfetch.fetching.refresh.postgres.agreement import RemainingCost
-from ppcfetch.tracking.shares.cost import describe_rest_price
-from ppcfetch.words import _, ago, format_moment, number, sanitise_text
+from ppcfetch.checks.lifecycle.fetch import Fetch, FetchState
+from ppcfetch.checks.lifecycle.postgres.agreement import RemainingCost
+from ppcfetch.formatting import _, ago, format_moment, number, sanitise_text
+from ppcfetch.watches.budget.cost import describe_rest_price
 from web.domain_page.bar import EMPTY_HTML, BarState, FreshnessBar, describe_total, join_details
 from web.domain_page.estimates import expected_page_range, format_rough_duration
 from web.rendering.costs import (

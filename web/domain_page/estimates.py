@@ -8,8 +8,8 @@ from math import ceil
 
 from ppcfetch.archive.pace import Pace
 from ppcfetch.catalogue.views import WaitStatus
-from ppcfetch.fetching.refresh.fetch import Fetch
-from ppcfetch.words import _, duration
+from ppcfetch.checks.lifecycle.fetch import Fetch
+from ppcfetch.formatting import _, duration
 
 ADS_PER_PAGE = 100
 STEPS = (24 * 3600, 3600, 60)

@@ -23,7 +23,7 @@ from ppcfetch.catalogue.words import FORMAT_LABELS, count_ads
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter
-from ppcfetch.words import _, sanitise_text
+from ppcfetch.formatting import _, sanitise_text
 from web.domain_page.facets import SHOWN_LABELS, Option, describe_matches
 from web.domain_page.reading import read_domain
 from web.domain_page.selection import parse_enum, period_and_platform, selection_from

@@ -19,7 +19,7 @@ from ppcfetch.catalogue.titles import id_first
 from ppcfetch.catalogue.views import DomainPage, Facet
 from ppcfetch.catalogue.words import FORMAT_LABELS, count_active, count_ads, describe_gaps
 from ppcfetch.days import archive_day
-from ppcfetch.words import _, day, number, plural
+from ppcfetch.formatting import _, day, number, plural
 from web.domain_page.figures import day_if_past
 from web.domain_page.selection import PageSelection
 

@@ -6,8 +6,8 @@ from markupsafe import Markup, escape
 from ppcfetch.catalogue.payers import PayingAdvertiser
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.catalogue.words import count_ads
-from ppcfetch.tracking.news.rows.ranking import WARNING_VERDICT
-from ppcfetch.words import _, number, sanitise_text
+from ppcfetch.formatting import _, number, sanitise_text
+from ppcfetch.news.grouping.ranking import WARNING_VERDICT
 from web.domain_page.bar import EMPTY_HTML, link_tag
 
 _MAX_NAMES = 2

@@ -12,15 +12,15 @@ from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.views import DomainPage, StoredAd
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.formatting import _, plural
+from ppcfetch.lists.roles import read_rivals
+from ppcfetch.news.event import Event
+from ppcfetch.news.grouping.ranking import is_update
+from ppcfetch.news.queries.history import first_day_of, start_of_30_days
+from ppcfetch.news.queries.timeline import read_latest
+from ppcfetch.news.sentences.descriptions import describe, still_shows
+from ppcfetch.news.sentences.line import EventText
 from ppcfetch.news_kinds import Kind
-from ppcfetch.tracking.lists.roles import read_rivals
-from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.reading.history import first_day_of, start_of_30_days
-from ppcfetch.tracking.news.reading.timeline import read_latest
-from ppcfetch.tracking.news.rows.ranking import is_update
-from ppcfetch.tracking.news.words.descriptions import describe, still_shows
-from ppcfetch.tracking.news.words.line import EventText
-from ppcfetch.words import _, plural
 from web.http.visitor import services, site
 
 _MAX_CARDS = 3

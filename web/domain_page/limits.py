@@ -9,11 +9,11 @@ from dataclasses import replace
 from flask import url_for
 
 from ppcfetch.catalogue.views import DomainPage
+from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.postgres.budget import describe_next_check, limit_reached
+from ppcfetch.checks.lifecycle.request import TooManyActive
 from ppcfetch.errors import NotAllowedNow, WaitReason
-from ppcfetch.fetching.refresh.fetch import FetchState
-from ppcfetch.fetching.refresh.postgres.budget import describe_next_check, limit_reached
-from ppcfetch.fetching.refresh.request import TooManyActive
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 from web.domain_page.bar import BarAction, BarState, FreshnessBar, join_details, link_tag
 from web.domain_page.freshness import with_refusal
 from web.http.visitor import current_user, services, site

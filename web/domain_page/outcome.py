@@ -9,9 +9,9 @@ from markupsafe import Markup
 from ppcfetch.catalogue.extent import has_missed_ads
 from ppcfetch.catalogue.pages.check import CheckOutcome, read_outcome
 from ppcfetch.catalogue.views import DomainPage
+from ppcfetch.checks.lifecycle.fetch import Fetch, FetchState
 from ppcfetch.days import archive_day
-from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
-from ppcfetch.words import _, day_in_words, plural
+from ppcfetch.formatting import _, day_in_words, plural
 from web.domain_page.bar import EMPTY_HTML, link_tag
 from web.domain_page.cache import page_cache
 from web.http.visitor import services

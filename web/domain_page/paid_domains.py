@@ -11,16 +11,16 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 
+from ppcfetch.brand_alerts.cases import AdvertiserStatus, read_advertiser_statuses
 from ppcfetch.catalogue.named_domains import NamedDomain
 from ppcfetch.catalogue.pages.advertiser import AdvertiserPage, PaidDomain
 from ppcfetch.catalogue.wordings import SameAds, group_into_cards
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.formatting import _, number
 from ppcfetch.text.folding import folded_words
-from ppcfetch.tracking.brands.cases import AdvertiserStatus, read_advertiser_statuses
 from ppcfetch.verdicts.accounts import read_accounts
 from ppcfetch.verdicts.rule import AdvertiserAccount, Verdict
 from ppcfetch.verdicts.store import AdvertiserKey
-from ppcfetch.words import _, number
 from web.http.visitor import current_user, services
 from web.rendering.formatting import ad_text
 

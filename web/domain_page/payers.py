@@ -11,10 +11,10 @@ from dataclasses import dataclass, replace
 from ppcfetch.catalogue.domain_page import read_extra_third_parties, read_recent_payer_ids
 from ppcfetch.catalogue.payers import MAX_OTHER_DOMAINS, PayingAdvertiser, read_domain_advertisers
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.tracking.news.rows.ranking import WARNING_VERDICT
+from ppcfetch.formatting import _, day, number, plural
+from ppcfetch.news.grouping.ranking import WARNING_VERDICT
 from ppcfetch.verdicts.rule import VerdictBasis
 from ppcfetch.verdicts.words import VERDICT_LABELS, verdict_reasons
-from ppcfetch.words import _, day, number, plural
 from web.domain_page.reading import as_visible
 from web.domain_page.selection import PageSection, PageSelection
 from web.http.visitor import may_browse, services

@@ -9,15 +9,15 @@ from functools import cache
 
 from flask import g, request
 
+from ppcfetch.ad_content.placements import MAX_PLACEMENT_ADS, max_search_pages
 from ppcfetch.archive.only_country import placement_restriction
 from ppcfetch.archive.placements import COUNTRY_NAMES, PLATFORM_NAMES, parse_countries
 from ppcfetch.archive.sources.source import Source
 from ppcfetch.catalogue.figures import Figures, Shown
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.content.placements import MAX_PLACEMENT_ADS, max_search_pages
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter, NotAllowedNow, NotFound
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 from web.domain_page.selection import PageSelection, submitted_selection
 from web.http.visitor import require_user, services, site
 from web.rendering.formatting import options_of

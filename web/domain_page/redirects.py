@@ -3,7 +3,7 @@
 from werkzeug.wrappers import Response
 
 from ppcfetch.domains.domain_name import DomainName, subdomain_in
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 from web.http.notes import FlashMessage, set_flash
 
 _SUBDOMAIN_NOTE = _(

@@ -20,7 +20,7 @@ from flask import (
     url_for,
 )
 
-from ppcfetch.activity.thresholds import HORIZON
+from ppcfetch.ad_volume.thresholds import HORIZON
 from ppcfetch.archive.only_country import no_ads_note
 from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.catalogue.domain_index import read_busiest_listed, read_index_rows
@@ -29,18 +29,18 @@ from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.payers import disambiguated_names
 from ppcfetch.catalogue.related_domains import read_related_domains
 from ppcfetch.catalogue.views import DomainPage
+from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.postgres.agreement import read_remaining_cost
+from ppcfetch.checks.lifecycle.postgres.promotion import promotion_refusal
+from ppcfetch.checks.lifecycle.postgres.spending import read_price
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.fetch import FetchState
-from ppcfetch.fetching.refresh.postgres.agreement import read_remaining_cost
-from ppcfetch.fetching.refresh.postgres.promotion import promotion_refusal
-from ppcfetch.fetching.refresh.postgres.spending import read_price
-from ppcfetch.reporting.reports.facts import Facts, read_chart_events
-from ppcfetch.reporting.reports.period import ReportPeriod
-from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.reading.history import describe_wording_limit
+from ppcfetch.formatting import _
+from ppcfetch.news.event import Event
+from ppcfetch.news.queries.history import describe_wording_limit
+from ppcfetch.reports.facts import Facts, read_chart_events
+from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.verdicts.words import VERDICT_LABELS
-from ppcfetch.words import _
 from web.domain_page.bar import EMPTY_HTML, BarAction, BarState, FreshnessBar, join_details
 from web.domain_page.cache import data_version, page_cache
 from web.domain_page.facets import (

@@ -25,7 +25,7 @@ from ppcfetch.catalogue.views import DomainQuery
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 
 MAX_ID_LENGTH = 64
 MAX_PLACE_LENGTH = 100

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 from ppcfetch.catalogue.payers import PayingAdvertiser
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.tracking.news.rows.ranking import WARNING_VERDICT
+from ppcfetch.news.grouping.ranking import WARNING_VERDICT
 
 _MAX_ROWS = 8
 """The maximum number of advertisers with running ads that the box names."""

@@ -12,7 +12,7 @@ from ppcfetch.archive.only_country import country_phrase
 from ppcfetch.catalogue.running_count import RunningCount
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.days import archive_day
-from ppcfetch.words import _, day, plural
+from ppcfetch.formatting import _, day, plural
 from web.domain_page.bar import EMPTY_HTML, join_details
 from web.domain_page.largest_advertiser import describe_largest_advertiser
 

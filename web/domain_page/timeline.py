@@ -10,8 +10,8 @@ from ppcfetch.catalogue.period import Period
 from ppcfetch.days import ACTIVE_PERIOD
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter, NotFound
-from ppcfetch.tracking.news.reading.history import describe_wording_limit, start_of_30_days
-from ppcfetch.tracking.news.reading.timeline import read_check_events, read_timeline
+from ppcfetch.news.queries.history import describe_wording_limit, start_of_30_days
+from ppcfetch.news.queries.timeline import read_check_events, read_timeline
 from web.domain_page.history import checks_of
 from web.domain_page.latest import is_rival_of
 from web.http.visitor import current_user, services, site

@@ -3,7 +3,7 @@
 from functools import cache
 from pathlib import Path
 
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 
 GUIDE_FOLDER = Path(__file__).parent / "guides"
 GUIDE_SUMMARIES = {

@@ -9,7 +9,7 @@ from flask import Flask, request
 
 from ppcfetch.accounts.users import User
 from ppcfetch.errors import ClosedAfterRestore
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 from web.http.visitor import current_user, is_api, site
 
 _REFUSAL = _(

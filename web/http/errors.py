@@ -20,6 +20,7 @@ from werkzeug.exceptions import (
 )
 from werkzeug.wrappers import Response as BaseResponse
 
+from ppcfetch.checks.lifecycle.request import TooManyActive
 from ppcfetch.errors import (
     ClosedAfterRestore,
     InvalidAdvertiser,
@@ -30,9 +31,8 @@ from ppcfetch.errors import (
     ReleaseOutdated,
     Unavailable,
 )
-from ppcfetch.fetching.refresh.request import TooManyActive
-from ppcfetch.reporting.reports.logos import LOGO_RULE
-from ppcfetch.words import _
+from ppcfetch.formatting import _
+from ppcfetch.reports.logos import LOGO_RULE
 from web.http.forms import SAFE_METHODS, ForeignForm, FormExpired, NotOverHttps, OtherAccount
 from web.http.notes import FlashMessage, set_flash
 from web.http.pasted_links import address_without_stray_ending

@@ -15,8 +15,8 @@ import structlog
 from flask import Flask, Request, Response, g, request
 from werkzeug.exceptions import BadRequest, Forbidden
 
-from ppcfetch.reporting.reports.logos import MAX_LOGO_BYTES
-from ppcfetch.words import _
+from ppcfetch.formatting import _
+from ppcfetch.reports.logos import MAX_LOGO_BYTES
 from web.http.visitor import (
     cookie,
     current_user,

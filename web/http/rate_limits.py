@@ -21,8 +21,8 @@ from werkzeug.exceptions import TooManyRequests
 
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.formatting import _, duration
 from ppcfetch.infrastructure.redis.connections import make_pool
-from ppcfetch.words import _, duration
 from web.http.visitor import current_session, current_user, key_owner, site
 
 View = Callable[..., Any]

@@ -7,7 +7,7 @@ from flask import request
 
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.errors import ConfigurationError, NotAllowedNow
-from ppcfetch.tracking.watches.requests import CheckRequests
+from ppcfetch.watches.requests import CheckRequests
 from web.http.visitor import services, site
 
 

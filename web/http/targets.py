@@ -11,8 +11,8 @@ from werkzeug.routing import BaseConverter, ValidationError
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_advertiser
-from ppcfetch.tracking.lists.roles import Role
-from ppcfetch.words import _
+from ppcfetch.formatting import _
+from ppcfetch.lists.roles import Role
 from web.http.visitor import API_PREFIX
 
 ADVERTISERS = "/advertisers/"

@@ -9,7 +9,7 @@ page sent the form. Another user can neither resubmit the form nor see its text.
 from flask import Response, make_response, render_template, request
 from werkzeug.exceptions import RequestEntityTooLarge
 
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 from web.http.forms import (
     AUTHOR_FIELD,
     SAFE_METHODS,

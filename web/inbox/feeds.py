@@ -15,18 +15,18 @@ from xml.etree import ElementTree as ET
 
 from flask import Response, render_template, request, url_for
 
+from ppcfetch.brand_alerts.news import BrandNews
 from ppcfetch.catalogue.wordings import group_into_cards
 from ppcfetch.errors import NotFound
+from ppcfetch.events.kinds import MAX_AD_IDS
+from ppcfetch.formatting import _
+from ppcfetch.inbox.watched import read_feed_events
+from ppcfetch.news.event import Event
+from ppcfetch.news.queries.feed import FeedEntry, read_feed_page, read_url_id_cutoff
+from ppcfetch.news.queries.selection import EventFilter, read_events
+from ppcfetch.news.sentences.descriptions import describe
 from ppcfetch.news_kinds import Kind
-from ppcfetch.reporting.inbox.watched import read_feed_events
-from ppcfetch.tracking.brands.news import BrandNews
-from ppcfetch.tracking.events.kinds import MAX_AD_IDS
-from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.reading.feed import FeedEntry, read_feed_page, read_url_id_cutoff
-from ppcfetch.tracking.news.reading.selection import EventFilter, read_events
-from ppcfetch.tracking.news.words.descriptions import describe
-from ppcfetch.tracking.watches.news import read_now
-from ppcfetch.words import _
+from ppcfetch.watches.news import read_now
 from web.http.targets import target_of
 from web.http.visitor import keep_private, services
 from web.inbox.selection import whole_number

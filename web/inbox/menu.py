@@ -10,7 +10,7 @@ from datetime import timedelta
 from flask import Flask, Response, g, request
 
 from ppcfetch.errors import Unavailable
-from ppcfetch.reporting.inbox.waiting import PendingDecisions, read_pending_decisions
+from ppcfetch.inbox.waiting import PendingDecisions, read_pending_decisions
 from web.http.forms import SAFE_METHODS
 from web.http.visitor import cookie, require_user, services, set_cookie
 

@@ -16,17 +16,17 @@ from werkzeug.wrappers import Response
 
 from ppcfetch.catalogue.words import public_error
 from ppcfetch.errors import UNEXPECTED, NotAllowedNow
-from ppcfetch.reporting.messages.chat import Service, service_of
-from ppcfetch.reporting.messages.rhythm import Rhythm, is_time_zone, time_zones
-from ppcfetch.reporting.messages.subscriptions import (
+from ppcfetch.formatting import LOCALE, _
+from ppcfetch.notifications.chat import Service, service_of
+from ppcfetch.notifications.rhythm import Rhythm, is_time_zone, time_zones
+from ppcfetch.notifications.subscriptions import (
     WEEKDAY_NAMES,
     Subscription,
     SubscriptionOptions,
     Subscriptions,
     describe_rhythm,
 )
-from ppcfetch.reporting.messages.webhook import mask_webhook_url
-from ppcfetch.words import LOCALE, _
+from ppcfetch.notifications.webhook import mask_webhook_url
 from web.http.notes import FlashMessage, set_flash
 from web.http.visitor import require_user, services, site
 from web.rendering.formatting import safe_path

@@ -10,36 +10,35 @@ from functools import cache, partial
 
 from flask import render_template, request, url_for
 
-from ppcfetch.activity.acts import FALL_KINDS
+from ppcfetch.ad_volume.acts import FALL_KINDS
+from ppcfetch.brand_alerts.alerts import read_full_alerts
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.catalogue.wordings import diff_words
 from ppcfetch.catalogue.words import count_targets
+from ppcfetch.checks.lifecycle.postgres.budget import pages_read
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.postgres.budget import pages_read
-from ppcfetch.reporting.inbox import decisions
-from ppcfetch.reporting.inbox.followed import FollowedDomains, read_domains, read_followed_domains
-from ppcfetch.reporting.inbox.news import InboxNews, NewsSelection, bound_unread, read_inbox_news
-from ppcfetch.reporting.messages.subscriptions import describe_rhythm
-from ppcfetch.tracking.brands.alerts import read_full_alerts
-from ppcfetch.tracking.lateness.late_reasons import explain_late
-from ppcfetch.tracking.lateness.lateness import read_late_watches
-from ppcfetch.tracking.lateness.stoppages import read_stoppages
-from ppcfetch.tracking.lists.grouping import read_checked_lists
-from ppcfetch.tracking.lists.roles import read_rivals
-from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.rows.ranking import group_events, is_routine, is_update, split_minor
-from ppcfetch.tracking.news.words.descriptions import name_day, since_tracking_began
-from ppcfetch.tracking.news.words.move_words import opening_sentence
-from ppcfetch.tracking.news.words.sentences import count_rows, describe_row
-from ppcfetch.tracking.shares.share import DAY
-from ppcfetch.tracking.shares.watch_cost import read_growth
-from ppcfetch.tracking.watches.news import read_now
-from ppcfetch.tracking.watches.visits import Visit
-from ppcfetch.tracking.watches.watch_list import read_look_ups, read_news_start
-from ppcfetch.tracking.watches.watches import MAX_WATCHES
-from ppcfetch.words import _
-from web.deciding import rows
+from ppcfetch.formatting import _
+from ppcfetch.inbox import decisions
+from ppcfetch.inbox.followed import FollowedDomains, read_domains, read_followed_domains
+from ppcfetch.inbox.news import InboxNews, NewsSelection, bound_unread, read_inbox_news
+from ppcfetch.lists.grouping import read_checked_lists
+from ppcfetch.lists.roles import read_rivals
+from ppcfetch.news.event import Event
+from ppcfetch.news.grouping.ranking import group_events, is_routine, is_update, split_minor
+from ppcfetch.news.sentences.descriptions import name_day, since_tracking_began
+from ppcfetch.news.sentences.move_words import opening_sentence
+from ppcfetch.news.sentences.sentences import count_rows, describe_row
+from ppcfetch.notifications.subscriptions import describe_rhythm
+from ppcfetch.watches.budget.share import DAY
+from ppcfetch.watches.budget.watch_cost import read_growth
+from ppcfetch.watches.lateness.late_reasons import explain_late
+from ppcfetch.watches.lateness.lateness import read_late_watches
+from ppcfetch.watches.lateness.stoppages import read_stoppages
+from ppcfetch.watches.news import read_now
+from ppcfetch.watches.visits import Visit
+from ppcfetch.watches.watch_list import read_look_ups, read_news_start
+from ppcfetch.watches.watches import MAX_WATCHES
 from web.http.visitor import require_user, services, site
 from web.inbox.menu import count_waiting
 from web.inbox.messages import problem_of
@@ -48,6 +47,7 @@ from web.inbox.selection import chosen_day, selection_of
 from web.inbox.summary import count_new_ads, count_warnings, start_day_choices, title_of
 from web.rendering.agreements import checks_awaiting_consent
 from web.rendering.formatting import day_near
+from web.review import rows
 
 INBOX_REVIEW_ROWS = 2
 """The number of companies to review that are shown beside the news."""

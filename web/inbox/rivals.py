@@ -12,11 +12,11 @@ from flask import get_template_attribute, request
 
 from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.inbox.busiest import read_busiest_with_version
-from ppcfetch.reporting.reports.facts import read_facts_of_busiest
-from ppcfetch.reporting.reports.period import ReportPeriod
-from ppcfetch.tracking.lateness.lateness import read_slowed_intervals
-from ppcfetch.words import _, duration
+from ppcfetch.formatting import _, duration
+from ppcfetch.inbox.busiest import read_busiest_with_version
+from ppcfetch.reports.facts import read_facts_of_busiest
+from ppcfetch.reports.period import ReportPeriod
+from ppcfetch.watches.lateness.lateness import read_slowed_intervals
 from web.domain_page.cache import page_cache
 from web.http.visitor import services, site
 from web.rendering.facts import show_side_by_side

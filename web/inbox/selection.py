@@ -7,10 +7,10 @@ from datetime import date
 from flask import request
 
 from ppcfetch.days import RECENT_PERIOD
-from ppcfetch.reporting.inbox.news import NewsSelection
-from ppcfetch.tracking.news.reading.selection import EventFilter
-from ppcfetch.tracking.watches.news import read_now
-from ppcfetch.tracking.watches.visits import Visit
+from ppcfetch.inbox.news import NewsSelection
+from ppcfetch.news.queries.selection import EventFilter
+from ppcfetch.watches.news import read_now
+from ppcfetch.watches.visits import Visit
 from web.http.visitor import services
 
 _MAX_DIGITS = 18

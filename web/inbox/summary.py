@@ -8,12 +8,12 @@ from flask import url_for
 from ppcfetch.catalogue.words import count_targets
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.inbox.watched import WatchedDomainNews
-from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.rows.ranking import is_warning
-from ppcfetch.tracking.news.words.descriptions import describe, name_day
-from ppcfetch.tracking.watches.news import describe_failing, format_past_day
-from ppcfetch.words import _, number, plural
+from ppcfetch.formatting import _, number, plural
+from ppcfetch.inbox.watched import WatchedDomainNews
+from ppcfetch.news.event import Event
+from ppcfetch.news.grouping.ranking import is_warning
+from ppcfetch.news.sentences.descriptions import describe, name_day
+from ppcfetch.watches.news import describe_failing, format_past_day
 
 DAY = timedelta(days=1)
 

@@ -20,8 +20,8 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.entries import describe_doubt, split_entries
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import InvalidDomain, NotAllowedNow
-from ppcfetch.reporting.inbox.watched import WatchedDomainNews, read_news_page
-from ppcfetch.words import _, number
+from ppcfetch.formatting import _, number
+from ppcfetch.inbox.watched import WatchedDomainNews, read_news_page
 from web.domain_page.download import BYTE_ORDER_MARK
 from web.http.notes import FlashMessage, set_flash
 from web.http.requests import check_service

@@ -11,10 +11,10 @@ from zlib import crc32
 
 from ppcfetch.archive.pace import Pace
 from ppcfetch.catalogue.backlog import Backlog, describe_ad_backlog
-from ppcfetch.tracking.lists.choice import Tab
-from ppcfetch.tracking.lists.rows import ListRows
-from ppcfetch.tracking.lists.table import Totals, totals_of
-from ppcfetch.words import _, ago, number, plural, rough_duration
+from ppcfetch.formatting import _, ago, number, plural, rough_duration
+from ppcfetch.lists.choice import Tab
+from ppcfetch.lists.rows import ListRows
+from ppcfetch.lists.table import Totals, totals_of
 from web.rendering.costs import describe_hourly_limit, describe_shortfall
 
 MIN_ENDED = 5

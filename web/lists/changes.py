@@ -10,7 +10,7 @@ from flask import redirect, request, url_for
 from werkzeug.wrappers import Response
 
 from ppcfetch.errors import UnacceptedLosses
-from ppcfetch.words import _, plural
+from ppcfetch.formatting import _, plural
 from web.http.confirmation import accepts_losses, ask_to_accept
 from web.http.notes import FlashMessage, set_flash
 from web.http.requests import check_service

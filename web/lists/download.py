@@ -11,9 +11,9 @@ from flask import Response
 from ppcfetch.catalogue.export import FileFormat, escape_csv_cell, format_cell
 from ppcfetch.catalogue.extent import EXTENT_FIELDS
 from ppcfetch.days import archive_day, archive_today
-from ppcfetch.reporting.reports.facts import read_averages
-from ppcfetch.reporting.reports.period import ReportPeriod
-from ppcfetch.tracking.lists.rows import ListedDomain, with_countries, with_takedowns
+from ppcfetch.lists.rows import ListedDomain, with_countries, with_takedowns
+from ppcfetch.reports.facts import read_averages
+from ppcfetch.reports.period import ReportPeriod
 from web.domain_page.download import BYTE_ORDER_MARK, TYPES
 from web.http.visitor import services
 

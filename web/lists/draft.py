@@ -14,12 +14,12 @@ from itertools import islice
 
 from flask import has_app_context, request
 
-from ppcfetch.domains.domain_list import DomainColumn, DomainList, ListEntry, UnknownColumn
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.domains.list_text import NotText
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.tracking.lists.lists import MAX_DOMAINS
-from ppcfetch.words import _, number
+from ppcfetch.formatting import _, number
+from ppcfetch.list_import import DomainColumn, DomainList, ListEntry, UnknownColumn
+from ppcfetch.list_import.list_text import NotText
+from ppcfetch.lists.lists import MAX_DOMAINS
 from web.http.forms import LARGE_FORMS
 from web.http.visitor import services
 

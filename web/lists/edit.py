@@ -14,12 +14,11 @@ from werkzeug.wrappers import Response
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import NotFound, UnacceptedLosses
-from ppcfetch.reporting.reports.list_addresses import AddressKind, ListAddresses
-from ppcfetch.tracking.lists.attached_alerts import read_list_alerts
-from ppcfetch.tracking.lists.rivalries import MAX_SOUGHT_CLIENTS, read_shows_mentions
-from ppcfetch.tracking.lists.roles import Role, read_rivals, read_roles
-from ppcfetch.words import _, plural
-from web.deciding.rows import requested_page_number
+from ppcfetch.formatting import _, plural
+from ppcfetch.lists.attached_alerts import read_list_alerts
+from ppcfetch.lists.rivalries import MAX_SOUGHT_CLIENTS, read_shows_mentions
+from ppcfetch.lists.roles import Role, read_rivals, read_roles
+from ppcfetch.reports.list_addresses import AddressKind, ListAddresses
 from web.domain_page.selection import parse_enum
 from web.http.confirmation import accepts_losses, ask_to_accept
 from web.http.notes import FlashMessage, set_flash
@@ -28,6 +27,7 @@ from web.http.visitor import require_user, services
 from web.lists import blueprint
 from web.lists.draft import submitted_draft
 from web.rendering.formatting import safe_path
+from web.review.rows import requested_page_number
 
 _MAX_ROWS_PER_ROLE = 30
 """This many clients, and as many rivals, get their own buttons. Others are typed into a form."""

@@ -14,9 +14,9 @@ from werkzeug.wrappers import Response
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.tracking.lists.lists import MAX_DOMAINS, MAX_NAME_LENGTH, UserDomainList
-from ppcfetch.tracking.lists.roles import read_roles
-from ppcfetch.words import plural
+from ppcfetch.formatting import plural
+from ppcfetch.lists.lists import MAX_DOMAINS, MAX_NAME_LENGTH, UserDomainList
+from ppcfetch.lists.roles import read_roles
 from web.http.notes import FlashMessage, set_flash
 from web.http.requests import check_service
 from web.http.visitor import require_user, services, site

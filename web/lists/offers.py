@@ -15,11 +15,11 @@ from werkzeug.wrappers import Response as BaseResponse
 from ppcfetch.catalogue.export import format_cell
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.errors import NotFound
-from ppcfetch.reporting.reports.current_offers import CurrentOffer
-from ppcfetch.reporting.reports.offer_links import OfferLinks
-from ppcfetch.reporting.reports.overview import ListOffers, read_list_offers
-from ppcfetch.tracking.lists.roles import Role
-from ppcfetch.words import _, number, plural
+from ppcfetch.formatting import _, number, plural
+from ppcfetch.lists.roles import Role
+from ppcfetch.reports.current_offers import CurrentOffer
+from ppcfetch.reports.offer_links import OfferLinks
+from ppcfetch.reports.overview import ListOffers, read_list_offers
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint
 from web.lists.download import csv_file

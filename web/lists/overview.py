@@ -15,16 +15,16 @@ from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.catalogue.wordings import diff_words
 from ppcfetch.days import archive_today
 from ppcfetch.errors import InvalidFilter
+from ppcfetch.formatting import LOCALE, _, with_one_full_stop
+from ppcfetch.lists.lists import UserDomainList
+from ppcfetch.news.queries.history import describe_wording_limit
+from ppcfetch.news.sentences.move_words import move_sentence
+from ppcfetch.news.sentences.sentences import describe_row
 from ppcfetch.news_kinds import Kind
-from ppcfetch.reporting.reports.facts import read_facts_page
-from ppcfetch.reporting.reports.offers import Offer, OfferState
-from ppcfetch.reporting.reports.overview import ListOverview, read_overview
-from ppcfetch.reporting.reports.period import ReportPeriod
-from ppcfetch.tracking.lists.lists import UserDomainList
-from ppcfetch.tracking.news.reading.history import describe_wording_limit
-from ppcfetch.tracking.news.words.move_words import move_sentence
-from ppcfetch.tracking.news.words.sentences import describe_row
-from ppcfetch.words import LOCALE, _, with_one_full_stop
+from ppcfetch.reports.facts import read_facts_page
+from ppcfetch.reports.offers import Offer, OfferState
+from ppcfetch.reports.overview import ListOverview, read_overview
+from ppcfetch.reports.period import ReportPeriod
 from web.http.visitor import require_user, services, site
 from web.lists.offers import describe_left_out, offer_links
 from web.lists.periods import (

@@ -9,9 +9,9 @@ from zoneinfo import ZoneInfo
 
 from ppcfetch.days import archive_today, today_in
 from ppcfetch.errors import InvalidFilter, NotAllowedNow
-from ppcfetch.reporting.messages.rhythm import is_time_zone
-from ppcfetch.reporting.reports.period import ReportPeriod
-from ppcfetch.words import _, day
+from ppcfetch.formatting import _, day
+from ppcfetch.notifications.rhythm import is_time_zone
+from ppcfetch.reports.period import ReportPeriod
 from web.http.visitor import require_user
 
 

@@ -10,10 +10,10 @@ from werkzeug.exceptions import BadRequest
 from werkzeug.wrappers import Response
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.inbox.reviews import read_list_review
-from ppcfetch.tracking.lists.table import LIST_PAGE_SIZE
+from ppcfetch.formatting import _, plural
+from ppcfetch.inbox.reviews import read_list_review
+from ppcfetch.lists.table import LIST_PAGE_SIZE
 from ppcfetch.verdicts import Verdict
-from ppcfetch.words import _, plural
 from web.domain_page.selection import parse_enum
 from web.http.notes import FlashMessage, set_flash
 from web.http.visitor import require_user, services

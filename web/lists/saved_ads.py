@@ -8,11 +8,11 @@ from werkzeug.wrappers import Response
 
 from ppcfetch.catalogue.pages.ad import AdPage
 from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.reporting.evidence.kept import MAX_KEPT_PICTURES, is_over_limit
-from ppcfetch.reporting.reports.saved_ads import MAX_NOTE, SavedAds
-from ppcfetch.tracking.lists.lists import UserDomainList
-from ppcfetch.tracking.news.reading.selection import read_ads_by_key
-from ppcfetch.words import _, number
+from ppcfetch.evidence.kept import MAX_KEPT_PICTURES, is_over_limit
+from ppcfetch.formatting import _, number
+from ppcfetch.lists.lists import UserDomainList
+from ppcfetch.news.queries.selection import read_ads_by_key
+from ppcfetch.reports.saved_ads import MAX_NOTE, SavedAds
 from web.http.notes import FlashMessage, set_flash
 from web.http.visitor import require_user, services
 from web.lists import blueprint

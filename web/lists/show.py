@@ -13,19 +13,19 @@ from werkzeug.wrappers import Response
 from ppcfetch.archive.pace import read_pace
 from ppcfetch.catalogue.export import FileFormat
 from ppcfetch.catalogue.running_count import read_running_counts
+from ppcfetch.checks.lifecycle.postgres.hold import read_any_pause
 from ppcfetch.days import archive_today
-from ppcfetch.fetching.refresh.postgres.hold import read_any_pause
+from ppcfetch.formatting import _
+from ppcfetch.lists.choice import RowChoice, Tab
+from ppcfetch.lists.headlines import read_headlines, read_taken_down
+from ppcfetch.lists.lists import UserDomainList
+from ppcfetch.lists.rows import backlog_of_list, read_list_rows
+from ppcfetch.lists.strangers import has_disputed_account
+from ppcfetch.lists.table import LIST_PAGE_SIZE, ListTable, Totals, read_table
 from ppcfetch.pool import Pool
-from ppcfetch.reporting.reports.overview import is_list_unfinished
-from ppcfetch.tracking.lists.choice import RowChoice, Tab
-from ppcfetch.tracking.lists.headlines import read_headlines, read_taken_down
-from ppcfetch.tracking.lists.lists import UserDomainList
-from ppcfetch.tracking.lists.rows import backlog_of_list, read_list_rows
-from ppcfetch.tracking.lists.strangers import has_disputed_account
-from ppcfetch.tracking.lists.table import LIST_PAGE_SIZE, ListTable, Totals, read_table
-from ppcfetch.tracking.watches.finishing import describe_waiting_checks, read_last_forecast
+from ppcfetch.reports.overview import is_list_unfinished
 from ppcfetch.verdicts.words import VERDICT_LABELS
-from ppcfetch.words import _
+from ppcfetch.watches.finishing import describe_waiting_checks, read_last_forecast
 from web.domain_page.views import FULL_UPDATE_HEADERS
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint

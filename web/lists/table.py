@@ -10,14 +10,14 @@ from typing import Any
 from flask import url_for
 
 from ppcfetch.days import RECENT_PERIOD
-from ppcfetch.reporting.reports.period import ReportPeriod
-from ppcfetch.tracking.lists.choice import RowChoice, Sort, Tab, filter_and_sort
-from ppcfetch.tracking.lists.rows import (
+from ppcfetch.formatting import _, plural
+from ppcfetch.lists.choice import RowChoice, Sort, Tab, filter_and_sort
+from ppcfetch.lists.rows import (
     ListedDomain,
     ListRows,
 )
-from ppcfetch.tracking.lists.table import Totals, totals_of
-from ppcfetch.words import _, plural
+from ppcfetch.lists.table import Totals, totals_of
+from ppcfetch.reports.period import ReportPeriod
 from web.domain_page.selection import parse_enum
 from web.http.visitor import services
 

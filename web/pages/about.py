@@ -4,8 +4,8 @@ from contextlib import suppress
 
 from flask import render_template
 
+from ppcfetch.ad_content.model import install_command
 from ppcfetch.catalogue.backlog import read_awaited_models, read_transcriber
-from ppcfetch.content.model import install_command
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.operations.verification import last_verification
 from web.http.visitor import services, site

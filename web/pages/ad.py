@@ -12,6 +12,8 @@ from http import HTTPStatus
 from flask import abort, g, make_response, redirect, render_template, request, url_for
 from werkzeug.wrappers import Response
 
+from ppcfetch.ad_content.store import MAX_EARLIER
+from ppcfetch.ad_content.window import unread_among
 from ppcfetch.archive.ad import Ad
 from ppcfetch.archive.content import WordsOrigin
 from ppcfetch.archive.details import AdDetails, Exposure, Impressions, Platform, Targeting
@@ -22,15 +24,9 @@ from ppcfetch.catalogue.pages.ad import AdPage
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.catalogue.words import AD_KIND_LABELS, describe_first_day
-from ppcfetch.content.store import MAX_EARLIER
-from ppcfetch.content.window import unread_among
 from ppcfetch.days import ACTIVE_PERIOD, archive_day, archive_today
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.reporting.reports.offer_steps import OfferSteps, read_steps_of_ad
-from ppcfetch.reporting.reports.period import ReportPeriod
-from ppcfetch.reporting.reports.report import ARCHIVE_RETENTION
-from ppcfetch.tracking.news.reading.selection import read_ads_by_key
-from ppcfetch.words import (
+from ppcfetch.formatting import (
     UNKNOWN,
     _,
     country,
@@ -41,6 +37,10 @@ from ppcfetch.words import (
     shown_day,
     with_one_full_stop,
 )
+from ppcfetch.news.queries.selection import read_ads_by_key
+from ppcfetch.reports.offer_steps import OfferSteps, read_steps_of_ad
+from ppcfetch.reports.period import ReportPeriod
+from ppcfetch.reports.report import ARCHIVE_RETENTION
 from web.http.requests import require_feature
 from web.http.visitor import may_browse, require_user, services
 from web.pages import blueprint

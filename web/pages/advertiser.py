@@ -8,8 +8,8 @@ from werkzeug.wrappers import Response
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_advertiser
+from ppcfetch.formatting import _
 from ppcfetch.verdicts import Verdict
-from ppcfetch.words import _
 from web.domain_page.render import render_page
 from web.domain_page.selection import (
     PageSection,

@@ -22,8 +22,8 @@ from ppcfetch.catalogue.words import (
     count_pages,
     describe_loss,
 )
-from ppcfetch.fetching.refresh.fetch import Fetch, FetchReason, FetchState
-from ppcfetch.words import _, duration, shown_day
+from ppcfetch.checks.lifecycle.fetch import Fetch, FetchReason, FetchState
+from ppcfetch.formatting import _, duration, shown_day
 from web.domain_page.bar import describe_total
 from web.domain_page.outcome import describe_new_ads
 from web.http.targets import target_of

@@ -21,7 +21,7 @@ from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.entries import describe_doubt, split_entries
 from ppcfetch.errors import InvalidDomain
-from ppcfetch.words import _, number
+from ppcfetch.formatting import _, number
 from web.domain_page.figures import Figure, figures_of
 from web.domain_page.reading import read_domain
 from web.domain_page.selection import PageSelection, selection_from

@@ -11,10 +11,10 @@ from ppcfetch.catalogue.domain_index import awaits_count, read_busiest_listed, r
 from ppcfetch.catalogue.titles import read_advertiser_names
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.inbox.busiest import read_busiest_with_version
-from ppcfetch.reporting.reports.facts import read_facts, with_newest_ads
-from ppcfetch.reporting.reports.period import ReportPeriod
-from ppcfetch.tracking.watches.news import read_now
+from ppcfetch.inbox.busiest import read_busiest_with_version
+from ppcfetch.reports.facts import read_facts, with_newest_ads
+from ppcfetch.reports.period import ReportPeriod
+from ppcfetch.watches.news import read_now
 from ppcfetch.wiring.addresses import DEMO_EMAIL, DEMO_LIST, DEMO_RIVALS
 from web.domain_page.cache import page_cache
 from web.http.visitor import current_user, may_browse, services, site

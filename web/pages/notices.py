@@ -3,8 +3,8 @@
 from flask import render_template
 
 from ppcfetch.catalogue.backlog import describe_ad_backlog, read_backlog
+from ppcfetch.formatting import _
 from ppcfetch.operations.public_status import MAX_COUNTED_CHECKS, PublicStatus, read_status
-from ppcfetch.words import _
 from web.http.health import Health, read_health
 from web.http.visitor import services, site
 from web.pages import blueprint

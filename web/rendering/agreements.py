@@ -15,17 +15,17 @@ from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.tracking.lists.roles import read_roles
-from ppcfetch.tracking.shares.consent import (
+from ppcfetch.formatting import _, number
+from ppcfetch.lists.roles import read_roles
+from ppcfetch.watches.budget.consent import (
     MAX_CONSENT_DOMAINS,
     FirstCheck,
     describe_searches,
     read_awaiting_consent,
     read_first_checks,
 )
-from ppcfetch.tracking.shares.outlook import Outlook, read_outlook
-from ppcfetch.tracking.shares.watch_cost import describe_share
-from ppcfetch.words import _, number
+from ppcfetch.watches.budget.outlook import Outlook, read_outlook
+from ppcfetch.watches.budget.watch_cost import describe_share
 from web.http.visitor import current_user, require_user, services, site
 
 # Matches one entry of the form field, such as "a.example:100/140". The maximum is optional.

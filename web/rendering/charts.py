@@ -8,9 +8,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date
 
-from ppcfetch.reporting.reports.offer_steps import OfferSteps
-from ppcfetch.reporting.reports.offers import Offer, OfferState
-from ppcfetch.reporting.reports.period import DAY, ReportPeriod
+from ppcfetch.reports.offer_steps import OfferSteps
+from ppcfetch.reports.offers import Offer, OfferState
+from ppcfetch.reports.period import DAY, ReportPeriod
 
 _WIDTH, _HEIGHT = 100, 40
 _MIN_BAR_WIDTH = 4

@@ -15,14 +15,14 @@ from datetime import timedelta
 from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.archive.postgres.quota import Quota, read_quota
 from ppcfetch.archive.sources.source import Feature
+from ppcfetch.brand_alerts.suspects import MAX_CHECKED_SUSPECTS
+from ppcfetch.checks.lifecycle.postgres.budget import describe_next_check, describe_used_allowance
+from ppcfetch.checks.lifecycle.postgres.spending import read_allowance
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.postgres.budget import describe_next_check, describe_used_allowance
-from ppcfetch.fetching.refresh.postgres.spending import read_allowance
-from ppcfetch.tracking.brands.suspects import MAX_CHECKED_SUSPECTS
-from ppcfetch.tracking.lists.rows import Standing, domains_of_list, read_list_rows
-from ppcfetch.tracking.shares.cost import read_cost
-from ppcfetch.tracking.shares.watch_cost import describe_watch_cost
-from ppcfetch.words import _, number, plural
+from ppcfetch.formatting import _, number, plural
+from ppcfetch.lists.rows import Standing, domains_of_list, read_list_rows
+from ppcfetch.watches.budget.cost import read_cost
+from ppcfetch.watches.budget.watch_cost import describe_watch_cost
 from web.http.visitor import current_user, services, site
 from web.rendering.agreements import watch_limit
 

@@ -3,7 +3,7 @@
 Domain pages, lists, the inbox and reports all use this module. The text compares a main number,
 which is the count on one day or a period's average, with an earlier baseline: "53 running ads, up
 from about 28". The chart marks acts: launches, stops and similar changes in the number of ads (see
-`ppcfetch.activity`). A check is one update of the ads from Google's ad archive.
+`ppcfetch.ad_volume`). A check is one update of the ads from Google's ad archive.
 """
 
 from collections.abc import Collection, Iterator, Mapping
@@ -13,8 +13,8 @@ from statistics import median_low
 
 from babel.lists import format_list
 
-from ppcfetch.activity.acts import FALL_KINDS
-from ppcfetch.activity.change_words import (
+from ppcfetch.ad_volume.acts import FALL_KINDS
+from ppcfetch.ad_volume.change_words import (
     count_date_suffix,
     describe_before,
     describe_count,
@@ -22,18 +22,18 @@ from ppcfetch.activity.change_words import (
     format_ad_count,
     remark_on,
 )
-from ppcfetch.activity.comparison import Comparison, measure_difference, rounded
-from ppcfetch.activity.levels import Activity, is_big_difference
-from ppcfetch.activity.thresholds import CONFIRM_DAYS, HORIZON
+from ppcfetch.ad_volume.comparison import Comparison, measure_difference, rounded
+from ppcfetch.ad_volume.levels import Activity, is_big_difference
+from ppcfetch.ad_volume.thresholds import CONFIRM_DAYS, HORIZON
 from ppcfetch.catalogue.words import FORMAT_LABELS, count_ads
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.formatting import LOCALE, _, day_in_words, isolate_bidi, number, plural
+from ppcfetch.formatting import day as format_day
+from ppcfetch.news.event import Event
+from ppcfetch.news.sentences.descriptions import describe
 from ppcfetch.news_kinds import Kind
-from ppcfetch.reporting.reports.facts import Facts
-from ppcfetch.reporting.reports.period import ReportPeriod
-from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.words.descriptions import describe
-from ppcfetch.words import LOCALE, _, day_in_words, isolate_bidi, number, plural
-from ppcfetch.words import day as format_day
+from ppcfetch.reports.facts import Facts
+from ppcfetch.reports.period import ReportPeriod
 from web.rendering.activity_chart import ActivityChart, AverageLine, ChartMark, TimeAxis
 
 _DAY = timedelta(days=1)

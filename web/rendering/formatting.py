@@ -15,7 +15,7 @@ from flask import has_app_context
 from markupsafe import Markup, escape
 
 from ppcfetch.days import RECORDS_BEGIN
-from ppcfetch.words import LOCALE, _, day, format_moment, sanitise_text, shown_day
+from ppcfetch.formatting import LOCALE, _, day, format_moment, sanitise_text, shown_day
 from web.http.visitor import site
 
 MAX_TEXT_LENGTH = 300

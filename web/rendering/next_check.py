@@ -4,15 +4,15 @@ from collections.abc import Collection
 from dataclasses import replace
 
 from ppcfetch.catalogue.views import DomainPage
+from ppcfetch.checks.lifecycle.postgres.budget import read_used_up_until
+from ppcfetch.checks.lifecycle.postgres.hold import read_any_pause
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.postgres.budget import read_used_up_until
-from ppcfetch.fetching.refresh.postgres.hold import read_any_pause
+from ppcfetch.formatting import _
+from ppcfetch.lists.lists import UserDomainList
+from ppcfetch.lists.rows import domains_of_list
 from ppcfetch.pool import Pool
-from ppcfetch.tracking.lists.lists import UserDomainList
-from ppcfetch.tracking.lists.rows import domains_of_list
-from ppcfetch.tracking.shares.outlook import read_waiting_reasons
-from ppcfetch.tracking.watches.due import NextCheck, read_next_check
-from ppcfetch.words import _
+from ppcfetch.watches.budget.outlook import read_waiting_reasons
+from ppcfetch.watches.due import NextCheck, read_next_check
 from web.http.visitor import current_user, require_user, services, site
 
 NEVER = _("Not checked automatically.")

@@ -9,7 +9,7 @@ from datetime import datetime
 from flask import Flask, current_app, request
 from jinja2 import StrictUndefined
 
-from ppcfetch.activity.change_words import LATE_ADS_NOTE, format_ad_count
+from ppcfetch.ad_volume.change_words import LATE_ADS_NOTE, format_ad_count
 from ppcfetch.archive.only_country import (
     country_note,
     country_phrase,
@@ -22,10 +22,7 @@ from ppcfetch.catalogue.extent import format_minimum
 from ppcfetch.catalogue.figures import AsOf
 from ppcfetch.catalogue.words import AD_KIND_LABELS, FORMAT_LABELS, count_ads, public_error
 from ppcfetch.days import archive_day, archive_today
-from ppcfetch.reporting.reports.typed import direction_of
-from ppcfetch.tracking.news.words.line import DOUBT_NOTE
-from ppcfetch.wiring.addresses import is_local_link
-from ppcfetch.words import (
+from ppcfetch.formatting import (
     TRANSLATIONS,
     _,
     ago,
@@ -36,6 +33,9 @@ from ppcfetch.words import (
     plural,
     sanitise_text,
 )
+from ppcfetch.news.sentences.line import DOUBT_NOTE
+from ppcfetch.reports.typed import direction_of
+from ppcfetch.wiring.addresses import is_local_link
 from web.http.forms import form_token
 from web.http.notes import pop_flash
 from web.http.return_path import return_url

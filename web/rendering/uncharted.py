@@ -7,12 +7,12 @@ complete download.
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 
+from ppcfetch.checks.lifecycle.early_count import EarlyCount
+from ppcfetch.checks.lifecycle.postgres.early_counts import read_early_counts
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.early_count import EarlyCount
-from ppcfetch.fetching.refresh.postgres.early_counts import read_early_counts
-from ppcfetch.tracking.lists.uncharted import read_missing_chart_reasons
-from ppcfetch.tracking.shares.outlook import read_waiting_reasons
-from ppcfetch.words import _
+from ppcfetch.formatting import _
+from ppcfetch.lists.uncharted import read_missing_chart_reasons
+from ppcfetch.watches.budget.outlook import read_waiting_reasons
 from web.http.visitor import require_user, services, site
 
 

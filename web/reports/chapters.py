@@ -9,9 +9,9 @@ from datetime import date
 
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.reports.changes import RivalChange, RivalChanges
-from ppcfetch.reporting.reports.competitor_report import CompetitorReport
-from ppcfetch.reporting.reports.mention_rows import is_mention
+from ppcfetch.reports.changes import RivalChange, RivalChanges
+from ppcfetch.reports.competitor_report import CompetitorReport
+from ppcfetch.reports.mention_rows import is_mention
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,12 +8,12 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.reports.changes import RivalChange
-from ppcfetch.reporting.reports.grounds import grounds_of_row
-from ppcfetch.reporting.reports.repeats import contains_phrase
-from ppcfetch.tracking.news.words.clause import Clause
-from ppcfetch.tracking.news.words.line import DOUBT_MARK
-from ppcfetch.words import with_one_full_stop
+from ppcfetch.formatting import with_one_full_stop
+from ppcfetch.news.sentences.clause import Clause
+from ppcfetch.news.sentences.line import DOUBT_MARK
+from ppcfetch.reports.changes import RivalChange
+from ppcfetch.reports.grounds import grounds_of_row
+from ppcfetch.reports.repeats import contains_phrase
 from web.rendering.facts import ShownFacts
 
 _MAX_SUMMARY_LENGTH = 190

@@ -5,9 +5,9 @@ from collections.abc import Collection, Mapping
 
 from werkzeug.datastructures import MultiDict
 
-from ppcfetch.reporting.reports.competitor_report import CompetitorReport
-from ppcfetch.reporting.reports.edits import Edits, key_domain
-from ppcfetch.reporting.reports.pins import PIN_PATTERN
+from ppcfetch.reports.competitor_report import CompetitorReport
+from ppcfetch.reports.edits import Edits, key_domain
+from ppcfetch.reports.pins import PIN_PATTERN
 
 ROW_KEY = re.compile(r"[\w.-]{1,253}/\w{1,30}", re.ASCII)
 """Matches the key of a report row, such as `oak.example/event12`."""

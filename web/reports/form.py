@@ -18,13 +18,16 @@ from ppcfetch.days import archive_day, archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.entries import describe_doubt, split_entries
 from ppcfetch.errors import InvalidDomain, NotAllowedNow, NotFound
-from ppcfetch.reporting.reports.brand_use import BrandUse, read_brand_uses
-from ppcfetch.reporting.reports.choices import Choices, ReportChoices
-from ppcfetch.reporting.reports.edits import Edits, parse_edits, require_few_pins
-from ppcfetch.reporting.reports.hidden_domains import read_revealing
-from ppcfetch.reporting.reports.mention_rows import read_mentions_of_client
-from ppcfetch.reporting.reports.period import ReportPeriod
-from ppcfetch.reporting.reports.report import (
+from ppcfetch.formatting import _, number, plural
+from ppcfetch.lists.roles import Roles
+from ppcfetch.news.queries.selection import read_ads_by_key
+from ppcfetch.reports.brand_use import BrandUse, read_brand_uses
+from ppcfetch.reports.choices import Choices, ReportChoices
+from ppcfetch.reports.edits import Edits, parse_edits, require_few_pins
+from ppcfetch.reports.hidden_domains import read_revealing
+from ppcfetch.reports.mention_rows import read_mentions_of_client
+from ppcfetch.reports.period import ReportPeriod
+from ppcfetch.reports.report import (
     MAX_COMPARED,
     Brief,
     parse_client_name,
@@ -32,10 +35,7 @@ from ppcfetch.reporting.reports.report import (
     parse_sender,
     parse_title,
 )
-from ppcfetch.reporting.reports.saved_ads import SavedAd
-from ppcfetch.tracking.lists.roles import Roles
-from ppcfetch.tracking.news.reading.selection import read_ads_by_key
-from ppcfetch.words import _, number, plural
+from ppcfetch.reports.saved_ads import SavedAd
 from web.http.visitor import require_user, services
 from web.lists.saved_ads import saved_ads
 from web.pages.ad import title_of

@@ -6,12 +6,12 @@ from dataclasses import dataclass
 from werkzeug.datastructures import MultiDict
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.reports.competitor_report import CompetitorReport
-from ppcfetch.reporting.reports.current_offers import CurrentOffer, find_offers
-from ppcfetch.reporting.reports.edits import MAX_NAME, key_domain
-from ppcfetch.reporting.reports.pins import quote_pins
-from ppcfetch.reporting.reports.typed import parse_line
-from ppcfetch.words import _
+from ppcfetch.formatting import _
+from ppcfetch.reports.competitor_report import CompetitorReport
+from ppcfetch.reports.current_offers import CurrentOffer, find_offers
+from ppcfetch.reports.edits import MAX_NAME, key_domain
+from ppcfetch.reports.pins import quote_pins
+from ppcfetch.reports.typed import parse_line
 from web.http.visitor import services
 
 

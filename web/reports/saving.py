@@ -20,7 +20,7 @@ from werkzeug.datastructures import MultiDict
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, NotAllowedNow
-from ppcfetch.reporting.reports.drafts import (
+from ppcfetch.reports.drafts import (
     CLIENT_FIELDS,
     MAX_DRAFTS,
     SET_FIELDS,
@@ -33,10 +33,10 @@ from ppcfetch.reporting.reports.drafts import (
     join_keys,
     without_empty,
 )
-from ppcfetch.reporting.reports.links import ReportLink
-from ppcfetch.reporting.reports.period import ReportPeriod
-from ppcfetch.reporting.reports.saved_form import FormEdit, FormKey, SavedForm
-from ppcfetch.reporting.reports.typed import clean_line, clean_lines
+from ppcfetch.reports.links import ReportLink
+from ppcfetch.reports.period import ReportPeriod
+from ppcfetch.reports.saved_form import FormEdit, FormKey, SavedForm
+from ppcfetch.reports.typed import clean_line, clean_lines
 from web.http.unsent import label_of
 from web.http.visitor import require_user
 from web.reports.edit_fields import ROW_KEY, edits_in

@@ -15,15 +15,15 @@ from markupsafe import Markup
 
 from ppcfetch.days import archive_today
 from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.reporting.reports.competitor_report import CompetitorReport, read_competitor_report
-from ppcfetch.reporting.reports.corrections import Correction
-from ppcfetch.reporting.reports.links import ReportLinks
-from ppcfetch.reporting.reports.logos import Logos
-from ppcfetch.reporting.reports.report import Brief, read_report
-from ppcfetch.reporting.reports.stored_page import show_page, store_page
-from ppcfetch.tracking.news.reading.history import describe_wording_limit
+from ppcfetch.formatting import _, day_in_words
+from ppcfetch.news.queries.history import describe_wording_limit
+from ppcfetch.reports.competitor_report import CompetitorReport, read_competitor_report
+from ppcfetch.reports.corrections import Correction
+from ppcfetch.reports.links import ReportLinks
+from ppcfetch.reports.logos import Logos
+from ppcfetch.reports.report import Brief, read_report
+from ppcfetch.reports.stored_page import show_page, store_page
 from ppcfetch.verdicts.words import VERDICT_LABELS
-from ppcfetch.words import _, day_in_words
 from web.http.assets import CACHE_FOREVER, FOLDER
 from web.http.visitor import keep_private, services, site
 from web.lists.periods import is_over

@@ -6,7 +6,7 @@ the form and submit it unpreviewed, so content is compared only where the inputs
 
 from hashlib import sha256
 
-from ppcfetch.reporting.reports.competitor_report import CompetitorReport
+from ppcfetch.reports.competitor_report import CompetitorReport
 
 
 def fingerprint(report: CompetitorReport) -> str:

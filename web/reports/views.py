@@ -17,18 +17,18 @@ from werkzeug.wrappers import Response as BaseResponse
 
 from ppcfetch.days import archive_today
 from ppcfetch.errors import InvalidDomain, NotAllowedNow, NotFound
-from ppcfetch.reporting.reports.competitor_report import CompetitorReport, read_competitor_report
-from ppcfetch.reporting.reports.edits import MAX_NAME, MAX_PINS, MAX_WORDING
-from ppcfetch.reporting.reports.logos import LOGO_RULE, MAX_LOGO_BYTES
-from ppcfetch.reporting.reports.period import DAY
-from ppcfetch.reporting.reports.report import (
+from ppcfetch.formatting import _
+from ppcfetch.lists.roles import read_roles
+from ppcfetch.reports.competitor_report import CompetitorReport, read_competitor_report
+from ppcfetch.reports.edits import MAX_NAME, MAX_PINS, MAX_WORDING
+from ppcfetch.reports.logos import LOGO_RULE, MAX_LOGO_BYTES
+from ppcfetch.reports.period import DAY
+from ppcfetch.reports.report import (
     MAX_COMMENT,
     MAX_COMPARED,
     MAX_SENDER,
     MAX_TITLE,
 )
-from ppcfetch.tracking.lists.roles import read_roles
-from ppcfetch.words import _
 from web.http.notes import FlashMessage, set_flash
 from web.http.visitor import keep_private, require_user, services
 from web.lists.periods import describe_early_end, is_over, named_periods, user_local_date

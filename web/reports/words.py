@@ -19,22 +19,22 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.words import AD_KIND_LABELS
 from ppcfetch.days import ARCHIVE_LAG, archive_day
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.formatting import LOCALE, _, isolate_bidi, number, plural, sanitise_text
+from ppcfetch.formatting import day as format_day
+from ppcfetch.news.sentences.clause import Clause
 from ppcfetch.news_kinds import NEWS, Kind
-from ppcfetch.reporting.reports.brand_use import BrandUse
-from ppcfetch.reporting.reports.changes import (
+from ppcfetch.reports.brand_use import BrandUse
+from ppcfetch.reports.changes import (
     RivalChange,
     keys_of_offers,
     unconfirmed_keys,
 )
-from ppcfetch.reporting.reports.competitor_report import CompetitorReport
-from ppcfetch.reporting.reports.grounds import FALL, IDLE
-from ppcfetch.reporting.reports.mention_rows import is_mention
-from ppcfetch.reporting.reports.offers import Offer
-from ppcfetch.reporting.reports.period import ReportPeriod
-from ppcfetch.reporting.reports.unticked import key_of_ad
-from ppcfetch.tracking.news.words.clause import Clause
-from ppcfetch.words import LOCALE, _, isolate_bidi, number, plural, sanitise_text
-from ppcfetch.words import day as format_day
+from ppcfetch.reports.competitor_report import CompetitorReport
+from ppcfetch.reports.grounds import FALL, IDLE
+from ppcfetch.reports.mention_rows import is_mention
+from ppcfetch.reports.offers import Offer
+from ppcfetch.reports.period import ReportPeriod
+from ppcfetch.reports.unticked import key_of_ad
 from web.lists.overview import name_period
 from web.rendering.facts import ShownFacts, axis_of_report, describe_top_rival, show_facts
 from web.rendering.uncharted import Uncharted

@@ -17,15 +17,15 @@ from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.catalogue.titles import short_id
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.text.folding import fold_text
-from ppcfetch.tracking.suggestions.answers import (
+from ppcfetch.formatting import _, country, number, sanitise_text
+from ppcfetch.name_search.answers import (
     InvalidName,
     NameSearch,
     read_checked_ad_counts,
     read_search,
     validate_search_text,
 )
-from ppcfetch.words import _, country, number, sanitise_text
+from ppcfetch.text.folding import fold_text
 from web.http.requests import queue_name_search
 from web.http.visitor import current_user, require_user, services, site
 from web.pages import blueprint

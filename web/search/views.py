@@ -34,8 +34,8 @@ from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import InvalidDomain
-from ppcfetch.tracking.lists.search import search_for
-from ppcfetch.words import _, plural, sanitise_text
+from ppcfetch.formatting import _, plural, sanitise_text
+from ppcfetch.lists.search import search_for
 from web.domain_page.facets import FacetGroup, Option
 from web.domain_page.redirects import with_subdomain_note
 from web.http.visitor import current_user, may_browse, services, site

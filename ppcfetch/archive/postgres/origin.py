@@ -20,8 +20,8 @@ from sqlalchemy import Connection, text
 from ppcfetch.archive.only_country import country_phrase
 from ppcfetch.archive.sources.source import Source
 from ppcfetch.errors import ConfigurationError
+from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.restored import RestoreNotice
-from ppcfetch.words import _
 
 _SELECT_ORIGIN = text("""
 SELECT clock_timestamp() AS now,

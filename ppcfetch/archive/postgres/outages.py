@@ -10,7 +10,7 @@ from datetime import timedelta
 from sqlalchemy import Connection, text
 
 from ppcfetch.errors import ArchiveBlocked, ArchiveThrottled, ProxyFailed, Retryable
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 
 _EXPIRY_MARGIN = timedelta(minutes=5)
 """If any job is waiting, a retry is expected within this time after the cooldown."""

@@ -18,7 +18,7 @@ from hashlib import sha256
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.sources.source import ProviderAccount
-from ppcfetch.words import _, day, format_moment
+from ppcfetch.formatting import _, day, format_moment
 
 _AUTOMATIC_FRACTION = 0.8
 """Automatic checks together may use this fraction of a period's initial searches."""

@@ -1,4 +1,4 @@
-"""Downloads ad previews and extracts their text and pictures, for the jobs in `ppcfetch.content`.
+"""Downloads ad previews and extracts their text and pictures, for the jobs in `ad_content`.
 
 A preview is the script, picture or web page with which Google's ad archive shows an ad. Only the
 archive's known hosts are contacted. `via` names the egress: a proxy, or the direct connection.
@@ -32,7 +32,7 @@ from ppcfetch.errors import (
     PreviewUnreadable,
     Retryable,
 )
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 
 MAX_SCRIPT_BYTES = 2 * 1024 * 1024
 

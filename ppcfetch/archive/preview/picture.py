@@ -14,7 +14,7 @@ from PIL import Image
 
 from ppcfetch.archive.content import Picture
 from ppcfetch.errors import PreviewUnreadable
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 
 MAX_BYTES = 5 * 1024 * 1024
 MAX_PIXELS = 4_000_000

@@ -17,7 +17,7 @@ from ppcfetch.archive.preview.javascript import JS_STRING_PATTERN, unescape
 from ppcfetch.archive.preview.shopping_ad import read_shopping_ad
 from ppcfetch.archive.preview.text_ad import read_text_ad
 from ppcfetch.errors import PreviewGone, PreviewUnreadable
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 
 MAX_CALLS = 8
 """At most this many candidates for the draw call are examined, starting from the script's end."""

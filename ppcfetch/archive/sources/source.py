@@ -8,7 +8,7 @@ from datetime import date, timedelta
 from enum import Enum, auto
 
 from ppcfetch.archive.suggestions import SUGGESTION_LIMIT
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 
 ARCHIVE_TIMEOUT = timedelta(seconds=30)
 _PROVIDER_TIMEOUT = timedelta(seconds=90)

@@ -15,11 +15,11 @@ from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, stored_ad
 from ppcfetch.catalogue.progress import SELECT_FETCH
 from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.checks.lifecycle.fetch import Fetch, FetchState
+from ppcfetch.checks.lifecycle.postgres.fetches import fetch_of
 from ppcfetch.days import archive_day, first_new_day, start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
-from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
-from ppcfetch.fetching.refresh.postgres.fetches import fetch_of
 
 MAX_SCANNED_PER_FORMAT = 5_000
 """Per ad format, this many of the newest ads are scanned for new or changed ones."""

@@ -19,8 +19,8 @@ from ppcfetch.catalogue.search.query import IN_TEXT, SearchWords
 from ppcfetch.catalogue.search.signs import signs_in
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domains.targets import ads_once_sql, is_domain_sql
+from ppcfetch.formatting import _, number
 from ppcfetch.infrastructure.database.planner import without_table_scans
-from ppcfetch.words import _, number
 
 MAX_MATCHES = 2_000
 """At most this many matches are collected and sorted. The index cannot return the newest first."""

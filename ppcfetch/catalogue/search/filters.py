@@ -12,7 +12,7 @@ from ppcfetch.catalogue.search.query import FILTERS, SearchWords
 from ppcfetch.catalogue.search.reference import ArchiveReference
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, InvalidFilter
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 
 MAX_NAMED = 50
 """One filter expands to at most this many domains or advertisers."""

@@ -16,9 +16,9 @@ from ppcfetch.catalogue.extent import IS_PARTIAL_SQL, Extent, read_extents
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import ads_once_sql, is_domain_sql
+from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.planner import without_table_scans
 from ppcfetch.text.folding import edit_distance
-from ppcfetch.words import _
 
 MAX_CANDIDATES = 200
 """Each index scan returns at most this many names for ranking."""

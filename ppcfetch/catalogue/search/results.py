@@ -26,7 +26,7 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import wordings
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 
 MAX_NAME_HITS = 10
 """A search lists at most this many domains, and as many advertisers."""

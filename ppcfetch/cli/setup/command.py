@@ -30,7 +30,7 @@ from ppcfetch.infrastructure.audit import AuditAction
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.engine import Engine, translate_db_errors
 from ppcfetch.infrastructure.database.restored import is_drill
-from ppcfetch.infrastructure.embedded import running
+from ppcfetch.infrastructure.local_servers import running
 from ppcfetch.settings import PREFIX, Settings, settings_in_environment
 from ppcfetch.settings.parsing import data_folder
 from ppcfetch.wiring.addresses import DEMO_EMAIL, find_source

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from ppcfetch.errors import ConfigurationError
-from ppcfetch.infrastructure.embedded import folder as files
+from ppcfetch.infrastructure.local_servers import folder as files
 from ppcfetch.settings import PREFIX, server_file
 from ppcfetch.settings.parsing import entries_of, read_lines
 from ppcfetch.settings.server_settings import with_lines

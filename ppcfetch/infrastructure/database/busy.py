@@ -8,9 +8,9 @@ from psycopg import errors
 from sqlalchemy import exc
 
 from ppcfetch.errors import DatabaseUnavailable
+from ppcfetch.formatting import duration
 from ppcfetch.infrastructure.database import DB_WAIT_MESSAGE
 from ppcfetch.infrastructure.database.connection import NoAnswer
-from ppcfetch.words import duration
 
 _BACKOFF_SECONDS = 1.0
 _OVERLOAD_ERRORS = (

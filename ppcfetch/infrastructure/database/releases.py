@@ -13,8 +13,8 @@ import msgspec
 from sqlalchemy import Connection, text
 
 from ppcfetch.errors import ReleaseOutdated
+from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.words import _
 
 _SELECT_OLDEST_RELEASE = text("SELECT value FROM facts WHERE name = 'oldest release'")
 

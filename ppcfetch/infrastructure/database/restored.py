@@ -16,8 +16,8 @@ from datetime import UTC, datetime
 import msgspec
 from sqlalchemy import Connection, text
 
+from ppcfetch.formatting import _, duration
 from ppcfetch.infrastructure.database.engine import Engine, translate_db_errors
-from ppcfetch.words import _, duration
 
 AuditWriter = Callable[[Connection, str], None]
 """A callback that writes an audit entry for the given target, in the connection's transaction."""

@@ -12,7 +12,7 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.operations.alarms.problem import AlarmProblem
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.pauses import PostgresPauses
-from ppcfetch.tracking.lateness.lateness import count_stopped
+from ppcfetch.watches.lateness.lateness import count_stopped
 
 _CATCH_UP_TIME = timedelta(hours=3)
 """How long scheduled checks may take to catch up after a pause, before the alarm is raised."""

@@ -13,6 +13,7 @@ from datetime import timedelta
 from redis import Redis
 from sqlalchemy import Engine, text
 
+from ppcfetch.formatting import duration
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.infrastructure.redis.keys import Keys
@@ -27,7 +28,6 @@ from ppcfetch.operations.sweeper import failed_chores, read_sweeper_lock
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.pauses import PostgresPauses
 from ppcfetch.queue.redis.stream import live_messages
-from ppcfetch.words import duration
 
 STANDSTILL_LEASES = 1.5
 """Work counts as stalled after this many lease durations. Normally a delivery is renewed four times

@@ -11,6 +11,7 @@ from redis import Redis
 from sqlalchemy import Engine, text
 
 from ppcfetch.errors import StreamUnavailable, WaitReason
+from ppcfetch.evidence.kept import read_kept_space, read_marked_domain
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.restored import is_closed_after_restore
 from ppcfetch.infrastructure.redis.keys import Keys
@@ -24,7 +25,6 @@ from ppcfetch.operations.servers import (
 )
 from ppcfetch.operations.upkeep import read_backup_problem
 from ppcfetch.pool import Pool
-from ppcfetch.reporting.evidence.kept import read_kept_space, read_marked_domain
 
 MIN_FREE_BYTES = 2**30
 

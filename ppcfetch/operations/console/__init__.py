@@ -1,4 +1,4 @@
-"""Queries behind the operators' web console (`web.ops`). The CLI reuses a few of them.
+"""Queries behind the operators' web console (`web.console`). The CLI reuses a few of them.
 
 Start reading at `overview`.
 """

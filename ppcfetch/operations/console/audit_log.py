@@ -12,9 +12,9 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.titles import short_id
+from ppcfetch.formatting import _, sanitise_text
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.words import VERDICT_LABELS
-from ppcfetch.words import _, sanitise_text
 
 _VERDICT_REASON_PATTERN = re.compile(
     r"(AR[0-9]+): (own|partner|other)(, set by user [0-9]+)?(.*)", re.DOTALL

@@ -14,8 +14,8 @@ from sqlalchemy import Connection, Engine, text
 from ppcfetch.archive.pace import Lane, Pace, PaceLimits, read_pace, read_pace_limits
 from ppcfetch.archive.postgres.request_count import requests_today
 from ppcfetch.catalogue.backlog import Backlog, read_backlog
+from ppcfetch.checks.permits.forecast import Upcoming, read_upcoming
 from ppcfetch.errors import StreamUnavailable
-from ppcfetch.fetching.permits.forecast import Upcoming, read_upcoming
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.restored import RestoreNotice
 from ppcfetch.operations.alarms import Alarm, Alarms

@@ -15,9 +15,9 @@ import structlog
 
 from ppcfetch.errors import MessageNotSent, MessageRefused
 from ppcfetch.infrastructure.mail import Mail, MailServer, send
+from ppcfetch.notifications.chat import ChatMessage, service_of, write_body
+from ppcfetch.notifications.webhook import send_json
 from ppcfetch.pool import Pool
-from ppcfetch.reporting.messages.chat import ChatMessage, service_of, write_body
-from ppcfetch.reporting.messages.webhook import send_json
 
 AlarmSender = Callable[[Mapping[str, object]], bool]
 """A channel that sends an alarm's payload, and returns whether it was accepted."""

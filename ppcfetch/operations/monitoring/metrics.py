@@ -38,7 +38,7 @@ from ppcfetch.operations.status import PoolState, pool_states
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.operations.suspects import count_stranded
 from ppcfetch.pool import Pool
-from ppcfetch.tracking.lateness.lateness import count_stopped
+from ppcfetch.watches.lateness.lateness import count_stopped
 
 CONTENT_TYPE = CONTENT_TYPE_PLAIN_0_0_4
 NOTHING = timedelta(0)

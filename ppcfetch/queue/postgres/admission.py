@@ -7,7 +7,7 @@ A job's turn is one more than that of its requester's last job, but never less t
 served. If Ann's jobs have the turns 1 to 1,000 and turn 20 is being served, Bob's first job gets
 turn 20 (from the SQL function `next_turn`). Admission reads only the jobs that it admits.
 
-Jobs that wait for the rate limit (`needs_permit`) are admitted by `fetching.permits` instead.
+Jobs that wait for the rate limit (`needs_permit`) are admitted by `checks.permits` instead.
 """
 
 from collections.abc import Collection, Sequence

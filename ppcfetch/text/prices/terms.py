@@ -1,7 +1,7 @@
 """Parse what a phrase of an ad offers: its *terms*.
 
 Terms are amounts with their roles ("Tents From $80" has a price of $80), a bundle, a free trial, a
-perk or a sale. `tracking.phrases` compares them to detect price changes. The vocabulary, in named
+perk or a sale. `ad_copy` compares them to detect price changes. The vocabulary, in named
 lists such as "trial", is in `ppcfetch.text.languages`; `roles` classifies each amount.
 """
 

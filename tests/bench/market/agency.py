@@ -13,7 +13,7 @@ from lxml import html
 
 from fixtures.emulator.market.play import play
 from fixtures.emulator.market.script import LAST_DAY
-from ppcfetch.content.transcribe import transcribe_next
+from ppcfetch.ad_content.transcribe import transcribe_next
 from ppcfetch.errors import Retryable
 from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.pool import Pool
@@ -24,7 +24,7 @@ from ppcfetch.settings import Settings
 from ppcfetch.wiring.worker import build_handlers, open_worker
 from tests.bench.market.pictures import ON_A_SLOW_DAY, NumberedPictures
 from tests.contract.database_rig import RealRig
-from tests.contract.tracking.over_time.year.installation import Person, migrate_with_clock
+from tests.contract.over_time.year.installation import Person, migrate_with_clock
 from tests.support.archives.emulated import LoneRun
 from tests.support.logins import as_login
 from tests.support.servers.mail import mailbox

@@ -12,14 +12,14 @@ from typing import NamedTuple
 
 from fixtures.emulator.market.play import play
 from fixtures.emulator.market.script import LAST_DAY
-from ppcfetch.tracking.events.checks import BACKFILL_PERIOD, PHRASE_END_AGE
-from ppcfetch.tracking.news.rows.ranking import group_events
-from ppcfetch.tracking.phrases.findings import MoveLog
-from ppcfetch.tracking.phrases.history import AdVersion, PhraseHistory
-from ppcfetch.tracking.phrases.judging import MoveDetector, quote_offers
-from ppcfetch.tracking.phrases.moves import MANY, weigh_move
-from ppcfetch.tracking.phrases.phrasebook import Phrasebook
-from ppcfetch.tracking.phrases.splitting import split_ad
+from ppcfetch.ad_copy.findings import MoveLog
+from ppcfetch.ad_copy.history import AdVersion, PhraseHistory
+from ppcfetch.ad_copy.judging import MoveDetector, quote_offers
+from ppcfetch.ad_copy.moves import MANY, weigh_move
+from ppcfetch.ad_copy.phrasebook import Phrasebook
+from ppcfetch.ad_copy.splitting import split_ad
+from ppcfetch.events.checks import BACKFILL_PERIOD, PHRASE_END_AGE
+from ppcfetch.news.grouping.ranking import group_events
 from tests.bench.market.pictures import ON_A_SLOW_DAY, read_wording
 from tests.bench.market.rows import row_of_move
 from tests.bench.market.score import score_rows

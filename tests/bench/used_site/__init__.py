@@ -15,11 +15,11 @@ import psycopg
 from sqlalchemy import create_engine
 
 from ppcfetch.accounts.passwords import Passwords
+from ppcfetch.ad_copy.postgres.wording_queue import process_wording_queue
+from ppcfetch.events.activity import count_queued
+from ppcfetch.events.past import backfill_events
 from ppcfetch.infrastructure.database.migrate import upgrade
-from ppcfetch.tracking.events.activity import count_queued
-from ppcfetch.tracking.events.past import backfill_events
-from ppcfetch.tracking.lists.summary import store_missing_summaries
-from ppcfetch.tracking.phrases.postgres.wording_queue import process_wording_queue
+from ppcfetch.lists.summary import store_missing_summaries
 from tests.bench.huge import COUNTERS
 from tests.bench.used_site.market import DOMAINS, MARKET, invent_markets, reseller_of
 from tests.bench.used_site.wordings import BRANDS

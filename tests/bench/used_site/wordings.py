@@ -2,7 +2,7 @@
 
 from itertools import product
 
-from ppcfetch.content.store import derived_columns
+from ppcfetch.ad_content.store import derived_columns
 
 _STEMS = """
     Lark Alder Birch Cedar Dun Elm Fern Gold Hazel Iron Jay Kings Linden Maple North Oak Pine Quill

@@ -4,12 +4,12 @@ from contextlib import ExitStack
 from datetime import timedelta
 from uuid import uuid4
 
+from ppcfetch.ad_content.request import fill_preview_slots
 from ppcfetch.archive.pace import Lane, read_pace
 from ppcfetch.archive.rate_limit.billed import update_quota
-from ppcfetch.content.request import fill_preview_slots
 from ppcfetch.errors import LeaseLost, PpcFetchError
 from ppcfetch.infrastructure.database.engine import make_engine
-from ppcfetch.infrastructure.embedded.running import Addresses
+from ppcfetch.infrastructure.local_servers.running import Addresses
 from ppcfetch.infrastructure.redis.connections import connect
 from ppcfetch.infrastructure.redis.keys import PICTURE_LANE_KEYS, SCRIPT_LANE_KEYS, Keys
 from ppcfetch.pool import Pool

@@ -8,8 +8,8 @@ from ppcfetch import errors
 from ppcfetch.archive.advice import Advice, advice_for
 from ppcfetch.archive.egress import DIRECT
 from ppcfetch.archive.sources import SOURCES
+from ppcfetch.checks.paging.dry_run import dry_run
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.walk.dry_run import dry_run
 from tests.support.archives.emulated import running_emulator
 from tests.support.archives.sources import REAL_SOURCES, client_of
 

@@ -10,8 +10,8 @@ from fixtures.emulator.behaviour import Behaviour
 from fixtures.emulator.calls import KINDS, PICTURES, QUESTIONS, SCRIPTS, SEARCHES
 from ppcfetch.archive.egress import DIRECT, Permit
 from ppcfetch.archive.pace import Lane, Pace
+from ppcfetch.checks.lifecycle.fetch import FetchReason
 from ppcfetch.errors import ArchiveBlocked, ArchiveThrottled, ArchiveUnavailable, ProxyFailed
-from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.pool import Pool
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE

@@ -20,10 +20,10 @@ from ppcfetch.archive.client import ArchiveClient
 from ppcfetch.archive.egress import Permit, egress_names, parse_proxies
 from ppcfetch.archive.rate_limit.shared import RateRules, RedisRateLimiter
 from ppcfetch.archive.transport import Transport
+from ppcfetch.checks.lifecycle.fetch import WALK
+from ppcfetch.checks.paging.fetch_page import ArchiveAccess, fetch_page
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ProxyFailed
-from ppcfetch.fetching.refresh.fetch import WALK
-from ppcfetch.fetching.walk.fetch_page import ArchiveAccess, fetch_page
 from ppcfetch.infrastructure import logs
 from ppcfetch.infrastructure.clock import SystemClock
 from ppcfetch.infrastructure.redis.connections import Connections, connect

@@ -11,7 +11,7 @@ import pytest
 from ppcfetch.archive.egress import DIRECT, Permit
 from ppcfetch.archive.rate_limit.shared import RateRules, RedisRateLimiter
 from ppcfetch.errors import ArchiveThrottled, ArchiveUnavailable, DatabaseUnavailable
-from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.local_servers.valkey import EmbeddedValkey
 from ppcfetch.infrastructure.redis.connections import connect
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.pool import Pool

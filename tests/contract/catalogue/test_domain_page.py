@@ -13,10 +13,10 @@ from ppcfetch.archive.ad import Ad, AdFormat, TotalRange
 from ppcfetch.catalogue.figures import AsOf, Figures, Shown
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.views import DomainQuery, DomainSummary, Facet
+from ppcfetch.checks.lifecycle.fetch import FetchState
 from ppcfetch.days import PACIFIC, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
-from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.infrastructure.database.engine import make_engine
 from tests.contract.pages_rig import NOON, ad, fetched, lease_of, page, row, walk
 

@@ -6,12 +6,12 @@ from functools import partial
 import pytest
 from sqlalchemy import Engine, event, text
 
+from ppcfetch.ad_content.summary import finish_walk
 from ppcfetch.catalogue.overview import read_domain_overviews
 from ppcfetch.catalogue.reader import Catalogue
-from ppcfetch.content.summary import finish_walk
+from ppcfetch.checks.paging.postgres.page_write import PostgresPages
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.walk.postgres.page_write import PostgresPages
-from ppcfetch.tracking.lists.rows import ListedDomain, Standing, read_list_rows
+from ppcfetch.lists.rows import ListedDomain, Standing, read_list_rows
 from ppcfetch.verdicts import Verdict
 from tests.contract.database_rig import stop_at_ceiling
 from tests.contract.pages_rig import NOON, ad, lease_of, page, rows, write

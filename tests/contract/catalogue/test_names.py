@@ -9,11 +9,11 @@ from sqlalchemy import Connection, Engine, text
 from ppcfetch.catalogue.search.names import find_advertisers, find_domains, similar_domains
 from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.catalogue.search.results import look_up_words
+from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest, PostgresImports
+from ppcfetch.checks.lifecycle.postgres.fetches import PostgresFetches
+from ppcfetch.checks.lifecycle.request import RefreshRequest
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest, PostgresImports
-from ppcfetch.fetching.refresh.postgres.fetches import PostgresFetches
-from ppcfetch.fetching.refresh.request import RefreshRequest
 
 STORED = """
 INSERT INTO domains (domain, title, ads) VALUES

@@ -13,11 +13,11 @@ from ppcfetch.archive.ad import Ad
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.days import PACIFIC
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.news.grouping.ranking import group_events, merge
+from ppcfetch.news.queries.selection import EventFilter, read_events
 from ppcfetch.queue.job import JobState
 from ppcfetch.text.folding import wording_key
-from ppcfetch.tracking.news.reading.selection import EventFilter, read_events
-from ppcfetch.tracking.news.rows.ranking import group_events, merge
-from ppcfetch.tracking.watches.news import DomainStatus
+from ppcfetch.watches.news import DomainStatus
 from tests.contract.pages_rig import ad, fetched, lease_of, page, walk
 from tests.support.told import Told, read_told
 from tests.support.wordings import judge_now

@@ -7,11 +7,11 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from sqlalchemy import create_engine, text
 
+from ppcfetch.brand_alerts.matching import has_brand_word, parse_words
 from ppcfetch.catalogue.search.ads import find_ads
 from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.text.comparing.index import build_tsvector
-from ppcfetch.tracking.brands.matching import has_brand_word, parse_words
 from tests.contract.pages_rig import ad, fetched
 
 SAME = {

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ppcfetch.tracking.lists.cancelling import BATCH
+from ppcfetch.lists.cancelling import BATCH
 
 
 def test_a_repeated_import_of_several_batches_is_called_off(commands):

@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from ppcfetch.infrastructure.embedded import choice
+from ppcfetch.infrastructure.local_servers import choice
 from ppcfetch.wiring.foreign_files import refuse_foreign_files
 from ppcfetch.wiring.local_stack import free_port
 from tests.support.tiers import first_only

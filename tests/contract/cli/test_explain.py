@@ -5,17 +5,17 @@ from typing import Any
 
 import pytest
 
+from ppcfetch.ad_content.ocr.engine import Transcript
+from ppcfetch.ad_content.transcribe import transcribe_next
 from ppcfetch.archive.ad import ArchivePage
 from ppcfetch.archive.egress import DIRECT
 from ppcfetch.archive.pace import Lane, PaceLimits, record_pace_limits
 from ppcfetch.archive.postgres.quota import choose_provider
 from ppcfetch.archive.postgres.request_count import count_request, database_time
-from ppcfetch.content.ocr.engine import Transcript
-from ppcfetch.content.transcribe import transcribe_next
 from ppcfetch.errors import NotFound
 from ppcfetch.queue.outcome import Postpone, Stopped, WaitForPermit
+from tests.contract.ad_content.content_rig import Content, image, text_ad
 from tests.contract.cli.commands_rig import NOWHERE, Commands
-from tests.contract.content.content_rig import Content, image, text_ad
 from tests.contract.database_rig import an_ad
 
 

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.domains.list_text import MAX_FILE_BYTES
+from ppcfetch.list_import.list_text import MAX_FILE_BYTES
 from ppcfetch.pool import Pool
 from tests.contract.cli.commands_rig import Commands
 from tests.support.workbooks import xlsx

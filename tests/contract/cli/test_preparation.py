@@ -22,13 +22,13 @@ from ppcfetch.infrastructure.audit import AuditAction
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.busy import retry_while_busy
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.infrastructure.embedded import folder as files
-from ppcfetch.infrastructure.embedded import running
-from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions, Subscriptions
+from ppcfetch.infrastructure.local_servers import folder as files
+from ppcfetch.infrastructure.local_servers import running
+from ppcfetch.notifications.subscriptions import SubscriptionOptions, Subscriptions
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import DEMO_CLIENT, DEMO_EMAIL, DEMO_LIST, DEMO_RIVALS
+from tests.contract.ad_content.content_rig import Bell
 from tests.contract.cli.commands_rig import Commands
-from tests.contract.content.content_rig import Bell
 
 pytestmark = pytest.mark.proof
 

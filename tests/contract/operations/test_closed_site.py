@@ -4,12 +4,12 @@ import json
 
 import pytest
 
+from ppcfetch.notifications.rhythm import Rhythm
+from ppcfetch.notifications.subscriptions import SubscriptionOptions
 from ppcfetch.operations.idleness import quiet_alarms
-from ppcfetch.reporting.messages.rhythm import Rhythm
-from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions
+from tests.contract.notifications.messages_rig import Reader, new_ad
 from tests.contract.operations.test_alarms import problems
 from tests.contract.operations.test_restore import mark_restored
-from tests.contract.reporting.messages.messages_rig import Reader, new_ad
 from tests.support.routes import KEY, NEW_PASSWORD, ROUTES, store_examples
 from tests.support.servers.mail import mailbox
 from tests.support.site import ADA, BOB, OPERATOR, PASSWORD, Browser, open_test_site, send

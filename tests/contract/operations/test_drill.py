@@ -5,14 +5,14 @@ import pytest
 from ppcfetch.accounts.account_mail import AccountMail
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.archive.sources import EMULATOR
-from ppcfetch.fetching.refresh.postgres.hold import GuardedPauses, ReleasePauses
+from ppcfetch.checks.lifecycle.postgres.hold import GuardedPauses, ReleasePauses
 from ppcfetch.pool import Pool
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.connections import make_alarms
 from ppcfetch.wiring.drill import watch_database
 from ppcfetch.wiring.site import open_site
+from tests.contract.notifications.test_receivers import receiver
 from tests.contract.operations.test_restore import mark_restored
-from tests.contract.reporting.messages.test_receivers import receiver
 from tests.support.servers.mail import mailbox
 from tests.support.servers.raw_server import serving
 

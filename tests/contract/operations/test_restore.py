@@ -13,7 +13,7 @@ from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.infrastructure.database.backup import back_up, restore
 from ppcfetch.infrastructure.database.restored import RestoreNotice, is_drill, record_restore
 from tests.contract.database_rig import RealRig
-from tests.contract.reporting.messages.messages_rig import Reader, new_ad
+from tests.contract.notifications.messages_rig import Reader, new_ad
 from tests.support.servers.mail import mailbox
 from tests.support.site import ADA, OPERATOR, open_test_site, send
 from tests.support.source import ROOT

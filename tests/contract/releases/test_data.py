@@ -10,8 +10,8 @@ import psycopg
 import pytest
 from click.testing import CliRunner
 
+from ppcfetch.ad_content.request import fill_preview_slots
 from ppcfetch.cli import entry
-from ppcfetch.content.request import fill_preview_slots
 from ppcfetch.errors import PpcFetchError
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.backup import restore, verify

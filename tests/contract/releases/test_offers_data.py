@@ -15,8 +15,8 @@ from pathlib import Path
 import pytest
 from lxml import html
 
-from tests.contract.tracking.over_time.conftest import product  # noqa: F401 - a fixture
-from tests.contract.tracking.over_time.year.installation import DEFAULTS, Person
+from tests.contract.over_time.conftest import product  # noqa: F401 - a fixture
+from tests.contract.over_time.year.installation import DEFAULTS, Person
 from tests.support.logins import as_login
 from tests.support.restoring import restore_and_open
 

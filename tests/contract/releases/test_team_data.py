@@ -15,7 +15,7 @@ import pytest
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.backup import _copy_all
 from ppcfetch.infrastructure.database.engine import maintenance_engine
-from ppcfetch.infrastructure.embedded import running
+from ppcfetch.infrastructure.local_servers import running
 from ppcfetch.wiring.local_stack import free_port
 from tests.contract.releases.test_data import assert_every_row_is_stored, tables
 from tests.contract.releases.test_upgrade import ANY_CLOCK, FOLDER

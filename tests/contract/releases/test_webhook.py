@@ -12,8 +12,8 @@ from pathlib import Path
 from threading import Thread
 
 from ppcfetch.news_kinds import Kind
-from tests.contract.reporting.messages.messages_rig import Reader, new_ad, says
-from tests.contract.tracking.over_time.year.installation import Receiver
+from tests.contract.notifications.messages_rig import Reader, new_ad, says
+from tests.contract.over_time.year.installation import Receiver
 from tests.support.stored_events import store_event
 
 RELEASED = Path(__file__).with_name("0.5.0.webhook.json")

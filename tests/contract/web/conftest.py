@@ -5,7 +5,7 @@ from functools import cache
 
 import pytest
 
-from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.local_servers.valkey import EmbeddedValkey
 from tests.support.logins import as_login
 from tests.support.servers.embedded import Databases, flush, heal
 from tests.support.site import Site, open_test_site

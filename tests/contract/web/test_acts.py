@@ -10,16 +10,16 @@ from bs4 import BeautifulSoup
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.messages.finding import prepare_and_hold
-from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions, Subscriptions
-from ppcfetch.reporting.messages.writing import write_html, write_json, write_text
+from ppcfetch.formatting import day as format_day
+from ppcfetch.notifications.finding import prepare_and_hold
+from ppcfetch.notifications.subscriptions import SubscriptionOptions, Subscriptions
+from ppcfetch.notifications.writing import write_html, write_json, write_text
 from ppcfetch.verdicts import Verdict
-from ppcfetch.words import day as format_day
-from tests.contract.activity.rival import Rival, days
-from tests.contract.content.content_rig import Bell
+from tests.contract.ad_content.content_rig import Bell
+from tests.contract.ad_volume.rival import Rival, days
+from tests.contract.events.events_rig import SHOES
+from tests.contract.events.test_edits import edit
 from tests.contract.pages_rig import fetched
-from tests.contract.tracking.events.events_rig import SHOES
-from tests.contract.tracking.events.test_edits import edit
 from tests.contract.web.test_competitor_report import link_of
 from tests.contract.web.test_every_kind import CLIENT, OAK, PLACES
 from tests.contract.web.test_offers import store_list, texts

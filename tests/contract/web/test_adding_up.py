@@ -8,8 +8,8 @@ import pytest
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.days import archive_day, archive_today
-from ppcfetch.tracking.events.activity import count_queued
-from ppcfetch.words import day, day_in_words
+from ppcfetch.events.activity import count_queued
+from ppcfetch.formatting import day, day_in_words
 from tests.contract.pages_rig import ad, fetched, lease_of, page, walk
 from tests.contract.web.test_offers import ago, rows_in, texts
 from tests.contract.web.test_running_ads import select

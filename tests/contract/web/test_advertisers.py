@@ -5,9 +5,9 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.notifications.finding import prepare_and_hold
+from ppcfetch.notifications.subscriptions import SubscriptionOptions
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
-from ppcfetch.reporting.messages.finding import prepare_and_hold
-from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions
 from tests.support.site import ADA, ADVERTISER, DOMAIN, NAME, a_fetch, an_ad
 
 TARGET = DomainName(ADVERTISER)

@@ -6,8 +6,8 @@ import pytest
 from flask.testing import FlaskClient
 from werkzeug.test import TestResponse
 
+from ppcfetch.checks.lifecycle.fetch import FetchState
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.fetch import FetchState
 from tests.contract.database_rig import stop_at_ceiling
 from tests.support.routes import AD, store_examples
 from tests.support.site import ADA, ADDRESS, ADVERTISER, DOMAIN, NAME, Site, a_fetch, an_ad

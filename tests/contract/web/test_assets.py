@@ -10,7 +10,7 @@ import pytest
 
 import web
 from ppcfetch.archive.ad import AdFormat, TotalRange
-from ppcfetch.fetching.refresh.fetch import FetchState
+from ppcfetch.checks.lifecycle.fetch import FetchState
 from tests.support.routes import PAGES, store_examples
 from tests.support.site import ADA, ADDRESS, DOMAIN, NOW, Site, a_fetch, an_ad, token_in
 from tests.support.tiers import first_only

@@ -4,8 +4,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from ppcfetch.content.window import SCREEN_ADS, due_ads
-from ppcfetch.tracking.phrases.postgres.older_ads import read_all_older
+from ppcfetch.ad_content.window import SCREEN_ADS, due_ads
+from ppcfetch.ad_copy.postgres.older_ads import read_all_older
 from tests.contract.pages_rig import ad, fetched
 
 SHOP = "stopped.example"

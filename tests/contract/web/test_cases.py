@@ -6,8 +6,8 @@ import pytest
 from lxml import html
 
 from fixtures.emulator.added import NewAd
-from ppcfetch.fetching.refresh.postgres.budget import checks_left
-from ppcfetch.tracking.brands.chore import update_alerts
+from ppcfetch.brand_alerts.chore import update_alerts
+from ppcfetch.checks.lifecycle.postgres.budget import checks_left
 from tests.contract.archive.paced_rig import PacedWorker
 from tests.contract.database_rig import RealRig
 from tests.support.evidence import files_in, rows_in

@@ -9,7 +9,7 @@ from flask.testing import FlaskClient
 
 from ppcfetch.archive.ad import TotalRange
 from ppcfetch.catalogue.pages.check import MAX_SCANNED_PER_FORMAT
-from ppcfetch.fetching.refresh.fetch import FetchKind, FetchState
+from ppcfetch.checks.lifecycle.fetch import FetchKind, FetchState
 from tests.contract.web.test_running_ads import select
 from tests.support.site import ADDRESS, NOW, Site, a_fetch, an_ad, send
 

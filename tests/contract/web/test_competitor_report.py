@@ -9,8 +9,8 @@ from werkzeug.datastructures import MultiDict
 
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.reports.period import ReportPeriod
-from ppcfetch.reporting.reports.report import MAX_UNCHECKED_SHOWN
+from ppcfetch.reports.period import ReportPeriod
+from ppcfetch.reports.report import MAX_UNCHECKED_SHOWN
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_offers import CLIENT, GONE, RIVAL, ago, store_agency, texts
 from tests.support.links import store_as_earlier

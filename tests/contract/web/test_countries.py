@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from ppcfetch.content.countries import Placements, add_placements
+from ppcfetch.ad_content.countries import Placements, add_placements
 from tests.support.site import ADDRESS, DOMAIN, a_fetch, an_ad, send
 
 

@@ -5,13 +5,13 @@ from datetime import timedelta
 import pytest
 from bs4 import BeautifulSoup
 
+from ppcfetch.ad_copy.postgres.rules_upgrade import queue_outdated
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.events.activity import count_queued
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.operations.hidden_names import hide_name
-from ppcfetch.reporting.reports.report import MAX_DETAILED_RIVALS
-from ppcfetch.tracking.events.activity import count_queued
-from ppcfetch.tracking.phrases.postgres.rules_upgrade import queue_outdated
+from ppcfetch.reports.report import MAX_DETAILED_RIVALS
 from ppcfetch.verdicts import Verdict
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_competitor_report import FORM, link_of, press, row_key

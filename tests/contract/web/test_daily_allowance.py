@@ -6,17 +6,17 @@ from typing import Any
 import pytest
 from bs4 import BeautifulSoup
 
-from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.fetch import FetchReason, FetchState
-from ppcfetch.fetching.refresh.postgres.budget import (
+from ppcfetch.checks.lifecycle.fetch import FetchReason, FetchState
+from ppcfetch.checks.lifecycle.postgres.budget import (
     BudgetUsed,
     checks_left,
     describe_next_check,
     pages_read,
 )
-from ppcfetch.tracking.suggestions.request import request_suggestions
-from ppcfetch.tracking.watches.watches import PostgresWatches
-from ppcfetch.words import format_moment
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.formatting import format_moment
+from ppcfetch.name_search.request import request_suggestions
+from ppcfetch.watches.watches import PostgresWatches
 from tests.contract.web.test_lists import words
 from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, NOW, Site, a_fetch, an_ad, send
 

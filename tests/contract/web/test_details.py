@@ -10,11 +10,11 @@ import psycopg
 import pytest
 from bs4 import BeautifulSoup
 
+from ppcfetch.ad_content.details import store_details
 from ppcfetch.archive.ad import Advertiser
 from ppcfetch.archive.wire.details import read_details
-from ppcfetch.content.details import store_details
+from ppcfetch.checks.paging.postgres.profile_write import store_profile
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.walk.postgres.profile_write import store_profile
 from ppcfetch.infrastructure.database import migrate
 from tests.support.servers.embedded import libpq
 from tests.support.site import ADDRESS, ADVERTISER, NAME, a_fetch, an_ad

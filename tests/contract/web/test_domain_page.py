@@ -9,10 +9,10 @@ import pytest
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.words import HIDDEN_ERROR
+from ppcfetch.checks.lifecycle.fetch import Fetch, FetchKind, FetchState
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.fetch import Fetch, FetchKind, FetchState
-from ppcfetch.words import day
+from ppcfetch.formatting import day
 from tests.support.domain_page import latest_news, option_counts
 from tests.support.site import (
     ADDRESS,

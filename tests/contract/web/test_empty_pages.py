@@ -1,6 +1,6 @@
 """A page with nothing to show has one message, one button and a way on to other domains."""
 
-from ppcfetch.fetching.refresh.fetch import FetchState
+from ppcfetch.checks.lifecycle.fetch import FetchState
 from tests.contract.pages_rig import fetched
 from tests.contract.web.test_adding_up import OWNER, SHOP, ads_of, check
 from tests.contract.web.test_landing_page import days_ago

@@ -5,13 +5,13 @@ import json
 import pytest
 from bs4 import BeautifulSoup
 
+from ppcfetch.ad_copy.moves import ENDINGS, MANY
+from ppcfetch.news.queries.selection import REPORTED_KINDS
 from ppcfetch.news_kinds import NEWS, Kind, MoveKind, Weight
-from ppcfetch.reporting.messages.finding import prepare_and_hold
-from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions, Subscriptions
-from ppcfetch.reporting.messages.writing import NoticeUrls, write_html, write_json, write_text
-from ppcfetch.tracking.news.reading.selection import REPORTED_KINDS
-from ppcfetch.tracking.phrases.moves import ENDINGS, MANY
-from tests.contract.content.content_rig import Bell
+from ppcfetch.notifications.finding import prepare_and_hold
+from ppcfetch.notifications.subscriptions import SubscriptionOptions, Subscriptions
+from ppcfetch.notifications.writing import NoticeUrls, write_html, write_json, write_text
+from tests.contract.ad_content.content_rig import Bell
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_offers import ago, store_list, texts
 from tests.support.site import ADA, send

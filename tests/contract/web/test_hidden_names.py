@@ -11,19 +11,19 @@ import psycopg
 import pytest
 from sqlalchemy import create_engine, text
 
+from ppcfetch.ad_content.store import PreviewResult, store_readings
+from ppcfetch.ad_content.transcribe import transcribe_next
+from ppcfetch.ad_content.window import DueAd, unread_among
 from ppcfetch.archive.ad import Advertiser
 from ppcfetch.archive.content import AdContent, Picture, Words
 from ppcfetch.archive.details import AdDetails
+from ppcfetch.brand_alerts.ads import match_queued
 from ppcfetch.catalogue.views import ContentState
-from ppcfetch.content.store import PreviewResult, store_readings
-from ppcfetch.content.transcribe import transcribe_next
-from ppcfetch.content.window import DueAd, unread_among
-from ppcfetch.fetching.walk.postgres.profile_write import store_profile
+from ppcfetch.checks.paging.postgres.profile_write import store_profile
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.operations.retention import Pruner
-from ppcfetch.tracking.brands.ads import match_queued
 from tests.contract.database_rig import KEEPING
 from tests.support.logins import as_login
 from tests.support.routes import ADDRESSES, FEED, KEY, KEY_USED, ROUTES, store_examples

@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 from bs4 import BeautifulSoup
 
-from ppcfetch.tracking.events.activity import count_queued
+from ppcfetch.events.activity import count_queued
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web import test_mentions as mentions
 from tests.contract.web.test_competitor_report import (

@@ -5,10 +5,10 @@ from datetime import timedelta
 import pytest
 from bs4 import BeautifulSoup
 
+from ppcfetch.checks.lifecycle.fetch import FetchState
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.fetch import FetchState
-from ppcfetch.reporting.inbox.waiting import read_pending_decisions
-from ppcfetch.tracking.lists.summary import SUMMARY_BATCH_SIZE, store_missing_summaries
+from ppcfetch.inbox.waiting import read_pending_decisions
+from ppcfetch.lists.summary import SUMMARY_BATCH_SIZE, store_missing_summaries
 from tests.support.followed import store_followed
 from tests.support.long_lists import store_long_list
 from tests.support.routes import store_list

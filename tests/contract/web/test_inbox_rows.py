@@ -6,7 +6,7 @@ import pytest
 from sqlalchemy import Engine, event
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.events.activity import count_queued
+from ppcfetch.events.activity import count_queued
 from ppcfetch.verdicts import Verdict
 from tests.contract.pages_rig import fetched
 from tests.contract.web.test_offers import texts

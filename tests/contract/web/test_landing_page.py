@@ -4,9 +4,9 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from ppcfetch.checks.lifecycle.fetch import FetchReason
 from ppcfetch.days import archive_day, archive_today
-from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.words import day
+from ppcfetch.formatting import day
 from tests.contract.pages_rig import fetched, lease_of, page, walk
 from tests.contract.web.test_adding_up import (
     AGENCY,

@@ -8,9 +8,9 @@ import pytest
 from ppcfetch.accounts.keys import MAX_KEYS
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.reporting.messages.subscriptions import MAX_SUBSCRIPTIONS, SubscriptionOptions
-from ppcfetch.tracking.lists.lists import MAX_LISTS
-from ppcfetch.tracking.watches.watches import MAX_WATCHES
+from ppcfetch.lists.lists import MAX_LISTS
+from ppcfetch.notifications.subscriptions import MAX_SUBSCRIPTIONS, SubscriptionOptions
+from ppcfetch.watches.watches import MAX_WATCHES
 from ppcfetch.wiring.site import Services
 from tests.support.site import ADA, Site
 

@@ -4,20 +4,20 @@ import re
 
 import pytest
 
-from ppcfetch.activity.change_words import LATE_ADS_NOTE
+from ppcfetch.ad_volume.change_words import LATE_ADS_NOTE
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.days import archive_today
-from ppcfetch.reporting.messages.finding import prepare_and_hold
-from ppcfetch.reporting.messages.held_events import store_held_events
-from ppcfetch.reporting.messages.subscriptions import Subscriptions
-from ppcfetch.reporting.messages.writing import write_html, write_text
-from ppcfetch.tracking.events.activity import count_queued
-from ppcfetch.tracking.events.past import backfill_events
-from tests.contract.activity.recount import DAY
-from tests.contract.activity.rival import days
-from tests.contract.content.content_rig import Bell
+from ppcfetch.events.activity import count_queued
+from ppcfetch.events.past import backfill_events
+from ppcfetch.notifications.finding import prepare_and_hold
+from ppcfetch.notifications.held_events import store_held_events
+from ppcfetch.notifications.subscriptions import Subscriptions
+from ppcfetch.notifications.writing import write_html, write_text
+from tests.contract.ad_content.content_rig import Bell
+from tests.contract.ad_volume.recount import DAY
+from tests.contract.ad_volume.rival import days
+from tests.contract.events.events_rig import SHOES
 from tests.contract.pages_rig import fetched
-from tests.contract.tracking.events.events_rig import SHOES
 from tests.contract.web import test_acts
 from tests.contract.web.test_acts import AGENCY, next_notice
 from tests.contract.web.test_every_kind import OAK, PLACES

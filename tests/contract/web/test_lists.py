@@ -9,8 +9,8 @@ from bs4 import BeautifulSoup
 from flask.testing import FlaskClient
 from werkzeug.test import TestResponse
 
+from ppcfetch.checks.lifecycle.fetch import FetchState
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.fetch import FetchState
 from tests.support.routes import ROUTES, store_list
 from tests.support.site import (
     ADA,

@@ -7,19 +7,19 @@ import pytest
 from bs4 import BeautifulSoup
 from sqlalchemy import create_engine, text
 
+from ppcfetch.brand_alerts.alerts import Alerts
+from ppcfetch.brand_alerts.chore import update_alerts
+from ppcfetch.brand_alerts.findings import Review
+from ppcfetch.brand_alerts.mentions import read_mentions
+from ppcfetch.brand_alerts.news import read_alert_events
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.inbox.waiting import read_pending_decisions
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.reporting.inbox.waiting import read_pending_decisions
-from ppcfetch.reporting.messages.due_facts import read_due_facts
-from ppcfetch.reporting.messages.finding import prepare_and_hold
-from ppcfetch.reporting.messages.subscriptions import read_subscription
-from ppcfetch.tracking.brands.alerts import Alerts
-from ppcfetch.tracking.brands.chore import update_alerts
-from ppcfetch.tracking.brands.findings import Review
-from ppcfetch.tracking.brands.mentions import read_mentions
-from ppcfetch.tracking.brands.news import read_alert_events
-from ppcfetch.tracking.lists.rivalries import MAX_SOUGHT_CLIENTS
-from ppcfetch.tracking.news.reading.selection import EventFilter
+from ppcfetch.lists.rivalries import MAX_SOUGHT_CLIENTS
+from ppcfetch.news.queries.selection import EventFilter
+from ppcfetch.notifications.due_facts import read_due_facts
+from ppcfetch.notifications.finding import prepare_and_hold
+from ppcfetch.notifications.subscriptions import read_subscription
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_competitor_report import FORM, link_of
 from tests.contract.web.test_inbox import key_of

@@ -5,7 +5,7 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.reporting.messages.webhook import Webhook
+from ppcfetch.notifications.webhook import Webhook
 from tests.support.routes import store_list
 from tests.support.site import ADA, BOB, DOMAIN, Site, a_fetch, send
 

@@ -7,7 +7,7 @@ import redis
 from prometheus_client.parser import text_string_to_metric_families
 
 from ppcfetch.infrastructure import counts
-from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.local_servers.valkey import EmbeddedValkey
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.monitoring.shared_counts import share_counts
 from ppcfetch.operations.status import MAX_COUNTED_JOBS

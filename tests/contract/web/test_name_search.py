@@ -11,10 +11,10 @@ from fixtures.emulator.calls import QUESTIONS
 from ppcfetch.accounts.tokens import token_hash
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.archive.suggestions import SUGGESTION_LIMIT
+from ppcfetch.checks.lifecycle.postgres.budget import checks_left
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.fetching.refresh.postgres.budget import checks_left
+from ppcfetch.name_search.request import MAX_WAITING_SEARCHES, request_suggestions
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
-from ppcfetch.tracking.suggestions.request import MAX_WAITING_SEARCHES, request_suggestions
 from tests.contract.archive.paced_rig import PacedWorker
 from tests.contract.at_once import blocked, waiting_behind
 from tests.contract.database_rig import RealRig

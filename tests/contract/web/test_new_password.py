@@ -8,7 +8,7 @@ from ppcfetch.accounts.first_operator import set_up_operator
 from ppcfetch.accounts.passwords import INVITED
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
-from ppcfetch.reporting.messages.subscriptions import SubscriptionOptions
+from ppcfetch.notifications.subscriptions import SubscriptionOptions
 from tests.contract.web.test_joining import link_in
 from tests.contract.web.test_lists import words
 from tests.support.routes import FEED, KEY, store_examples

@@ -10,9 +10,9 @@ from sqlalchemy import text
 from ppcfetch.accounts.administration import change_user
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.days import archive_today
+from ppcfetch.followed import user_alerts_sql
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.news_kinds import Kind
-from ppcfetch.tracking.scope import user_alerts_sql
 from tests.contract.web.test_inbox import key_of, page_of, words
 from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, NOW, OPERATOR, a_fetch, an_ad, send
 from tests.support.stored_events import store_event

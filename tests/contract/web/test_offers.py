@@ -11,11 +11,11 @@ from bs4 import BeautifulSoup
 from ppcfetch.accounts.administration import change_user
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.days import archive_day, archive_today
+from ppcfetch.events.activity import count_queued
+from ppcfetch.formatting import day
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.news_kinds import Kind
-from ppcfetch.reporting.reports.report import MAX_COMPARED
-from ppcfetch.tracking.events.activity import count_queued
-from ppcfetch.words import day
+from ppcfetch.reports.report import MAX_COMPARED
 from tests.contract.pages_rig import ad, fetched
 from tests.support.past import ago
 from tests.support.routes import store_list

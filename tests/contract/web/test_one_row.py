@@ -8,13 +8,13 @@ import pytest
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.formatting import day as format_day
 from ppcfetch.news_kinds import Kind
-from ppcfetch.reporting.messages.writing import write_text
-from ppcfetch.reporting.reports.changes import read_changes
-from ppcfetch.reporting.reports.period import ReportPeriod
-from ppcfetch.words import day as format_day
-from tests.contract.activity.rival import days
-from tests.contract.tracking.events.events_rig import SHOES
+from ppcfetch.notifications.writing import write_text
+from ppcfetch.reports.changes import read_changes
+from ppcfetch.reports.period import ReportPeriod
+from tests.contract.ad_volume.rival import days
+from tests.contract.events.events_rig import SHOES
 from tests.contract.web import test_acts
 from tests.contract.web.test_acts import next_notice, read_everywhere
 from tests.contract.web.test_competitor_report import FORM, link_of, row_key

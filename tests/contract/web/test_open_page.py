@@ -5,7 +5,7 @@ from html import unescape
 
 import pytest
 
-from ppcfetch.fetching.refresh.fetch import FetchState
+from ppcfetch.checks.lifecycle.fetch import FetchState
 from tests.support.site import ADDRESS, a_fetch, an_ad, send
 from tests.support.waiting import wait_until
 

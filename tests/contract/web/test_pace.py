@@ -7,9 +7,9 @@ import pytest
 from ppcfetch.archive.egress import DIRECT
 from ppcfetch.archive.pace import Lane, PaceLimits, record_pace_limits
 from ppcfetch.archive.postgres.blocks import record_block
+from ppcfetch.checks.lifecycle.fetch import FetchState
 from ppcfetch.days import RECORDS_BEGIN
-from ppcfetch.fetching.refresh.fetch import FetchState
-from ppcfetch.words import format_moment
+from ppcfetch.formatting import format_moment
 from tests.contract.web.test_lists import words
 from tests.support.site import ADA, ADDRESS, BOB, OPERATOR, a_fetch, an_ad, send
 

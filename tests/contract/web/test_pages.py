@@ -6,8 +6,8 @@ import pytest
 from structlog.testing import capture_logs
 
 from ppcfetch.archive.verify import ProbeResult
+from ppcfetch.checks.lifecycle.fetch import FetchState
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.operations.verification import store_verification
 from ppcfetch.text.comparing.index import build_tsvector
 from tests.support.site import ADDRESS, ADVERTISER, DOMAIN, NAME, Site, a_fetch, an_ad, send

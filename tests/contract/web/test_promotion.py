@@ -5,13 +5,13 @@ from uuid import uuid4
 
 import pytest
 
+from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.postgres.budget import pages_read
+from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest
+from ppcfetch.checks.lifecycle.request import RefreshRequest
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.postgres.budget import pages_read
-from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest
-from ppcfetch.fetching.refresh.request import RefreshRequest
+from ppcfetch.lists.cancelling import cancel_list, requester_of
 from ppcfetch.operations.imports import cancel_imported_checks, read_imported_checks
-from ppcfetch.tracking.lists.cancelling import cancel_list, requester_of
 from tests.contract.web.test_lists import words
 from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, NOW, OPERATOR, a_fetch, an_ad, send
 

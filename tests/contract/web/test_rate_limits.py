@@ -5,7 +5,7 @@ import re
 import pytest
 import redis
 
-from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.local_servers.valkey import EmbeddedValkey
 from tests.support.site import ADA, PASSWORD, Site, send
 from web.api import OPERATIONS
 from web.http.rate_limits import ENDPOINT_LIMITS, LIMITER_KEY_PREFIX

@@ -5,15 +5,15 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.days import archive_today
-from ppcfetch.news_kinds import Kind
-from ppcfetch.tracking.news.reading.selection import (
+from ppcfetch.news.grouping.ranking import merge
+from ppcfetch.news.queries.selection import (
     EventFilter,
     read_events,
     read_last_position,
     with_details,
 )
-from ppcfetch.tracking.news.rows.ranking import merge
-from ppcfetch.tracking.news.words.descriptions import describe
+from ppcfetch.news.sentences.descriptions import describe
+from ppcfetch.news_kinds import Kind
 from tests.support.site import ADA, BOB, DOMAIN, NAME, a_fetch, an_ad
 from tests.support.stored_events import store_event
 

@@ -6,7 +6,7 @@ import pytest
 import redis
 
 from ppcfetch.accounts.users import User
-from ppcfetch.fetching.refresh.fetch import FetchReason, FetchState
+from ppcfetch.checks.lifecycle.fetch import FetchReason, FetchState
 from tests.support.site import ADA, ADDRESS, BOB, OPERATOR, Site, a_fetch, an_ad, send
 from web.domain_page.render import WITHDRAWN
 

@@ -3,10 +3,10 @@
 import pytest
 from bs4 import BeautifulSoup
 
+from ppcfetch.ad_copy.postgres.rules_upgrade import queue_outdated
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.operations.hidden_names import hide_name
-from ppcfetch.reporting.reports.edits import MAX_NAME, MAX_PINS, MAX_WORDING
-from ppcfetch.tracking.phrases.postgres.rules_upgrade import queue_outdated
+from ppcfetch.reports.edits import MAX_NAME, MAX_PINS, MAX_WORDING
 from tests.contract.web.test_competitor_report import FORM, OAK, link_of, press, row_key
 from tests.contract.web.test_current_offers import SHOP, row_of, store_shop
 from tests.contract.web.test_offers import GONE, RIVAL, store_agency, texts, texts_in

@@ -12,12 +12,12 @@ from werkzeug.test import encode_multipart
 from ppcfetch.accounts.administration import change_user
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
-from ppcfetch.reporting.reports.logos import LOGO_RULE, MAX_LOGO_BYTES
+from ppcfetch.reports.logos import LOGO_RULE, MAX_LOGO_BYTES
 from tests.contract.web.test_competitor_report import FORM, link_of, press
 from tests.contract.web.test_offers import store_agency, texts
 from tests.support.site import ADA, BOB, PASSWORD, send
 from tests.support.stored_once import store_once
-from tests.unit.reporting.test_logo_pictures import saved, word_mark
+from tests.unit.reports.test_logo_pictures import saved, word_mark
 
 pytestmark = pytest.mark.proof
 

@@ -4,7 +4,7 @@ import pytest
 from bs4 import BeautifulSoup
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.lists.roles import read_roles
+from ppcfetch.lists.roles import read_roles
 from tests.support.routes import store_list
 from tests.support.site import ADA, BOB, a_fetch, an_ad, send
 

@@ -11,8 +11,8 @@ from bs4 import BeautifulSoup
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.days import archive_day, archive_today, today_in
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.events.activity import count_queued
-from ppcfetch.words import day, day_in_words
+from ppcfetch.events.activity import count_queued
+from ppcfetch.formatting import day, day_in_words
 from tests.contract.pages_rig import ad, fetched, lease_of, page, walk
 from tests.contract.web.test_competitor_report import FORM, link_of, row_key
 from tests.contract.web.test_offers import ago, rows_in, texts

@@ -6,8 +6,8 @@ import pytest
 from bs4 import BeautifulSoup
 
 from ppcfetch.accounts.users import EmailAddress
-from ppcfetch.reporting.evidence.kept import KEPT_PICTURES, MAX_KEPT_PICTURES
-from ppcfetch.reporting.reports.saved_ads import MAX_SAVED
+from ppcfetch.evidence.kept import KEPT_PICTURES, MAX_KEPT_PICTURES
+from ppcfetch.reports.saved_ads import MAX_SAVED
 from tests.support.routes import store_list
 from tests.support.site import ADA, ADDRESS, ADVERTISER, BOB, DOMAIN, a_fetch, an_ad, send
 

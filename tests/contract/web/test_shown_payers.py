@@ -6,12 +6,12 @@ import pytest
 from bs4 import BeautifulSoup
 
 from ppcfetch.days import archive_day
-from ppcfetch.reporting.reports.report import MAX_DETAILED_RIVALS
-from ppcfetch.tracking.events.activity import count_queued
-from ppcfetch.tracking.news.reading.shown_payers import (
+from ppcfetch.events.activity import count_queued
+from ppcfetch.news.queries.shown_payers import (
     read_move_advertisers,
     read_period_advertisers,
 )
+from ppcfetch.reports.report import MAX_DETAILED_RIVALS
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_competitor_report import (
     FORM,

@@ -6,11 +6,11 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.accounts.users import add_user
+from ppcfetch.checks.lifecycle.fetch import FetchState
 from ppcfetch.days import PACIFIC, archive_today
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.fetch import FetchState
+from ppcfetch.formatting import day
 from ppcfetch.wiring.addresses import DEMO_EMAIL, DEMO_LIST, DEMO_RIVALS
-from ppcfetch.words import day
 from tests.contract.web.test_lists import words
 from tests.contract.web.test_shown_payers import ACCOUNTS, OWNER, RESELLER, judge, store_rival
 from tests.support.routes import store_list

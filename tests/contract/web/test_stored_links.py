@@ -14,11 +14,11 @@ from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.read_ads import format_codes
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.events.activity import count_queued
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.infrastructure.database.backup import back_up, restore
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
-from ppcfetch.tracking.events.activity import count_queued
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_competitor_report import (
     FORM,

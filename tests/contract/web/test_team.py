@@ -6,8 +6,8 @@ from bs4 import BeautifulSoup
 from ppcfetch.accounts.administration import change_user, delete_user
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.inbox.followed import read_domains
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
-from ppcfetch.reporting.inbox.followed import read_domains
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_accounts
 from tests.support.routes import store_list

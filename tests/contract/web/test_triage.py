@@ -10,10 +10,10 @@ from secrets import token_hex
 import pytest
 from bs4 import BeautifulSoup
 
-from ppcfetch.tracking.lists.choice import RowChoice, Sort, Tab, filter_and_sort
-from ppcfetch.tracking.lists.rows import read_list_rows
-from ppcfetch.tracking.lists.summary import store_missing_summaries
-from ppcfetch.tracking.lists.table import read_table, totals_of
+from ppcfetch.lists.choice import RowChoice, Sort, Tab, filter_and_sort
+from ppcfetch.lists.rows import read_list_rows
+from ppcfetch.lists.summary import store_missing_summaries
+from ppcfetch.lists.table import read_table, totals_of
 from ppcfetch.verdicts import Verdict
 from tests.contract.web.test_lists import words
 from tests.support.domain_page import latest_news

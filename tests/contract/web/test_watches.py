@@ -6,10 +6,10 @@ from datetime import timedelta
 
 import pytest
 
+from ppcfetch.checks.lifecycle.fetch import FetchState
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.infrastructure.database.engine import make_engine
-from ppcfetch.tracking.watches.visits import Visits
+from ppcfetch.watches.visits import Visits
 from tests.support.past import ago
 from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, NOW, Site, a_fetch, an_ad, send
 from tests.support.wordings import judge_now

@@ -7,9 +7,9 @@ import pytest
 from bs4 import BeautifulSoup
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.messages.notice import Notice
-from ppcfetch.reporting.messages.writing import write_html, write_text
-from ppcfetch.tracking.events.activity import count_queued
+from ppcfetch.events.activity import count_queued
+from ppcfetch.notifications.notice import Notice
+from ppcfetch.notifications.writing import write_html, write_text
 from tests.contract.pages_rig import fetched
 from tests.contract.web.test_acts import next_notice
 from tests.contract.web.test_every_kind import PLACES

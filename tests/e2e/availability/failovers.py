@@ -8,7 +8,7 @@ after a freeze), and old and new checks move within 5 seconds (one lease after a
 
 import pytest
 
-from ppcfetch.infrastructure.embedded.installed import postgres_servers
+from ppcfetch.infrastructure.local_servers.installed import postgres_servers
 from tests.e2e.availability.drill import Drill
 from tests.support.servers import postgres_setups as setups
 from tests.support.servers.daemons import find

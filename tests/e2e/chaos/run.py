@@ -7,10 +7,10 @@ from pathlib import Path
 from random import Random
 from time import monotonic
 
+from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.request import RefreshRequest, request_refresh
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import Unavailable
-from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.request import RefreshRequest, request_refresh
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.site import Services, open_site
 from tests.e2e.chaos import books

@@ -15,7 +15,7 @@ from psycopg import OperationalError, connect
 from redis import Redis
 from redis.exceptions import RedisError
 
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.local_servers.postgres import EmbeddedPostgres
 from tests.e2e.chaos.lanes import Lane
 from tests.e2e.deployment import Deployment, Process
 from tests.support.servers.clocked import ClockedValkey

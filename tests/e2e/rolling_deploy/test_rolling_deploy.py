@@ -3,9 +3,9 @@
 import pytest
 
 from ppcfetch.days import archive_today
+from ppcfetch.events.activity import COUNTING_RULES
 from ppcfetch.infrastructure.database.engine import maintenance_engine
 from ppcfetch.infrastructure.database.releases import Release, read_oldest_release
-from ppcfetch.tracking.events.activity import COUNTING_RULES
 from tests.e2e.fork_server import open_fork_server
 from tests.e2e.loopback import ask
 from tests.e2e.rolling_deploy.agency import CLIENT, RIVALS, Agency
@@ -133,7 +133,7 @@ def test_deploy_rollback_and_deploy_end_as_an_upgrade_with_a_stop(both_ways, old
 
 def test_the_proof_fails_if_a_migration_queues_work(both_ways, fork_server, tmp_path):
     invent_next_release(tmp_path, QUEUES_WORK)
-    counting = tmp_path / "ppcfetch/tracking/events/activity.py"
+    counting = tmp_path / "ppcfetch/events/activity.py"
     counting.write_text(counting.read_text().replace(NOTES_RULES, NOTES_DOZENS))
     with open_fork_server(tmp_path) as following:
         rolling, stopped = both_ways(fork_server, following)

@@ -6,11 +6,11 @@ The contract suites run the same tests on this and on the real server.
 from dataclasses import astuple, replace
 
 from ppcfetch.archive.ad import ArchivePage
+from ppcfetch.checks.lifecycle.fetch import FetchKind, WalkTask
+from ppcfetch.checks.paging.checkpoint import Checkpoint
+from ppcfetch.checks.paging.page_changes import PageChanges, StoredPageData, compute_changes
+from ppcfetch.checks.paging.run_job import Progress
 from ppcfetch.errors import DatabaseFull, LeaseLost
-from ppcfetch.fetching.refresh.fetch import FetchKind, WalkTask
-from ppcfetch.fetching.walk.checkpoint import Checkpoint
-from ppcfetch.fetching.walk.page_changes import PageChanges, StoredPageData, compute_changes
-from ppcfetch.fetching.walk.run_job import Progress
 from ppcfetch.infrastructure.audit import OperatorAction
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState

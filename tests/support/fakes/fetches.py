@@ -4,9 +4,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import timedelta
 
-from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.fetching.refresh.fetch import (
+from ppcfetch.checks.lifecycle.fetch import (
     WALK,
     Fetch,
     FetchKind,
@@ -16,9 +14,11 @@ from ppcfetch.fetching.refresh.fetch import (
     WalkTask,
     choose_fetch_kind,
 )
-from ppcfetch.fetching.refresh.postgres.fetches import POOLS
-from ppcfetch.fetching.refresh.request import AlreadyFresh, RefreshRequest, RefreshResult
-from ppcfetch.fetching.walk.checkpoint import Checkpoint
+from ppcfetch.checks.lifecycle.postgres.fetches import POOLS
+from ppcfetch.checks.lifecycle.request import AlreadyFresh, RefreshRequest, RefreshResult
+from ppcfetch.checks.paging.checkpoint import Checkpoint
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.infrastructure.audit import OperatorAction
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import ACTIVE_JOB_STATES, Job, JobState, NewJob

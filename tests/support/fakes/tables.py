@@ -13,12 +13,12 @@ from datetime import UTC, datetime, timedelta
 from threading import RLock
 
 from ppcfetch.archive.ad import TotalRange
+from ppcfetch.checks.lifecycle.ending import EndedCheck, decide_ending
+from ppcfetch.checks.lifecycle.fetch import WALK, Fetch, FetchKind, FetchState, WalkTask
+from ppcfetch.checks.lifecycle.reading import EarlierChecks, assess
+from ppcfetch.checks.paging.checkpoint import Checkpoint
+from ppcfetch.checks.paging.page_changes import AdRow
 from ppcfetch.errors import DatabaseUnavailable
-from ppcfetch.fetching.refresh.ending import EndedCheck, decide_ending
-from ppcfetch.fetching.refresh.fetch import WALK, Fetch, FetchKind, FetchState, WalkTask
-from ppcfetch.fetching.refresh.reading import EarlierChecks, assess
-from ppcfetch.fetching.walk.checkpoint import Checkpoint
-from ppcfetch.fetching.walk.page_changes import AdRow
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import ACTIVE_JOB_STATES, Job
 from ppcfetch.queue.lease import Lease, LeaseHolder, LeaseLimits

@@ -5,15 +5,15 @@ from collections import Counter
 from lxml import html
 
 from ppcfetch.days import archive_day
-from ppcfetch.news_kinds import Kind
-from ppcfetch.tracking.news.reading.selection import (
+from ppcfetch.news.queries.selection import (
     REPORTED_KINDS,
     EventFilter,
     read_events,
     with_details,
 )
-from ppcfetch.tracking.news.words.descriptions import describe
-from ppcfetch.tracking.watches.news import read_now
+from ppcfetch.news.sentences.descriptions import describe
+from ppcfetch.news_kinds import Kind
+from ppcfetch.watches.news import read_now
 
 _BLOCKS = ("h1", "h2", "h3", "h4", "p", "li", "tr", "div", "dt", "summary", "figcaption", "br")
 _UNREAD = (

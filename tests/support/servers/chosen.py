@@ -9,10 +9,10 @@ import os
 from functools import cache
 from pathlib import Path
 
-from ppcfetch.infrastructure.embedded import choice, system_user, wheels
-from ppcfetch.infrastructure.embedded.installed import Installed, postgres_servers
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
-from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.local_servers import choice, system_user, wheels
+from ppcfetch.infrastructure.local_servers.installed import Installed, postgres_servers
+from ppcfetch.infrastructure.local_servers.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.local_servers.valkey import EmbeddedValkey
 from tests.support.programs import IS_BARE
 
 _CLIENTS = ("pg_dump", "psql")

@@ -7,7 +7,7 @@ from dataclasses import replace
 from datetime import datetime
 from pathlib import Path
 
-from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.local_servers.valkey import EmbeddedValkey
 from tests.support.moved_clock import COMPILER, compile_clock, moved_to
 from tests.support.programs import require
 from tests.support.servers.chosen import (

@@ -8,8 +8,8 @@ from contextlib import ExitStack, contextmanager, suppress
 
 import psutil
 
-from ppcfetch.infrastructure.embedded.process import start_child
-from ppcfetch.infrastructure.embedded.system_user import new_account
+from ppcfetch.infrastructure.local_servers.process import start_child
+from ppcfetch.infrastructure.local_servers.system_user import new_account
 from ppcfetch.wiring.local_stack import free_port
 from tests.support.programs import require
 from tests.support.servers.embedded import short_folder

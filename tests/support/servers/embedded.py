@@ -15,8 +15,8 @@ import psycopg
 from redis import Redis
 from sqlalchemy import Connection, make_url, text
 
-from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
-from ppcfetch.infrastructure.embedded.server import EmbeddedServer
+from ppcfetch.infrastructure.local_servers.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.local_servers.server import EmbeddedServer
 from tests.support.programs import require  # noqa: F401 - tests import it from here
 from tests.support.waiting import wait_until
 

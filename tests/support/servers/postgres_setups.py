@@ -11,8 +11,8 @@ import psycopg
 import yaml
 from sqlalchemy import make_url
 
-from ppcfetch.infrastructure.embedded import system_user
-from ppcfetch.infrastructure.embedded.installed import postgres_servers
+from ppcfetch.infrastructure.local_servers import system_user
+from ppcfetch.infrastructure.local_servers.installed import postgres_servers
 from ppcfetch.wiring.local_stack import free_port
 from tests.e2e.loopback import ask
 from tests.support.servers.chosen import (

@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from ppcfetch.catalogue.ads import PageToken, read_page_token
 from ppcfetch.catalogue.views import AdSort
 from ppcfetch.catalogue.words import describe_scope
-from ppcfetch.fetching.refresh.fetch import FetchKind
+from ppcfetch.checks.lifecycle.fetch import FetchKind
 from tests.support.site import NOW, a_fetch
 
 ids = st.text(st.characters(min_codepoint=0x21, max_codepoint=0x7E), min_size=1, max_size=64)

@@ -1,1 +1,1 @@
-"""Domain names, and lists of them in files."""
+"""Domain names."""

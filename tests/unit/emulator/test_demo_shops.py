@@ -13,9 +13,9 @@ from fixtures.emulator.days import day_of
 from fixtures.emulator.market.demo import SHOPS
 from fixtures.emulator.market.lines import ROUND_DAYS
 from fixtures.emulator.market.script import LAST_DAY
-from ppcfetch.activity.counts import TODAY_INDEX, Series
-from ppcfetch.activity.rules import find_acts
-from ppcfetch.activity.thresholds import BIG_SHARE, LAG_DAYS
+from ppcfetch.ad_volume.counts import TODAY_INDEX, Series
+from ppcfetch.ad_volume.rules import find_acts
+from ppcfetch.ad_volume.thresholds import BIG_SHARE, LAG_DAYS
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.news_kinds import Kind
 from ppcfetch.wiring.addresses import DEMO_CLIENT, DEMO_RIVALS, EXAMPLE_DOMAINS

@@ -14,7 +14,7 @@ WRITE = re.compile(
     re.DOTALL,
 )
 PASSED_AS_PARAMETERS = {
-    "ppcfetch/content/transcribe.py": r'"name": (\w+)',
+    "ppcfetch/ad_content/transcribe.py": r'"name": (\w+)',
     "ppcfetch/infrastructure/database/restored.py": r'"name": ([A-Z_]+)',
     "ppcfetch/operations/shared_settings.py": r'"name": f"{(\w+)}',
 }

@@ -8,9 +8,9 @@ from tests.support.source import ROOT
 
 OWNERS = {
     "lists|list_domains|list_watches|watches|visits": {
-        "ppcfetch/tracking",  # scope.py
-        "ppcfetch/tracking/lists",
-        "ppcfetch/tracking/watches",
+        "ppcfetch/followed.py",
+        "ppcfetch/lists",
+        "ppcfetch/watches",
     },
     "verdicts": {"ppcfetch/verdicts"},
 }
@@ -22,4 +22,6 @@ def test_only_their_subject_names_these_tables(tables, owners):
     files = [file for top in ("ppcfetch", "web", "workers") for file in (ROOT / top).rglob("*.py")]
     naming = [file.relative_to(ROOT) for file in files if named.search(file.read_text("utf-8"))]
 
-    assert {file.parent.as_posix() for file in naming} == owners
+    # A module at the top of the package is a subject of its own.
+    subjects = {file if file.parent.name == "ppcfetch" else file.parent for file in naming}
+    assert {subject.as_posix() for subject in subjects} == owners

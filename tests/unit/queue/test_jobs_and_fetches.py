@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.fetching.refresh.fetch import FetchState, Freshness, outcome_of
+from ppcfetch.checks.lifecycle.fetch import FetchState, Freshness, outcome_of
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import RunBudget
 from tests.support.builders import NOON, a_job

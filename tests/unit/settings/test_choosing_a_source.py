@@ -6,7 +6,7 @@ from contextlib import ExitStack
 import pytest
 
 from ppcfetch.errors import ConfigurationError
-from ppcfetch.infrastructure.embedded import folder, running
+from ppcfetch.infrastructure.local_servers import folder, running
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.addresses import find_source
 from ppcfetch.wiring.connections import open_client

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from ppcfetch.infrastructure.embedded import running
-from ppcfetch.infrastructure.embedded.running import Addresses
+from ppcfetch.infrastructure.local_servers import running
+from ppcfetch.infrastructure.local_servers.running import Addresses
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE
 from ppcfetch.wiring.site_server import gunicorn_arguments

@@ -9,7 +9,7 @@ from ppcfetch.accounts.users import User
 from ppcfetch.archive.ad import TotalRange
 from ppcfetch.catalogue.extent import Extent, PartialReason
 from ppcfetch.catalogue.views import DomainPage, PreviewProgress, WaitStatus
-from ppcfetch.fetching.refresh.fetch import Fetch, FetchKind, FetchState, Freshness
+from ppcfetch.checks.lifecycle.fetch import Fetch, FetchKind, FetchState, Freshness
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
 from tests.support.site import ADA, DOMAIN, NOW, OPERATOR, a_fetch

@@ -4,7 +4,7 @@ import pytest
 from flask import Flask
 from jinja2 import Environment
 
-from ppcfetch.words import TRANSLATIONS
+from ppcfetch.formatting import TRANSLATIONS
 from web.rendering import template_globals
 
 

@@ -5,7 +5,7 @@ from datetime import date
 import pytest
 
 from ppcfetch.days import archive_today
-from ppcfetch.reporting.reports.period import ReportPeriod
+from ppcfetch.reports.period import ReportPeriod
 from web.lists.periods import named_periods
 
 DECEMBER = ReportPeriod(date(2030, 12, 1), date(2030, 12, 31))

@@ -6,7 +6,7 @@ import pytest
 from flask import Flask
 from jinja2 import UndefinedError
 
-from ppcfetch.words import sanitise_text
+from ppcfetch.formatting import sanitise_text
 from web.rendering import template_globals
 from web.rendering.formatting import (
     ad_text,

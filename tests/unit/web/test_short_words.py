@@ -4,8 +4,8 @@ from datetime import date
 
 import pytest
 
-from ppcfetch.reporting.messages.layout import _cut
-from ppcfetch.words import days_in_words, sanitise_text
+from ppcfetch.formatting import days_in_words, sanitise_text
+from ppcfetch.notifications.layout import _cut
 
 
 @pytest.mark.parametrize(

@@ -7,10 +7,10 @@ from threading import Event
 import pytest
 from structlog.testing import capture_logs
 
+from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.request import RefreshRequest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import DatabaseUnavailable, StreamUnavailable
-from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.request import RefreshRequest
 from ppcfetch.pool import Pool
 from ppcfetch.queue.liveness import FirstLook
 from ppcfetch.queue.outcome import Done, Leave

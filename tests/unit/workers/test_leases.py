@@ -8,8 +8,8 @@ from functools import partial
 
 import pytest
 
+from ppcfetch.checks.lifecycle.fetch import FetchState
 from ppcfetch.errors import DatabaseUnavailable, LeaseLost, StreamUnavailable
-from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Lease

@@ -4,9 +4,9 @@ from datetime import timedelta
 
 import pytest
 
+from ppcfetch.checks.lifecycle.fetch import FetchReason, FetchState
+from ppcfetch.checks.lifecycle.request import RefreshRequest, request_refresh
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.fetch import FetchReason, FetchState
-from ppcfetch.fetching.refresh.request import RefreshRequest, request_refresh
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import RunBudget

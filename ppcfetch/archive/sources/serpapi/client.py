@@ -15,7 +15,7 @@ from ppcfetch.archive.sources.source import ProviderAccount
 from ppcfetch.archive.sources.values import require_cursor
 from ppcfetch.archive.wire.page import PAGE_SIZE
 from ppcfetch.errors import DetailsFailed
-from ppcfetch.words import _
+from ppcfetch.formatting import _
 
 _SEARCH_PATH = "/search.json"
 _ENGINE = "google_ads_transparency_center"

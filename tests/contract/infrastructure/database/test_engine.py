@@ -9,11 +9,11 @@ import pytest
 from psycopg._queries import _query2pg
 from sqlalchemy import Engine, event, exc, text
 
+from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.postgres.fetches import PostgresFetches
+from ppcfetch.checks.lifecycle.request import RefreshRequest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ConfigurationError, DatabaseFull, DatabaseUnavailable
-from ppcfetch.fetching.refresh.fetch import FetchReason
-from ppcfetch.fetching.refresh.postgres.fetches import PostgresFetches
-from ppcfetch.fetching.refresh.request import RefreshRequest
 from ppcfetch.infrastructure.database.driver import borrow_raw
 from ppcfetch.infrastructure.database.engine import (
     forgotten_settings,

@@ -4,8 +4,8 @@ import pytest
 from sqlalchemy import create_engine
 
 from ppcfetch.infrastructure.database import migrate
+from tests.contract.events.events_rig import Shop
 from tests.contract.pages_rig import row, rows
-from tests.contract.tracking.events.events_rig import Shop
 
 pytestmark = pytest.mark.proof
 

@@ -6,8 +6,8 @@ from datetime import UTC, datetime, timedelta
 import psycopg
 import pytest
 
-from ppcfetch.fetching.refresh.reading import ListingEnd, Reading
-from ppcfetch.fetching.walk.checkpoint import Checkpoint
+from ppcfetch.checks.lifecycle.reading import ListingEnd, Reading
+from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.infrastructure.database import migrate
 from tests.support.servers.embedded import libpq
 

@@ -3,8 +3,8 @@
 import psycopg
 import pytest
 
+from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.errors import PpcFetchError
-from ppcfetch.fetching.walk.checkpoint import Checkpoint
 from ppcfetch.infrastructure.database import migrate
 from tests.support.servers.embedded import libpq
 

@@ -8,9 +8,9 @@ import psycopg
 import pytest
 
 from ppcfetch.archive.ad import ArchivePage
-from ppcfetch.fetching.refresh.fetch import FetchState
-from ppcfetch.fetching.refresh.reading import Reading
-from ppcfetch.fetching.walk.checkpoint import Checkpoint
+from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.reading import Reading
+from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.infrastructure.database import migrate
 from tests.contract.database_rig import RealRig, an_ad
 from tests.support.servers.embedded import libpq

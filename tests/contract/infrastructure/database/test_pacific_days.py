@@ -9,8 +9,8 @@ import psycopg
 import pytest
 
 from ppcfetch.days import archive_day, archive_day_sql, end_of, start_of, start_of_sql
+from ppcfetch.formatting import shown_day
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.words import shown_day
 from tests.support.servers.embedded import libpq
 
 COUNTED_IN_UTC = """

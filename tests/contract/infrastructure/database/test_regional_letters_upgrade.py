@@ -6,7 +6,7 @@ from sqlalchemy import create_engine, text
 from ppcfetch.catalogue.search.ads import find_ads
 from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.tracking.lists.summary import store_missing_summaries
+from ppcfetch.lists.summary import store_missing_summaries
 
 PERSIAN, ARABIC = "\u06a9\u06cc\u0627", "\u0643\u064a\u0627"
 STORED = f"""

@@ -5,10 +5,10 @@ from datetime import timedelta
 import pytest
 from sqlalchemy import create_engine, text
 
+from ppcfetch.brand_alerts.chore import update_alerts
 from ppcfetch.catalogue.search.ads import find_ads
 from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.tracking.brands.chore import update_alerts
 
 STORED = """
 INSERT INTO users (id, email, password_hash) VALUES (1, 'ann@mail.example', '');

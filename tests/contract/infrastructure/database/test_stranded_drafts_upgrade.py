@@ -7,7 +7,7 @@ import psycopg
 import pytest
 
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.reporting.reports.saved_form import ReplacedText
+from ppcfetch.reports.saved_form import ReplacedText
 from tests.support.servers.embedded import libpq
 
 CLIENTS = ["untouched", "new period", "continued", "rewritten", "edited since"]

@@ -3,8 +3,8 @@
 import pytest
 
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.reporting.messages.finding import prepare_and_hold
-from ppcfetch.reporting.messages.subscriptions import read_subscription
+from ppcfetch.notifications.finding import prepare_and_hold
+from ppcfetch.notifications.subscriptions import read_subscription
 from tests.contract.database_rig import RealRig
 from tests.contract.pages_rig import ad, fetched
 from tests.support.stored_events import store_event

@@ -7,10 +7,10 @@ from types import SimpleNamespace
 import psycopg
 import pytest
 
-from ppcfetch.fetching.refresh.fetch import WalkScope
-from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS
+from ppcfetch.checks.lifecycle.fetch import WalkScope
+from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMITS
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.tracking.watches.schedule import schedule
+from ppcfetch.watches.schedule import schedule
 from tests.contract.database_rig import RealRig
 from tests.support.servers.embedded import libpq
 

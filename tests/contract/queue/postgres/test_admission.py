@@ -7,8 +7,8 @@ from contextlib import suppress
 import pytest
 from sqlalchemy import text
 
+from ppcfetch.checks.lifecycle.fetch import FetchReason
 from ppcfetch.errors import DatabaseUnavailable
-from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.outcome import Dead, HandBack, Postpone, RetryLater, Spill

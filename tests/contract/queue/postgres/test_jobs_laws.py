@@ -8,10 +8,10 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.archive.ad import AdFormat
+from ppcfetch.checks.lifecycle.fetch import Fetch, FetchReason
+from ppcfetch.checks.lifecycle.request import RefreshRequest, RefreshResult
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import PpcFetchError
-from ppcfetch.fetching.refresh.fetch import Fetch, FetchReason
-from ppcfetch.fetching.refresh.request import RefreshRequest, RefreshResult
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job
 from ppcfetch.queue.lease import Lease, LeaseHolder

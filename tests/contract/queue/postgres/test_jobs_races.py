@@ -8,10 +8,10 @@ from functools import partial
 import pytest
 from sqlalchemy import text
 
+from ppcfetch.checks.lifecycle.fetch import FetchReason, FetchState
+from ppcfetch.checks.lifecycle.request import RefreshRequest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import LeaseLost, NotAllowedNow
-from ppcfetch.fetching.refresh.fetch import FetchReason, FetchState
-from ppcfetch.fetching.refresh.request import RefreshRequest
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Lease, LeaseHolder, RefusalReason

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ppcfetch.fetching.refresh.fetch import FetchReason, FetchState
+from ppcfetch.checks.lifecycle.fetch import FetchReason, FetchState
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Lease, LeaseHolder, LeaseRefusal, RefusalReason

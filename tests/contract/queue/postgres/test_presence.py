@@ -10,8 +10,8 @@ import psycopg
 import pytest
 from sqlalchemy import text
 
+from ppcfetch.checks.lifecycle.fetch import WALK
 from ppcfetch.errors import DatabaseUnavailable
-from ppcfetch.fetching.refresh.fetch import WALK
 from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import LeaseHolder

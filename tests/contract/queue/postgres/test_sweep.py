@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 import pytest
 from sqlalchemy import text
 
-from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.checks.lifecycle.fetch import FetchReason
 from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.infrastructure.redis.connections import connect
 from ppcfetch.infrastructure.redis.keys import Keys

@@ -1,0 +1,180 @@
+"""Cut an ad's screenshot into rows of text, using only its pixels.
+
+OCR engines silently omit lines that they cannot read, so `screenshots` gives them one row at a
+time. Here "ink" means dark pixels, and a "band" is a horizontal strip that contains ink. Each band
+becomes a row, after logos are erased, accents attached and touching rows separated.
+"""
+
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass
+from statistics import median
+
+from PIL import Image, ImageChops, ImageOps, ImageStat
+
+from ppcfetch.ad_content.ocr.engine import Box
+
+INK = 185
+"""A pixel darker than this belongs to a letter. Divider lines and frames are paler."""
+ACCENT_HEIGHT = 0.4
+"""A band up to this fraction of the typical line height holds accents, or is a divider line."""
+TALL = 1.8
+"""A band taller than this many typical line heights may be two rows that touch."""
+LOGO = 0.1
+"""The maximum width of a logo at either end of a band, as a fraction of the picture's width."""
+BLUE = 40
+"""Text counts as blue if its blue channel exceeds its red channel by more than this."""
+GOLD = 110
+"""A pixel belongs to a rating star if its red channel exceeds its blue channel by this much."""
+MARGIN = 4
+
+Span = tuple[int, int]
+"""A start and an exclusive end along one axis, in pixels."""
+
+
+@dataclass(frozen=True, slots=True)
+class RowImage:
+    """The image of one line of text, before OCR."""
+
+    picture: Image.Image
+    """Its part of the screenshot, with a margin."""
+    box: Box
+    is_blue: bool
+    shade: int
+    """The brightness of its darkest strokes."""
+    has_stars: bool
+
+
+def rows_of(picture: Image.Image) -> list[RowImage]:
+    """Return the rows of dark text on white, from the top down."""
+    ink = _ink_mask(picture)
+    # Erase the sides of a frame: pixel columns that are ink for over 200/255 of their height.
+    for left, right in _spans(_profile(ink.transpose(Image.Transpose.TRANSPOSE)), above=200):
+        ink.paste(0, (left, 0, right, ink.height))
+    bands = _spans(_profile(ink))
+    if not bands:
+        return []
+    # Weight each band by its height, so that accents and divider lines hardly count.
+    line_height = median(bottom - top for top, bottom in bands for _ in range(bottom - top))
+    for band in bands:
+        _remove_logo(ink, band, line_height)
+    profile = _profile(ink)
+    bands = [
+        part
+        for band in _attach_accents(_spans(profile), line_height)
+        for part in _split_band(band, profile, line_height)
+    ]
+    return [_build_row(picture, ink, band) for band in bands]
+
+
+def phrase_spans(row: Image.Image) -> list[Span]:
+    """Return the horizontal spans of a row's text, split at gaps wider than a space."""
+    return _columns(_ink_mask(row), gap=0.75 * row.height)
+
+
+def has_ink(picture: Image.Image) -> bool:
+    """Return whether there is more in a picture than a dash or a dot."""
+    _, top, _, bottom = _ink_mask(picture).getbbox() or (0, 0, 0, 0)
+    return bottom - top > picture.height / 4
+
+
+def descends(row: Image.Image, left: int, right: int) -> bool:
+    """Return whether a part of a row has ink clearly below the baseline."""
+    ink = _ink_mask(row)
+    profile = _profile(ink)
+    # The baseline is the lowest pixel row with over a third of the densest row's ink.
+    spans = _spans(profile, above=max(profile) / 3)
+    part = ink.crop((left, 0, max(right, left + 1), ink.height)).getbbox()
+    return bool(spans and part and part[3] > spans[-1][1] + row.height / 20)
+
+
+def _ink_mask(picture: Image.Image) -> Image.Image:
+    return picture.convert("L").point([255] * INK + [0] * (256 - INK))
+
+
+def _profile(ink: Image.Image) -> list[float]:
+    """Return how much ink each row of pixels has, from 0 to 255."""
+    means = ink.convert("F").resize((1, ink.height), Image.Resampling.BOX)
+    return list(memoryview(means.tobytes()).cast("f"))
+
+
+def _spans(profile: list[float], *, above: float = 0) -> list[Span]:
+    """Return the runs of values greater than `above`: `[0, 5, 9, 0]` gives `[(1, 3)]`."""
+    return [run.span() for run in re.finditer(b"\x01+", bytes(ink > above for ink in profile))]
+
+
+def _columns(ink: Image.Image, gap: float) -> list[Span]:
+    """Return the horizontal spans that contain ink, merging any less than `gap` apart."""
+    spans: list[Span] = []
+    for left, right in _spans(_profile(ink.transpose(Image.Transpose.TRANSPOSE))):
+        is_near = spans and left - spans[-1][1] < gap
+        spans.append((spans.pop()[0] if is_near else left, right))
+    return spans
+
+
+def _remove_logo(ink: Image.Image, band: Span, line_height: float) -> None:
+    """Erase a narrow patch at one end of a band, if the band then falls apart into several rows."""
+    top, bottom = band
+    strip = ink.crop((0, top, ink.width, bottom))
+    columns = _columns(strip, gap=ink.width / 50)
+    for left, right in (columns[0], columns[-1]):
+        if right - left >= LOGO * ink.width:
+            continue
+        erased = strip.copy()
+        erased.paste(0, (left, 0, right, erased.height))
+        is_text = [
+            end - begin > ACCENT_HEIGHT * line_height for begin, end in _spans(_profile(erased))
+        ]
+        if sum(is_text) > 1:
+            ink.paste(erased, (0, top))
+            return
+
+
+def _attach_accents(bands: list[Span], line_height: float) -> list[Span]:
+    """Merge each thin band into the nearest row, or drop it if no row is close."""
+    rows = [band for band in bands if band[1] - band[0] > ACCENT_HEIGHT * line_height]
+    for top, bottom in (band for band in bands if band[1] - band[0] <= ACCENT_HEIGHT * line_height):
+        gaps = [max(begin - bottom, top - end) for begin, end in rows]
+        if gaps and min(gaps) < ACCENT_HEIGHT * line_height / 2:
+            nearest = gaps.index(min(gaps))
+            rows[nearest] = (min(top, rows[nearest][0]), max(bottom, rows[nearest][1]))
+    return rows
+
+
+def _split_band(band: Span, profile: list[float], line_height: float) -> Iterator[Span]:
+    """Split a tall band into its touching rows, cutting where there is hardly any ink."""
+    top, bottom = band
+    if bottom - top > TALL * line_height:
+        # Cut at the emptiest pixel row near the middle, if it has under a tenth of the ink of the
+        # densest pixel row on each side.
+        margin = round(line_height * TALL / 3)
+        valley = min(range(top + margin, bottom - margin), key=profile.__getitem__)
+        if profile[valley] < min(max(profile[top : valley + 1]), max(profile[valley:bottom])) / 10:
+            yield from _split_band((top, valley), profile, line_height)
+            yield from _split_band((valley + 1, bottom), profile, line_height)
+            return
+    yield band
+
+
+def _build_row(picture: Image.Image, ink: Image.Image, band: Span) -> RowImage:
+    top, bottom = band
+    left, _, right, _ = ink.crop((0, top, ink.width, bottom)).getbbox() or (0, 0, 1, 1)
+    box = (left, top, right, bottom)
+    cropped = picture.crop(box)
+    red, _, blue = cropped.split()
+    mask = ink.crop(box)
+    blueness = ImageStat.Stat(ImageChops.subtract(blue, red), mask).median[0]
+    gold_pixels = sum(ImageChops.subtract(red, blue).histogram()[GOLD:])
+    histogram = cropped.convert("L").histogram(mask)
+    # The row's shade is the 10th percentile of its ink's brightness.
+    remaining, shade = sum(histogram) / 10, 0
+    while (remaining := remaining - histogram[shade]) > 0:
+        shade += 1
+    padded = picture.crop((left - 2, top - 1, right + 2, bottom + 1))
+    return RowImage(
+        picture=ImageOps.expand(padded, MARGIN, "white"),
+        box=box,
+        is_blue=blueness > BLUE,
+        shade=shade,
+        has_stars=gold_pixels > cropped.height**2 / 2,
+    )

@@ -1,0 +1,50 @@
+"""A database cache that lets workers download each picture once, however many ads show it."""
+
+import re
+from collections.abc import Callable
+from hashlib import sha256
+from threading import Lock
+
+from sqlalchemy import Engine, text
+
+from ppcfetch.ad_content.store import store_pictures
+from ppcfetch.archive.content import Picture
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+
+_YOUTUBE_MIRROR_PATTERN = re.compile(r"^https://i[1-9]\.ytimg\.com/")
+"""Ad previews link to the same video thumbnail on several hosts."""
+
+_SELECT_PICTURE = text("""
+SELECT body, width, height, hash, look FROM picture_addresses JOIN pictures ON hash = picture
+WHERE address = :address
+""")
+
+_INSERT_PICTURE_URL = text("""
+INSERT INTO picture_addresses (address, picture, look)
+SELECT :address, hash, :look FROM pictures WHERE hash = :hash FOR KEY SHARE
+ON CONFLICT (address) DO NOTHING
+""")
+
+
+class PictureCache:
+    """Stored pictures by their URL. Threads that want the same one wait for each other."""
+
+    def __init__(self, database: Engine) -> None:
+        self._database = database
+        self._locks = [Lock() for _ in range(256)]
+
+    def get(self, url: str, fetch: Callable[[], Picture]) -> Picture:
+        """Return the stored picture, or fetch and store it. Raises: DatabaseUnavailable."""
+        url = _YOUTUBE_MIRROR_PATTERN.sub("https://i.ytimg.com/", url)
+        url_hash = sha256(url.encode(errors="replace")).digest()
+        with self._locks[url_hash[0]]:
+            with translate_db_errors(), self._database.connect() as connection:
+                row = connection.execute(_SELECT_PICTURE, {"address": url_hash}).one_or_none()
+            if row is not None:
+                return Picture(*row)
+            picture = fetch()
+            with translate_db_errors(), self._database.begin() as connection:
+                store_pictures(connection, [picture])
+                values = {"address": url_hash, "hash": picture.hash, "look": picture.look}
+                connection.execute(_INSERT_PICTURE_URL, values)
+            return picture

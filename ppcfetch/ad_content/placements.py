@@ -1,0 +1,74 @@
+"""Decide which placements still need searching for a domain's ads, and how many pages it takes.
+
+A placement is a country or platform, such as `DE` or `youtube`. `countries` runs the searches.
+"""
+
+from collections.abc import Sequence
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.ad_content.window import CURRENT_ADS_SQL, NEWEST_ADS_SQL, newest_ads_parameters
+from ppcfetch.archive.placements import (
+    ALL_COUNTRIES,
+    PLACEMENT_RECHECK_DELAY,
+    PLATFORMS_BEGIN,
+    is_looked_up,
+    is_platform,
+)
+
+ARCHIVE_PAGE_SIZE = 100
+"""Ads on a full page of the archive."""
+MAX_PLACEMENT_ADS = 2_000
+"""The maximum number of a domain's ads whose placements a user can request."""
+
+# One row per distinct state of the ads in `{}`. `known` lists the placements where an ad was found,
+# plus those searched for it (`looked_up`); with `:again`, only searches younger than `:fresh`.
+# `is_too_old` means that the ad ended before the archive began to record platforms.
+_PLACEMENT_STATES_SQL = """
+SELECT DISTINCT countries IS NOT NULL AS has_countries,
+    countries || platforms || CASE WHEN NOT :again THEN looked_up ELSE ARRAY(
+        SELECT key FROM jsonb_each_text(looked_up_at)
+        WHERE CAST(value AS timestamptz) > now() - CAST(:fresh AS interval)
+    ) END AS known,
+    last_shown < :platforms_begin AS is_too_old
+FROM ({}) newest LEFT JOIN ad_content USING (domain, advertiser_id, creative_id)
+"""
+_SELECT_ACTIVE = text(_PLACEMENT_STATES_SQL.format(CURRENT_ADS_SQL))
+_SELECT_NEWEST = text(_PLACEMENT_STATES_SQL.format(NEWEST_ADS_SQL))
+
+
+def max_search_pages(ads: int) -> int:
+    """Return the page limit for finding this many ads in one placement."""
+    return (
+        ads // ARCHIVE_PAGE_SIZE + 2
+    )  # one more, for ads that were shown again since they were stored
+
+
+def unknown_placements(
+    connection: Connection,
+    domain: str,
+    placements: Sequence[str],
+    window: int,
+    *,
+    only_active: bool = False,
+    again: bool = False,
+) -> Sequence[str]:
+    """Return the placements that lack a result for any of the domain's newest `window` ads.
+
+    If `placements` is empty, return `[ALL_COUNTRIES]` if any ad has no country results at all. With
+    `again`, a result of "not shown there" expires after `PLACEMENT_RECHECK_DELAY`.
+    """
+    parameters = {**newest_ads_parameters(domain, window), "platforms_begin": PLATFORMS_BEGIN}
+    parameters |= {"again": again, "fresh": PLACEMENT_RECHECK_DELAY}
+    states = connection.execute(_SELECT_ACTIVE if only_active else _SELECT_NEWEST, parameters).all()
+    if not placements:
+        return [] if all(state.has_countries for state in states) else [ALL_COUNTRIES]
+    return [
+        placement
+        for placement in placements
+        if not all(
+            is_looked_up(placement, state.known or ())
+            or (state.is_too_old and is_platform(placement))
+            for state in states
+        )
+    ]

@@ -1,0 +1,470 @@
+"""Queue the jobs that download ad previews, placements, ad details and advertiser profiles.
+
+Workers call `queue_content` after updating a domain's ads (a check), and the site uses
+`ContentRequests` for users who view ads. A preview has an ad's text and picture; a placement is a
+country or platform. In the functions, `window` and `previews` limit the ads read automatically per
+domain, `lanes` limits concurrent background preview jobs, and `person` is a user ID.
+
+The job queue serves requesters round-robin. These jobs have separate requesters, such as
+`previews:7`, so they alternate with the same user's checks.
+"""
+
+from collections.abc import Iterable, Sequence
+from itertools import islice
+from typing import Any
+
+from sqlalchemy import Connection, Engine, Row, text
+
+from ppcfetch.ad_content.line import PREVIEW_SLOTS, enqueue_domain, take_next_domains
+from ppcfetch.ad_content.placements import max_search_pages, unknown_placements
+from ppcfetch.ad_content.window import (
+    AdKey,
+    PendingPreviews,
+    Priority,
+    mark_opened,
+    plan_reading,
+    transcribe_first,
+    unread_among,
+    want_pictures_again,
+)
+from ppcfetch.archive.only_country import allowed_placements
+from ppcfetch.archive.postgres.country import read_only_country
+from ppcfetch.catalogue.pages.ad import DETAILS_FAILURE
+from ppcfetch.checks.lifecycle.postgres.budget import (
+    ALLOWANCE_RESERVED,
+    BudgetUsed,
+    checks_left,
+    require_allowance,
+)
+from ppcfetch.checks.lifecycle.price import with_margin
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.errors import NotAllowedNow, NotFound
+from ppcfetch.formatting import plural
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.pool import Pool
+from ppcfetch.queue.after_commit import publish_committed
+from ppcfetch.queue.job import Job, NewJob
+from ppcfetch.queue.ports import Publisher
+from ppcfetch.queue.postgres.admission import admit_committed
+from ppcfetch.queue.postgres.kinds import enqueue_jobs, promote
+
+PREVIEWS = "previews"
+"""The kind of job that reads the previews of a domain's ads."""
+COUNTRIES = "countries"
+"""The kind of job that finds out in which countries and on which platforms ads are shown."""
+DETAILS = "details"
+"""The kind of job that reads what the archive's own page of an ad says."""
+PROFILE = "profile"
+"""The kind of job that reads what the archive says about an advertiser's account."""
+
+MAX_JOBS_PER_USER = 10
+"""How many active jobs of these kinds a user may have in each pool, interactive or bulk."""
+MAX_OPENED_ADS = 100
+"""The maximum number of ads that one request can prioritise."""
+MAX_DETAILS_ADS = 200
+"""The maximum number of ads in one request for details."""
+
+_BATCH_JOB_PREFIX = "ads of "
+"""A batch job reads many ads' details, with the kind `COUNTRIES` and the subject "ads of AR…"."""
+
+# Here and below, the redundant `kind <> 'walk'` lets Postgres use a partial index on `jobs`.
+PENDING_DETAILS_SQL = f"""
+SELECT subject FROM jobs
+WHERE kind = 'details' AND state IN ('queued', 'running') AND kind <> 'walk'
+UNION ALL
+SELECT jsonb_array_elements_text(task -> 'creatives') FROM jobs
+WHERE kind = 'countries' AND subject = '{_BATCH_JOB_PREFIX}' || CAST(:advertiser AS text)
+    AND state IN ('queued', 'running') AND kind <> 'walk'
+"""  # noqa: S608 -- our own text
+"""Selects the ads of all active single-ad details jobs, and of `:advertiser`'s batch jobs."""
+
+FAILED_DETAILS_SQL = f"""
+SELECT jsonb_array_elements_text(checkpoint -> 'skipped') FROM jobs
+WHERE kind = 'countries' AND subject = '{_BATCH_JOB_PREFIX}' || CAST(:advertiser AS text)
+    AND state = 'done' AND finished_at > now() - interval '1 hour'
+"""  # noqa: S608 -- our own text
+"""Selects the ads of `:advertiser` whose details a batch job failed to get in the last hour."""
+
+# This lock prevents duplicates: it is held from looking for an active job until a new one commits.
+_LOCK_KEY_SQL = (
+    "hashtextextended('ppcfetch.' || CAST(:kind AS text) || ' ' || CAST(:subject AS text), 0)"
+)
+_LOCK_SUBJECT = text(f"SELECT pg_advisory_xact_lock({_LOCK_KEY_SQL})")
+_TRY_LOCK_SUBJECT = text(f"SELECT pg_try_advisory_xact_lock({_LOCK_KEY_SQL})")
+
+_SELECT_REQUESTER = text("SELECT requester FROM jobs WHERE id = :id")
+
+_SELECT_LAST_CHECK_USER = text(
+    "SELECT asked_by FROM fetches WHERE domain = :domain ORDER BY id DESC LIMIT 1"
+)
+
+_SELECT_ACTIVE_JOB = text("""
+SELECT id FROM jobs
+WHERE kind = :kind AND subject = :subject AND state IN ('queued', 'running') AND kind <> 'walk'
+""")
+
+_COUNT_USER_JOBS = text("""
+SELECT count(*) FROM jobs
+WHERE pool = :pool AND requester = :requester AND state IN ('queued', 'running')
+""")
+
+# `placements` and `ads` are NULL for an automatic job.
+_SELECT_PLACEMENT_JOBS = text("""
+SELECT task -> 'placements' AS placements, task -> 'ads' AS ads FROM jobs
+WHERE kind = 'countries' AND subject = :subject AND state IN ('queued', 'running')
+    AND kind <> 'walk'
+""")
+
+# False if the ad's details have just failed or are under a day old. No row if the ad is unknown.
+_NEEDS_DETAILS = text(f"""
+SELECT NOT EXISTS ({DETAILS_FAILURE}) AND NOT EXISTS (
+    SELECT FROM ad_details WHERE advertiser_id = :advertiser AND creative_id = :creative
+        AND read_at > clock_timestamp() - interval '1 day'
+) FROM ads WHERE advertiser_id = :advertiser AND creative_id = :creative LIMIT 1
+""")  # noqa: S608 -- our own text
+
+_SELECT_PENDING_ADS = text(PENDING_DETAILS_SQL)
+
+# Counts the pages that a user's jobs still need. The daily allowance has already been charged for
+# the pages read, and for at least one per job.
+_COUNT_RESERVED_PAGES = text("""
+SELECT coalesce(sum(jsonb_array_length(task -> 'creatives') - CAST(greatest(pages, 1) AS int)), 0)
+FROM jobs WHERE pool = 'bulk' AND requester = :requester AND state IN ('queued', 'running')
+""")
+
+# `IS NOT true` also covers a profile that was never read, whose `profile_at` is NULL.
+_NEEDS_PROFILE = text("""
+SELECT (profile_at > clock_timestamp() - interval '30 days') IS NOT true
+FROM advertisers WHERE advertiser_id = :advertiser
+""")
+
+_IS_PARTLY_READ = text("SELECT partly_read_at IS NOT NULL FROM domains WHERE domain = :domain")
+
+
+def queue_previews(
+    connection: Connection,
+    domain: str,
+    window: int,
+    *,
+    requester: str = PREVIEWS,
+    pool: Pool = Pool.BULK,
+) -> int | None:
+    """Return the ID of a preview job that skips the waiting domains; None if nothing is due."""
+    job = NewJob(PREVIEWS, {"domain": domain}, domain, requester, pool)
+    return (
+        _enqueue_once(connection, job) if _requeue_domain(connection, domain, window).due else None
+    )
+
+
+def queue_next(connection: Connection, lanes: int = PREVIEW_SLOTS) -> int:
+    """Create jobs for the next domains in the preview queue; return how many were taken."""
+    domains = take_next_domains(connection, lanes)
+    for domain in domains:
+        # If the lock is taken, its holder is about to requeue the domain anyway.
+        if connection.scalar(_TRY_LOCK_SUBJECT, {"kind": PREVIEWS, "subject": domain}):
+            _enqueue_once(
+                connection, NewJob(PREVIEWS, {"domain": domain}, domain, PREVIEWS, Pool.BULK)
+            )
+    return len(domains)
+
+
+def fill_preview_slots(database: Engine, lanes: int = PREVIEW_SLOTS) -> int:
+    """Fill preview slots that an upgrade or a postponed job left free. Called periodically."""
+    with translate_db_errors(), database.begin() as connection:
+        return queue_next(connection, lanes)
+
+
+def queue_successors(connection: Connection, job: Job, *, window: int, lanes: int) -> None:
+    """Queue the successors of an ending preview job: for opened ads, and for the next domain."""
+    domain = job.task["domain"]
+    due = _requeue_domain(connection, domain, window).due
+    if due and due[0].priority is Priority.OPENED:
+        requester = connection.execute(_SELECT_REQUESTER, {"id": job.id}).scalar_one()
+        _enqueue_once(connection, NewJob(PREVIEWS, job.task, domain, requester, Pool.INTERACTIVE))
+    queue_next(connection, lanes)
+
+
+def queue_countries(
+    connection: Connection, domain: str, window: int, placements: Sequence[str] = ()
+) -> None:
+    """Queue a job that finds out where a domain's active ads are shown, unless that is known.
+
+    `placements` are searched automatically. If empty, a result for any country is enough.
+    """
+    # An active job without placements is automatic, and already does this work.
+    if unknown_placements(connection, domain, placements, window, only_active=True) and all(
+        job.placements for job in _lock_placement_jobs(connection, domain)
+    ):
+        requester = _background_requester(COUNTRIES, _last_check_user(connection, domain))
+        limit = with_margin(len(placements) * max_search_pages(window))
+        task = {"domain": domain}
+        enqueue_jobs(
+            connection, [NewJob(COUNTRIES, task, domain, requester, Pool.BULK, max_searches=limit)]
+        )
+
+
+def queue_profile(connection: Connection, advertiser_id: str, person: int | None = None) -> None:
+    """Queue a job that reads a known advertiser's profile, unless that is recent."""
+    if connection.scalar(_NEEDS_PROFILE, {"advertiser": advertiser_id}):
+        task = {"advertiser": advertiser_id}
+        requester = _background_requester(PROFILE, person)
+        _enqueue_once(connection, NewJob(PROFILE, task, advertiser_id, requester, Pool.BULK))
+
+
+def queue_content(
+    connection: Connection,
+    domain: str,
+    *,
+    previews: int,
+    with_countries: bool,
+    placements: Sequence[str] = (),
+) -> None:
+    """Queue the preview, placement and profile jobs that a domain needs after a check."""
+    if _requeue_domain(connection, domain, previews).due:
+        queue_next(connection)
+    advertiser_id = DomainName(domain).advertiser_id
+    if placements:
+        placements = allowed_placements(read_only_country(connection), placements)
+    needs_searches = with_countries or placements or advertiser_id
+    if needs_searches and connection.scalar(_IS_PARTLY_READ, {"domain": domain}):
+        return  # Previews are free, but the rest costs searches that nobody has agreed to.
+    if with_countries or placements:
+        queue_countries(connection, domain, previews, placements)
+    if advertiser_id:
+        queue_profile(connection, advertiser_id, _last_check_user(connection, domain))
+
+
+class ContentRequests:
+    """Queues downloads for signed-in users. Methods return immediately; workers do the work."""
+
+    def __init__(self, engine: Engine, publisher: Publisher, *, previews: int, window: int) -> None:
+        """Prepare requests.
+
+        Args:
+            previews: how many ads of a domain have their previews read automatically.
+            window: how many jobs of a pool are kept ready in its Redis stream.
+        """
+        self._engine = engine
+        self._publisher = publisher
+        self._previews = previews
+        self._window = window
+
+    def request_previews(self, domain: DomainName, person: int) -> bool:
+        """Prioritise the previews of a domain's newest ads, for a user who opened its page.
+
+        Return whether a job is reading them; False means that nothing is left to read.
+        Raises: NotAllowedNow if the user has too many active requests.
+        """
+        with translate_db_errors(), self._engine.begin() as connection:
+            job_id = _active_job(connection, PREVIEWS, domain.name)
+            if job_id is None:
+                _enforce_job_limit(connection, person)
+                want_pictures_again(connection, domain.name)
+                job_id = self._queue(connection, domain, person)
+        return self._promote(job_id, person)
+
+    def request_ads(self, domain: DomainName, ads: Iterable[AdKey], person: int) -> bool:
+        """Give top priority to the ads that a user has opened, however old they are.
+
+        Deleted pictures are requested again. Unknown ads, and ads beyond `MAX_OPENED_ADS`, are
+        ignored. Return whether any preview is being requested.
+        Raises: NotAllowedNow if the user has too many active requests.
+        """
+        # The IDs come from the user, and Postgres rejects text with a NUL character.
+        keys = {ad for ad in islice(ads, MAX_OPENED_ADS) if "\0" not in "".join(ad)}
+        with translate_db_errors(), self._engine.begin() as connection:
+            transcribe_first(connection, domain.name, keys)
+        with translate_db_errors(), self._engine.begin() as connection:
+            unread = unread_among(connection, domain.name, keys)
+            if not unread:
+                return False
+            if _active_job(connection, PREVIEWS, domain.name) is None:
+                _enforce_job_limit(connection, person)
+            mark_opened(connection, domain.name, unread)
+            job_id = self._queue(connection, domain, person)
+        return self._promote(job_id, person)
+
+    def request_details(
+        self, advertiser_id: str, creative_id: str, person: int, *, pool: Pool = Pool.INTERACTIVE
+    ) -> bool:
+        """Queue the download of an ad's details: countries, variants and audience.
+
+        Return whether a job is reading them; False if they were read within the last day, or failed
+        within the last hour.
+        Raises: NotFound; NotAllowedNow if the user has too many active requests.
+        """
+        task = {"advertiser": advertiser_id, "creative": creative_id}
+        with translate_db_errors(), self._engine.begin() as connection:
+            needed = connection.scalar(_NEEDS_DETAILS, task)
+            if needed is None:
+                raise NotFound(f"there is no ad {creative_id} of advertiser {advertiser_id} here")
+            is_awaited = pool is Pool.INTERACTIVE
+            job_id = _active_job(connection, DETAILS, creative_id) if is_awaited else None
+            if job_id is None and needed:
+                _enforce_job_limit(connection, person, pool)
+                job = NewJob(DETAILS, task, creative_id, _requester(person), pool)
+                job_id = _enqueue_once(connection, job)
+                queue_profile(connection, advertiser_id, person)
+        return self._promote(job_id, person) if is_awaited else self._publish(job_id)
+
+    def request_many_details(
+        self,
+        advertiser_id: str,
+        creative_ids: Iterable[str],
+        person: int,
+        *,
+        pages_per_day: int | None = None,
+    ) -> bool:
+        """Queue one background job for the details of several ads of an advertiser.
+
+        Each ad costs one page of the user's allowance. Ads beyond the allowance or
+        `MAX_DETAILS_ADS`, and ads in progress, are skipped. Return whether any ad was queued.
+        Raises: BudgetUsed; NotAllowedNow if the user has too many active requests.
+        """
+        subject, requester = f"{_BATCH_JOB_PREFIX}{advertiser_id}", _requester(person)
+        with translate_db_errors(), self._engine.begin() as connection:
+            for lock in (requester, subject):
+                connection.execute(_LOCK_SUBJECT, {"kind": COUNTRIES, "subject": lock})
+            pending = set(connection.scalars(_SELECT_PENDING_ADS, {"advertiser": advertiser_id}))
+            ad_ids = [ad_id for ad_id in creative_ids if ad_id not in pending][:MAX_DETAILS_ADS]
+            if not ad_ids:
+                return False
+            _enforce_job_limit(connection, person, Pool.BULK)
+            ad_ids = ad_ids[: _pages_left(connection, person, pages_per_day)]
+            task = {"domain": advertiser_id, "creatives": ad_ids, "person": person}
+            limit = with_margin(len(ad_ids))
+            job = NewJob(COUNTRIES, task, subject, requester, Pool.BULK, max_searches=limit)
+            [job_id] = enqueue_jobs(connection, [job])
+            queue_profile(connection, advertiser_id, person)
+        return self._publish(job_id)
+
+    def request_placements(
+        self,
+        domain: DomainName,
+        placements: Sequence[str],
+        ads: int,
+        person: int,
+        *,
+        pages_per_day: int | None = None,
+    ) -> bool:
+        """Queue searches for a domain's `ads` most recently shown ads in these placements.
+
+        Each page counts against the user's allowance. Placements that are known or in progress cost
+        nothing. Return whether any is being searched; False means that all are known.
+        Raises: BudgetUsed; NotAllowedNow if the user has too many active requests.
+        """
+        with translate_db_errors(), self._engine.begin() as connection:
+            jobs = _lock_placement_jobs(connection, domain.name)
+            # A placement is in progress only if its job covers at least as many ads as requested.
+            pending = {code for job in jobs if (job.ads or 0) >= ads for code in job.placements}
+            unknown = unknown_placements(connection, domain.name, placements, ads, again=True)
+            to_search = [placement for placement in unknown if placement not in pending]
+            if not to_search:
+                return bool(unknown)
+            _enforce_job_limit(connection, person, Pool.BULK)
+            require_allowance(connection, person, pages_per_day)
+            task = {"domain": domain.name, "placements": to_search, "ads": ads, "person": person}
+            requester, limit = _requester(person), len(to_search) * max_search_pages(ads)
+            job = NewJob(COUNTRIES, task, domain.name, requester, Pool.BULK, max_searches=limit)
+            [job_id] = enqueue_jobs(connection, [job])
+        return self._publish(job_id)
+
+    def _queue(self, connection: Connection, domain: DomainName, person: int) -> int | None:
+        requester = _requester(person)
+        return queue_previews(
+            connection, domain.name, self._previews, requester=requester, pool=Pool.INTERACTIVE
+        )
+
+    def _promote(self, job_id: int | None, person: int) -> bool:
+        """Move a job to the front for a user who is waiting for it, and publish it.
+
+        This follows the commit of the request, which may have waited for a lock and then found a
+        background job that was queued meanwhile.
+        """
+        if job_id is not None:
+            with translate_db_errors(), self._engine.begin() as connection:
+                promote(connection, job_id, _requester(person))
+        return self._publish(job_id)
+
+    def _publish(self, job_id: int | None) -> bool:
+        """Publish a job if its turn has come, and return whether there is a job.
+
+        If publishing fails, the workers' periodic sweep publishes the job later.
+        """
+        if job_id is None:
+            return False
+        publish_committed(self._publisher, admit_committed(self._engine, self._window, [job_id]))
+        return True
+
+
+def _requeue_domain(connection: Connection, domain: str, window: int) -> PendingPreviews:
+    """Return a domain's pending previews, and update its entry in the preview queue."""
+    connection.execute(_LOCK_SUBJECT, {"kind": PREVIEWS, "subject": domain})
+    plan = plan_reading(connection, domain, window)
+    enqueue_domain(connection, domain, plan)
+    return plan
+
+
+def _lock_placement_jobs(connection: Connection, domain: str) -> Sequence[Row[Any]]:
+    """Return a domain's active placement jobs, and block new ones until the commit."""
+    connection.execute(_LOCK_SUBJECT, {"kind": COUNTRIES, "subject": domain})
+    return connection.execute(_SELECT_PLACEMENT_JOBS, {"subject": domain}).all()
+
+
+def _pages_left(connection: Connection, person: int, daily_limit: int | None) -> int | None:
+    """Return the user's remaining pages that no job has reserved, or None if unlimited.
+
+    Raises: BudgetUsed.
+    """
+    require_allowance(connection, person, daily_limit)
+    remaining = checks_left(connection, person, daily_limit)
+    if remaining is None:
+        return None
+    reserved: int = connection.execute(
+        _COUNT_RESERVED_PAGES, {"requester": _requester(person)}
+    ).scalar_one()
+    if remaining <= reserved:
+        raise BudgetUsed(ALLOWANCE_RESERVED)
+    return remaining - reserved
+
+
+def _requester(person: int) -> str:
+    """Return the queue requester for a user's content jobs, distinct from that of checks."""
+    return f"{PREVIEWS}:{person}"
+
+
+def _background_requester(kind: str, person: int | None) -> str:
+    """Return the queue requester for a follow-up job; `person` is None after a command."""
+    return kind if person is None else f"{kind}:{person}"
+
+
+def _last_check_user(connection: Connection, domain: str) -> int | None:
+    """Return who requested the latest check of a domain."""
+    person: int | None = connection.scalar(_SELECT_LAST_CHECK_USER, {"domain": domain})
+    return person
+
+
+def _active_job(connection: Connection, kind: str, subject: str) -> int | None:
+    job_id: int | None = connection.scalar(_SELECT_ACTIVE_JOB, {"kind": kind, "subject": subject})
+    return job_id
+
+
+def _enqueue_once(connection: Connection, job: NewJob) -> int:
+    """Return the active job of this kind for the same subject; queue this one if there is none."""
+    connection.execute(_LOCK_SUBJECT, {"kind": job.kind, "subject": job.subject})
+    active = _active_job(connection, job.kind, job.subject)
+    return enqueue_jobs(connection, [job])[0] if active is None else active
+
+
+def _enforce_job_limit(connection: Connection, person: int, pool: Pool = Pool.INTERACTIVE) -> None:
+    job_count = (
+        connection.scalar(_COUNT_USER_JOBS, {"requester": _requester(person), "pool": pool}) or 0
+    )
+    if job_count >= MAX_JOBS_PER_USER:
+        raise NotAllowedNow(
+            plural(
+                job_count,
+                "{} of your requests is still being worked on. Please try again in a minute.",
+                "{} of your requests are still being worked on. Please try again in a minute.",
+            )
+        )

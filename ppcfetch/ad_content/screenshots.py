@@ -1,0 +1,190 @@
+"""Extract text from ad pictures by OCR: a text ad's fields, or a banner's loose words.
+
+The ad archive shows many text ads only as screenshots. Wrong text is worse than none, so a text
+ad's headline and description are read completely or not at all. From any other picture, only
+high-confidence words are kept. `reader_process` runs this module in a subprocess.
+"""
+
+import re
+from collections.abc import Sequence
+from dataclasses import replace
+from io import BytesIO
+from pathlib import Path
+from types import TracebackType
+from typing import Self
+
+from PIL import Image, ImageOps
+
+from ppcfetch.ad_content.layout import (
+    OcrLine,
+    Word,
+    address_in,
+    fields_of,
+    is_right_to_left,
+    parts_of,
+)
+from ppcfetch.ad_content.model import WRITING_SYSTEMS, installed_engines
+from ppcfetch.ad_content.ocr.choice import (
+    HIGH_CONFIDENCE,
+    LATIN,
+    MIN_CONFIDENCE,
+    Models,
+    is_legible,
+)
+from ppcfetch.ad_content.ocr.engine import OcrWord, Transcript, confidence_in
+from ppcfetch.ad_content.ocr.photos import without_photos
+from ppcfetch.ad_content.ocr.rows import MARGIN, RowImage, rows_of
+from ppcfetch.ad_content.ocr.shapes import likelihoods, on_white
+from ppcfetch.archive.content import Words
+from ppcfetch.catalogue.unread import UNCLEAR
+
+WIDTH = 720
+"""Small letters are read best when the picture is enlarged to about this width."""
+BORDER = 20
+MAX_HEIGHT = 1000
+MIN_URL_CONFIDENCE = 55
+"""The minimum confidence (0 to 100) in a display URL. It is low because URLs are not words."""
+MIN_LIKELIHOOD = 0.9
+"""The probability needed to treat a banner line as non-Latin; photos can resemble any script."""
+
+_WORD_PATTERN = re.compile(r"[^\W\d_]{3}|[\u0900-\u097f\u0e00-\u0e7f]{3}|[\u3040-\ud7a3]{2}")
+"""A plausible word: three letters, or two characters of Chinese, Japanese or Korean."""
+_MIN_ASPECT_RATIO = 4
+"""A line with a lower ratio of width to height is too short to identify its writing system."""
+
+
+class PictureReader:
+    """Runs OCR on WebP pictures, one at a time, keeping the models loaded."""
+
+    def __init__(self, engine: str | None = None, *, rapid_models: Path | None = None) -> None:
+        """Use only `engine`, or by default whichever installed engine can read each picture.
+
+        `rapid_models` is a folder with the models for RapidOCR to use instead of its own.
+        """
+        self.name = engine or " with ".join(installed_engines())
+        self._models = Models(engine, rapid_models=rapid_models)
+        self._models.load(self._models.names(LATIN)[0])
+
+    def models(self) -> list[str]:
+        """Return the names of the usable models, including any installed since start-up."""
+        return self._models.names()
+
+    def transcribe(self, body: bytes) -> Transcript:
+        """Return a picture's text and the model that read it, or the reason for finding none."""
+        picture = _decode_picture(body)
+        return self._read_text_ad(picture) or self._read_banner(picture)
+
+    def read(self, body: bytes) -> Words | None:
+        """Return the words in the screenshot of a text ad, or None if they cannot be read."""
+        transcript = self._read_text_ad(_decode_picture(body))
+        return transcript.found if transcript and isinstance(transcript.found, Words) else None
+
+    def close(self) -> None:
+        """Free the memory of the models."""
+        self._models.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        trace: TracebackType | None,
+    ) -> None:
+        self.close()
+
+    def _read_text_ad(self, picture: Image.Image) -> Transcript | None:
+        """Read the fields of a text ad; return None if the picture is not laid out as one."""
+        # Find the fields from colours and positions alone, and confirm them by reading the URL.
+        scale = WIDTH / picture.width
+        cleaned = without_photos(picture) if picture.height * scale <= 2 * MAX_HEIGHT else None
+        rows = rows_of(_scale_and_pad(cleaned, scale)) if cleaned else []
+        parts = parts_of([_to_line(row) for row in rows])
+        url_words = parts and self._read_url(rows[parts.address])
+        if not parts or not url_words:
+            return None
+        # The headline and description decide the model. A string result is the reason for failure.
+        main_rows = [*parts.headline, *parts.description]
+        attempt = self._models.read([rows[index].picture for index in main_rows])
+        if isinstance(attempt, str):
+            return Transcript(unread=attempt)
+        words_by_row = {parts.address: url_words, **dict(zip(main_rows, attempt.rows, strict=True))}
+        # The business name (the row above the URL) and the sitelinks are dropped if illegible.
+        for index in (*range(parts.address)[-1:], *parts.sitelinks):
+            words = self._models.row(attempt.model, rows[index].picture)
+            words_by_row[index] = words if is_legible(words, MIN_CONFIDENCE) else ()
+        is_rtl = _is_rtl([word for row in attempt.rows for word in row])
+        lines = [_to_line(row, words_by_row.get(index, ())) for index, row in enumerate(rows)]
+        fields = fields_of([replace(line, is_right_to_left=is_rtl) for line in lines])
+        if fields and fields.display_url and confidence_in(url_words) < MIN_URL_CONFIDENCE:
+            # Drop a doubtful URL. In a non-Latin ad, blame the path and keep the host.
+            host, slash, _ = fields.display_url.partition("/")
+            has_foreign_path = slash and attempt.model not in WRITING_SYSTEMS[LATIN]
+            fields = replace(fields, display_url=host if has_foreign_path else None)
+        return Transcript(fields or "", attempt.model)
+
+    def _read_url(self, row: RowImage) -> Sequence[OcrWord]:
+        """Return a row's words if they form a URL, even with low confidence; else nothing."""
+        best: Sequence[OcrWord] = ()
+        for model in self._models.names(LATIN):
+            words = self._models.row(model, row.picture)
+            best = words if address_in(_to_line(row, words)) else best
+            if confidence_in(best) >= MIN_URL_CONFIDENCE:
+                break
+        return best
+
+    def _read_banner(self, picture: Image.Image) -> Transcript:
+        """Find lines with the Latin model, reread non-Latin ones, and keep confident words."""
+        large = _scale_and_pad(picture, min(2, MAX_HEIGHT / max(picture.size)))
+        model = latin_model = self._models.names(LATIN)[0]
+        texts, empty_reason = [], UNCLEAR
+        for line in self._models.load(latin_model).lines(large, is_block=False):
+            words, row = line, _crop_line(line, large)
+            if writing_system := _other_writing_system(line, row):
+                models = self._models.names(writing_system)
+                words = self._models.row(model := models[0], row) if models else ()
+                empty_reason = empty_reason if models else writing_system
+            confident = [
+                Word(word.text, 0, 0) for word in words if word.confidence >= HIGH_CONFIDENCE
+            ]
+            texts.append(OcrLine(confident, is_blue=False, is_right_to_left=_is_rtl(words)).text)
+        return Transcript(" ".join(filter(_WORD_PATTERN.search, texts)), model, empty_reason)
+
+
+def _other_writing_system(line: Sequence[OcrWord], row: Image.Image) -> str | None:
+    """Return the non-Latin writing system of a line that the Latin model read poorly, if any."""
+    if confidence_in(line) >= HIGH_CONFIDENCE or row.width < _MIN_ASPECT_RATIO * row.height:
+        return None
+    odds = likelihoods(row)
+    return next(
+        (name for name in WRITING_SYSTEMS if name != LATIN and odds[name] > MIN_LIKELIHOOD), None
+    )
+
+
+def _is_rtl(words: Sequence[OcrWord]) -> bool:
+    """Return whether more than a third of the words are written right to left."""
+    return 3 * sum(is_right_to_left(word.text) for word in words) > len(words)
+
+
+def _decode_picture(body: bytes) -> Image.Image:
+    with Image.open(BytesIO(body), formats=("WEBP",)) as opened:
+        return opened.convert("RGB")
+
+
+def _scale_and_pad(picture: Image.Image, scale: float) -> Image.Image:
+    size = (max(round(picture.width * scale), 1), max(round(picture.height * scale), 1))
+    return ImageOps.expand(picture.resize(size, Image.Resampling.LANCZOS), BORDER, "white")
+
+
+def _crop_line(words: Sequence[OcrWord], picture: Image.Image) -> Image.Image:
+    """Return a line of a banner as dark letters on white."""
+    lefts, tops, rights, bottoms = zip(*(word.box for word in words), strict=True)
+    part = picture.crop((min(lefts) - 2, min(tops) - 2, max(rights) + 2, max(bottoms) + 2))
+    return ImageOps.expand(on_white(part), MARGIN, "white").convert("RGB")
+
+
+def _to_line(row: RowImage, words: Sequence[OcrWord] = ()) -> OcrLine:
+    left, top, _, bottom = row.box
+    placed = [Word(word.text, left + word.box[0], left + word.box[2]) for word in words]
+    return OcrLine(placed, row.is_blue, top, bottom, row.shade, row.has_stars)

@@ -1,0 +1,180 @@
+"""Store a picture's transcript (its OCR result) with every ad that shows the picture.
+
+`transcribe` is the caller, and identifies pictures by hash. In `ad_content`, `source` is 'script'
+for exact text that needs no OCR, 'picture' for a text ad's fields read by OCR, and otherwise NULL.
+A banner's loose words go in `picture_text`, and `earlier` lists an ad's previous texts.
+"""
+
+import json
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any
+
+from sqlalchemy import Connection, Row, text
+
+from ppcfetch.ad_content.broken import is_broken_text, restore_content
+from ppcfetch.ad_content.ocr.engine import Transcript
+from ppcfetch.ad_content.store import (
+    derived_columns,
+    domain_named_in,
+    says_the_same,
+    words_to_columns,
+)
+from ppcfetch.ad_content.window import lock_advertisers
+from ppcfetch.archive.content import Words, WordsOrigin
+from ppcfetch.catalogue.unread import UNCLEAR
+from ppcfetch.text.folding import edit_distance
+
+VERSION = 1
+"""The version of the OCR code. Raise it after an improvement to redo all stored pictures."""
+MAX_MISREAD = 2
+"""The largest edit distance from the expected domain that is treated as an OCR error."""
+
+IS_OUTDATED = f"""(
+    source IS DISTINCT FROM 'script' AND NOT to_transcribe AND (
+        coalesce(tried_version, 0) < {VERSION}
+        OR tried_version = {VERSION} AND source IS NULL
+            AND NOT tried_models @> CAST(:models AS text[])
+    )
+)"""
+"""True for a row read by older OCR code, or without ad fields and not tried with all `:models`."""
+
+SET_TRIED_SQL = f"""
+tried_version = {VERSION}, tried_models = ARRAY(
+    SELECT unnest(CAST(:models AS text[]))
+    UNION SELECT unnest(tried_models) WHERE tried_version = {VERSION} ORDER BY 1
+)
+"""
+"""Records an OCR attempt.
+
+The tried models accumulate, or processes with different models would redo each other's work for
+ever."""
+
+_AD_KEY_SQL = "domain = :domain AND advertiser_id = :advertiser_id AND creative_id = :creative_id"
+
+_SELECT_TRANSCRIPT = text(f"""
+SELECT source, headline, description, display_url, business, sitelinks, picture_text,
+    read_by, unread
+FROM ad_content
+WHERE picture = :hash AND (source = 'picture' OR source IS NULL AND picture_text IS NOT NULL)
+    AND tried_version = {VERSION} AND transcribe_at IS NULL AND NOT {IS_OUTDATED}
+LIMIT 1
+""")  # noqa: S608 -- our own names
+
+_SELECT_ADVERTISERS = text("SELECT DISTINCT advertiser_id FROM ad_content WHERE picture = :hash")
+
+# Locks the ads with this picture that await OCR, are reserved for it (`transcribe_at`), or are
+# outdated. `targets` lists all domains and advertisers under which the same ad is stored.
+_LOCK_WAITING_ADS = text(f"""
+SELECT domain, advertiser_id, creative_id, earlier, landing_url, source, picture_text, read_by,
+    read_at, ARRAY(
+        SELECT domain FROM ad_content copy WHERE copy.creative_id = ad_content.creative_id
+        ORDER BY domain
+    ) AS targets
+FROM ad_content
+WHERE picture = :hash AND source IS DISTINCT FROM 'script'
+    AND (to_transcribe OR transcribe_at IS NOT NULL OR {IS_OUTDATED})
+ORDER BY domain, advertiser_id, creative_id
+FOR UPDATE
+""")  # noqa: S608 -- our own names
+
+_STORE_TRANSCRIPT = text(f"""
+UPDATE ad_content SET source = :source, headline = :headline, description = :description,
+    business = :business, display_url = :display_url, sitelinks = :sitelinks, wording = :wording,
+    search = CAST(:search AS tsvector), earlier = :earlier, picture_text = :picture_text,
+    to_transcribe = false, transcribe_at = NULL, named_domain = :named_domain,
+    read_by = :read_by, unread = :unread, {SET_TRIED_SQL}
+WHERE {_AD_KEY_SQL}
+""")  # noqa: S608 -- our own names
+
+_RECORD_TRY = text(
+    f"UPDATE ad_content SET transcribe_at = NULL, {SET_TRIED_SQL} WHERE {_AD_KEY_SQL}"  # noqa: S608
+)
+
+
+def correct_display_url(address: str | None, domain: str) -> str | None:
+    """Fix small OCR errors in the domain of an ad's display URL.
+
+    For the domain `tarnside.example`, `tarnsicle.example/sale` becomes `tarnside.example/sale`.
+    """
+    host, slash, path = (address or "").partition("/")
+    prefix = "www." if host.startswith("www.") else ""
+    if edit_distance(host.removeprefix("www."), domain) > MAX_MISREAD:
+        return address
+    return f"{prefix}{domain}{slash}{path}"
+
+
+def lock_picture(connection: Connection, picture: bytes | None) -> None:
+    """Lock the advertisers whose ads show a picture, as `lock_advertisers` does."""
+    lock_advertisers(connection, connection.scalars(_SELECT_ADVERTISERS, {"hash": picture}))
+
+
+def cached_transcript(
+    connection: Connection, picture: bytes, models: Sequence[str]
+) -> Transcript | None:
+    """Return the picture's stored transcript, unless it has none or `models` may do better."""
+    ad = connection.execute(
+        _SELECT_TRANSCRIPT, {"hash": picture, "models": list(models)}
+    ).one_or_none()
+    if ad is None:
+        return None
+    links = tuple(ad.sitelinks)
+    words = Words(ad.headline, ad.description, ad.display_url, ad.business, sitelinks=links)
+    return Transcript(words if ad.source else ad.picture_text, _model(ad), ad.unread or UNCLEAR)
+
+
+def store_transcript(
+    connection: Connection, picture: bytes, transcript: Transcript, models: Sequence[str]
+) -> None:
+    """Store a transcript with every ad that is waiting for it or has an outdated one.
+
+    Outdated text is not added to the ad's history, since the ad itself has not changed. It stays
+    only if the new transcript is empty and the model that read it is not among `models`.
+    """
+    parameters = {"models": list(models)}
+    lock_picture(connection, picture)
+    for ad in connection.execute(_LOCK_WAITING_ADS, {"hash": picture, **parameters}).all():
+        key = {name: getattr(ad, name) for name in ("domain", "advertiser_id", "creative_id")}
+        # The archive sometimes serves an error picture in place of the ad. Undo that download.
+        if is_broken_text(transcript.found):
+            restore_content(connection, ad, picture)
+        elif not transcript.found and ad.read_by and _model(ad) not in models:
+            connection.execute(_RECORD_TRY, key | parameters)
+        else:
+            connection.execute(
+                _STORE_TRANSCRIPT, _transcript_columns(ad, transcript) | key | parameters
+            )
+
+
+def _transcript_columns(ad: Row[Any], transcript: Transcript) -> dict[str, Any]:
+    result = transcript.found
+    words, banner = (result, None) if isinstance(result, Words) else (Words(), result)
+    host = (words.display_url or "").partition("/")[0].removeprefix("www.")
+    # The ad may be listed under several domains; correct its URL towards the most similar.
+    nearest = min(ad.targets, key=lambda target: edit_distance(host, target))
+    words = replace(words, display_url=correct_display_url(words.display_url, nearest))
+    values = words_to_columns(words, WordsOrigin.PICTURE if banner is None else None) | {
+        "picture_text": banner
+    }
+    earlier: list[Any] = ad.earlier
+    if earlier and _has_same_text(earlier[-1], values):
+        earlier = earlier[:-1]  # only the picture has changed
+    return {
+        **values,
+        **derived_columns(values),
+        "named_domain": domain_named_in({**values, "landing_url": ad.landing_url}),
+        "earlier": json.dumps(earlier),
+        "read_by": f"{transcript.model}/{VERSION}" if result and transcript.model else None,
+        "unread": None if result else transcript.unread,
+    }
+
+
+def _model(ad: Row[Any]) -> str | None:
+    """Return the model's name from a `read_by` value such as "Tesseract Latin/1"."""
+    return str(ad.read_by).partition("/")[0] if ad.read_by else None
+
+
+def _has_same_text(before: dict[str, Any], now: dict[str, Any]) -> bool:
+    if before.get("words_from") == WordsOrigin.SCRIPT:
+        return False  # keep exact text in the history: it is more reliable and may be fuller
+    return says_the_same(before, {**now, "description": now["description"] or now["picture_text"]})

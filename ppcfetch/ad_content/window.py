@@ -1,0 +1,397 @@
+"""Choose which of a domain's ads have their previews downloaded, and in which order.
+
+A preview is the script or picture with an ad's text and appearance. Ads that a user has opened are
+always downloaded. The parameter `window` limits the automatic downloads, mainly of active ads
+(shown within 30 days); up to a quarter of it is reserved for new ads. `Priority` gives the order,
+and the module `previews` does the downloads.
+
+"Other" advertisers are those that are new or are not the domain's owner. Their ads are taken
+round-robin, so that a large advertiser cannot crowd out a small one.
+"""
+
+from collections import Counter
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from enum import IntEnum
+from typing import Any
+
+from sqlalchemy import Connection, Row, text
+
+from ppcfetch.archive.ad import AdFormat, Preview
+from ppcfetch.archive.ad_codes import FORMATS_BY_CODE, PREVIEW_KINDS_BY_CODE
+from ppcfetch.catalogue.read_ads import READ_SINCE_SQL
+from ppcfetch.days import RECENT_PERIOD, archive_day_sql
+from ppcfetch.formatting import _
+from ppcfetch.news_kinds import Kind
+from ppcfetch.verdicts.accounts import read_records
+
+FIRST_DELAY = timedelta(minutes=10)
+"""The delay before a failed preview is first retried. Each further delay is six times as long."""
+MAX_TRIES = 5
+"""After this many failures a preview is abandoned, until the archive lists another for the ad."""
+NO_RESPONSE_ERROR = _("The archive did not show its preview.")
+"""This error is retried without limit, and without waiting for the next update of the domain."""
+FORBIDDEN_ERROR = _("The archive refused to show its preview.")
+"""The error for HTTP 403, which is retried like `NO_RESPONSE_ERROR`."""
+SCREEN_ADS = 24
+"""About as many ads as a page shows."""
+MAX_ADVERTISERS = 200
+"""How many of a domain's advertisers, newest first, are classified as owner or other."""
+MAX_SEARCHED = 20_000
+"""How many ads of other advertisers are scanned when the active ads exceed the preview limit."""
+
+AdKey = tuple[str, str]
+"""The IDs of advertiser and creative."""
+
+
+class Priority(IntEnum):
+    """The download order, within a domain and between domains. Lower values go first."""
+
+    OPENED = 0
+    FIRST_OF_OTHERS = 1
+    """A screen of ads by advertisers who are new or not the owner."""
+    FIRST_SCREEN = 2
+    """A screen of the most recently shown ads."""
+    OTHERS = 3
+    """The remaining active ads of advertisers who are new or not the owner."""
+    ACTIVE = 4
+    """All other active ads, or the final month's ads if the domain has stopped advertising."""
+
+
+# A stable key for a preview, normally its URL. The archive signs the URL of a script (kind 2)
+# differently each time, so a script is identified by its creative and version.
+_URL_KEY = r"""
+CASE preview_kind WHEN 2 THEN coalesce(
+    substring(preview_url FROM '[?&](creativeId=[^&]*)')
+        || coalesce(substring(preview_url FROM '&versionId=[^&]*'), ''),
+    'ad=' || creative_id
+) ELSE preview_url END
+"""
+
+# Each format is queried separately, because the index is ordered by format first.
+NEWEST_ADS_SQL = """
+SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
+CROSS JOIN LATERAL (
+    SELECT * FROM ads WHERE domain = :domain AND format = wanted.format
+    ORDER BY last_shown DESC NULLS LAST, advertiser_id, creative_id LIMIT :window
+) found
+ORDER BY last_shown DESC NULLS LAST, advertiser_id, creative_id LIMIT :window
+"""
+"""Selects a domain's most recently shown ads. `newest_ads_parameters` supplies the parameters."""
+
+CURRENT_ADS_SQL = f"""
+SELECT * FROM (
+    SELECT *, row_number() OVER (
+        ORDER BY last_shown DESC NULLS LAST, advertiser_id, creative_id
+    ) AS place FROM ({NEWEST_ADS_SQL}) newest
+) numbered
+WHERE place <= {SCREEN_ADS} OR last_shown > {READ_SINCE_SQL}
+"""  # noqa: S608 -- our own names
+"""Selects the ads of `NEWEST_ADS_SQL` that are active or on the first screen."""
+
+# One row per ad of the subquery `{}`, saying whether its preview must be downloaded.
+# - `seen` is the ad's latest preview (kind 0 means none). An ad can be listed under several domains
+#   and its advertiser, whose updates would otherwise alternate between an old and a new preview.
+# - `held` is the outcome of the last download. `look` is the picture's perceptual hash, and
+#   `OFFSET 0` makes Postgres look up each ad by its key.
+# - `judged` calls a download due if there has been none, a user has opened the ad (`asked_at`), the
+#   preview differs from the one downloaded (`read_from`), or it is time for a retry.
+_STATES_SQL = f"""
+WITH chosen AS MATERIALIZED ({{}})
+SELECT chosen.advertiser_id, chosen.creative_id, format, seen.preview_kind, seen.preview_width,
+    seen.preview_height, address, held.problem, held.is_pruned, held.retry_at, is_due,
+    CASE WHEN is_due THEN seen.preview_url END AS preview_url
+FROM chosen
+CROSS JOIN LATERAL (
+    SELECT preview_kind, preview_url, preview_width, preview_height, {_URL_KEY} AS address FROM ads
+    WHERE advertiser_id = chosen.advertiser_id AND creative_id = chosen.creative_id
+    ORDER BY preview_kind = 0, last_fetch_id DESC LIMIT 1
+) seen
+LEFT JOIN LATERAL (
+    SELECT state, problem, read_from, asked_at,
+        -- Only a picture that was deleted leaves its look behind.
+        state = 'read' AND picture IS NULL AND look IS NOT NULL AS is_pruned,
+        CASE WHEN state IN ('failed', 'gone')
+                AND (tries < {MAX_TRIES} OR problem IN (:unanswered, :forbidden))
+            THEN read_at + CAST(:first_delay AS interval) * power(6, tries - 1) END AS retry_at
+    FROM ad_content
+    WHERE domain = chosen.domain AND advertiser_id = chosen.advertiser_id
+        AND creative_id = chosen.creative_id
+    OFFSET 0
+) held ON true
+CROSS JOIN LATERAL (
+    SELECT held.state IS NULL OR held.state = 'waiting' OR held.asked_at IS NOT NULL
+        OR held.read_from IS DISTINCT FROM address
+        OR coalesce(held.retry_at <= statement_timestamp(), false) AS is_due
+) judged
+ORDER BY held.asked_at DESC NULLS LAST, last_shown DESC NULLS LAST, chosen.advertiser_id,
+    chosen.creative_id
+"""  # noqa: S608 -- our own names
+
+_RETRY_PARAMETERS = {
+    "first_delay": FIRST_DELAY,
+    "unanswered": NO_RESPONSE_ERROR,
+    "forbidden": FORBIDDEN_ERROR,
+}
+
+_JOIN_ADS_SQL = """
+CROSS JOIN LATERAL (
+    SELECT * FROM ads WHERE domain = :domain AND advertiser_id = named.advertiser_id
+        AND creative_id = named.creative_id
+    OFFSET 0
+) found
+"""
+_AD_KEYS_SQL = """
+unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
+    AS named (advertiser_id, creative_id)
+"""
+
+_SELECT_ACTIVE = text(_STATES_SQL.format(CURRENT_ADS_SQL))
+_SELECT_NEWEST = text(_STATES_SQL.format(NEWEST_ADS_SQL))
+_SELECT_BY_KEYS = text(_STATES_SQL.format(f"SELECT found.* FROM {_AD_KEYS_SQL} {_JOIN_ADS_SQL}"))  # noqa: S608 -- our own names
+_SELECT_OPENED = text(
+    _STATES_SQL.format(f"""
+SELECT found.* FROM ad_content named {_JOIN_ADS_SQL}
+WHERE named.domain = :domain AND named.asked_at IS NOT NULL
+""")  # noqa: S608 -- our own names
+)
+# The active ads of the advertisers `:others`. `place` numbers each advertiser's ads, so ordering by
+# it takes them round-robin. `searched` is a running total of ads from the smallest advertiser up,
+# so if there are too many ads to scan, the largest advertisers are left out.
+_SELECT_OTHERS_ADS = text(
+    _STATES_SQL.format(f"""
+SELECT found.* FROM (
+    SELECT advertiser_id, sum(ads) OVER (ORDER BY ads, advertiser_id) AS searched
+    FROM domain_advertisers
+    WHERE domain = :domain AND advertiser_id = ANY(CAST(:others AS text[]))
+) others
+CROSS JOIN LATERAL (
+    SELECT *, row_number() OVER (ORDER BY last_shown DESC, creative_id) AS place FROM ads
+    WHERE domain = :domain AND advertiser_id = others.advertiser_id
+        AND last_shown > {READ_SINCE_SQL}
+) found
+WHERE searched <= {MAX_SEARCHED}
+ORDER BY place, found.advertiser_id LIMIT :window
+""")  # noqa: S608 -- our own names
+)
+
+_SELECT_NEW_ADS = text(
+    _STATES_SQL.format(f"""
+SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
+CROSS JOIN LATERAL (
+    SELECT * FROM ads
+    WHERE domain = :domain AND format = wanted.format
+        AND first_shown > now() - interval '{RECENT_PERIOD.days} days'
+    ORDER BY first_shown DESC NULLS LAST, advertiser_id, creative_id LIMIT :window / 4
+) found
+ORDER BY first_shown DESC, advertiser_id, creative_id LIMIT :window / 4
+""")  # noqa: S608 -- our own names
+)
+
+_SELECT_ACTIVE_ADVERTISERS = text(f"""
+SELECT held.advertiser_id, held.ads, held.advertiser_id IN (
+    SELECT advertiser_id FROM events
+    WHERE domain = :domain AND kind = '{Kind.ADVERTISER_ACTIVE}'
+        AND day > {archive_day_sql("now()")} - {RECENT_PERIOD.days}
+) AS is_new
+FROM domain_advertisers held
+WHERE domain = :domain AND held.last_shown > {READ_SINCE_SQL}
+ORDER BY held.first_shown DESC NULLS LAST, held.advertiser_id LIMIT {MAX_ADVERTISERS}
+""")  # noqa: S608 -- our own names
+
+_LOCK_ADVERTISERS = text("SELECT lock_content(CAST(:advertisers AS text[]), true)")
+
+
+_MARK_OPENED = text(f"""
+INSERT INTO ad_content (domain, advertiser_id, creative_id, asked_at)
+SELECT :domain, advertiser_id, creative_id, now() FROM {_AD_KEYS_SQL}
+ORDER BY advertiser_id, creative_id
+ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET asked_at = now()
+""")  # noqa: S608 -- our own names
+
+_TRANSCRIBE_FIRST = text(f"""
+UPDATE ad_content SET priority = {Priority.OPENED}
+WHERE domain = :domain AND (advertiser_id, creative_id) IN (
+    SELECT advertiser_id, creative_id FROM ad_content
+    WHERE domain = :domain AND creative_id = ANY(CAST(:creatives AS text[]))
+        AND to_transcribe AND picture IS NOT NULL AND priority > {Priority.OPENED}
+    FOR UPDATE SKIP LOCKED
+)
+""")  # noqa: S608 -- our own names
+
+
+@dataclass(frozen=True, slots=True)
+class DueAd:
+    """An ad whose preview has to be read."""
+
+    advertiser_id: str
+    creative_id: str
+    format: AdFormat
+    preview: Preview
+    address: str | None
+    """A key that changes only with the preview's content: its URL, or a script's ID and version."""
+    priority: Priority = Priority.ACTIVE
+    was_forbidden: bool = False
+
+    @property
+    def key(self) -> AdKey:
+        """The IDs of advertiser and creative."""
+        return self.advertiser_id, self.creative_id
+
+
+@dataclass(frozen=True, slots=True)
+class PendingPreviews:
+    """The previews of a domain that remain to be downloaded."""
+
+    due: Sequence[DueAd]
+    """The ads to download now, most urgent first."""
+    retry_at: datetime | None
+    """The earliest future retry of a preview that got no response or was refused."""
+
+
+def plan_reading(connection: Connection, domain: str, window: int) -> PendingPreviews:
+    """Return the ads whose previews were not read, have changed or are due for another try."""
+    values = {**newest_ads_parameters(domain, window), **_RETRY_PARAMETERS}
+    rows = {_key(row): row for row in connection.execute(_SELECT_ACTIVE, values)} if window else {}
+    # If the limit is reached, it may have cut off new ads and other advertisers' ads.
+    is_at_limit = 0 < window == len(rows)
+    # Advertisers only affect the order, so skip their query if there is nothing to order.
+    needs_order = is_at_limit or any(row.is_due for row in rows.values())
+    others = _other_advertisers(connection, domain) if needs_order else ()
+    if is_at_limit:
+        # New ads reveal what has changed, so they go right after the first screen.
+        new_ads = {_key(row): row for row in connection.execute(_SELECT_NEW_ADS, values)}
+        rows = dict(list(rows.items())[:SCREEN_ADS]) | new_ads | rows
+    if others and is_at_limit:
+        others_ads = connection.execute(_SELECT_OTHERS_ADS, {**values, "others": others})
+        rows |= {_key(row): row for row in others_ads}
+    # Ads that users have opened come first, and do not count towards the limit.
+    automatic_ads = _prioritise(list(rows), others)[:window]
+    due = {
+        _key(row): _due_ad(row, Priority.OPENED)
+        for row in connection.execute(_SELECT_OPENED, values)
+    }
+    retry_times = []
+    for key, priority in automatic_ads:
+        row = rows[key]
+        if row.is_due:
+            due.setdefault(key, _due_ad(row, priority))
+        elif row.retry_at and row.problem in {NO_RESPONSE_ERROR, FORBIDDEN_ERROR}:
+            retry_times.append(row.retry_at)
+    return PendingPreviews(list(due.values()), min(retry_times, default=None))
+
+
+def due_ads(connection: Connection, domain: str, window: int) -> Sequence[DueAd]:
+    """Return the ads whose previews are due, most urgent first."""
+    return plan_reading(connection, domain, window).due
+
+
+def unread_among(connection: Connection, domain: str, ads: Collection[AdKey]) -> Sequence[AdKey]:
+    """Filter `ads` to those whose preview is due, or whose picture was deleted."""
+    rows = connection.execute(
+        _SELECT_BY_KEYS, {**_key_parameters(domain, ads), **_RETRY_PARAMETERS}
+    )
+    return [_key(row) for row in rows if row.is_due or row.is_pruned]
+
+
+def due_among(connection: Connection, domain: str, ads: Collection[AdKey]) -> Sequence[AdKey]:
+    """Filter `ads` to those whose preview is due."""
+    rows = connection.execute(
+        _SELECT_BY_KEYS, {**_key_parameters(domain, ads), **_RETRY_PARAMETERS}
+    )
+    return [_key(row) for row in rows if row.is_due]
+
+
+def lock_advertisers(connection: Connection, advertisers: Iterable[str]) -> None:
+    """Lock these advertisers' ads and ad content against other writers, across all domains.
+
+    A write to `ad_content` takes this lock anyway, but too late to rule out a deadlock.
+    """
+    connection.execute(_LOCK_ADVERTISERS, {"advertisers": list(set(advertisers))})
+
+
+def mark_opened(connection: Connection, domain: str, ads: Collection[AdKey]) -> None:
+    """Put the previews of these ads first, however old they are."""
+    lock_advertisers(connection, (advertiser for advertiser, _creative in ads))
+    connection.execute(_MARK_OPENED, _key_parameters(domain, ads))
+
+
+def transcribe_first(connection: Connection, domain: str, ads: Collection[AdKey]) -> None:
+    """Move these ads' pictures to the front of the OCR queue, if they are waiting in it."""
+    connection.execute(_TRANSCRIBE_FIRST, _key_parameters(domain, ads))
+
+
+def want_pictures_again(connection: Connection, domain: str) -> None:
+    """Request again the first screen's pictures that were deleted to free space."""
+    rows = connection.execute(
+        _SELECT_NEWEST, {**newest_ads_parameters(domain, SCREEN_ADS), **_RETRY_PARAMETERS}
+    )
+    mark_opened(connection, domain, [_key(row) for row in rows if row.is_pruned])
+
+
+def newest_ads_parameters(domain: str, window: int) -> dict[str, object]:
+    """Return the SQL parameters for `NEWEST_ADS_SQL` and `CURRENT_ADS_SQL`."""
+    return {"domain": domain, "window": window, "formats": sorted(FORMATS_BY_CODE)}
+
+
+def _other_advertisers(connection: Connection, domain: str) -> Sequence[str]:
+    """Return the active advertisers who are new or not the owner, the newest first.
+
+    If no advertiser is proven to be the owner, the largest is assumed to be. How users have
+    classified advertisers is ignored: nobody should be able to put an advertiser's ads last.
+    """
+    rows = connection.execute(_SELECT_ACTIVE_ADVERTISERS, {"domain": domain}).all()
+    records = read_records(connection, [(domain, row.advertiser_id) for row in rows])
+    owners = [row for row in rows if records[domain, row.advertiser_id].proof]
+    owners = owners or sorted(rows, key=lambda row: row.ads)[-1:]
+    return [row.advertiser_id for row in rows if row.is_new or row not in owners]
+
+
+def _prioritise(newest: Sequence[AdKey], others: Sequence[str]) -> Sequence[tuple[AdKey, Priority]]:
+    """Return ads with their priorities in download order, interleaving other advertisers."""
+    rank_by_advertiser = {advertiser: rank for rank, advertiser in enumerate(others)}
+    counts: Counter[str] = Counter()
+    sort_keys = {}
+    for advertiser, creative in newest:
+        if advertiser in rank_by_advertiser:
+            counts[advertiser] += 1
+            sort_keys[advertiser, creative] = (counts[advertiser], rank_by_advertiser[advertiser])
+    others_ads = sorted(sort_keys, key=sort_keys.__getitem__)
+    # Ad texts are compared only once all active ads are read, so do not leave a few for later.
+    first_screen = newest if len(newest) <= SCREEN_ADS + SCREEN_ADS // 2 else newest[:SCREEN_ADS]
+    ranked: dict[AdKey, Priority] = {}
+    for priority, keys in (
+        (Priority.FIRST_OF_OTHERS, others_ads[:SCREEN_ADS]),
+        (Priority.FIRST_SCREEN, first_screen),
+        (Priority.OTHERS, others_ads),
+        (Priority.ACTIVE, newest),
+    ):
+        for key in keys:
+            ranked.setdefault(key, priority)
+    return list(ranked.items())
+
+
+def _key_parameters(domain: str, ads: Collection[AdKey]) -> dict[str, object]:
+    return {
+        "domain": domain,
+        "advertisers": [ad[0] for ad in ads],
+        "creatives": [ad[1] for ad in ads],
+    }
+
+
+def _key(row: Row[Any]) -> AdKey:
+    return row.advertiser_id, row.creative_id
+
+
+def _due_ad(row: Row[Any], priority: Priority) -> DueAd:
+    kind = PREVIEW_KINDS_BY_CODE[row.preview_kind]
+    return DueAd(
+        row.advertiser_id,
+        row.creative_id,
+        FORMATS_BY_CODE[row.format],
+        Preview(kind, row.preview_url, row.preview_width, row.preview_height),
+        row.address,
+        priority,
+        was_forbidden=row.problem == FORBIDDEN_ERROR,
+    )

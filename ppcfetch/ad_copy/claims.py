@@ -1,0 +1,149 @@
+"""Reconcile stored moves with what the rules detect after they have changed.
+
+A *move* is a change in ads' text, such as a price cut, and a *claim* is a move stored by earlier
+rules. `postgres.rules_upgrade` corrects, keeps or withdraws each claim. A correction reuses the
+claim's event, so users are not notified again. A `Sighting` is a phrase in one version of an ad.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from ppcfetch.ad_copy.findings import DatedMove, MoveLog, build_move
+from ppcfetch.ad_copy.history import AdVersion, PhraseHistory, Sighting
+from ppcfetch.ad_copy.judging import MoveDetector
+from ppcfetch.ad_copy.moves import CONFIRMED_KINDS
+from ppcfetch.ad_copy.offer_keys import variant_hash
+from ppcfetch.days import RECENT_PERIOD
+from ppcfetch.news_kinds import MoveKind
+
+
+class StoredClaim(NamedTuple):
+    """A move stored by earlier rules. Its phrase IDs are obsolete, so it carries the texts."""
+
+    finding: DatedMove
+    text: str
+    old_text: str | None
+
+
+def correct_claims(
+    history: PhraseHistory, found: Iterable[DatedMove], claims: Iterable[StoredClaim]
+) -> list[tuple[DatedMove, int | None]]:
+    """Pair each move in `found` that corrects a claim with the ID of that claim's event.
+
+    A move corrects a claim about the same text in the same ad, at most a week apart.
+    """
+    claims_by_text: defaultdict[tuple[str, str, str], list[StoredClaim]] = defaultdict(list)
+    # Endings, which have `away_since` (the last day shown), are left to `ClaimReview`.
+    for claim in (claim for claim in claims if not claim.finding.away_since):
+        for creative in claim.finding.creative_ids:
+            claims_by_text[claim.finding.advertiser_id, creative, claim.text].append(claim)
+    by_event_id: dict[int | None, DatedMove] = {}
+    # Each claim is matched once, so major moves choose first, and changes before launches.
+    for event in (
+        sorted(found, key=lambda event: (event.move.is_minor, not event.move.old_topic))
+        if claims_by_text
+        else ()
+    ):
+        move = event.move
+        # Look for claims about the quoted ad, or about any other ad with the same phrase.
+        ad_texts = [
+            (event.advertiser_id, event.creative_ids[0], history.phrases[move.phrase_id].text)
+        ]
+        # A change of amount must match in words and amount; other moves only in meaning (`topic`).
+        is_change = move.old_topic and move.wording
+        key = variant_hash(history.phrases[move.phrase_id]) if is_change else move.topic
+        ad_texts += ((*version.ad, phrase.text) for version, phrase in history.sightings[key])
+        candidates = (claim for key in ad_texts for claim in claims_by_text.get(key, ()))
+        unmatched = [claim for claim in candidates if claim.finding.event_id not in by_event_id]
+        nearest = min(unmatched, key=lambda claim: abs(claim.finding.day - event.day), default=None)
+        if nearest and abs(nearest.finding.day - event.day) <= RECENT_PERIOD:
+            by_event_id[nearest.finding.event_id] = event
+            _copy_observations(history, event, nearest)
+    return [(event, event_id) for event_id, event in by_event_id.items()]
+
+
+def _copy_observations(history: PhraseHistory, event: DatedMove, claim: StoredClaim) -> None:
+    """Copy from a claim what could only be observed at the time, such as a pause of its ads."""
+    move, stored = event.move, claim.finding.move
+    move = replace(
+        move, is_inferred=stored.is_inferred, is_earliest=move.is_earliest and stored.is_inferred
+    )
+    if move.old_phrase_id and history.phrases[move.old_phrase_id].text == claim.old_text:
+        has_paused = stored.follows_pause or stored.kind in CONFIRMED_KINDS.values()
+        move = replace(move, follows_pause=move.follows_pause or has_paused)
+    event.move = move
+
+
+class ClaimReview:
+    """Decides whether to keep the claims that the current rules have not detected again."""
+
+    def __init__(self, judge: MoveDetector, history: PhraseHistory, found: MoveLog) -> None:
+        self._judge, self._history, self._moves = judge, history, found
+
+    def uphold(self, claim: StoredClaim, versions: Sequence[AdVersion]) -> DatedMove | None:
+        """Return a claim's move with current phrase IDs, or None if it is no longer valid.
+
+        `versions` are those of the claim's ads. Ad dates do not show past pauses, so an ending
+        before a pause, and the relaunch or return after it, cannot be detected again.
+        """
+        stored = claim.finding
+        until_then = [version for version in versions if version.first_day <= stored.day]
+        new = self._last_sighting(until_then, stored.creative_ids, claim.text)
+        if new is None:
+            return None
+        if stored.away_since:
+            confirmed = self._confirm_ending(stored, new)
+        elif stored.move.kind is MoveKind.NEW_OFFER:
+            confirmed = self._confirm_relaunch(stored, new)
+        else:
+            old = self._last_sighting(until_then, [stored.old_creative_id], claim.old_text)
+            confirmed = self._confirm_return(stored, new, old) if old else None
+        if confirmed is None:
+            return None
+        _copy_observations(self._history, confirmed, claim)
+        return self._moves.note(
+            replace(stored, move=replace(confirmed.move, share=stored.move.share))
+        )
+
+    def _confirm_ending(self, stored: DatedMove, last: Sighting) -> DatedMove | None:
+        """Confirm an ending, unless other ads kept the phrase or the end is already recorded."""
+        topic, since = last.phrase.topic, stored.away_since or stored.day
+        sample, end = self._history.sample(topic), self._moves.ended.get(topic)
+        final = [
+            sighting for sighting in sample if sighting.version.creative_id in stored.creative_ids
+        ]
+        others = (sighting.version for sighting in sample if sighting not in final)
+        was_shown = any(ad.first_day < stored.day and ad.last_day > since for ad in others)
+        if was_shown or (end and abs(end.day - stored.day) < RECENT_PERIOD):
+            return None
+        kind = self._judge.kind_of_ending(topic, final or [last])
+        if kind and last.phrase.is_offer and stored.move.kind is not MoveKind.PHRASE_ENDED:
+            kind = stored.move.kind  # The ads may have been edited since.
+        return build_move(kind, stored.day, [last]) if kind else None
+
+    def _confirm_relaunch(self, stored: DatedMove, new: Sighting) -> DatedMove | None:
+        """Confirm an offer's launch if the same offer had ended before it."""
+        end = self._moves.ended.get(new.phrase.topic)
+        if end is None or end.move.kind is not MoveKind.OFFER_ENDED or end.day > stored.day:
+            return None
+        return build_move(MoveKind.NEW_OFFER, stored.day, [new], size=stored.move.size)
+
+    def _confirm_return(self, stored: DatedMove, new: Sighting, old: Sighting) -> DatedMove | None:
+        """Confirm a change of amount that an older ad made by resuming."""
+        is_resumed = new.version.first_day < stored.day
+        is_change = is_resumed and new.phrase.terms and old.phrase.terms
+        return self._judge.offers.change_between(new, old, stored.day) if is_change else None
+
+    def _last_sighting(
+        self, versions: Sequence[AdVersion], creatives: Sequence[str | None], text: str | None
+    ) -> Sighting | None:
+        sightings = (
+            Sighting(version, phrase)
+            for version in versions
+            if version.creative_id in creatives
+            for phrase in self._history.topics_in(version).values()
+            if phrase.text == text
+        )
+        return max(sightings, key=lambda sighting: sighting.version.first_day, default=None)

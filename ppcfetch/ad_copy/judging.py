@@ -1,0 +1,354 @@
+"""Detect *moves* in a domain's ads: phrases and offers that appear, change or end.
+
+`postgres.moves` feeds `MoveDetector` with *versions* (an ad's text over a range of days). A
+*sighting* is one phrase in a version, and phrases with the same meaning or amounts share a *topic*.
+Moves are revised as more ads are read: "now also advertises" becomes a cut, or an OCR result is
+confirmed.
+
+The history may be partial. The rules only need the latest sightings of the topics in question, and
+of the phrases that share a search key with them.
+"""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
+from datetime import date, timedelta
+from functools import cached_property
+from itertools import groupby
+
+from ppcfetch.ad_copy.findings import DatedMove, MoveLog, build_move
+from ppcfetch.ad_copy.history import (
+    AdVersion,
+    PhraseHistory,
+    Sighting,
+    best_phrase,
+    is_certain,
+    last_seen,
+)
+from ppcfetch.ad_copy.launches import day_of_end, is_unnamed_perk
+from ppcfetch.ad_copy.messages import is_rewording, is_worth_reading
+from ppcfetch.ad_copy.misreadings import without_misread_repeats
+from ppcfetch.ad_copy.moves import ENDINGS, REPLACEMENT_GRACE
+from ppcfetch.ad_copy.offer_keys import benefit_hashes, variant_hash
+from ppcfetch.ad_copy.offer_moves import OfferMoveDetector
+from ppcfetch.ad_copy.phrase import Phrase, numberless_key, terms_of
+from ppcfetch.ad_copy.phrasebook import Phrasebook
+from ppcfetch.ad_copy.shares import mark_single_day, widen_share, widen_share_by_old_ads
+from ppcfetch.ad_copy.slots import find_families
+from ppcfetch.ad_copy.splitting import Place, ends_in_ellipsis
+from ppcfetch.days import RECENT_PERIOD
+from ppcfetch.news_kinds import MoveKind
+
+_NEW_PHRASE_KINDS = frozenset({MoveKind.NEW_PHRASE, MoveKind.RARE_PHRASE, MoveKind.VARIANT})
+
+
+class MoveDetector:
+    """Detects and revises moves, adding to a domain's history and its list of moves."""
+
+    def __init__(self, history: PhraseHistory, found: MoveLog, first_day: date) -> None:
+        """Moves before `first_day` are not reported."""
+        self._history, self._moves, self._first_day = history, found, first_day
+        self.offers = OfferMoveDetector(history, found)
+        self._as_stored = {event.event_id: replace(event) for event in found.every}
+        self._by_numberless_key: dict[str, Sighting] = {}
+        self._known_words: set[str] = set()
+        self._newly_shown: defaultdict[int, list[Sighting]] = defaultdict(list)
+        """The sightings in ads that did not show their topic before."""
+        sightings = (seen for topic in history.topics for seen in history.sightings[topic])
+        self._index_words(sorted(sightings, key=lambda sighting: sighting.version.first_day))
+
+    def judge(self, versions: Iterable[AdVersion], *, is_inferred: bool) -> list[DatedMove]:
+        """Add ad versions to the history, day by day, and return the moves that they show.
+
+        `is_inferred` means that the moves were not observed, but follow from the ads' dates.
+        """
+        history, moves = self._history, list[DatedMove]()
+        in_order = sorted(versions, key=lambda version: version.first_day)
+        quote_offers(history.phrases, in_order)
+        for day, group in groupby(in_order, key=lambda version: version.first_day):
+            # The earliest ads that the archive still lists were not the first to say their words.
+            is_earliest = is_inferred and day <= history.first_day
+            day_versions = list(group)
+            edited = {topic for ad in day_versions if ad.is_edit for topic in history.topics_in(ad)}
+            for event in self._detect_day(day, day_versions):
+                if is_earliest and event.move.kind is MoveKind.NEW_PHRASE:
+                    event.move = replace(event.move, kind=MoveKind.RARE_PHRASE)
+                if is_earliest and event.move.kind is MoveKind.NEW_OFFER:
+                    ads_before = history.count_ads("", day - timedelta(days=1))
+                    event.move = replace(event.move, is_earliest=not ads_before)
+                is_edited = event.move.topic in edited
+                event.move = replace(event.move, is_inferred=is_inferred and not is_edited)
+                moves.append(self._moves.note(event))
+        return moves
+
+    def find_endings(
+        self, unshown: timedelta, topics: Collection[int] | None = None
+    ) -> list[DatedMove]:
+        """Record and return the endings of offers and headline parts absent for `unshown`."""
+        history, endings = self._history, []
+        for topic in sorted(history.topics if topics is None else topics):
+            sample = history.sample(topic)
+            if not sample:
+                continue
+            last, end = last_seen(sample), self._moves.ended.get(topic)
+            day = max(last + unshown, day_of_end(sample) if sample[0].phrase.terms else last)
+            is_reported = end is not None and (end.away_since or end.day) >= last
+            if self._first_day <= day <= history.today and not is_reported:
+                sightings = history.sightings[topic]
+                final = [seen for seen in sightings if seen.version.last_day > last - unshown]
+                if kind := self.kind_of_ending(topic, final):
+                    event = build_move(kind, day, final)
+                    event.away_since = last
+                    self._update_ad_count(event, final, final)
+                    endings.append(self._moves.note(event))
+        return endings
+
+    def revise(self, topics: Collection[int] | None = None) -> list[DatedMove]:
+        """Update the moves from the history, and return the stored moves that changed.
+
+        If `topics` is given, stored moves about other topics are skipped.
+        """
+        offer_moves = []
+        for event in self._moves.every:
+            move = event.move
+            is_concerned = topics is None or move.topic in topics or move.old_topic in topics
+            if event.event_id and not is_concerned:
+                continue
+            if event.event_id and move.kind in {MoveKind.NEW_PHRASE, MoveKind.NEW_OFFER}:
+                self._backdate_launch(event)
+            is_recent = event.event_id is None or event.day >= self._history.today - RECENT_PERIOD
+            if is_recent and move.kind not in ENDINGS:
+                self._revise_move(event)
+            # Only an offer's launch, spread or change has a level. Later ads may confirm it.
+            if move.level:
+                self.offers.settle(event)
+                offer_moves.append(event)
+            mark_single_day(self._history, event)
+        if offer_moves:
+            widen_share_by_old_ads(self._history, *offer_moves)
+        self._newly_shown.clear()
+        stored = (event for event in self._moves.every if event.event_id)
+        return [event for event in stored if event != self._as_stored.get(event.event_id)]
+
+    def kind_of_ending(self, topic: int, final: list[Sighting]) -> MoveKind | None:
+        """Classify a topic's ending from its last sightings; None if it is not reported."""
+        # `began` is the move that introduced the topic. A replaced or misread phrase has no ending.
+        began, phrase = self._moves.began.get(topic), best_phrase(final)
+        since = max(began.day if began else date.min, last_seen(final) - REPLACEMENT_GRACE)
+        is_replaced = topic in self._moves.replaced_on and self._moves.replaced_on[topic] >= since
+        if is_replaced or self._moves.is_suspect(topic):
+            return None
+        has_stopped = all(seen.version.is_current for seen in final)
+        is_sure = is_certain(self._history.sample(topic))
+        if phrase.terms and (is_unnamed_perk(phrase) or self.offers.runs_for_others(phrase)):
+            return None
+        if phrase.is_offer and not began and self._is_duplicate_ending(phrase, last_seen(final)):
+            return None
+        if phrase.is_offer:
+            # Say "ended" only if the text is certain and its ads stopped, or several dropped it.
+            # Otherwise, and for a minor sale, say only that the offer is no longer seen.
+            is_clear = is_sure and (has_stopped or len({seen.version.ad for seen in final}) > 1)
+            if phrase.is_sale and (
+                began.move.is_minor if began else phrase.place is not Place.HEADLINE
+            ):
+                is_clear = False
+            return MoveKind.OFFER_ENDED if is_clear else MoveKind.OFFER_UNSEEN
+        is_headline = phrase.place is Place.HEADLINE and not ends_in_ellipsis(phrase.text)
+        return MoveKind.PHRASE_ENDED if is_headline and has_stopped else None
+
+    def _is_duplicate_ending(self, offer: Phrase, last_day: date) -> bool:
+        """Return whether the same amounts end that day in other words, reported instead."""
+        benefits = benefit_hashes(offer)
+        return any(
+            other.is_offer and other.topic in self._moves.began
+            for version, other in self._history.sample(benefits[0], offer.advertiser_id)
+            if version.last_day == last_day and benefit_hashes(other) == benefits
+        )
+
+    def _detect_day(self, day: date, versions: Sequence[AdVersion]) -> list[DatedMove]:
+        """Add the versions that began on one day; return moves of offers, then other phrases."""
+        history = self._history
+        shown: defaultdict[int, list[Sighting]] = defaultdict(list)
+        for version in versions:
+            for phrase in dict.fromkeys(
+                [*history.topics_in(version).values(), *history.offers_in(version)]
+            ):
+                shown[phrase.topic].append(Sighting(version, phrase))
+        # Look up what was known before this day, while the history still lacks the day's versions.
+        offers = [
+            group for group in shown.values() if group[0].phrase.terms and day >= self._first_day
+        ]
+        earlier = {group[0].phrase.topic: history.related(group) for group in offers}
+        new_phrases = [
+            group
+            for topic, group in shown.items()
+            if day >= self._first_day and topic not in earlier and not history.sample(topic)
+        ]
+        previous = {version.ad: history.latest.get(version.ad) for version in versions}
+        for version in versions:
+            self._add_version(version)
+        day_moves: list[DatedMove] = []
+        done_topics = set[int]()
+        # "20% Off Boots From $50" comes first, so that "20% Off" is not a second launch.
+        for group in sorted(offers, key=_completeness, reverse=True):
+            topic = group[0].phrase.topic
+            same_day = [
+                seen for seen in history.related(group[:1]) if seen.phrase.topic in done_topics
+            ]
+            replaced = {old for seen in group if (old := previous[seen.version.ad])}
+            moves = self.offers.judge(day, group, earlier[topic] + same_day, replaced)
+            day_moves += without_misread_repeats(history, self._moves, moves)
+            done_topics.add(topic)
+        # Flag likely OCR errors, then group the moves that belong in one row of news.
+        self.offers.doubt(day_moves)
+        self.offers.gather(day_moves)
+        reported_ads = {
+            ad
+            for topic in {event.move.topic for event in day_moves}
+            for ad in _ads_of(shown[topic])
+        }
+        # A new phrase is minor if the moves above already quote it, or cover all its ads.
+        major = (
+            history.phrases[event.move.phrase_id] for event in day_moves if not event.move.is_minor
+        )
+        quoted = {(phrase.advertiser_id, phrase.headline) for phrase in major}
+        for group in sorted(new_phrases, key=_prominence):
+            is_quoted = all((phrase.advertiser_id, phrase.text) in quoted for _, phrase in group)
+            day_moves.append(
+                self._classify_phrase(
+                    day, group, is_reported=is_quoted or _ads_of(group) <= reported_ads
+                )
+            )
+            if not day_moves[-1].move.is_minor:
+                reported_ads |= _ads_of(group)
+        self._index_words(sighting for group in shown.values() for sighting in group)
+        return day_moves
+
+    def _add_version(self, version: AdVersion) -> None:
+        history = self._history
+        previous_topics = history.topics_in(history.latest.get(version.ad))
+        for topic, phrase in history.topics_in(version).items():
+            if topic not in previous_topics:
+                self._newly_shown[topic].append(Sighting(version, phrase))
+        history.add(version)
+
+    def _classify_phrase(self, day: date, shown: list[Sighting], *, is_reported: bool) -> DatedMove:
+        """Return a new phrase's move, which is minor if its ads are already reported."""
+        phrase = best_phrase(shown)
+        if old := self._by_numberless_key.get(numberless_key(phrase)):
+            return build_move(MoveKind.PHRASE_CHANGED, day, shown).replacing(old)
+        if is_rewording(phrase, self._known_words):
+            return build_move(MoveKind.VARIANT, day, shown)
+        is_major = not is_reported and is_worth_reading(self._history, shown, self._known_words)
+        return build_move(MoveKind.NEW_PHRASE if is_major else MoveKind.RARE_PHRASE, day, shown)
+
+    def _backdate_launch(self, launch: DatedMove) -> None:
+        """Backdate and demote a launch if a newly read ad had the phrase over a week earlier."""
+        days = [
+            sighting.version.first_day
+            for sighting in self._newly_shown[launch.move.topic]
+            if sighting.phrase.advertiser_id == launch.advertiser_id
+            and sighting.version.first_day < launch.day - RECENT_PERIOD
+            and sighting.version.last_day >= launch.day - RECENT_PERIOD
+        ]
+        if days:
+            launch.day = min(days)
+            launch.move = replace(launch.move, kind=MoveKind.RARE_PHRASE, is_inferred=True)
+
+    def _revise_move(self, event: DatedMove) -> None:
+        """Recount a move's ads, and update its kind, family or doubt from the new sightings."""
+        move, history, old_count = event.move, self._history, event.ads
+
+        def showing(sightings: Iterable[Sighting]) -> list[Sighting]:
+            current = (seen for seen in sightings if seen.version.last_day >= event.day)
+            return [seen for seen in current if not variant or variant_hash(seen.phrase) == variant]
+
+        # A change is about one wording of an offer, and a launch about all.
+        variant = move.old_topic and move.wording and variant_hash(history.phrases[move.phrase_id])
+        shown = showing(history.sightings[variant or move.topic])
+        self._update_ad_count(
+            event, showing(self._newly_shown[move.topic]) if event.event_id else shown, shown
+        )
+        if move.old_topic and not variant:
+            event.is_doubted = not all(
+                is_certain(history.sample(topic)) for topic in (move.topic, move.old_topic)
+            )
+        elif move.kind in _NEW_PHRASE_KINDS and not history.phrases[move.phrase_id].terms:
+            # Demote a phrase that follows an older template; promote a rare one that gained ads.
+            family, kind = move.family or self._families.get(move.topic), move.kind
+            if family and any(
+                sighting.version.first_day < event.day for sighting in history.sample(family)
+            ):
+                kind = MoveKind.VARIANT
+            elif kind is MoveKind.RARE_PHRASE and 0 < old_count < event.ads:
+                kind = MoveKind.NEW_PHRASE if is_worth_reading(history, shown) else kind
+            event.move = replace(event.move, kind=kind, family=family)
+
+    @cached_property
+    def _families(self) -> Mapping[int, int]:
+        """Family IDs by topic: "Sofas in Ely" and "Sofas in Leeds" share one. Stored IDs win."""
+        first_topics, began = find_families(self._history), self._moves.began
+        stored = {topic: event.move.family for topic, event in began.items() if event.move.family}
+        return {topic: stored.get(first, first) for topic, first in first_topics.items()}
+
+    def _update_ad_count(
+        self, event: DatedMove, added: list[Sighting], shown: list[Sighting]
+    ) -> None:
+        """Add ads to a stored move's count, or count a new move's ads."""
+        latest_first = sorted(added, key=lambda sighting: sighting.version.first_day, reverse=True)
+        ads = dict.fromkeys(sighting.version.ad for sighting in latest_first)
+        listed_ads = {(event.advertiser_id, creative) for creative in event.creative_ids}
+        count = event.ads + len(ads.keys() - listed_ads) if event.event_id else len(ads)
+        if count > event.ads:
+            creatives = [
+                creative for advertiser, creative in ads if advertiser == event.advertiser_id
+            ]
+            event.ads, event.creative_ids = (
+                count,
+                [*dict.fromkeys([*event.creative_ids, *creatives])],
+            )
+            widen_share(self._history, event, shown, event.day + RECENT_PERIOD)
+
+    def _index_words(self, sightings: Iterable[Sighting]) -> None:
+        """Remember the words of these phrases, so that later ads with those words are not new."""
+        latest = {sighting.phrase.id: sighting for sighting in sightings}.values()
+        for sighting in latest:
+            self._known_words.update(sighting.phrase.words)
+            if not sighting.phrase.terms:
+                self._by_numberless_key[numberless_key(sighting.phrase)] = sighting
+
+
+def quote_offers(
+    phrases: dict[int, Phrase], versions: Iterable[AdVersion], book: Phrasebook | None = None
+) -> None:
+    """Join each offer with the headline of its ad. Fills `named_ids` and adds to `phrases`."""
+    ads = {ad: [phrases[key] for key in ad.phrase_ids] for ad in versions if not ad.named_ids}
+    if ads := {
+        version: parts for version, parts in ads.items() if any(phrase.terms for phrase in parts)
+    }:
+        book = book or Phrasebook(phrases.values())
+        for version, offers in zip(ads, book.quote(list(ads.values())), strict=True):
+            version.named_ids[:] = [offer.id for offer in offers]
+            phrases.update({offer.id: offer for offer in offers})
+        phrases.update({phrase.id: phrase for phrase in book.added})
+
+
+def _completeness(shown: Sequence[Sighting]) -> tuple[bool, bool, int, bool]:
+    """Return a sort key that is higher for offers that state more."""
+    offer = shown[0].phrase
+    return (
+        offer.says_was,
+        offer.is_offer,
+        len(terms_of(offer).amounts),
+        bool(terms_of(offer).detail),
+    )
+
+
+def _ads_of(shown: Iterable[Sighting]) -> frozenset[tuple[str, str]]:
+    return frozenset(sighting.version.ad for sighting in shown)
+
+
+def _prominence(shown: Sequence[Sighting]) -> tuple[int, int]:
+    """Return a sort key: phrases in the most ads first, then by position in the ad."""
+    version, phrase = shown[0]
+    return -len(shown), version.phrase_ids.index(phrase.id)

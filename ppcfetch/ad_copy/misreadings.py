@@ -1,0 +1,86 @@
+"""Distinguish a changed amount in an ad from a digit that OCR has misread.
+
+An amount read from a single picture is *doubted* until another confirms it. One picture with "Tents
+From $30" beside ads with "Tents From $80" yields only `PERHAPS_CHANGED`; a second picture with $30
+has the amount evaluated again. A `Sighting` is one phrase in one version of an ad.
+"""
+
+from collections.abc import Sequence
+
+from ppcfetch.ad_copy.changes import may_be_misread
+from ppcfetch.ad_copy.findings import DatedMove, MoveLog
+from ppcfetch.ad_copy.history import PhraseHistory, Sighting, first_seen, is_certain
+from ppcfetch.ad_copy.moves import MANY
+from ppcfetch.ad_copy.phrase import terms_of
+from ppcfetch.days import ARCHIVE_LAG
+
+
+def is_misread(
+    history: PhraseHistory,
+    read: Sequence[Sighting],
+    other: Sequence[Sighting],
+    tolerance: float = 0,
+) -> bool:
+    """Return whether the amount in `read` may be an OCR error for the amount in `other`."""
+    if read[0].version.picture is None:
+        return False
+    is_other_running = any(history.is_running(sighting.version) for sighting in other)
+    is_edit = all(sighting.version.is_edit for sighting in read)
+    pictures, other_pictures = (
+        {sighting.version.picture for sighting in side} for side in (read, other)
+    )
+    # Two pictures normally confirm an amount. But against four or more pictures with the other
+    # amount (`MANY` is 3), two may well have the same OCR error.
+    is_rare = (
+        (is_other_running or is_edit)
+        and None not in pictures
+        and len(pictures) < MANY < len(other_pictures)
+    )
+    return (is_rare or not history.is_confirmed(read)) and may_be_misread(
+        terms_of(read[0].phrase),
+        terms_of(other[0].phrase),
+        tolerance=tolerance,
+        any_digit=is_other_running and is_edit and first_seen(other) < first_seen(read),
+    )
+
+
+def without_misread_repeats(
+    history: PhraseHistory, found: MoveLog, changes: Sequence[DatedMove]
+) -> list[DatedMove]:
+    """Drop a change from $239, read in one picture, beside a confirmed change from $289.
+
+    All `changes` lead to one amount. The picture's ad must have shown $289 too, since another ad
+    may be for another product.
+    """
+
+    def is_repeat(change: DatedMove) -> bool:
+        move, advertiser = change.move, change.advertiser_id
+        old_ads = history.sample(move.old_topic or 0, advertiser)
+        if not old_ads or is_certain(old_ads):
+            return False
+        others = (*changes, *found.changes_to(move.topic, advertiser, change.day - ARCHIVE_LAG))
+        topics = {
+            event.move.old_topic
+            for event in others
+            if not (event.is_doubted or event.move.is_minor)
+        }
+        shown = (seen for topic in topics if topic for seen in history.sample(topic, advertiser))
+        same_ad = (seen for seen in shown if seen.version.ad == old_ads[0].version.ad)
+        return any(is_misread(history, old_ads, [sighting]) for sighting in same_ad)
+
+    return [change for change in changes if not is_repeat(change)]
+
+
+def credibility(history: PhraseHistory, read: Sequence[Sighting]) -> tuple[bool, int, bool, int]:
+    """Return a sort key: the higher it is, the likelier OCR has read an amount correctly."""
+    offer = read[0].phrase
+    # Real prices and discounts mostly end in 0, 5 or 9.
+    has_usual_ending = all(
+        f"{term.amount.value:f}"[-1] in "059" for term in terms_of(offer).amounts
+    )
+    return (
+        history.is_confirmed(read),
+        len(history.sample(offer.topic)),
+        has_usual_ending,
+        -offer.topic,
+    )

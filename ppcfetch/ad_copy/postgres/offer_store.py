@@ -1,0 +1,280 @@
+"""Maintain the tables that list a domain's offers, such as "20% off", and when they ran.
+
+`offer_ads` has the days on which each ad showed an offer; `offer_runs` merges those over all ads.
+An offer's key is its advertiser (`payer` in the SQL) and topic ID (`number`). Triggers put an ad
+into `offer_queue` when its text versions or events change, and `store_offers` rewrites its rows.
+
+Neither table has ad text, advertiser verdicts or takedowns: `reports.offers` adds those on reading.
+"""
+
+from collections import defaultdict
+from collections.abc import Collection, Mapping, Sequence
+from datetime import date
+from typing import Any
+
+import msgspec
+from sqlalchemy import Connection, text
+
+from ppcfetch.ad_copy.moves import Move
+from ppcfetch.ad_copy.postgres.offer_runs import AdDays, OfferMove, rows_of_offer
+from ppcfetch.ad_copy.postgres.phrase_store import extend_idle_timeout, read_phrases
+from ppcfetch.ad_copy.runs import OfferRun
+from ppcfetch.days import ARCHIVE_LAG, RECENT_PERIOD, archive_day_sql
+from ppcfetch.news_kinds import MoveKind
+from ppcfetch.text.prices.benefits import Benefit, measure_terms
+from ppcfetch.text.prices.terms import Terms
+
+_MOVE_DECODER = msgspec.json.Decoder(Move)
+_Offer = tuple[str, int]
+"""An advertiser and a topic."""
+
+_DEQUEUE_ADS = text("""
+DELETE FROM offer_queue WHERE ctid = ANY(ARRAY(
+    SELECT ctid FROM offer_queue WHERE domain = :domain LIMIT :most
+))
+RETURNING advertiser_id, creative_id
+""")
+
+_QUEUE_PENDING = text("""
+INSERT INTO offer_queue
+SELECT domain, advertiser_id, creative_id FROM ad_versions
+WHERE domain = :domain AND pending IS NOT NULL AND offer_topics <> '{}'
+ON CONFLICT DO NOTHING
+""")
+
+_UPDATE_ALL_READ_ON = text("""
+UPDATE phrase_rules SET all_read_on = :today
+WHERE domain = :domain AND all_read_on IS DISTINCT FROM :today
+""")
+
+# No index serves `domain || ''`, so stale statistics cannot make each lookup scan the domain.
+# `OFFSET 0`, here and below, makes PostgreSQL run the subquery as one index lookup per row.
+_DELETE_ADS = text("""
+DELETE FROM offer_ads WHERE ctid = ANY(ARRAY(
+    SELECT stored.ctid
+    FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[])) AS asked (payer, creative)
+    CROSS JOIN LATERAL (
+        SELECT ctid FROM offer_ads
+        WHERE creative_id = creative AND advertiser_id = payer AND domain || '' = :domain OFFSET 0
+    ) stored
+))
+RETURNING advertiser_id, topic
+""")
+
+# Inserts one row per ad, offer and period; `last_day` is 'infinity' while the ad shows the offer.
+# `shown` has a row for each offer in each version of an ad's text, with the day on which the ad
+# last showed it before (`previous_day`). A gap of over a week may end a run, so `numbered` starts a
+# new `part` there. Each part becomes one row, and shorter gaps count towards `longest_pause`.
+_INSERT_ADS = text(f"""
+WITH shown AS (
+    SELECT payer, creative, version.id, topic, phrase_id, first_day, last_day, longest_pause,
+        replaced_on IS NULL AND last_day > :stopped_by AS is_shown,
+        lag(last_day) OVER (PARTITION BY payer, creative, topic ORDER BY version.id) AS previous_day
+    FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[])) AS asked (payer, creative)
+    CROSS JOIN LATERAL (
+        SELECT {archive_day_sql("first_shown")} AS began, {archive_day_sql("last_shown")} AS seen
+        FROM ads
+        WHERE domain = :domain AND advertiser_id = payer AND creative_id = creative OFFSET 0
+    ) ad
+    CROSS JOIN LATERAL (
+        SELECT * FROM ad_versions
+        WHERE domain = :domain AND advertiser_id = payer AND creative_id = creative OFFSET 0
+    ) version
+    CROSS JOIN coalesce(edited_on, began, '-infinity') AS first_day
+    CROSS JOIN greatest(first_day, least(seen, replaced_on - 1)) AS last_day
+    CROSS JOIN unnest(offer_topics, offer_phrase_ids) AS offer (topic, phrase_id)
+    WHERE seen IS NOT NULL
+), numbered AS (
+    SELECT *, count(*) FILTER (WHERE is_apart)
+        OVER (PARTITION BY payer, creative, topic ORDER BY id) AS part
+    FROM shown
+    CROSS JOIN coalesce(first_day > previous_day + {RECENT_PERIOD.days}, true) AS is_apart
+)
+INSERT INTO offer_ads (
+    domain, advertiser_id, creative_id, topic, phrase_id, first_day, last_day, previous_day,
+    longest_pause
+)
+SELECT :domain, payer, creative, topic, (array_agg(phrase_id ORDER BY id DESC))[1], min(first_day),
+    CASE WHEN bool_or(is_shown) THEN 'infinity' ELSE max(last_day) END,
+    max(previous_day) FILTER (WHERE is_apart),
+    greatest(
+        max(longest_pause),
+        max(first_day - previous_day - 1) FILTER (WHERE NOT is_apart AND isfinite(first_day))
+    )
+FROM numbered GROUP BY payer, creative, topic, part
+ON CONFLICT DO NOTHING
+RETURNING advertiser_id, topic
+""")
+
+# An offer may be in thousands of ads, so these two queries group the ads by first and by last day.
+# Python has no infinite dates: '0001-01-01' stands for an unknown start until `_INSERT_RUNS`.
+_COUNT_STARTS = text("""
+SELECT payer, number, phrase_id, last_day = 'infinity', ads, greatest(first_day, '0001-01-01'),
+    coalesce(nullif(last_day, 'infinity'), greatest(first_day, :today)), pause
+FROM unnest(CAST(:advertisers AS text[]), CAST(:topics AS integer[])) AS asked (payer, number)
+CROSS JOIN LATERAL (
+    SELECT first_day, max(last_day) AS last_day, count(*) AS ads, max(longest_pause) AS pause,
+        min(phrase_id) AS phrase_id
+    FROM offer_ads WHERE domain = :domain AND topic = number AND advertiser_id = payer
+    GROUP BY first_day
+) alike
+""")
+
+_COUNT_STOPS = text("""
+SELECT payer, number, last_day, ads
+FROM unnest(CAST(:advertisers AS text[]), CAST(:topics AS integer[])) AS asked (payer, number)
+CROSS JOIN LATERAL (
+    SELECT last_day, count(*) AS ads FROM offer_ads
+    WHERE domain = :domain AND topic = number AND advertiser_id = payer AND last_day < 'infinity'
+    GROUP BY last_day
+) alike
+""")
+
+# One row per offer and event that leads to or from it. The event's `is_doubted` (possible OCR
+# error) is also set if only the old amount is unsure. So here it only counts if a sample of 16
+# sightings of this offer all come from the same picture.
+_SELECT_MOVES = text(f"""
+SELECT payer, number, id, day, away_since, ads, read_ads, CAST(move AS text) AS move,
+    move ->> 'kind' = '{MoveKind.PERHAPS_CHANGED}' OR is_doubted AND (
+        SELECT count(picture) = count(*) AND count(DISTINCT picture) = 1 FROM (
+            SELECT (SELECT picture FROM ad_versions WHERE id = version_id) FROM sightings
+            WHERE domain = :domain AND topic = number AND advertiser_id = payer LIMIT 16
+        ) sample
+    ) AS is_doubted
+FROM unnest(CAST(:advertisers AS text[]), CAST(:topics AS integer[])) AS asked (payer, number)
+CROSS JOIN LATERAL (
+    SELECT * FROM events WHERE domain || '' = :domain AND CAST(move ->> 'topic' AS integer) = number
+    UNION ALL
+    SELECT * FROM events
+    WHERE domain || '' = :domain AND CAST(move ->> 'old_topic' AS integer) = number
+    OFFSET 0
+) events
+WHERE advertiser_id = payer AND NOT is_withdrawn
+""")
+
+_DELETE_RUNS = text("""
+DELETE FROM offer_runs WHERE ctid = ANY(ARRAY(
+    SELECT stored.ctid
+    FROM unnest(CAST(:advertisers AS text[]), CAST(:topics AS integer[])) AS asked (payer, number)
+    CROSS JOIN LATERAL (
+        SELECT ctid FROM offer_runs
+        WHERE domain = :domain AND topic = number AND advertiser_id = payer OFFSET 0
+    ) stored
+))
+""")
+
+_INSERT_RUNS = text("""
+INSERT INTO offer_runs (
+    domain, advertiser_id, topic, first_day, last_day, ends_on, is_replaced, is_doubted, is_offer,
+    benefit, cost, unit, days, started, stopped, move_days, moves, ending, changed_on, last_ads
+)
+SELECT :domain, advertiser_id, topic, coalesce(nullif(first_day, '0001-01-01'), '-infinity'),
+    coalesce(last_day, 'infinity'), coalesce(ends_on, 'infinity'), is_replaced, is_doubted,
+    is_offer, benefit, cost, unit, days, started, stopped, move_days, moves, ending, changed_on,
+    last_ads
+FROM jsonb_populate_recordset(NULL::offer_runs, CAST(:rows AS jsonb))
+""")
+
+# Sets `steady_from`: the day since which a run has been its topic's only run, with the same ads and
+# no further event. It is 'infinity' for every other run. `runs` has the rows whose value changes,
+# and the UPDATE looks up each new value by row address (`ctid`) in a JSON object.
+_UPDATE_STEADY_FROM = text("""
+WITH runs AS MATERIALIZED (
+    SELECT own.* FROM unnest(CAST(:topics AS integer[])) AS number
+    CROSS JOIN LATERAL (
+        SELECT ctid AS place, steady_from AS noted, CASE
+            WHEN isfinite(ends_on) OR changed_on IS NOT NULL THEN 'infinity'
+            WHEN count(*) FILTER (WHERE NOT isfinite(ends_on)) OVER () > 1 THEN 'infinity'
+            ELSE greatest(
+                days[cardinality(days)], move_days[cardinality(move_days)],
+                max(ends_on) FILTER (WHERE isfinite(ends_on)) OVER ()
+            )
+        END AS day
+        FROM offer_runs WHERE domain = :domain AND topic = number
+    ) own
+    WHERE day <> noted
+)
+UPDATE offer_runs SET steady_from = CAST(
+    (SELECT jsonb_object_agg(place, day) FROM runs) ->> CAST(ctid AS text) AS date
+)
+WHERE ctid = ANY(ARRAY(SELECT place FROM runs))
+""")
+
+
+def store_offers(connection: Connection, domain: str, today: date, most: int) -> bool:
+    """Rewrite the offers of up to `most` queued ads; return whether the queue is drained.
+
+    `today` is the day when the domain was last fetched. Its row of `event_queue` must be locked.
+    """
+    queued = connection.execute(_DEQUEUE_ADS, {"domain": domain, "most": most}).all()
+    if not queued:
+        return True
+    advertisers, creatives = map(list, zip(*queued, strict=True))
+    ads = {"domain": domain, "advertisers": advertisers, "creatives": creatives}
+    before = connection.execute(_DELETE_ADS, ads).all()
+    after = connection.execute(_INSERT_ADS, {**ads, "stopped_by": today - ARCHIVE_LAG}).all()
+    if offers := {(row.advertiser_id, row.topic) for row in (*before, *after)}:
+        _store_runs(connection, domain, today, sorted(offers))
+    return len(queued) < most
+
+
+def queue_unjudged_ads(connection: Connection, domain: str) -> None:
+    """Queue the ads that still await evaluation, since nothing else notices when they stop."""
+    connection.execute(_QUEUE_PENDING, {"domain": domain})
+
+
+def note_all_read(connection: Connection, domain: str, today: date) -> None:
+    """Record that all ads are read, so that runs which were over by `today` count as ended."""
+    connection.execute(_UPDATE_ALL_READ_ON, {"domain": domain, "today": today})
+
+
+def _store_runs(
+    connection: Connection, domain: str, today: date, offers: Collection[_Offer]
+) -> None:
+    advertisers, topics = map(list, zip(*offers, strict=True))
+    parameters = {"domain": domain, "today": today, "advertisers": advertisers, "topics": topics}
+    extend_idle_timeout(connection, len(offers))
+    days, phrase_ids = defaultdict[_Offer, list[AdDays]](list), {}
+    for advertiser, topic, phrase_id, is_shown, ads, *run in connection.execute(
+        _COUNT_STARTS, parameters
+    ):
+        days[advertiser, topic].append(AdDays(OfferRun(*run), is_shown, ads))
+        phrase_ids[advertiser, topic] = phrase_id
+    stops = defaultdict[_Offer, dict[date, int]](dict)
+    for advertiser, topic, last_day, ads in connection.execute(_COUNT_STOPS, parameters):
+        stops[advertiser, topic][last_day] = ads
+    phrases = read_phrases(connection, domain, set(phrase_ids.values()))
+    moves = _read_moves(connection, parameters)
+    rows = [
+        {"advertiser_id": advertiser, "topic": topic, "is_offer": phrase.is_offer}
+        | _benefit_columns(phrase.terms)
+        | msgspec.to_builtins(row)
+        for (advertiser, topic), ad_days in days.items()
+        # New rules delete the old phrases, while some ads may still wait in the queue.
+        if (phrase := phrases.get(phrase_ids[advertiser, topic]))
+        for row in rows_of_offer(
+            topic, ad_days, stops[advertiser, topic], moves.get((advertiser, topic), ())
+        )
+    ]
+    connection.execute(_DELETE_RUNS, parameters)
+    connection.execute(_INSERT_RUNS, {"domain": domain, "rows": msgspec.json.encode(rows).decode()})
+    connection.execute(_UPDATE_STEADY_FROM, {"domain": domain, "topics": list(set(topics))})
+
+
+def _benefit_columns(terms: Terms | None) -> dict[str, Any]:
+    benefit, value, unit, _written = measure_terms(terms)
+    # Negate discounts and trial lengths, so that a lower cost is always the better offer.
+    cost = -value if value and benefit is not Benefit.PRICE else value
+    return {"benefit": benefit, "cost": cost, "unit": unit}
+
+
+def _read_moves(
+    connection: Connection, parameters: Mapping[str, Any]
+) -> Mapping[_Offer, Sequence[OfferMove]]:
+    moves_by_offer = defaultdict(list)
+    for row in connection.execute(_SELECT_MOVES, parameters):
+        move = _MOVE_DECODER.decode(row.move)
+        moves_by_offer[row.payer, row.number].append(
+            OfferMove(row.id, row.day, move, row.away_since, row.is_doubted, row.ads, row.read_ads)
+        )
+    return moves_by_offer

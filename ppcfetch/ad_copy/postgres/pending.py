@@ -1,0 +1,218 @@
+"""Decide which stored ad texts can now be evaluated for *moves*, such as price cuts.
+
+A *check* (an update of a domain's ads, `fetch` in names) may find a new ad with "20% off". That is
+only news if no older active ad says so too, but OCR may take hours to read those. So the new text,
+a row of `ad_versions`, waits for them. Pictures that were pruned unread are not waited for.
+
+Until a version is evaluated, its column `pending` says how to report its moves:
+
+- `news`: a check saw the ad begin or change.
+- `first`: the ad began in the week before the domain's first check. Only major offers are news.
+- `past`: the moves are inferred from the ads' dates, and are not news.
+- `inherited`: a release before 0.5 may have reported the ad, so its moves are backdated.
+- `corrected`: better OCR has corrected the text, which is not a move.
+"""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from datetime import date, datetime, timedelta
+from typing import Any, NamedTuple
+
+from sqlalchemy import Connection, Row, text
+
+from ppcfetch.ad_copy.postgres.older_ads import (
+    NewAds,
+    awaits_rereading,
+    read_ready_domains,
+)
+from ppcfetch.catalogue.figures import new_ad_cutoff
+from ppcfetch.days import archive_day, archive_day_sql
+
+OCR_RETRY_TIMEOUT = timedelta(days=7)
+"""How long versions wait for OCR to retry older pictures, in case the OCR worker has stopped."""
+_PAST_TIMEOUT = timedelta(days=1)
+"""How long `past` and `first` versions wait for the domain's other ads to be read."""
+INFERRED = frozenset({"past", "first"})
+"""The values of `pending` whose moves no check has seen."""
+
+# One row per `pending` value and check. `base` is the previous check, which ended at `compared`.
+_SELECT_PENDING_GROUPS = text("""
+SELECT waiting.*, own.finished_at AS found_at, base.id AS base, base.finished_at AS compared
+FROM (
+    SELECT pending, fetch_id, min(recorded_at) AS recorded_at FROM ad_versions
+    WHERE domain = :domain AND pending <> 'corrected' GROUP BY pending, fetch_id
+) waiting
+LEFT JOIN complete_checks own ON own.id = waiting.fetch_id
+LEFT JOIN LATERAL (
+    SELECT id, finished_at FROM complete_checks
+    WHERE domain = :domain AND id < waiting.fetch_id AND NOT has_recent_gap
+    ORDER BY id DESC LIMIT 1
+) base ON true
+ORDER BY pending = 'past' DESC, fetch_id, pending
+""")
+
+# `OFFSET 0`, here and below, makes PostgreSQL run the subquery as one index lookup per row.
+_SELECT_OCR_MODELS = text("""
+SELECT DISTINCT split_part(read_by, '/', 1) FROM ad_versions
+CROSS JOIN LATERAL (
+    SELECT read_by FROM ad_content
+    WHERE domain = :domain AND advertiser_id = ad_versions.advertiser_id
+        AND creative_id = ad_versions.creative_id AND read_by IS NOT NULL
+    OFFSET 0
+) said
+WHERE domain = :domain AND pending = 'news' AND fetch_id = :fetch
+""")
+
+# Ignores the ads of an unfinished check, which cannot be older than any pending version.
+_HAS_UNRECORDED = text("""
+SELECT EXISTS (
+    SELECT FROM wording_queue queued
+    CROSS JOIN LATERAL (
+        SELECT FROM ads
+        WHERE domain = :domain AND advertiser_id = queued.advertiser_id
+            AND creative_id = queued.creative_id
+            AND first_fetch_id <= (
+                SELECT max(id) FROM complete_checks WHERE domain = :domain AND NOT has_recent_gap
+            )
+        OFFSET 0
+    ) checked
+    WHERE domain = :domain
+)
+""")
+
+# Selects the versions of one `PendingGroup`. `IS NOT false` lets a NULL `only_check` match any
+# check. The `coalesce` computes a version's `is_later`, which is false if there is no `news_check`.
+_SELECT_VERSION_IDS = text(f"""
+SELECT id FROM ad_versions
+CROSS JOIN LATERAL (
+    SELECT coalesce(edited_on, {archive_day_sql("first_shown")}, '-infinity') AS day FROM ads
+    WHERE domain = :domain AND advertiser_id = ad_versions.advertiser_id
+        AND creative_id = ad_versions.creative_id
+    OFFSET 0
+) ad
+WHERE domain = :domain AND pending = :pending AND (fetch_id = :only_check) IS NOT false
+    AND coalesce(fetch_id > :news_check AND day >= :news_day, false) = :is_later
+ORDER BY day, id LIMIT :most
+""")
+
+
+class PendingGroup(NamedTuple):
+    """Pending versions whose moves are reported in the same way."""
+
+    pending: str
+    fetch_id: int
+    found_at: datetime | None = None
+    """When their check ended."""
+    news_check: int | None = None
+    news_day: date | None = None
+    is_later: bool = False
+    """Selects the `past` versions found after check `news_check` that began on or after `news_day`.
+    They are not older than the pending news, so they are evaluated after it."""
+
+
+class Readiness(NamedTuple):
+    """The groups of versions that can be evaluated now."""
+
+    groups: Sequence[PendingGroup]
+    is_all: bool
+    """Whether all active ads are read and no other version waits, so that endings are certain."""
+    read_ads: int | None = None
+    """How many of the active ads count as read, if not all."""
+
+
+def read_readiness(connection: Connection, every: NewAds, domain: Row[Any]) -> Readiness:
+    """Return the groups that are ready, in the order in which to evaluate them.
+
+    `every` has the domain's name, and cut-offs by which all its active ads count as older ads.
+    `domain` is a database row, which supplies the current time as `now`.
+    """
+    parameters = {"domain": every.domain}
+    # This mapping has an entry for the domain only if enough of its active ads are read.
+    ready_domains = read_ready_domains(connection, [every])
+    group_rows = connection.execute(_SELECT_PENDING_GROUPS, parameters).all()
+    ready = list(
+        _ready_groups(connection, group_rows, every, domain, is_all_read=bool(ready_domains))
+    )
+    # Query this last, so that all text that was counted as read is also stored as versions.
+    if not (ready or ready_domains) or has_unrecorded(connection, every.domain):
+        return Readiness((), is_all=False)
+    is_all = bool(ready_domains) and len(ready) == len(group_rows)
+    return Readiness(
+        list(_order_groups(ready, group_rows)), is_all, ready_domains.get(every.domain)
+    )
+
+
+def has_unrecorded(connection: Connection, domain: str) -> bool:
+    """Return whether the text of any checked ad still waits to be stored as a version."""
+    return bool(connection.scalar(_HAS_UNRECORDED, {"domain": domain}))
+
+
+def read_pending_ids(
+    connection: Connection, domain: str, group: PendingGroup, most: int
+) -> list[int]:
+    """Return up to `most` version IDs of a group, the earliest first."""
+    only_check = None if group.pending in {"past", "corrected"} else group.fetch_id
+    parameters = group._asdict() | {"domain": domain, "only_check": only_check, "most": most}
+    return list(connection.scalars(_SELECT_VERSION_IDS, parameters))
+
+
+def _ready_groups(
+    connection: Connection,
+    group_rows: Sequence[Row[Any]],
+    active_ads: NewAds,
+    domain_row: Row[Any],
+    *,
+    is_all_read: bool,
+) -> Iterator[Row[Any]]:
+    """Yield the ready rows: inferred ones first, then each check until one has to wait."""
+    checks = []
+    for check in (row for row in group_rows if row.pending not in INFERRED):
+        # Wait for the ads that the previous check knew, or that began too early to be new.
+        older = active_ads
+        if check.base and check.found_at:
+            older = replace(active_ads, base=check.base, start=_new_ad_cutoff(check))
+        if not (is_all_read or read_ready_domains(connection, [older])):
+            break
+        if (
+            check.pending == "news"
+            and (check.found_at or domain_row.now) > domain_row.now - OCR_RETRY_TIMEOUT
+        ):
+            models = connection.scalars(
+                _SELECT_OCR_MODELS, {"domain": active_ads.domain, "fetch": check.fetch_id}
+            )
+            if awaits_rereading(connection, active_ads.domain, models.all()):
+                break
+        checks.append(check)
+    # Inferred versions are the history that news is compared with, so a ready check frees them.
+    inferred = [row for row in group_rows if row.pending in INFERRED]
+    if (
+        checks
+        or is_all_read
+        or any(row.recorded_at <= domain_row.now - _PAST_TIMEOUT for row in inferred)
+    ):
+        yield from inferred
+    yield from checks
+
+
+def _order_groups(
+    ready: Sequence[Row[Any]], group_rows: Sequence[Row[Any]]
+) -> Iterator[PendingGroup]:
+    """Yield `past` versions as one group, then the other groups, then later `past` versions."""
+    news = [row for row in group_rows if row.pending not in INFERRED and row.base and row.found_at]
+    # One group covers the `past` versions of all checks, so this list has at most one item.
+    past = [PendingGroup("past", row.fetch_id) for row in ready if row.pending == "past"][:1]
+    if past and news:
+        day = archive_day(_new_ad_cutoff(news[0]))
+        past = [past[0]._replace(news_check=news[0].fetch_id, news_day=day)]
+    yield from past
+    yield from (
+        PendingGroup(row.pending, row.fetch_id, row.found_at)
+        for row in ready
+        if row.pending != "past"
+    )
+    if past and news and len(ready) == len(group_rows):
+        yield past[0]._replace(is_later=True)
+
+
+def _new_ad_cutoff(check: Row[Any]) -> datetime:
+    return new_ad_cutoff(min(check.compared, check.found_at))  # The clock may have been set back.

@@ -1,0 +1,197 @@
+"""Record which phrases each ad version shows, and until when, for detecting changed offers.
+
+A *version* is an ad's text over a range of days. The table `sightings` indexes versions by *topic*,
+the ID shared by equivalent phrases. A version is due for *review* when it stops or resumes, and
+again when its phrases may count as replaced or ended. After a *check* (an update of the domain's
+ads), `moves` re-examines only the topics of such versions.
+"""
+
+from collections.abc import Mapping
+from datetime import date, datetime, timedelta
+
+import msgspec
+from sqlalchemy import Connection, text
+
+from ppcfetch.ad_copy.history import AdVersion, PhraseHistory, index_keys, last_seen
+from ppcfetch.ad_copy.launches import day_of_end
+from ppcfetch.ad_copy.postgres.older_ads import FAR_FUTURE
+from ppcfetch.ad_copy.postgres.phrase_store import phrase_columns
+from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
+from ppcfetch.days import ARCHIVE_LAG, archive_day, archive_day_sql, start_of
+from ppcfetch.events.checks import PHRASE_END_AGE
+
+_LARGE_DOMAIN_ADS = 50_000
+"""With more active ads than this, few have versions, so scanning the versions is quicker."""
+_DAY = timedelta(days=1)
+
+# One row per evaluated version whose stored dates are stale. `began` and `stopped` are the ad's
+# first and last day, and `until` is the version's last day. The last two are NULL while it runs.
+# `moved` finds the ads that may have stopped or resumed. `wanted` has the versions to examine:
+# those awaiting review, all those of a large domain, and those of `moved`. `OFFSET 0` makes
+# PostgreSQL run a subquery as one index lookup per row.
+_SELECT_CHANGED_DATES = text(f"""
+WITH moved AS (
+    SELECT stopped.* FROM unnest(CAST(:formats AS smallint[])) AS asked (format)
+    CROSS JOIN LATERAL (
+        SELECT advertiser_id, creative_id FROM ads
+        WHERE format = asked.format AND domain = :domain
+            AND last_shown >= :since AND last_shown < :running_from
+        OFFSET 0
+    ) stopped
+    UNION ALL
+    SELECT advertiser_id, creative_id FROM ads WHERE domain = :domain AND resumed_after >= :dated_at
+), wanted AS (
+    SELECT * FROM ad_versions
+    WHERE domain = :domain AND review_on IS NOT NULL AND (shown_until IS NULL OR :is_after_check)
+    UNION ALL
+    SELECT * FROM ad_versions WHERE domain = :domain AND :is_every_version
+    UNION ALL
+    SELECT version.* FROM moved
+    CROSS JOIN LATERAL (
+        SELECT * FROM ad_versions
+        WHERE domain = :domain AND creative_id = moved.creative_id
+            AND advertiser_id = moved.advertiser_id
+        OFFSET 0
+    ) version
+)
+SELECT DISTINCT id, began, stopped, until FROM wanted
+CROSS JOIN LATERAL (
+    SELECT {archive_day_sql("first_shown")} AS began, {archive_day_sql("last_shown")} AS shown
+    FROM ads
+    WHERE domain = :domain AND advertiser_id = wanted.advertiser_id
+        AND creative_id = wanted.creative_id
+    OFFSET 0
+) ad
+CROSS JOIN greatest(coalesce(edited_on, began), least(shown, replaced_on - 1)) AS last_day
+CROSS JOIN LATERAL (
+    SELECT CASE WHEN shown < :ended_before THEN shown END AS stopped,
+        CASE WHEN replaced_on IS NOT NULL OR last_day <= :stopped_by THEN last_day END AS until
+) days
+WHERE pending IS NULL AND (stopped, until) IS DISTINCT FROM (ad_stopped_on, shown_until)
+""")
+
+# Copying the ad's dates saves lists from looking up stopped ads, which in time are the majority. A
+# changed last day makes a review due today. If a stopped version has resumed, the days from its old
+# last day to the previous check (`checked_before`) count as a pause.
+_UPDATE_DATES = text("""
+WITH sighted AS (UPDATE sightings SET shown_until = :until WHERE version_id = :id)
+UPDATE ad_versions SET ad_began_on = :began, ad_stopped_on = :stopped, shown_until = :until,
+    review_on = CASE WHEN shown_until IS DISTINCT FROM :until THEN :today ELSE review_on END,
+    longest_pause = greatest(longest_pause, CASE WHEN (shown_until >= :until) IS NOT true
+        THEN CAST(:checked_before AS date) - shown_until END)
+WHERE id = :id
+""")
+
+_MARK_EVALUATED = text("""
+UPDATE ad_versions SET pending = NULL, review_on = :review_on,
+    named_ids = CAST(:named_ids AS integer[]), offer_topics = CAST(:offer_topics AS integer[]),
+    offer_phrase_ids = CAST(:offer_phrase_ids AS integer[])
+WHERE id = :id
+""")
+
+_INSERT_SIGHTINGS = text("""
+INSERT INTO sightings (domain, version_id, topic, advertiser_id)
+SELECT :domain, version_id, topic, advertiser_id
+FROM jsonb_populate_recordset(NULL::sightings, CAST(:rows AS jsonb))
+""")
+
+_SELECT_DUE_REVIEWS = text("""
+SELECT id FROM ad_versions WHERE domain = :domain AND review_on <= :today AND pending IS NULL
+ORDER BY review_on LIMIT :most
+""")
+
+_SET_NEXT_REVIEW = text("UPDATE ad_versions SET review_on = :review_on WHERE id = :id")
+
+
+def update_shown_dates(
+    connection: Connection,
+    domain: str,
+    today: date,
+    since: date | None = None,
+    *,
+    active: int = 0,
+    dated_at: datetime | None = None,
+) -> None:
+    """Update the last day shown of the versions that were just evaluated or replaced.
+
+    With `since`, also cover all ads shown from that day on; `active` is the number of active ads.
+    With `dated_at`, the time of the last check so processed, skip running ads unless they resumed.
+    """
+    # Google reports late, so an ad last shown within `ARCHIVE_LAG` (3 days) may still be running.
+    running_from = start_of(today - ARCHIVE_LAG + _DAY) if dated_at else FAR_FUTURE
+    is_every_version = since is not None and active > _LARGE_DOMAIN_ADS
+    parameters = {
+        "domain": domain,
+        "formats": [] if since is None or is_every_version else sorted(FORMATS_BY_CODE),
+        "since": start_of(since or today),
+        "running_from": running_from,
+        "dated_at": dated_at,
+        "is_after_check": since is not None,
+        "is_every_version": is_every_version,
+        "stopped_by": today - ARCHIVE_LAG,
+        "ended_before": today - PHRASE_END_AGE,
+    }
+    if changed := connection.execute(_SELECT_CHANGED_DATES, parameters).mappings().all():
+        days = {"today": today, "checked_before": dated_at and archive_day(dated_at)}
+        connection.execute(_UPDATE_DATES, [{**days, **row} for row in changed])
+
+
+def mark_judged(
+    connection: Connection, domain: str, history: PhraseHistory, versions: Mapping[int, AdVersion]
+) -> None:
+    """Store the quoted offers and the sightings of versions, which are then no longer pending."""
+    rows, sightings = [], list[Mapping[str, object]]()
+    for version_id, version in versions.items():
+        topics = history.topics_in(version)
+        has_stopped = not version.is_current or version.last_day <= history.today - ARCHIVE_LAG
+        rows.append(
+            {"id": version_id, "named_ids": list(version.named_ids)}
+            | {"review_on": history.today if has_stopped else None}
+            | phrase_columns(reversed(list(topics.values())))
+        )
+        sightings += (
+            {"version_id": version_id, "topic": topic, "advertiser_id": version.advertiser_id}
+            for topic in dict(index_keys(version, history.phrases))
+        )
+    if rows:
+        connection.execute(_MARK_EVALUATED, rows)
+        connection.execute(
+            _INSERT_SIGHTINGS, {"domain": domain, "rows": msgspec.json.encode(sightings).decode()}
+        )
+        update_shown_dates(connection, domain, history.today)
+
+
+def read_due_reviews(connection: Connection, domain: str, today: date, most: int) -> list[int]:
+    """Return the IDs of up to `most` versions whose review is due."""
+    return list(
+        connection.scalars(_SELECT_DUE_REVIEWS, {"domain": domain, "today": today, "most": most})
+    )
+
+
+def mark_reviewed(
+    connection: Connection,
+    versions: Mapping[int, AdVersion],
+    today: date,
+    history: PhraseHistory | None = None,
+) -> None:
+    """Schedule each version's next review, or clear it if none is needed."""
+    rows = [
+        {"id": version_id, "review_on": _next_review(version, today, history)}
+        for version_id, version in versions.items()
+    ]
+    connection.execute(_SET_NEXT_REVIEW, rows)
+
+
+def _next_review(version: AdVersion, today: date, history: PhraseHistory | None) -> date | None:
+    """Return the next day on which a version counts as gone, or its phrases as ended."""
+    if version.is_current and version.last_day > today - ARCHIVE_LAG:
+        return None
+    days = [version.last_day + ARCHIVE_LAG + _DAY, version.last_day + PHRASE_END_AGE]
+    if history:
+        samples = (history.sample(offer.topic) for offer in history.offers_in(version))
+        days += (
+            day_of_end(sample)
+            for sample in samples
+            if sample and last_seen(sample) == version.last_day
+        )
+    return min((day for day in days if day > today), default=None)

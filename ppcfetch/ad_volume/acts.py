@@ -1,0 +1,106 @@
+"""Data types and date rules for acts, the big changes in the number of a domain's running ads.
+
+An act is a launch, new format, cutback, stop or return; cutbacks and stops are *falls*. Google's
+archive lists some ads late, so an act is only *established* (certain) days after it happened.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import date, timedelta
+from typing import NamedTuple
+
+from ppcfetch.ad_volume.thresholds import CONFIRM_DAYS, LAG_DAYS, MAX_NEWS_DAYS
+from ppcfetch.archive.ad import AdFormat
+from ppcfetch.news_kinds import Kind
+
+FALL_KINDS = frozenset({Kind.ADS_CUT_BACK, Kind.ADS_STOPPED})
+"""The kinds of act in which ads ended. In all other kinds, ads began."""
+
+
+class Contribution(NamedTuple):
+    """One advertiser's contribution to an act, as a number of ads."""
+
+    advertiser_id: str
+    ads: int
+    is_owners: bool
+    """Whether the account seems to advertise for the domain's owner, ignoring users' verdicts."""
+
+
+@dataclass(frozen=True, slots=True)
+class Act:
+    """The figures of an act, stored as JSON in its event."""
+
+    before: int
+    """The running ads on the day before the first new ads, or on the last day before a fall."""
+    after: int
+    """The running ads once those that ended with the act have dropped out, or at the last check."""
+    started: Mapping[AdFormat, int] = field(default_factory=dict, hash=False)
+    """The number of new ads, by format."""
+    days: int = 1
+    """Over how many days, from the event's day on, the ads started (or, in a cutback, ended)."""
+    absent_days: int = 0
+    """The days without any ad before a return; for a new format, the minimum days without it."""
+    established_after: int = 0
+    """The days from the event's day until it was certain."""
+    shares: Sequence[Contribution] = ()
+    """The contributions of the advertisers with the most ads in the act."""
+    new_formats: Sequence[AdFormat] = ()
+    """Which formats in `started` are new. Set only for a new format, unless all of them are new."""
+
+    def is_of_new_ads(self, ads: int) -> bool:
+        """Return whether most of the act's `ads` are new. A return may just resume old ads."""
+        return 2 * sum(self.started.values()) > ads
+
+
+class DatedAct(NamedTuple):
+    """An act with its kind and day."""
+
+    kind: Kind
+    day: int
+    """The first day of the new ads, or the last before a fall, as an index into `counts.Series`."""
+    act: Act
+
+    @property
+    def ads(self) -> int:
+        """How many ads began, ended or came back."""
+        act = self.act
+        if self.kind in FALL_KINDS or self.kind is Kind.ADS_RESUMED:
+            return abs(act.after - act.before)
+        return sum(act.started.values())
+
+
+def act_date_range(kind: Kind, day: date, act: Act) -> tuple[date, date]:
+    """Return the first and last day on which an act's ads began, or those of a fall ended."""
+    if kind in FALL_KINDS:
+        return day - timedelta(days=LAG_DAYS), day + timedelta(days=act.days - 1)
+    return day, day + timedelta(days=act.days - 1)
+
+
+def established_on(kind: Kind, day: date, act: Act) -> date:
+    """Return the day on which an act became certain.
+
+    For an act that was detected months late, return the earliest day on which it could have been.
+    """
+    wait_days = act.established_after
+    if wait_days > MAX_NEWS_DAYS:
+        wait_days = act.days - 1 + (CONFIRM_DAYS if kind in FALL_KINDS else LAG_DAYS)
+    return day + timedelta(days=wait_days)
+
+
+def effective_date(kind: Kind, day: date) -> date:
+    """Return the first day with an act's new ads, or the first day without the ads of a fall."""
+    return day + timedelta(days=kind in FALL_KINDS)
+
+
+def lead_day(kind: Kind, day: date, act: Act, tracked_from: date) -> date:
+    """Return the day that a report's period must include for the act to open that report.
+
+    That is the day on which the act was established, since earlier reports were sent without it. An
+    act from before tracking began has missed no report, and keeps its own date.
+    """
+    effective_day = effective_date(kind, day)
+    return (
+        effective_day
+        if effective_day < tracked_from
+        else max(effective_day, established_on(kind, day, act))
+    )

@@ -1,0 +1,258 @@
+"""`Activity`: a year of a domain's daily ad figures, as used by charts, reports and the API.
+
+Users see the *count* of running ads: an ad counts from its first showing until three days after its
+last. A *rare* ad (shown on under a third of its days) counts only if it still runs. Replacing all
+ads doubles the count for three days, so rules also compare *levels*, which omit those days. No page
+shows a level. A *check* is one update of the domain's ads from Google's archive.
+"""
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import date, timedelta
+from functools import cached_property
+from itertools import zip_longest
+from statistics import fmean
+from typing import NamedTuple
+
+from ppcfetch.ad_volume.thresholds import (
+    BIG_SHARE,
+    LAG_DAYS,
+    LAUNCH_GROWTH,
+    LAUNCH_PACE,
+    MIN_CHANGE_ADS,
+    MIN_KNOWN_DAYS,
+    MONTH,
+    PACE_DAYS,
+    WEEK,
+)
+from ppcfetch.archive.ad import AdFormat
+
+_MIN_DAYS_BEHIND = 2
+"""An ad that still counts has ended only if other ads were shown this many days later."""
+
+
+def is_big_difference(one: int, other: int) -> bool:
+    """Return whether two numbers of ads differ by enough to be worth reporting."""
+    return abs(one - other) >= max(MIN_CHANGE_ADS, BIG_SHARE * max(one, other))
+
+
+class Completeness(NamedTuple):
+    """Which of a domain's daily counts include all ads; see `ppcfetch.checks.lifecycle.gaps`."""
+
+    is_lower_bound: bool = False
+    """Whether the checks may have missed ads, so that every count is shown as a minimum."""
+    first_day: date = date.min
+    last_day: date = date.max
+    """No gap in the checks affects the counts from `first_day` to `last_day`."""
+
+    def covers(self, first: date, last: date) -> bool:
+        """Return whether the counts of a period are free of gaps, so that they can be compared."""
+        return self.first_day <= first and last <= self.last_day
+
+    @property
+    def was_exact(self) -> bool:
+        """Whether any check has read all running ads."""
+        return self.last_day > date.min
+
+    @property
+    def last_known_day(self) -> date:
+        """The last day before the counts fall merely because a check has missed running ads.
+
+        If no check has read all running ads, there is no such day: all days are minimums.
+        """
+        return self.last_day if self.was_exact else date.max
+
+    def knows(self, first: date, last: date) -> bool:
+        """Return whether every day of a period has a count that may be shown, if as a minimum."""
+        return self.first_day <= first and last <= self.last_known_day
+
+
+@dataclass(frozen=True)
+class Activity:
+    """A domain's running ads by day, as of its last complete check.
+
+    Every series has one number for each day from `first_day` on. Unused formats are left out.
+    """
+
+    checked_on: date
+    tracked_from: date
+    """The day of the first complete check. Earlier levels are inferred."""
+    last_shown_on: date | None
+    """The last day on which an ad still in the archive was shown; None if not within a year."""
+    running_by_format: Mapping[AdFormat, int]
+    levels: Mapping[AdFormat, Sequence[int]]
+    """The counts (not levels, despite the name) up to the day before the check."""
+    starts: Mapping[AdFormat, Sequence[int]]
+    """The ads first shown on each day, up to `checked_on`."""
+    regular: Sequence[int]
+    """The total levels without rare ads. Comparisons use this series."""
+    rare: Sequence[int] = ()
+    """The running ads that skip days and are therefore missing from `regular`."""
+    ended: Sequence[int] = ()
+    """The counted ads last shown on each day, permanently or before an observed pause."""
+    resumed: Mapping[int, int] = field(default_factory=dict)
+    """The ads shown again after a pause, by day index."""
+    removed: Mapping[int, int] = field(default_factory=dict)
+    """The running ads that a check no longer found in the archive, by day index."""
+    unseen: Mapping[int, int] = field(default_factory=dict)
+    """The removed ads that no longer count but may still have been running, by day index."""
+    completeness: Completeness = Completeness()  # noqa: RUF009 - it is immutable
+    uncounted: Sequence[int] = ()
+    """The rare ads that no longer run, and so count on no day, but may have run on each day."""
+
+    @property
+    def running_ads(self) -> int:
+        """The ads that were running on the day of the check."""
+        return sum(self.running_by_format.values())
+
+    @property
+    def first_day(self) -> date:
+        """The day with index 0. The archive drops ads that were last shown earlier."""
+        return self.checked_on - timedelta(days=len(self.regular))
+
+    @property
+    def last_day(self) -> date:
+        """The last day with a level: the check's own day is unfinished."""
+        return self.checked_on - timedelta(days=1)
+
+    @cached_property
+    def totals(self) -> Sequence[int]:
+        """The counts of all formats together."""
+        return list(map(sum, zip(*self.levels.values(), strict=True))) or [0] * len(self.regular)
+
+    @property
+    def counts(self) -> Mapping[AdFormat, Sequence[int]]:
+        """The counts of each format, including the day of the check."""
+        zeros = [0] * len(self.regular)
+        return {
+            ad_format: [
+                *self.levels.get(ad_format, zeros),
+                self.running_by_format.get(ad_format, 0),
+            ]
+            for ad_format in (*self.levels, *self.running_by_format)
+        }
+
+    def running_on(self, day: date) -> int | None:
+        """Return a day's count. Days after the last check get the count of that check.
+
+        Return None before `first_day`, and if a gap or `unseen` ads make the count too uncertain.
+        """
+        if day >= self.checked_on:
+            return self.running_ads
+        if day < self.first_day or not self.completeness.knows(day, day):
+            return None
+        ads, unseen = self.totals[self._index(day)], self.unseen.get(self._index(day), 0)
+        return None if unseen and (not ads or is_big_difference(ads + unseen, ads)) else ads
+
+    def is_undercounted(self, first: date, last: date) -> bool:
+        """Return whether the `uncounted` ads could make a big difference to a period's counts."""
+        days = self._slice(first, last)
+        if not any(uncounted := self.uncounted[days]):
+            return False
+        counted = fmean(self.totals[days])
+        return is_big_difference(round(counted), round(counted + fmean(uncounted)))
+
+    def counts_between(self, first: date, last: date) -> Sequence[int]:
+        """Return the daily counts of a period, skipping days whose count is unknown."""
+        return [ads for ads in self._daily_counts[self._slice(first, last)] if ads is not None]
+
+    def levels_between(self, first: date, last: date) -> Sequence[int]:
+        """Return the daily levels of a period, including the rare ads that still run."""
+        return self._levels_with_rare[self._slice(first, last)]
+
+    def average(self, first: date, last: date) -> float | None:
+        """Return the average count of a period, or None if too few of its days have a count.
+
+        A period without any showing has 0, although earlier ads count on its first three days.
+        """
+        if not self.completeness.knows(first, min(last, self.checked_on)):
+            return None
+        counts = self.counts_between(first, last)
+        if len(counts) < min(MIN_KNOWN_DAYS, ((last - first).days + 1) / 2):
+            return None
+        was_shown = (
+            any(self._daily_counts[self._slice(first + timedelta(days=LAG_DAYS), last)])
+            or any(self.levels_between(first, last))
+            or first <= (self.last_shown_on or date.min) <= last
+        )
+        return sum(counts) / len(counts) if was_shown else 0
+
+    def began_between(self, first: date, last: date) -> Mapping[date, int]:
+        """Return how many ads were first shown on each day of a period, omitting zeros."""
+        days = self._slice(first, last)
+        starts = zip(*(series[days] for series in self.starts.values()), strict=True)
+        return self._nonzero_by_day(map(sum, starts), days.start)
+
+    def ended_between(self, first: date, last: date) -> Mapping[date, int]:
+        """Return how many counted ads were last shown on each day of a period, omitting zeros."""
+        days = self._slice(first, last)
+        return self._nonzero_by_day(self.ended[days], days.start)
+
+    def just_ended(self, day: date) -> Mapping[date, int]:
+        """Return the ads that count on a day and are known to have ended, by their last day."""
+        # An ad is known to have ended once others were shown well after it, or the lag is over.
+        known_until = max(
+            (self.last_shown_on or self.first_day) - timedelta(days=_MIN_DAYS_BEHIND),
+            self.checked_on - timedelta(days=LAG_DAYS + 1),
+        )
+        return self.ended_between(day - timedelta(days=LAG_DAYS), min(day, known_until))
+
+    def removals(self, first: date, last: date) -> Mapping[date, int]:
+        """Return how many running ads were found to be removed in a period, by day."""
+        days = (
+            (self.first_day + timedelta(days=index), ads) for index, ads in self.removed.items()
+        )
+        return {day: ads for day, ads in days if first <= day <= last}
+
+    def big_removals(self, first: date, last: date) -> Mapping[date, int]:
+        """Return those `removals` that made a big difference to the count."""
+        return {
+            day: ads
+            for day, ads in self.removals(first, last).items()
+            if is_big_difference((remaining := self.running_on(day) or 0) + ads, remaining)
+        }
+
+    def may_be_launching(self, day: date) -> bool:
+        """Return whether a launch, not yet confirmed, may have begun on a day of the last week.
+
+        Ads must have started unusually fast since `day`, and the level must have jumped.
+        """
+        if not 0 <= (self.checked_on - day).days < WEEK:
+            return False
+        earlier_starts = self.started(day - timedelta(days=PACE_DAYS), day - timedelta(days=1))
+        weekly_average = WEEK * sum(earlier_starts.values()) / PACE_DAYS
+        is_fast = sum(self.started(day, self.checked_on).values()) >= LAUNCH_PACE * weekly_average
+        previous_peak = max(self._levels_with_rare[: self._index(day)][-MONTH:])
+        # The day of the check has no level yet, so add the ads that began on it.
+        began_today = sum(self.started(self.checked_on, self.checked_on).values())
+        return is_fast and self._levels_with_rare[-1] + began_today >= LAUNCH_GROWTH * previous_peak
+
+    def started(self, first: date, last: date) -> Mapping[AdFormat, int]:
+        """Return how many ads of each format were first shown in a period, the most first."""
+        days = self._slice(first, last)
+        counts = [(ad_format, sum(starts[days])) for ad_format, starts in self.starts.items()]
+        return {name: ads for name, ads in sorted(counts, key=lambda item: -item[1]) if ads}
+
+    @cached_property
+    def _daily_counts(self) -> Sequence[int | None]:
+        """`running_on` for each day up to the check."""
+        counts: list[int | None] = [*self.totals, self.running_ads]
+        for index in self.unseen:
+            counts[index] = self.running_on(self.first_day + timedelta(days=index))
+        return counts
+
+    @cached_property
+    def _levels_with_rare(self) -> Sequence[int]:
+        return list(map(sum, zip_longest(self.regular, self.rare, fillvalue=0)))
+
+    def _index(self, day: date) -> int:
+        return (day - self.first_day).days
+
+    def _slice(self, first: date, last: date) -> slice:
+        return slice(max(self._index(first), 0), max(self._index(last) + 1, 0))
+
+    def _nonzero_by_day(self, series: Iterable[int], start: int) -> Mapping[date, int]:
+        first = self.first_day
+        return {
+            first + timedelta(days=index): ads for index, ads in enumerate(series, start) if ads
+        }

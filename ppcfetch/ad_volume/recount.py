@@ -1,0 +1,79 @@
+"""Give an act (a launch, stop or similar change) figures that match the chart and the ad list.
+
+`rules` detects acts from levels, an internal measure, whereas pages show counts of running ads; see
+`ppcfetch.ad_volume`. `revision` also recounts the stored acts after each check, because ads that
+the archive lists late change the past. Days are indexes into `counts.Series`.
+"""
+
+from collections.abc import Mapping
+from dataclasses import replace
+from itertools import accumulate, pairwise
+
+from ppcfetch.ad_volume.acts import DatedAct
+from ppcfetch.ad_volume.counts import TODAY_INDEX, Series
+from ppcfetch.ad_volume.rules import usual_level
+from ppcfetch.ad_volume.thresholds import CUTBACK_SHARE, LAG_DAYS, MONTH, STRAY_SHARE, WEEK
+from ppcfetch.archive.ad import AdFormat
+from ppcfetch.news_kinds import Kind
+
+
+def recount(by_format: Mapping[AdFormat, Series], total: Series, found: DatedAct) -> DatedAct:
+    """Return the act with current counts, and redate a cutback. `total` sums `by_format`.
+
+    In a launch's "now runs 53 ads instead of 28", 28 is the count on the day before the launch, and
+    53 the count four days after its last ad started. A cutback compares the day of its largest drop
+    with the fourth day after its last drop. A stop gives the count on the last day with ads.
+    """
+    if not 0 < found.day <= TODAY_INDEX:
+        return found
+    if found.kind is Kind.ADS_CUT_BACK:
+        found = _dated_by_largest_drop(total, found)
+    kind, day, act = found
+    last = min(day + act.days - 1, TODAY_INDEX)
+    before, after = total.running[day], total.running[min(last + LAG_DAYS + 1, TODAY_INDEX)]
+    if kind is Kind.ADS_STOPPED:
+        return found._replace(act=replace(act, before=before, after=0))
+    if kind is Kind.ADS_CUT_BACK:
+        return found._replace(act=replace(act, before=before, after=after))
+    started = {
+        name: ads
+        for name, series in by_format.items()
+        if (ads := sum(series.began[day : last + 1]))
+    }
+    if kind is Kind.ADS_RESUMED:
+        # A rarely shown ad counts only while it runs. If the sum is 0, keep the earlier figure.
+        after = sum(started.values()) + sum(total.resumed[day : last + 1]) or act.after
+        return found._replace(act=replace(act, before=0, after=after, started=started))
+    if kind is Kind.FORMAT_NEW:
+        new_formats = sorted(act.new_formats or act.started)
+        # The linked ad list shows one format or all, so with several new formats, count all.
+        started = {
+            name: ads
+            for name, ads in started.items()
+            if len(new_formats) > 1 or name in new_formats
+        }
+        act = replace(act, new_formats=() if sorted(started) == new_formats else tuple(new_formats))
+    before = total.running[day - 1]
+    return found._replace(
+        act=replace(act, before=before, after=after, started=started or act.started)
+    )
+
+
+def _dated_by_largest_drop(total: Series, cutback: DatedAct) -> DatedAct:
+    """Redate a cutback to last from its largest daily drop to its last significant drop."""
+    levels, last = total.whole, min(cutback.day + cutback.act.days - 1, TODAY_INDEX)
+    usual = usual_level(levels, last)
+    halved = max((day for day in range(last + 1) if levels[day] > CUTBACK_SHARE * usual), default=0)
+    if not usual or not MONTH <= halved <= TODAY_INDEX - WEEK:
+        return cutback
+    # Count only lasting drops, and ignore peaks above the usual level, such as overlapping ads.
+    days = range(halved - MONTH, halved + WEEK + 1)
+    highest = list(accumulate((min(levels[day], usual) for day in reversed(days)), max))[::-1]
+    drops = {day: high - low for day, (high, low) in zip(days, pairwise(highest), strict=False)}
+    first = max(drops, key=drops.__getitem__)
+    if not drops[first]:
+        return cutback
+    end = max(halved, *(day for day, ads in drops.items() if ads >= STRAY_SHARE * drops[first]))
+    wait = cutback.act.established_after + cutback.day - first
+    act = replace(cutback.act, days=end - first + 1, established_after=wait)
+    return cutback._replace(day=first, act=act)

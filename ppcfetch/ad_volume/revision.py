@@ -1,0 +1,142 @@
+"""Revise a domain's stored acts after its ads were counted again, for `events.act_store`.
+
+An act is a launch, new format, cutback, stop or return; a *fall* is a cutback or stop. Google's
+archive lists some ads late, so ads can turn up in the days after a stored fall. Then either:
+
+- The ads ended within a week of the day that confirmed the fall. The fall moves to their end.
+- It is too early to decide. The revision waits for a later check, ten days at most.
+- The ads kept running. The fall is withdrawn, a withdrawn stop is corrected by a return, and the
+  rules may detect what happened instead, such as a cutback.
+
+Days are indexes into `counts.Series`, in which `TODAY_INDEX` is the day of the check.
+"""
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from ppcfetch.ad_volume.acts import DatedAct
+from ppcfetch.ad_volume.counts import TODAY_INDEX, Series, sum_series
+from ppcfetch.ad_volume.recount import recount
+from ppcfetch.ad_volume.rules import (
+    find_acts,
+    find_return,
+    is_false_rise,
+    is_undone,
+    stays_low,
+    usual_level,
+    with_late_ads,
+)
+from ppcfetch.ad_volume.thresholds import CONFIRM_DAYS, CUTBACK_SHARE, LAG_DAYS, SHORTEST_STOP, WEEK
+from ppcfetch.archive.ad import AdFormat
+from ppcfetch.news_kinds import Kind
+
+
+class _Revision(NamedTuple):
+    kept: Mapping[int, DatedAct]
+    """The stored acts that remain valid, with updated days and figures, by event ID."""
+    withdrawn: Collection[int]
+    new: Sequence[DatedAct]
+
+
+def revise_acts(
+    by_format: Mapping[AdFormat, Series], known: Mapping[int, DatedAct], since: int
+) -> _Revision:
+    """Revise the `known` acts, given by event ID, and detect new acts from day `since` on."""
+    total, acts = sum_series(by_format.values()), dict(known)
+    recent = {key: stored for key, stored in known.items() if stored.day + stored.act.days > since}
+    acts |= {key: with_late_ads(by_format, stored) for key, stored in recent.items()}
+    disproved = {key: fall for key, fall in recent.items() if is_undone(total, fall)}
+    if any(_is_undecided(total, fall) for fall in disproved.values()):
+        return _Revision(known, (), ())
+    # Move or withdraw each disproved fall, together with the return that had ended it.
+    withdrawn, corrections = set[int](), list[DatedAct]()
+    for key, fall in disproved.items():
+        returns = _return_after(fall, known)
+        if moved := _redate_fall(total, fall):
+            acts[key] = moved
+            acts |= {key: _with_absence_since(moved, comeback) for key, comeback in returns.items()}
+            withdrawn |= {key for key, comeback in returns.items() if comeback.day <= moved.day}
+        else:
+            withdrawn |= {key, *returns}
+            corrections += filter(None, [find_return(by_format, fall)])
+    kept = {key: recount(by_format, total, acts[key]) for key in acts if key not in withdrawn}
+    added = [*corrections, *find_acts(by_format, [*kept.values(), *corrections], since)]
+    new = (recount(by_format, total, act) for act in added)
+    return _Revision(kept, withdrawn, [act for act in new if not is_undone(total, act)])
+
+
+def find_contradicted(
+    by_format: Mapping[AdFormat, Series],
+    known: Mapping[int, DatedAct],
+    reviewed: Collection[int],
+    since: int,
+) -> Collection[int]:
+    """Return the event IDs, among `reviewed`, of the acts that the counts contradict.
+
+    An unnoticed gap in earlier checks can cause such acts. Falls from day `since` on are left to
+    `revise_acts`, together with their returns, because it may redate or correct them instead.
+    """
+    total, contradicted = sum_series(by_format.values()), set[int]()
+    ending_a_stop = {key for stop in known.values() for key in _return_after(stop, known)}
+    for key in reviewed:
+        stored = known[key]
+        if stored.day + stored.act.days <= since and is_undone(total, stored):
+            contradicted |= {key, *_return_after(stored, known)}
+        elif key not in ending_a_stop and is_false_rise(by_format, total, stored):
+            contradicted.add(key)
+    return contradicted
+
+
+def _contradicting_days(total: Series, fall: DatedAct) -> list[int]:
+    """Return the days after a fall with more ads than the fall allows, up to a lasting gap."""
+    is_stop, last = fall.kind is Kind.ADS_STOPPED, fall.day + fall.act.days - 1
+    # A stop allows no listed ad. A cutback allows half the usual ads, counting removed ones too.
+    levels = total.listed if is_stop else total.whole
+    max_level = 0 if is_stop else CUTBACK_SHARE * usual_level(levels, fall.day)
+    days = list[int]()
+    for day in range(last + 1, TODAY_INDEX + 1):
+        if levels[day] > max_level and (not days or day - days[-1] <= SHORTEST_STOP):
+            days.append(day)
+    return days
+
+
+def _confirmed_on(fall: DatedAct) -> int:
+    """Return the day on which a fall had lasted two weeks, or was first confirmed if earlier."""
+    return fall.day + min(fall.act.established_after, fall.act.days - 1 + CONFIRM_DAYS)
+
+
+def _is_undecided(total: Series, fall: DatedAct) -> bool:
+    """Return whether it is too early to revise a fall whose late-listed ads still seem to run.
+
+    Those ads may have just ended, or may be too recent to show that the fall was a cutback.
+    """
+    days = _contradicting_days(total, fall)
+    may_be_cutback = TODAY_INDEX - days[0] < WEEK + LAG_DAYS and stays_low(total.regular, fall.day)
+    return days[-1] >= TODAY_INDEX - LAG_DAYS and (
+        days[-1] <= _confirmed_on(fall) or may_be_cutback
+    )
+
+
+def _redate_fall(total: Series, fall: DatedAct) -> DatedAct | None:
+    """Move a fall to the last day of its late-listed ads; None if those ads kept running."""
+    day = _contradicting_days(total, fall)[-1]
+    if day >= TODAY_INDEX - LAG_DAYS or day > _confirmed_on(fall) + WEEK:
+        return None
+    # Keep the day of confirmation, so that the fall does not open a second report.
+    wait = fall.act.established_after + fall.day - day
+    return fall._replace(day=day, act=replace(fall.act, days=1, established_after=wait))
+
+
+def _return_after(fall: DatedAct, stored_acts: Mapping[int, DatedAct]) -> Mapping[int, DatedAct]:
+    """Return the stored act that ended a stop, by event ID. The result is empty for a cutback."""
+    return {
+        event_id: comeback
+        for event_id, comeback in stored_acts.items()
+        if (fall.kind, comeback.kind) == (Kind.ADS_STOPPED, Kind.ADS_RESUMED)
+        and comeback.day - comeback.act.absent_days - 1 == fall.day
+    }
+
+
+def _with_absence_since(stop: DatedAct, comeback: DatedAct) -> DatedAct:
+    return comeback._replace(act=replace(comeback.act, absent_days=comeback.day - stop.day - 1))

@@ -1,0 +1,354 @@
+"""Detect big changes (*acts*) in a domain's ads, such as a launch that takes it from 28 to 53 ads.
+
+Each kind of act has a `_detect_` function, which `find_acts` tries on every day. Days are indexes,
+from 0 (a year ago) to `TODAY_INDEX`. A *level* is the number of ads shown on a day, in one of these
+series:
+
+- `stored` has all ads, and `listed` those still in Google's archive.
+- `regular` is `listed` without rarely shown ads. `drawn` adds the running ads that skip days.
+- `unlisted` is like `regular`, but for ads that have left the archive. `whole` is their sum.
+
+A launch or a *fall* (cutback or stop) must show in both `regular` and `stored`, so that rare ads, a
+removed advertiser or a truncated listing cannot cause one. An act's figures are levels until
+`recount` replaces them with the counts that users see.
+"""
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from statistics import median_high, median_low
+
+from ppcfetch.ad_volume import thresholds as limits
+from ppcfetch.ad_volume.acts import FALL_KINDS, Act, DatedAct
+from ppcfetch.ad_volume.counts import TODAY_INDEX, Series, sum_series
+from ppcfetch.ad_volume.thresholds import CONFIRM_DAYS, LAG_DAYS, MONTH, WEEK
+from ppcfetch.archive.ad import AdFormat
+from ppcfetch.news_kinds import Kind
+
+
+@dataclass(frozen=True, slots=True)
+class _Year:
+    """A domain's daily series, and the acts known so far."""
+
+    by_format: Mapping[AdFormat, Series]
+    total: Series
+    known: list[DatedAct]
+
+    def between(self, first: int, last: int, *kinds: Kind) -> list[DatedAct]:
+        return [act for act in self.known if act.kind in kinds and first <= act.day <= last]
+
+
+def find_acts(
+    by_format: Mapping[AdFormat, Series], known: Sequence[DatedAct] = (), since: int = 0
+) -> list[DatedAct]:
+    """Return the confirmed acts from day `since` on that are not yet `known`, earliest first."""
+    year = _Year(by_format, sum_series(by_format.values()), list(known))
+    # Look a month further back for a stop: removed ads may have delayed its confirmation.
+    previous_month = range(max(since - MONTH, 0), max(since, 0))
+    for day in (
+        candidate for candidate in previous_month if not any(year.total.listed[candidate + 1 :])
+    ):
+        year.known.extend(filter(None, [_detect_stop(year, day)]))
+    for day in range(max(since, 0), TODAY_INDEX + 1):
+        for detect in (
+            _detect_return,
+            _detect_new_format,
+            _detect_launch,
+            _detect_stop,
+            _detect_cutback,
+        ):
+            if act := detect(year, day):
+                year.known.append(act)
+    return year.known[len(known) :]
+
+
+def with_late_ads(by_format: Mapping[AdFormat, Series], known: DatedAct) -> DatedAct:
+    """Add late-listed ads of its first week to a launch or new format. Other acts are unchanged."""
+    if known.kind not in {Kind.ADS_LAUNCHED, Kind.FORMAT_NEW} or not 0 <= known.day < TODAY_INDEX:
+        return known
+    year = _Year(by_format, sum_series(by_format.values()), [])
+    formats = known.act.started if known.kind is Kind.FORMAT_NEW else by_format
+    batch = _measure_batch(year, known.day, formats.keys() & by_format.keys())
+    if sum(batch.started.values()) <= known.ads:
+        return known
+    after = max(batch.after, known.act.after)
+    return known._replace(
+        act=replace(known.act, started=batch.started, days=batch.days, after=after)
+    )
+
+
+def is_undone(total: Series, known: DatedAct) -> bool:
+    """Return whether a known act is a fall that late-listed ads have disproved."""
+    if known.kind not in FALL_KINDS or known.day < 0:
+        return False
+    last = known.day + known.act.days - 1
+    fortnight = slice(last + 1, last + 1 + CONFIRM_DAYS)
+    if known.kind is Kind.ADS_STOPPED:
+        return any(total.listed[fortnight][: limits.SHORTEST_STOP])
+    if known.day > TODAY_INDEX - CONFIRM_DAYS:
+        return False
+    levels = total.whole
+    return median_low(levels[fortnight]) > limits.UNDONE_SHARE * usual_level(levels, known.day)
+
+
+def is_false_rise(by_format: Mapping[AdFormat, Series], total: Series, known: DatedAct) -> bool:
+    """Return whether ads that were found later disprove a known launch, new format or return.
+
+    Only ads that are still listed count against the act, and removed ads count for it. So an act
+    stays valid if the archive merely removes ads.
+    """
+    kind, day, act = known
+    if not MONTH <= day <= TODAY_INDEX:
+        return False
+    if kind is Kind.ADS_LAUNCHED:
+        pairs = ((total.regular, total.whole), (total.listed, total.stored))
+        has_grown = all(
+            _has_grown(_recent_level(before, day), max(after[day : day + WEEK]))
+            for before, after in pairs
+        )
+        return not (has_grown and _is_burst(sum(total.began[day : day + WEEK]), total, day))
+    if kind is Kind.FORMAT_NEW:
+        formats = by_format.keys() & set(act.new_formats or act.started)
+        return bool(formats) and all(
+            any(_preceding(by_format[name].listed, day, act.absent_days)) for name in formats
+        )
+    absence = _preceding(total.listed, day, act.absent_days)
+    return kind is Kind.ADS_RESUMED and bool(absence) and median_low(absence) > 0
+
+
+def baseline_start(known: DatedAct) -> int:
+    """Return the earliest day whose counts must be complete, or else they may invent the act."""
+    days = {Kind.ADS_LAUNCHED: limits.PACE_DAYS, Kind.FORMAT_NEW: limits.FORMAT_UNUSED}
+    return known.day - days.get(known.kind, 0)
+
+
+def find_return(by_format: Mapping[AdFormat, Series], fall: DatedAct) -> DatedAct | None:
+    """Detect the return that ends a stop. The result is None for a cutback."""
+    if fall.kind is not Kind.ADS_STOPPED:
+        return None
+    year = _Year(by_format, sum_series(by_format.values()), [fall])
+    return next(
+        filter(None, (_detect_return(year, day) for day in range(fall.day + 1, TODAY_INDEX + 1))),
+        None,
+    )
+
+
+def ongoing_stop(acts: Iterable[DatedAct]) -> DatedAct | None:
+    """Return the stop that no return has ended, if there is one."""
+    stops_and_returns = (act for act in acts if act.kind in {Kind.ADS_STOPPED, Kind.ADS_RESUMED})
+    latest = max(stops_and_returns, key=lambda act: (act.day, act.kind in FALL_KINDS), default=None)
+    return latest if latest and latest.kind is Kind.ADS_STOPPED else None
+
+
+def _has_grown(before: int, after: int) -> bool:
+    """Return whether a level has risen as much as a launch requires."""
+    return after >= max(limits.LAUNCH_GROWTH * before, before + limits.MIN_LAUNCH_ADS)
+
+
+def _is_burst(ads: int, total: Series, day: int) -> bool:
+    """Return whether so many ads starting in the week from `day` on are far more than usual."""
+    earlier = _preceding(total.starts, day, limits.PACE_DAYS)
+    weekly_average = WEEK * sum(earlier) / len(earlier)
+    return ads >= max(limits.MIN_LAUNCH_ADS, limits.LAUNCH_PACE * weekly_average)
+
+
+def _detect_return(year: _Year, day: int) -> DatedAct | None:
+    """Detect a return: any ad after a recorded stop, or a few ads after a month without any."""
+    total = year.total
+    if not total.listed[day]:
+        return None
+    peak = max(total.listed[day : day + WEEK])
+    if (stop := ongoing_stop(year.known)) and stop.day < day:
+        last_shown = stop.day
+    elif (
+        peak >= limits.MIN_CHANGE_ADS
+        and not any(_preceding(total.stored, day, MONTH))
+        and any(total.stored[:day])
+        and not year.between(day - MONTH, day + MONTH, Kind.ADS_RESUMED)
+    ):
+        last_shown = max(index for index in range(day) if total.stored[index])
+    else:
+        return None
+    days = total.listed.index(peak, day) - day + 1
+    started = _count_starts(year, year.by_format, day, days)
+    return DatedAct(Kind.ADS_RESUMED, day, Act(0, peak, started, days, day - last_shown - 1))
+
+
+def _detect_new_format(year: _Year, day: int) -> DatedAct | None:
+    """Detect a few ads starting within a week in a long-unused format, while other ads run."""
+    if not (year.total.starts[day] and limits.MIN_HISTORY_DAYS <= day <= TODAY_INDEX - LAG_DAYS):
+        return None
+    nearby_acts = year.between(day - MONTH, day + MONTH, Kind.FORMAT_NEW, Kind.ADS_LAUNCHED)
+    new_formats = [
+        ad_format
+        for ad_format, series in year.by_format.items()
+        if ad_format is not AdFormat.UNKNOWN
+        and not any(_preceding(series.stored, day, limits.FORMAT_UNUSED))
+        and sum(series.starts[day : day + WEEK]) >= limits.MIN_CHANGE_ADS
+        and not any(ad_format in nearby.act.started for nearby in nearby_acts)
+    ]
+    if not any(year.by_format[ad_format].starts[day] for ad_format in new_formats):
+        return None
+    act = replace(
+        _measure_batch(year, day, new_formats), absent_days=min(day, limits.FORMAT_UNUSED)
+    )
+    candidate, launch = DatedAct(Kind.FORMAT_NEW, day, act), _detect_launch(year, day)
+    is_part_of_launch = launch is not None and 2 * candidate.ads < launch.ads
+    was_advertising = _recent_level(year.total.listed, day) > 0
+    return candidate if was_advertising and not is_part_of_launch else None
+
+
+def _detect_launch(year: _Year, day: int) -> DatedAct | None:
+    """Detect a launch: unusually many ads start within a week, and the level rises with them."""
+    starts = year.total.starts
+    if not (starts[day] and MONTH <= day <= TODAY_INDEX - LAG_DAYS):
+        return None
+    # Require enough new ads, a first day with more than stray ads, and no other launch nearby.
+    week_starts = starts[day : day + WEEK]
+    if (
+        not _is_burst(sum(week_starts), year.total, day)
+        or week_starts[0] < limits.STRAY_SHARE * max(week_starts)
+        or year.between(day - limits.LAUNCH_GAP + 1, day + limits.LAUNCH_GAP - 1, Kind.ADS_LAUNCHED)
+    ):
+        return None
+    format_acts = year.between(day - WEEK, day, Kind.FORMAT_NEW)
+    if any(
+        day < other.day + other.act.days and 2 * other.ads >= sum(week_starts)
+        for other in format_acts
+    ):
+        return None  # These ads are already reported as a new format.
+    # The level must also grow beyond what nearby acts have already reported.
+    rises = year.between(day - MONTH, day + WEEK, *{act.kind for act in year.known} - FALL_KINDS)
+    reported_level = max((rise.act.after for rise in rises), default=0)
+    # The ads may just replace a similar recent batch. If so, wait for the full week's levels.
+    may_replace = 2 * max(_preceding(starts, day, limits.REPLACED_WITHIN)) >= sum(week_starts)
+    for end in range(day + (WEEK if may_replace else LAG_DAYS), min(day + WEEK, TODAY_INDEX) + 1):
+        if all(
+            _has_grown(
+                max(reported_level, _recent_level(levels, day)),
+                min(median_high(levels[day:end]), levels[end - 1]),
+            )
+            for levels in (year.total.regular, year.total.stored)
+        ):
+            return DatedAct(Kind.ADS_LAUNCHED, day, _measure_batch(year, day, year.by_format))
+    return None
+
+
+def _detect_stop(year: _Year, day: int) -> DatedAct | None:
+    """Detect a stop: no ad is shown for two weeks, after at least a few had been running."""
+    total = year.total
+    if not total.listed[day] or any(total.listed[day + 1 : day + 1 + CONFIRM_DAYS]):
+        return None
+    # An ad that has left the archive may have been the last one shown, and may be listed again.
+    week = range(day, min(day + WEEK, TODAY_INDEX))
+    last = max((index for index in week if total.unlisted[index]), default=day)
+    fortnight = slice(last + 1, last + 1 + CONFIRM_DAYS)
+    listed_level, before = (
+        _recent_level(levels, day + 1) for levels in (total.regular, total.whole)
+    )
+    max_unlisted = max(1, limits.BIG_SHARE * listed_level)
+    # No ad may have been shown in those two weeks, even if it has since left the archive.
+    if any(total.listed[fortnight]) or any(total.unlisted[fortnight]):
+        return None
+    # Too many removed ads may still run.
+    if max(total.stored[fortnight], default=0) > max_unlisted:
+        return None
+    # At most one removed ad counts among the ads that were stopped.
+    day, before = last, min(before, listed_level + 1)
+    wait_days = _days_to_confirm_fall(total, day, before)
+    if before < limits.MIN_CHANGE_ADS or day + wait_days > TODAY_INDEX:
+        return None
+    if year.between(day - CONFIRM_DAYS, TODAY_INDEX, Kind.ADS_STOPPED):
+        return None
+    return DatedAct(Kind.ADS_STOPPED, day, Act(before, 0, established_after=wait_days))
+
+
+def _detect_cutback(year: _Year, day: int) -> DatedAct | None:
+    """Detect a cutback: for two weeks, some ads still run, but at most half the usual level."""
+    total, fortnight = year.total, slice(day + 1, day + 1 + CONFIRM_DAYS)
+    if not (
+        MONTH <= day <= TODAY_INDEX - CONFIRM_DAYS
+        and all(stays_low(levels, day) for levels in (total.regular, total.stored))
+        and median_low(total.listed[fortnight])
+        and any(total.listed[fortnight][-LAG_DAYS - 1 :])
+    ):
+        return None
+    before, after = usual_level(total.regular, day), median_high(total.regular[fortnight])
+    # Date the cutback by the last day above half the usual level.
+    fell_on = max(
+        index for index in range(day + 1) if total.regular[index] > limits.CUTBACK_SHARE * before
+    )
+    wait_days = _days_to_confirm_fall(total, fell_on, before - after)
+    if (
+        fell_on + wait_days > TODAY_INDEX
+        or year.between(fell_on - limits.USUAL_DAYS, fell_on + limits.USUAL_DAYS, Kind.ADS_CUT_BACK)
+        or year.between(fell_on, day, Kind.ADS_STOPPED)
+    ):
+        return None
+    # Add the running ads that skip days to both figures.
+    rare = median_high(total.drawn[fortnight]) - after
+    act = Act(before + rare, after + rare, established_after=wait_days)
+    return DatedAct(Kind.ADS_CUT_BACK, fell_on, act)
+
+
+def stays_low(levels: Sequence[int], day: int) -> bool:
+    """Return whether the two weeks after a day are as low as a cutback requires."""
+    usual, highest = usual_level(levels, day), max(levels[day + 1 : day + 1 + CONFIRM_DAYS])
+    return highest <= min(limits.CUTBACK_SHARE * usual, usual - limits.MIN_LAUNCH_ADS)
+
+
+def _days_to_confirm_fall(total: Series, day: int, lost: int) -> int:
+    """Return how many days a fall by `lost` ads must last to be certain.
+
+    The wait is longer if the advertiser replaces about that many ads every month: it may have done
+    so again, and the archive may be late in listing the replacements.
+    """
+    length = limits.REPLACED_WITHIN
+    started = min(sum(_preceding(total.starts, end + 1, length)) for end in (day, day - length))
+    is_steady = all(_preceding(total.listed, day, limits.USUAL_DAYS))
+    return (
+        limits.MAX_DELAY_DAYS
+        if is_steady and started >= limits.REPLACED_SHARE * lost
+        else CONFIRM_DAYS
+    )
+
+
+def _measure_batch(year: _Year, day: int, formats: Iterable[AdFormat]) -> Act:
+    """Return an `Act` for the ads that start in the week from `day`, without late stragglers."""
+    formats = list(formats)
+    week = [
+        sum(_count_starts(year, formats, index, 1).values()) for index in range(day, day + WEEK)
+    ]
+    days = max(
+        length for length, ads in enumerate(week, 1) if ads >= limits.STRAY_SHARE * max(week)
+    )
+    levels = year.total.drawn
+    return Act(
+        before=_recent_level(levels, day),
+        # The highest level that three days have reached, as a replacement overlaps for one or two.
+        after=min(sorted(levels[day : day + WEEK])[-LAG_DAYS:]),
+        started=_count_starts(year, formats, day, days),
+        days=days,
+        established_after=LAG_DAYS,
+    )
+
+
+def _count_starts(
+    year: _Year, formats: Iterable[AdFormat], day: int, days: int
+) -> dict[AdFormat, int]:
+    counts = {name: sum(year.by_format[name].starts[day : day + days]) for name in formats}
+    return {name: ads for name, ads in counts.items() if ads}
+
+
+def _recent_level(levels: Sequence[int], day: int) -> int:
+    """Return the highest level that seven days of the month before a day have reached."""
+    month = sorted(_preceding(levels, day, MONTH))
+    return month[-WEEK] if len(month) >= WEEK else 0
+
+
+def usual_level(levels: Sequence[int], day: int) -> int:
+    """Return the median level of the eight weeks up to a day."""
+    return median_low(_preceding(levels, day + 1, limits.USUAL_DAYS))
+
+
+def _preceding(series: Sequence[int], day: int, days: int) -> Sequence[int]:
+    return series[max(day - days, 0) : max(day, 0)]

@@ -1,0 +1,91 @@
+"""The advertiser accounts that a user can tick as allowed to use a brand, in a brand alert's form.
+
+Ticking an account stores a verdict: whether the advertiser is the domain's own account, a partner
+or somebody else (see `ppcfetch.verdicts`). The first two are allowed, so the alert ignores them.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.catalogue.titles import read_disambiguated_names
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.formatting import sanitise_text
+from ppcfetch.verdicts import accounts as advertiser_accounts
+from ppcfetch.verdicts.names import Likeness
+from ppcfetch.verdicts.rule import Verdict, suggest_verdict
+from ppcfetch.verdicts.store import own_verdicts
+
+MAX_OFFERED_ACCOUNTS = 30
+"""The form offers this many of the domain's largest advertisers, plus all that are allowed."""
+
+_SELECT_OFFERED_ACCOUNTS = text(f"""
+SELECT advertiser_id, name, max(ads) AS ads FROM (
+    (
+        SELECT advertiser_id, ads FROM domain_advertisers WHERE domain = :domain
+        ORDER BY ads DESC, advertiser_id LIMIT {MAX_OFFERED_ACCOUNTS}
+    ) UNION ALL SELECT unnest(CAST(:allowed AS text[])), 0
+) offered LEFT JOIN advertisers USING (advertiser_id)
+GROUP BY advertiser_id, name ORDER BY ads DESC, advertiser_id
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class BrandAccount:
+    """An advertiser of the brand's domain, or one that the user has allowed to use the brand."""
+
+    advertiser_id: str
+    name: str
+    ads: int
+    verdict: Verdict | None
+    """The verdict that the user has given, if any."""
+    seen_as: Verdict | None = None
+    """The effective verdict for the user, which may also be an operator's or inferred."""
+    if_allowed: Verdict = Verdict.PARTNER
+    """The verdict to store if the user ticks this account."""
+
+    @property
+    def is_allowed(self) -> bool:
+        """Whether the user's verdict allows the advertiser to use the brand."""
+        return self.verdict in {Verdict.OWN, Verdict.PARTNER}
+
+
+def read_brand_accounts(
+    connection: Connection, domain: DomainName, user_id: int
+) -> Sequence[BrandAccount]:
+    """Return the accounts to offer for a brand's domain, those with the most ads first."""
+    user_verdicts = {
+        account_id: stored[0]
+        for account_id, stored in own_verdicts(connection, domain, user_id).items()
+    }
+    allowed_ids = [
+        account_id for account_id, verdict in user_verdicts.items() if verdict is not Verdict.OTHER
+    ]
+    rows = connection.execute(
+        _SELECT_OFFERED_ACCOUNTS, {"domain": domain.name, "allowed": allowed_ids}
+    ).all()
+    ids = [row.advertiser_id for row in rows]
+    accounts = advertiser_accounts.read_accounts(
+        connection, [(domain.name, account_id) for account_id in ids], user_id
+    )
+    unique_names = read_disambiguated_names(connection, ids)
+    offered = []
+    for account_id, name, ads in rows:
+        account = accounts[domain.name, account_id]
+        has_name = account.record.likeness is Likeness.SAME
+        # Ticking stores "own" for a likely own account, or for "somebody else" who is named like
+        # the domain. Any other advertiser becomes a partner.
+        likely_verdict = account.verdict or suggest_verdict(account.record, 0)
+        is_own = likely_verdict is Verdict.OWN or (likely_verdict is Verdict.OTHER and has_name)
+        offered.append(
+            BrandAccount(
+                advertiser_id=account_id,
+                name=unique_names.get(account_id) or sanitise_text(name) or account_id,
+                ads=ads,
+                verdict=user_verdicts.get(account_id),
+                seen_as=account.verdict,
+                if_allowed=Verdict.OWN if is_own else Verdict.PARTNER,
+            )
+        )
+    return offered

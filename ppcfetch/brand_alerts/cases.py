@@ -1,0 +1,243 @@
+"""Read the case against a brand alert's suspect, for the case page and its evidence download.
+
+A suspect is an advertiser or a look-alike domain (`oak-outlet.example`) that uses a brand word; a
+finding is its entry in the alert. An advertiser's case consists of its ads that contain a brand
+word or lead to a look-alike. A `DomainName` holds either a domain or an advertiser's ID.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any
+
+from sqlalchemy import Connection, Row, text
+
+from ppcfetch.brand_alerts.findings import FINDINGS, AdExcerpt, Review
+from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, stored_ad
+from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import is_domain_sql
+from ppcfetch.errors import NotFound
+from ppcfetch.followed import user_alerts_sql
+from ppcfetch.formatting import sanitise_text
+from ppcfetch.verdicts import Verdict
+from ppcfetch.verdicts.store import own_verdict_sql
+
+MAX_ADS = 10_000
+"""A case includes at most this many ads, the most recently shown."""
+MAX_PAYERS = 50
+"""Only this many of a look-alike domain's largest advertisers are listed."""
+
+_SELECT_ALERT = text(f"""
+SELECT id, words FROM brand_alerts WHERE id IN ({user_alerts_sql(":user")}) AND domain = :brand
+""")
+
+_IN_CASE_SQL = f"""(target = :target OR target IN (
+    SELECT paying.domain FROM domain_advertisers paying
+    WHERE advertiser_id = :target AND {is_domain_sql("paying.domain")}
+))"""
+"""True for the finding of the suspect itself, and for those of domains that it advertises."""
+
+_SELECT_FINDINGS = text(f"""
+SELECT target, name, named, review FROM ({FINDINGS}) finding
+WHERE alert_id = :alert AND {_IN_CASE_SQL} ORDER BY target
+""")
+
+_SELECT_SUSPECT = text(f"""
+SELECT (SELECT name FROM advertisers WHERE advertiser_id = :target) AS name,
+    (SELECT political FROM advertisers WHERE advertiser_id = :target) IS true AS is_political,
+    (SELECT checked_at FROM domains WHERE domain = :target) AS checked_at,
+    {own_verdict_sql(":brand", ":target", ":user")} AS verdict
+""")
+
+# The advertiser's ads that contain a brand word or lead to one of the look-alike `:domains`.
+# `OFFSET 0` makes Postgres look up each ad by its key.
+_SELECT_CASE_ADS = text(f"""
+WITH chosen AS (
+    SELECT creative_id, true AS has_word FROM brand_ads
+    WHERE alert_id = :alert AND advertiser_id = :target
+    UNION ALL
+    SELECT creative_id, false FROM ads
+    WHERE domain = ANY(CAST(:domains AS text[])) AND advertiser_id = :target
+)
+SELECT creative_id, bool_or(has_word) AS has_word FROM chosen CROSS JOIN LATERAL (
+    SELECT last_shown FROM ads
+    WHERE advertiser_id = :target AND creative_id = chosen.creative_id OFFSET 0
+) ad
+GROUP BY creative_id ORDER BY max(last_shown) DESC NULLS LAST, creative_id LIMIT {MAX_ADS}
+""")
+
+# One row per requested ad, with its content and quote. An ad can be stored under both its
+# advertiser and a domain; the domain's copy is preferred, because it shows where the ad leads.
+_SELECT_EXHIBITS = text(f"""
+SELECT kept.*, advertisers.name, {CONTENT_COLUMNS}, hit.word, hit.quote, hit.from_picture
+FROM unnest(CAST(:creatives AS text[])) WITH ORDINALITY AS wanted (id, place)
+CROSS JOIN LATERAL (
+    SELECT * FROM ads WHERE advertiser_id = :target AND creative_id = wanted.id
+    ORDER BY domain = :target, last_fetch_id DESC LIMIT 1
+) kept
+LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+LEFT JOIN brand_ads hit
+    ON (hit.alert_id, hit.advertiser_id, hit.creative_id) = (:alert, :target, wanted.id)
+{JOIN_CONTENT_SQL}
+ORDER BY wanted.place
+""")
+
+_SELECT_ADVERTISERS = text(f"""
+SELECT advertiser_id, name, ads FROM domain_advertisers LEFT JOIN advertisers USING (advertiser_id)
+WHERE domain = :target ORDER BY ads DESC, advertiser_id LIMIT {MAX_PAYERS}
+""")
+
+# One row per alert of the user. A finding counts only while a brand word is in its ads (`said_at`)
+# or its name (`named`). The review 'other' means that the user has confirmed the suspicion.
+_SELECT_STATUSES = text(f"""
+SELECT domain, {own_verdict_sql("alert.domain", ":target", ":user")} AS verdict, found.*
+FROM brand_alerts alert CROSS JOIN LATERAL (
+    SELECT count(*) > 0 AS has_case,
+        bool_or(target = :target AND review = 'unrelated') IS true AS is_unrelated,
+        bool_or(review = 'other') IS true AS has_marked_look_alike
+    FROM brand_findings
+    WHERE alert_id = alert.id AND (said_at IS NOT NULL OR named IS NOT NULL) AND {_IN_CASE_SQL}
+) found
+WHERE alert.id IN ({user_alerts_sql(":user")}) ORDER BY domain
+""")
+
+_UNCLEARED = {Review.UNKNOWN, Review.OTHER}
+"""A finding with one of these reviews is still under suspicion. Any other review clears it."""
+
+
+@dataclass(frozen=True, slots=True)
+class Case:
+    """The findings and ads that a brand alert has collected about one suspect."""
+
+    alert_id: int
+    brand: DomainName
+    words: Sequence[str]
+    suspect: DomainName
+    name: str
+    review: Review
+    named: str | None
+    """The brand word in the suspect's name, if any."""
+    findings: Sequence[DomainName]
+    """What a review of the case applies to: the suspect, and the look-alikes that it pays for."""
+    ads: Sequence[str] = ()
+    """The IDs of an advertiser's ads in the case, the most recently shown first."""
+    with_word: int = 0
+    """How many of `ads` contain a brand word. The others only lead to a look-alike."""
+    checked_at: datetime | None = None
+    is_political: bool = False
+
+    @property
+    def look_alikes(self) -> Sequence[DomainName]:
+        """The domains among the findings."""
+        return [target for target in self.findings if not target.advertiser_id]
+
+
+@dataclass(frozen=True, slots=True)
+class Exhibit:
+    """An ad of a case."""
+
+    stored: StoredAd
+    quote: AdExcerpt | None
+    """The text with the brand word, as it was found; None if the ad only leads to a look-alike."""
+
+
+@dataclass(frozen=True, slots=True)
+class AdvertiserStatus:
+    """An advertiser's status in the user's brand alert for `domain`."""
+
+    domain: DomainName
+    verdict: Verdict | None
+    """The user's verdict. Without one, `OTHER` is inherited from a look-alike it advertises."""
+    has_case: bool
+    is_unrelated: bool
+
+
+def read_advertiser_statuses(
+    connection: Connection, user_id: int, advertiser_id: str
+) -> Sequence[AdvertiserStatus]:
+    """Return an advertiser's status in each brand alert that a user sees."""
+    return [
+        AdvertiserStatus(
+            domain=DomainName(row.domain),
+            verdict=_effective_verdict(row),
+            has_case=row.has_case,
+            is_unrelated=row.is_unrelated and not row.verdict,
+        )
+        for row in connection.execute(_SELECT_STATUSES, {"user": user_id, "target": advertiser_id})
+    ]
+
+
+def _effective_verdict(row: Row[Any]) -> Verdict | None:
+    if row.verdict:
+        return Verdict(row.verdict)
+    return Verdict.OTHER if row.has_marked_look_alike and not row.is_unrelated else None
+
+
+def read_case(connection: Connection, user_id: int, brand: DomainName, suspect: DomainName) -> Case:
+    """Return the case of a suspect, or of an advertiser of a look-alike domain.
+
+    A domain's case has no ads: they are in the cases of its advertisers. Raises: NotFound.
+    """
+    params: dict[str, object] = {"user": user_id, "brand": brand.name, "target": suspect.name}
+    alert = connection.execute(_SELECT_ALERT, params).first()
+    params["alert"] = alert and alert.id
+    rows = {row.target: row for row in connection.execute(_SELECT_FINDINGS, params)}
+    if alert is None or not rows:
+        raise NotFound(f"your brand alert for {brand} has not found {suspect}")
+    # `direct` is the suspect's own finding, or None if it only advertises a look-alike.
+    direct, details = rows.get(suspect.name), connection.execute(_SELECT_SUSPECT, params).one()
+    # Without a finding or verdict of its own, an advertiser takes the review of its domains,
+    # preferring a domain that is still under suspicion (False sorts first).
+    worst_review = min(
+        (row.review for row in rows.values()), key=lambda value: value not in _UNCLEARED
+    )
+    review = Review(direct.review if direct else details.verdict or worst_review)
+    # While the suspect is not cleared, omit its domains that the user has cleared: an agency may
+    # also work for an innocent company of the same name.
+    findings = [
+        DomainName(target)
+        for target, row in rows.items()
+        if row is direct
+        or row.review in _UNCLEARED
+        or row.review == review
+        or review not in _UNCLEARED
+    ] or list(map(DomainName, rows))
+    domains = [target.name for target in findings if not target.advertiser_id]
+    ads = connection.execute(_SELECT_CASE_ADS, {**params, "domains": domains}).all()
+    return Case(
+        alert_id=alert.id,
+        brand=brand,
+        words=alert.words,
+        suspect=suspect,
+        name=sanitise_text(direct.name if direct else details.name) or suspect.unicode,
+        review=review,
+        named=direct.named if direct else None,
+        findings=findings,
+        ads=[row.creative_id for row in ads],
+        with_word=sum(row.has_word for row in ads),
+        checked_at=details.checked_at,
+        is_political=details.is_political,
+    )
+
+
+def read_exhibits(connection: Connection, case: Case, ads: Sequence[str]) -> Sequence[Exhibit]:
+    """Return the ads of a case that have the given creative IDs, in the order of the IDs."""
+    params = {"alert": case.alert_id, "target": case.suspect.name, "creatives": list(ads)}
+    return [
+        Exhibit(
+            stored_ad(row),
+            AdExcerpt(row.creative_id, row.word, row.quote, row.from_picture) if row.word else None,
+        )
+        for row in connection.execute(_SELECT_EXHIBITS, params)
+    ]
+
+
+def read_look_alike_advertisers(
+    connection: Connection, domain: DomainName
+) -> Mapping[str, tuple[str, int]]:
+    """Return the name and the number of ads of a look-alike's advertisers, by ID."""
+    rows = connection.execute(_SELECT_ADVERTISERS, {"target": domain.name})
+    return {
+        row.advertiser_id: (sanitise_text(row.name) or row.advertiser_id, row.ads) for row in rows
+    }

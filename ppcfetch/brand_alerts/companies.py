@@ -1,0 +1,134 @@
+"""Group the findings of brand alerts by company and rank them, for the inbox and review pages.
+
+A finding is an advertiser or a look-alike domain (`oak-outlet.example`) that uses a brand word. A
+company is an advertiser together with the look-alike domains that it advertises.
+"""
+
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from sqlalchemy import Connection
+
+from ppcfetch.brand_alerts.findings import FINDING_ADS_SQL, FINDINGS, Review
+from ppcfetch.brand_alerts.mentions import read_own_accounts
+from ppcfetch.domains.targets import is_domain_sql
+from ppcfetch.followed import user_alerts_sql
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.lists.rivalries import read_rivals_of
+from ppcfetch.verdicts.rule import YEAR
+
+# One row per finding with the given review, with the fields of `Suspect`. `finding` collects them
+# alert by alert (`OFFSET 0` forces that plan), and `paid` assigns each look-alike domain to its
+# largest advertiser among them. `named` is the brand word in the finding's name, if there is one.
+_SELECT_SUSPECTS = planned_once(f"""
+WITH finding AS MATERIALIZED (
+    SELECT every.*, brand.domain AS brand
+    FROM brand_alerts brand
+    CROSS JOIN LATERAL (SELECT * FROM ({FINDINGS}) one WHERE alert_id = brand.id OFFSET 0) every
+    WHERE brand.id = ANY(ARRAY({user_alerts_sql(":user")}))
+        AND brand.id = coalesce(:alert, brand.id)
+        AND review = :review
+), paid AS MATERIALIZED (
+    SELECT DISTINCT ON (alert_id, target) alert_id, target, advertiser_id
+    FROM finding JOIN domain_advertisers ON domain = target
+    WHERE {is_domain_sql("target")}
+        AND (alert_id, advertiser_id) IN (SELECT alert_id, target FROM finding)
+    ORDER BY alert_id, target, ads DESC, advertiser_id
+)
+SELECT alert_id, brand, target, coalesce(advertiser_id, target) AS company,
+    (SELECT count(*) FROM {FINDING_ADS_SQL}) AS brand_ads,
+    EXISTS (SELECT FROM domains WHERE domain = target AND ads > 0) AS has_ads,
+    named IS NOT NULL AND (
+        SELECT min(first_shown) < now() - :year AND NOT bool_or(domain = brand)
+        FROM domain_advertisers held WHERE held.advertiser_id = target
+    ) IS true AS is_namesake
+FROM finding LEFT JOIN paid USING (alert_id, target)
+ORDER BY found_at DESC, target, brand
+""")
+
+_SELECT_ADVERTISED_DOMAINS = planned_once("""
+SELECT domain, advertiser_id FROM domain_advertisers
+WHERE domain = ANY(CAST(:domains AS text[])) AND advertiser_id = ANY(CAST(:ids AS text[]))
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class Suspect:
+    """The facts about a finding that are needed to group and rank it."""
+
+    alert_id: int
+    brand: str
+    target: str
+    """The advertiser's ID, or the look-alike domain."""
+    company: str
+    """The advertiser's ID, or the domain itself if none of its advertisers is a finding with the
+    same review."""
+    brand_ads: int
+    """The number of its ads that contain a brand word."""
+    has_ads: bool
+    is_namesake: bool
+    """Whether it probably just shares the name: the brand word is in its name, and it began to
+    advertise over a year ago, but never for the brand's domain."""
+
+
+def read_companies(
+    connection: Connection,
+    user_id: int,
+    review: Review = Review.UNKNOWN,
+    alert_id: int | None = None,
+) -> Sequence[Sequence[Suspect]]:
+    """Return the findings of a user's alerts, or only of `alert_id`, grouped by company.
+
+    Companies with the most ads that use the brand come first; namesakes and companies without ads
+    come last.
+    """
+    params = {"user": user_id, "alert": alert_id, "review": review.value, "year": YEAR}
+    companies = defaultdict(list)
+    for row in connection.execute(_SELECT_SUSPECTS, params):
+        companies[row.company].append(Suspect(*row))
+    return sorted(companies.values(), key=_sort_key)
+
+
+def without_listed_rivals(
+    connection: Connection, user_id: int, companies: Sequence[Sequence[Suspect]]
+) -> Sequence[Sequence[Suspect]]:
+    """Drop suspects that the user's lists name as the brand's rivals, or that such a rival owns.
+
+    An advertiser stays if it also runs ads that lead to the brand's domain.
+    """
+    suspects = [suspect for company in companies for suspect in company]
+    rivals_by_brand = (
+        read_rivals_of(connection, user_id, {suspect.brand for suspect in suspects})
+        if suspects
+        else {}
+    )
+    if not any(rivals_by_brand.values()):
+        return companies
+    params = {
+        "domains": [*set(rivals_by_brand).union(*rivals_by_brand.values())],
+        "ids": [suspect.target for suspect in suspects],
+    }
+    advertised = {
+        (row.domain, row.advertiser_id)
+        for row in connection.execute(_SELECT_ADVERTISED_DOMAINS, params)
+    }
+    owned_domains = defaultdict(set)
+    for domain, advertiser in read_own_accounts(connection, advertised, user_id):
+        owned_domains[advertiser].add(domain)
+
+    def needs_review(suspect: Suspect) -> bool:
+        is_rival = rivals_by_brand[suspect.brand] & {suspect.target, *owned_domains[suspect.target]}
+        return not is_rival or (suspect.brand, suspect.target) in advertised
+
+    return [
+        to_review for company in companies if (to_review := list(filter(needs_review, company)))
+    ]
+
+
+def _sort_key(company: Sequence[Suspect]) -> tuple[bool, bool, int]:
+    return (
+        not any(suspect.has_ads or suspect.brand_ads for suspect in company),
+        any(suspect.is_namesake for suspect in company),
+        -sum(suspect.brand_ads for suspect in company),
+    )

@@ -1,0 +1,193 @@
+"""Find a brand alert's suspects by name, and choose which suspects are checked regularly.
+
+A suspect is an advertiser or look-alike domain that uses a brand word; a check fetches its ads. The
+names come from the suggestions that the ad archive returns for a search text. A user can clear a
+suspect, or confirm it as somebody else (the review 'other'). Workers run this via
+`brand_alerts.chore`.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from typing import Any
+
+from sqlalchemy import Connection, Engine, Row, text
+
+from ppcfetch.brand_alerts.findings import FINDINGS, UNCLEARED_SQL
+from ppcfetch.brand_alerts.matching import brand_word_parts, domain_has_word, has_brand_word
+from ppcfetch.checks.lifecycle.postgres.budget import checks_left
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import is_domain_sql
+from ppcfetch.errors import InvalidDomain
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.lists.cancelling import cancel_orphans
+from ppcfetch.name_search.answers import (
+    FRESH_SECONDS,
+    CachedSuggestions,
+    read_cached_suggestions,
+    search_text,
+)
+from ppcfetch.name_search.request import count_waiting, request_suggestions
+from ppcfetch.pool import Pool
+from ppcfetch.text.comparing.letters import normalised_forms
+from ppcfetch.watches.budget.plan_share import read_billed_stretch
+from ppcfetch.watches.news import read_now
+
+MAX_CHECKED_SUSPECTS = 50
+"""At most this many suspects per alert are checked regularly."""
+MAX_WAITING = 100
+"""Limits a user's queued name searches, since words can change faster than the archive responds."""
+LARGE_SUSPECT_ADS = 10_000
+"""A suspect with this many ads is checked only once the user confirms it. Otherwise one matching ad
+from a marketplace would keep the workers busy for days."""
+
+# An alert is due when it has new words or suggestions, and also hourly, which picks up advertisers
+# that were reviewed on other pages and suggestions that were committed late.
+_LOCK_DUE_ALERT = text("""
+SELECT alert.* FROM brand_alerts alert JOIN users ON users.id = user_id
+WHERE disabled_at IS NULL AND (
+    planned_at IS NULL OR planned_at < now() - interval '1 hour' OR EXISTS (
+        SELECT FROM suggestions WHERE text = ANY(searches) AND read_at > planned_at
+    )
+)
+ORDER BY planned_at NULLS FIRST, alert.id LIMIT 1
+FOR NO KEY UPDATE OF alert SKIP LOCKED
+""")
+
+_UPSERT_NAME_MATCH = text("""
+INSERT INTO brand_findings (alert_id, target, name, named, found_at)
+VALUES (:alert, :target, :name, :word, :now)
+ON CONFLICT (alert_id, target) DO UPDATE SET name = excluded.name, named = excluded.named
+WHERE brand_findings.named IS NULL
+""")
+
+# `planned_at` is when `update_suspects` last processed the alert.
+_SET_PLANNED_AT = text("""
+UPDATE brand_alerts SET planned_at = :now,
+    news_at = greatest(news_at, (SELECT max(found_at) FROM brand_findings WHERE alert_id = :alert))
+WHERE id = :alert
+""")
+
+# Sets `check_every` for an alert's most important suspects (`chosen`), and unsets it for the rest.
+# - A suspect is checked daily, or weekly if it had no ads.
+# - A cleared suspect is not checked. But a domain that is cleared only through its advertisers is
+#   checked weekly, because a new advertiser would make it a suspect again.
+# - A large suspect must be confirmed. `total_lower` is the archive's lower estimate of its number
+#   of ads, and `IS NOT true` lets a suspect of unknown size pass.
+# Confirmed suspects rank first, and cleared or empty ones last. Among equals, a brand word in the
+# name (`named`) wins, and then the newer finding.
+_SET_CHECK_INTERVALS = text(f"""
+WITH chosen AS MATERIALIZED (
+    SELECT target,
+        CASE WHEN is_empty OR is_cleared THEN interval '7 days' ELSE interval '1 day' END AS every
+    FROM ({FINDINGS}) finding, LATERAL (
+        SELECT (SELECT ads = 0 AND checked_at IS NOT NULL FROM domains WHERE domain = target)
+            IS true AS is_empty, review NOT IN {UNCLEARED_SQL} AS is_cleared
+    ) checked
+    WHERE alert_id = :alert AND (NOT is_cleared OR target IN (
+        SELECT target FROM brand_findings
+        WHERE alert_id = :alert AND review IS NULL AND {is_domain_sql("target")}
+    )) AND (
+        review = 'other'
+        OR (SELECT total_lower >= {LARGE_SUSPECT_ADS} FROM domains WHERE domain = target)
+            IS NOT true
+    )
+    ORDER BY review = 'other' DESC, is_cleared, is_empty, named IS NULL, found_at DESC, target
+    LIMIT {MAX_CHECKED_SUSPECTS}
+)
+UPDATE brand_findings found SET check_every = (SELECT every FROM chosen WHERE target = found.target)
+WHERE alert_id = :alert
+    AND check_every IS DISTINCT FROM (SELECT every FROM chosen WHERE target = found.target)
+""")
+
+# Selects scheduled checks that have shown a suspect to have too many ads. Includes checks that have
+# just stopped at their spending limit, which the schedule would continue.
+_SELECT_OVERSIZED_CHECKS = text(f"""
+SELECT alert.id, user_id, target FROM fetches
+JOIN brand_alerts alert ON user_id = asked_by
+JOIN brand_findings ON alert_id = alert.id AND target = fetches.domain
+WHERE reason = 'schedule' AND total_lower >= {LARGE_SUSPECT_ADS} AND fetches.id IN (
+    SELECT id FROM fetches WHERE state = 'active'
+    UNION ALL SELECT id FROM stopped_checks WHERE finished_at > now() - interval '1 hour'
+)
+ORDER BY alert.id FOR NO KEY UPDATE OF alert SKIP LOCKED
+""")
+
+
+def searches_for(words: Sequence[str]) -> list[str]:
+    """Return the name searches for brand words: each word as typed, and as domains spell it."""
+    spellings = (
+        spelling
+        for word in words
+        for spelling in (
+            word,
+            "".join(brand_word_parts(word)),
+            "-".join(brand_word_parts(word)),
+            _spelled_out(word),
+        )
+    )
+    return list(dict.fromkeys(map(search_text, spellings)))
+
+
+def _spelled_out(word: str) -> str:
+    """Join a word's parts and write out umlauts and "&": "Bär & Co" becomes "baerandco"."""
+    return "".join(brand_word_parts(normalised_forms(word.replace("&", " and "))[-1]))
+
+
+def plan_checks(connection: Connection, alert_id: int) -> None:
+    """Choose which of an alert's suspects are checked, and how often. Needs the alert's lock."""
+    connection.execute(_SET_CHECK_INTERVALS, {"alert": alert_id})
+
+
+def cancel_oversized_checks(engine: Engine) -> None:
+    """Cancel the checks of suspects that turn out too large, unless somebody still needs them."""
+    with translate_db_errors(), engine.begin() as connection:
+        oversized = connection.execute(_SELECT_OVERSIZED_CHECKS).all()
+        for alert_id in {row.id for row in oversized}:
+            plan_checks(connection, alert_id)
+    for row in oversized:
+        cancel_orphans(engine, row.user_id, [row.target])
+
+
+def update_suspects(
+    connection: Connection, pages_per_day: int | None, *, searches_names: bool = True
+) -> int:
+    """Store the suggested suspects of one due alert, and request newer suggestions.
+
+    Return 1, or 0 if no alert is due. Requests are made only with `searches_names`, and within
+    `pages_per_day`, the user's daily allowance.
+    """
+    alert = connection.execute(_LOCK_DUE_ALERT).one_or_none()
+    if alert is None:
+        return 0
+    params = {"alert": alert.id, "now": read_now(connection)}
+    suggestions = read_cached_suggestions(connection, alert.searches).values()
+    if matches := [params | match for match in _matching_suggestions(alert, suggestions)]:
+        connection.execute(_UPSERT_NAME_MATCH, matches)
+    plan_checks(connection, alert.id)
+    connection.execute(_SET_PLANNED_AT, params)
+    free_slots = MAX_WAITING - count_waiting(connection, alert.user_id, Pool.BULK)
+    # If the user's share of paid searches is too small, a factor above 1 spaces out the repeats.
+    max_age = FRESH_SECONDS * read_billed_stretch(connection, alert.user_id)
+    for search in sorted(alert.searches) if searches_names else ():
+        if free_slots > 0 and checks_left(connection, alert.user_id, pages_per_day) != 0:
+            # The call returns True, which counts as 1, only if it has queued a search.
+            free_slots -= request_suggestions(
+                connection, search, user_id=alert.user_id, pool=Pool.BULK, max_age_s=max_age
+            )
+    return 1
+
+
+def _matching_suggestions(
+    alert: Row[Any], results: Iterable[CachedSuggestions]
+) -> Iterator[dict[str, str | None]]:
+    """Yield the suggestions that contain a brand word; the archive also returns partial matches."""
+    for result in results:
+        for account in result.advertisers:
+            if words := [word for word in alert.words if has_brand_word(account.name or "", word)]:
+                yield {"target": account.advertiser_id, "name": account.name, "word": words[0]}
+        for suggested in result.domains:
+            with suppress(InvalidDomain):
+                domain = DomainName.parse(suggested)
+                words = [word for word in alert.words if domain_has_word(domain, word)]
+                if words and domain.name != alert.domain:
+                    yield {"target": domain.name, "name": None, "word": words[0]}

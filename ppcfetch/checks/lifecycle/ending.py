@@ -1,0 +1,131 @@
+"""Decide the final state of a check (one update of a domain's ads) once its job has ended.
+
+This is pure logic: `postgres.ended_checks` gathers the facts into an `EndedCheck`, and
+`postgres.ending_write` stores the `Ending`.
+"""
+
+from dataclasses import dataclass, field
+from datetime import datetime
+from enum import Enum, auto
+
+from ppcfetch.checks.lifecycle.fetch import FetchKind, FetchState, Shrinkage, outcome_of
+from ppcfetch.checks.lifecycle.gaps import Gaps, gaps_after_check
+from ppcfetch.checks.lifecycle.reading import Knowledge, is_below_total
+from ppcfetch.queue.job import JobState
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class EndedCheck:
+    """The facts about a check whose job has ended. The first fields are those of its `Fetch`."""
+
+    id: int
+    domain: str
+    kind: FetchKind
+    pages: int
+    found: int
+    new: int = 0
+    total_lower: int | None = None
+    until: datetime | None = None
+    knowledge: Knowledge
+
+    # Its job.
+    job_state: JobState | None
+    """None if the job was deleted by hand."""
+    error: str | None = None
+    needs_consent: bool = False
+    """Whether the job stopped at its ceiling (its spending limit)."""
+    is_read_all: bool = False
+    """Whether somebody chose *Read all*, or accepted the check's cost."""
+
+    # Its domain, as stored before this ending.
+    ads: int = 0
+    checked_at: datetime | None = None
+    partly_read_at: datetime | None = None
+    mark: datetime | None = None
+    gaps: Gaps = field(default_factory=Gaps)
+    broke_off_before: bool = False
+    """Whether the listing of the previous check broke off."""
+    walked_in: int | None = None
+    """The ID of the last full check whose result was accepted."""
+    was_doubted: bool = False
+    """Whether the previous check suspected a takedown of the ads shown since `doubted_from`."""
+    doubted_from: datetime | None = None
+
+    # How it compares with earlier checks. That is looked up only if it `may_find_losses`.
+    shrinkage: Shrinkage = field(default_factory=Shrinkage)
+
+    @property
+    def at_ceiling(self) -> bool:
+        """Whether ads remain unread, which includes any short check of a partly read domain."""
+        is_short = self.job_state is JobState.DONE and self.kind is FetchKind.REFRESH
+        return self.needs_consent or (is_short and self.partly_read_at is not None)
+
+    @property
+    def may_find_losses(self) -> bool:
+        """Whether the check has read, without a gap, all that it had to."""
+        return self.job_state is JobState.DONE and not self.at_ceiling and self.knowledge.is_exact
+
+    @property
+    def gaps_afterwards(self) -> Gaps:
+        """The domain's gaps, if this check counts as complete."""
+        return gaps_after_check(
+            self.gaps,
+            self.knowledge,
+            is_full=self.kind is FetchKind.FULL and not self.shrinkage.shrunk,
+            mark=self.mark,
+            checked_at=self.checked_at,
+            lacks_ads=is_below_total(self.ads, self.total_lower or 0),
+        )
+
+
+class EventScope(Enum):
+    """Which events a check may write."""
+
+    NOTHING = auto()
+    ARRIVALS = auto()
+    """Only additions, such as new advertisers. An incomplete check cannot know what has gone."""
+    EVERYTHING = auto()
+
+
+@dataclass(frozen=True, slots=True)
+class Ending:
+    """A check's final state and error, and the events that it may write (`tells`)."""
+
+    state: FetchState
+    error: str | None = None
+    tells: EventScope = EventScope.NOTHING
+    since: datetime | None = None
+    """The end of the earlier check that the events compare with."""
+
+
+def decide_ending(check: EndedCheck) -> Ending:
+    """Return the final state of a check, its error, and which events it may write."""
+    if check.job_state is None:
+        return Ending(FetchState.FAILED, "its job is gone")
+    partly_read_at = None if check.is_read_all else check.partly_read_at
+    if check.at_ceiling:
+        return _incomplete(check.error, since=partly_read_at)
+    if check.job_state is not JobState.DONE:
+        error = check.error if check.job_state is JobState.DEAD else None
+        return Ending(outcome_of(check.job_state, check.pages), error)
+    # The next check reads the same pages again. If that does not help, more checks will not either.
+    if check.knowledge.broke_off and not (check.broke_off_before or check.gaps.stays_short):
+        return _incomplete(_describe_break(check), since=check.checked_at or partly_read_at)
+    if check.shrinkage.shrunk:  # Almost all ads have vanished: report nothing until confirmed.
+        return Ending(FetchState.DONE)
+    return Ending(
+        FetchState.DONE, tells=EventScope.EVERYTHING, since=check.gaps.gap_after or check.checked_at
+    )
+
+
+def _describe_break(check: EndedCheck) -> str:
+    if check.total_lower is not None and check.found < check.total_lower:
+        listed = f"{check.found:,} of at least {check.total_lower:,} ads"
+        return f"the archive’s list broke off after {listed}"
+    return f"the archive’s list had a gap, and gave {check.found:,} ads"
+
+
+def _incomplete(error: str | None, *, since: datetime | None) -> Ending:
+    return Ending(
+        FetchState.PARTIAL, error, EventScope.ARRIVALS if since else EventScope.NOTHING, since
+    )

@@ -1,0 +1,76 @@
+"""Keep track of what a domain's stored ads lack, from one check to the next.
+
+`lifecycle.reading` decides what a single check knows, and explains gaps. The first check whose
+listing breaks off is incomplete, so the next check reads the same pages again. If that listing
+breaks off too, the check counts as complete, and the domain keeps the gap until a check fills it.
+"""
+
+from dataclasses import dataclass
+from datetime import datetime
+
+from ppcfetch.checks.lifecycle.reading import Knowledge
+
+HAS_GAP_SQL = "(stays_short OR gap_after IS NOT NULL)"
+"""`Gaps.exist` for a row of `domains`: the domain's counts are only lower bounds."""
+DATES_AS_OF_SQL = "coalesce(gap_after, checked_at)"
+"""For a row of `domains`, the time up to which an ad's last-shown date proves that it stopped."""
+WAS_EXACT_SQL = """(gap_after IS NULL OR EXISTS (
+    SELECT FROM complete_checks exact WHERE exact.domain = domains.domain AND NOT has_recent_gap
+))"""
+"""For a row of `domains`, whether any of its complete checks has read all running ads."""
+
+
+@dataclass(frozen=True, slots=True)
+class Gaps:
+    """What a domain's complete checks have missed. The fields are columns of `domains`."""
+
+    stays_short: bool = False
+    """Whether the listing keeps breaking off. Only a whole, full check ends that."""
+    gap_before: datetime | None = None
+    """Ads that were last shown before this time may never have been read.
+
+    Without `stays_short`, the next check will show whether a delay explains the missing ads."""
+    gap_after: datetime | None = None
+    """The checks after this time have recent gaps. For a first check it is that check's time."""
+
+    @property
+    def exist(self) -> bool:
+        """Whether the domain's counts are only lower bounds."""
+        return self.stays_short or self.gap_after is not None
+
+    def is_filled_in(self, later: "Gaps") -> bool:
+        """Return whether one of these gaps no longer exists in the `later` state."""
+        has_caught_up = self.gap_after is not None and later.gap_after is None
+        return has_caught_up or (self.stays_short and not later.stays_short)
+
+
+def gaps_after_check(
+    gaps: Gaps,
+    knowledge: Knowledge,
+    *,
+    is_full: bool,
+    mark: datetime | None,
+    checked_at: datetime | None,
+    lacks_ads: bool = False,
+) -> Gaps:
+    """Return a domain's gaps after a complete check.
+
+    `gaps`, `mark` and `checked_at` describe the domain before the check. `lacks_ads` means that all
+    ads which are stored now still fall short of the archive's total.
+    """
+    gap_after = None
+    if knowledge.has_recent_gap:
+        gap_after = gaps.gap_after or checked_at or knowledge.as_of
+
+    if knowledge.gap_at is not None:
+        if mark is None:
+            return Gaps(gaps.stays_short or knowledge.broke_off, knowledge.gap_at, gap_after)
+        # Earlier checks have read the older ads. A recent gap leaves the mark where it is, so any
+        # check that gets past the break fills that gap.
+        return Gaps(gaps.stays_short or gap_after is None, gaps.gap_before, gap_after)
+    if is_full:
+        return Gaps(gap_after=gap_after)
+    if gaps.gap_before and not gaps.stays_short and gap_after is None:
+        # A delayed full check has lacked ads. If they had moved to the top, this check has them.
+        return Gaps(stays_short=True, gap_before=gaps.gap_before) if lacks_ads else Gaps()
+    return Gaps(gaps.stays_short, gaps.gap_before, gap_after)

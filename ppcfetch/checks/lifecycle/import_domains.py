@@ -1,0 +1,120 @@
+"""Request checks (updates of a domain's ads) for a whole list of domains, in batches.
+
+Each batch is one transaction. A domain is skipped if it is fresh (checked recently) or active
+(being checked now).
+"""
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from itertools import islice
+
+from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest, PostgresImports
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.list_import import ListEntry
+from ppcfetch.queue.after_commit import publish_committed
+from ppcfetch.queue.ports import Publisher
+
+BATCH = 500
+MAX_REFUSED = 1000
+"""At most this many invalid lines are reported individually; further ones are only counted."""
+
+
+@dataclass(frozen=True, slots=True)
+class ImportResult:
+    """The running totals of an import: how many input lines had each outcome."""
+
+    lines: int = 0
+    """The number of the last line that was processed."""
+    asked: int = 0
+    """The number of checks that were created, or would be in a dry run."""
+    duplicate: int = 0
+    fresh: int = 0
+    active: int = 0
+    refusals: int = 0
+    refused: tuple[ListEntry, ...] = ()
+    """The first `MAX_REFUSED` lines without a valid domain; `refusals` counts all such lines."""
+
+    @property
+    def valid(self) -> int:
+        """The number of lines with a valid domain, including duplicates."""
+        return self.asked + self.duplicate + self.fresh + self.active
+
+
+def import_domains(
+    entries: Iterable[ListEntry],
+    wish: BulkRequest,
+    *,
+    imports: PostgresImports,
+    publisher: Publisher,
+    told: Callable[[ImportResult], None],
+    keep: Callable[[Sequence[DomainName]], object] = lambda _domains: None,
+    dry_run: bool = False,
+) -> ImportResult:
+    """Request a check, with the options in `wish`, of each domain that is not fresh or active.
+
+    `keep` is called with each batch's domains before they are requested. `told` is a progress
+    callback, which gets the totals after each batch. An interrupted import can safely be repeated.
+    Raises: DatabaseUnavailable.
+    """
+    totals, seen = ImportResult(), set[str]()
+    remaining = iter(entries)
+    while batch := list(islice(remaining, BATCH)):
+        domains = _take_unseen_domains(batch, seen)
+        if not dry_run:
+            keep(domains)
+        # `ask` creates the checks, while `look` only counts the domains that would be skipped.
+        result = imports.look(domains, wish) if dry_run else imports.ask(domains, wish)
+        totals = _add_batch(totals, batch, domains, fresh=result.fresh, active=result.active)
+        publish_committed(publisher, result.jobs)
+        told(totals)
+    return totals
+
+
+def request_domains(
+    domains: Iterable[DomainName],
+    wish: BulkRequest,
+    *,
+    imports: PostgresImports,
+    publisher: Publisher,
+) -> ImportResult:
+    """Call `import_domains` for parsed domains, putting a list's clients before their rivals."""
+    clients_first = sorted(domains, key=lambda domain: domain in wish.rivals)
+    entries = (ListEntry(number, domain) for number, domain in enumerate(clients_first, 1))
+    return import_domains(
+        entries, wish, imports=imports, publisher=publisher, told=lambda _report: None
+    )
+
+
+def _take_unseen_domains(batch: Sequence[ListEntry], seen: set[str]) -> list[DomainName]:
+    """Return the batch's valid domains that are not in `seen`, and add them to `seen`."""
+    domains = []
+    for entry in batch:
+        if entry.domain is not None and entry.domain.name not in seen:
+            seen.add(entry.domain.name)
+            domains.append(entry.domain)
+    return domains
+
+
+def _add_batch(
+    totals: ImportResult,
+    batch: Sequence[ListEntry],
+    domains: Sequence[DomainName],
+    *,
+    fresh: int,
+    active: int,
+) -> ImportResult:
+    refused = tuple(_invalid_entries(batch))
+    valid = len(batch) - len(refused)
+    return ImportResult(
+        lines=batch[-1].line,
+        asked=totals.asked + len(domains) - fresh - active,
+        duplicate=totals.duplicate + valid - len(domains),
+        fresh=totals.fresh + fresh,
+        active=totals.active + active,
+        refusals=totals.refusals + len(refused),
+        refused=(totals.refused + refused)[:MAX_REFUSED],
+    )
+
+
+def _invalid_entries(batch: Iterable[ListEntry]) -> Iterator[ListEntry]:
+    return (entry for entry in batch if entry.domain is None)

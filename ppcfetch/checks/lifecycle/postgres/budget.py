@@ -1,0 +1,280 @@
+"""Enforce each user's limits on checks (updates of a domain's ads): daily pages and concurrency.
+
+The daily allowance is the number of ad archive pages that a user may have read, such as 200. If a
+provider bills us, a user has used exactly the searches that were billed to them in 24 hours.
+
+Without a provider, each check or other search is a charge, which counts for 24 hours from its
+request. A look-up, which is a check that a user starts and waits for, is then charged at most a
+quarter of the allowance: with 200 pages a day, 251 pages count as 50. A promoted check is a
+background check that was moved to the interactive pool for a user.
+"""
+
+from collections.abc import Iterable
+from datetime import UTC, datetime, timedelta
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMIT_CODES
+from ppcfetch.checks.lifecycle.request import TooManyActive
+from ppcfetch.errors import NotAllowedNow
+from ppcfetch.formatting import _, format_moment, plural
+
+ALLOWANCE_RESERVED = _("Your waiting requests need the rest of your allowance. Try later.")
+
+# The maximum charge for one look-up. It is null, which `least` ignores, if there is no allowance.
+_LOOK_UP_CAP = """(
+    SELECT greatest(CAST({per_day} AS bigint) / 4, 1) WHERE CAST({per_day} AS bigint) IS NOT NULL
+)"""
+
+# One row for each charge of a user without a provider. `handover.py` explains the keys of `task`.
+# OFFSET 0 keeps the planner from merging a subquery, so that each job is found by its index.
+_UNBILLED_CHARGES_SQL = f"""
+-- The user's checks, including those of any age that are still running at the user's cost.
+SELECT asked_at AS charged_at, state = 'active' AND last_page IS NULL AS is_active,
+    least(
+        least(own.pages, last_page) - coalesce(earlier_pages, 0),
+        CASE WHEN reason = 'person' THEN {_LOOK_UP_CAP} END
+    ) AS pages
+FROM fetches AS own
+LEFT JOIN LATERAL (
+    SELECT CAST(task -> 'handover' ->> 'pages' AS bigint) AS last_page,
+        CAST(task -> 'resumed' ->> 'pages' AS bigint) AS earlier_pages
+    FROM jobs WHERE jobs.id = own.job_id OFFSET 0
+) split ON true
+WHERE asked_by = {{person}} AND (state = 'active' OR asked_at > now() - interval '1 day')
+    AND (last_page IS NULL OR asked_at > now() - interval '1 day')
+UNION ALL
+-- Searches for advertisers by name.
+SELECT searched.asked_at, false, 1 FROM suggestion_requests AS searched
+WHERE searched.user_id = {{person}} AND charged AND searched.asked_at > now() - interval '1 day'
+UNION ALL
+-- Searches by country or platform.
+SELECT looked.created_at, false, greatest(looked.pages, 1) FROM jobs AS looked
+WHERE looked.kind = 'countries'
+    AND looked.task ->> 'person' = CAST(CAST({{person}} AS bigint) AS text)
+    AND looked.created_at > now() - interval '1 day'
+UNION ALL
+-- The checks of which the user pays a part.
+SELECT promoted_at, false, CASE
+    -- The user has taken the check over.
+    WHEN task -> 'handover' ->> 'to' = CAST(promoted_by AS text) THEN least(
+        greatest(pages - CAST(task -> 'handover' ->> 'pages' AS bigint), 1), {_LOOK_UP_CAP}
+    )
+    -- The user paid until a watcher's schedule continued the check.
+    WHEN promoted_at < asked_at AND task -> 'resumed' ->> 'charge' IS NOT NULL THEN least(
+        CAST(task -> 'resumed' ->> 'charge' AS bigint),
+        CASE WHEN task -> 'resumed' ->> 'was_look_up' = 'true' THEN {_LOOK_UP_CAP} END
+    )
+    WHEN promoted_by = asked_by THEN 0
+    -- The user has promoted another's check, and cannot stop it.
+    ELSE least(greatest(pages, 1), 20, {_LOOK_UP_CAP})
+END
+FROM fetches AS promoted
+LEFT JOIN LATERAL (SELECT task FROM jobs WHERE jobs.id = promoted.job_id OFFSET 0) job ON true
+WHERE promoted_by = {{person}} AND promoted_at > now() - interval '1 day'
+"""  # noqa: S608 -- our own text
+
+# One row for each charge of a user with a provider, and for each job that has more to charge.
+_BILLED_CHARGES_SQL = """
+SELECT sent_at AS charged_at, false AS is_active, searches AS pages, false AS reserves_page
+FROM spending
+WHERE spending.user_id = {person} AND sent_at BETWEEN now() - interval '1 day' AND now()
+UNION ALL
+-- An active check counts for the user who requested it, unless somebody has taken it over.
+SELECT asked_at, true, 0,
+    searches = 0 OR state = 'queued'  -- a continued check inherits its earlier searches
+FROM (
+    SELECT job_id, asked_at, asked_by, promoted_by FROM fetches
+    WHERE asked_by = {person} AND state = 'active'
+    UNION
+    SELECT job_id, asked_at, asked_by, promoted_by FROM fetches
+    WHERE promoted_by = {person} AND state = 'active'
+) checks, LATERAL (
+    SELECT payer, searches, state FROM jobs WHERE jobs.id = checks.job_id OFFSET 0
+) job
+WHERE CASE payer WHEN 'command' THEN NULL WHEN CAST(promoted_by AS text) THEN promoted_by
+    ELSE asked_by END = {person}
+UNION ALL
+-- Searches by name, country or platform that have not begun.
+SELECT created_at, false, 0, true FROM jobs
+WHERE pool IN ('interactive', 'bulk') AND state IN ('queued', 'running')
+    AND requester IN (
+        'suggestions:' || CAST({person} AS bigint), 'previews:' || CAST({person} AS bigint)
+    )
+    AND kind IN ('suggestions', 'countries') AND searches = 0
+"""
+
+# A row in `quota` shows that a provider bills us. A charge that `reserves_page` needs at least one
+# page of the allowance, even if it has used none yet.
+_CHARGES_SQL = f"""
+SELECT * FROM ({_BILLED_CHARGES_SQL}) billed WHERE EXISTS (SELECT FROM quota)
+UNION ALL
+SELECT *, is_active FROM ({_UNBILLED_CHARGES_SQL}) unbilled WHERE NOT EXISTS (SELECT FROM quota)
+"""  # noqa: S608 -- our own text
+
+_SELECT_CHARGES = text(f"""
+SELECT charged_at, pages FROM ({_CHARGES_SQL.format(person=":user", per_day=":per_day")}) charges
+WHERE pages > 0 AND charged_at > now() - interval '1 day'
+""")  # noqa: S608 -- our own text
+
+_SUM_CHARGES = text(f"""
+SELECT CAST(coalesce(sum(pages), 0) AS bigint) FROM ({_SELECT_CHARGES.text}) today
+""")  # noqa: S608 -- our own text
+
+_SUM_CHARGES_AND_WAITING_SEARCHES = text(f"""
+SELECT coalesce(sum(pages) FILTER (WHERE pages > 0 AND charged_at > now() - interval '1 day'), 0)
+    -- Searches by name, country or platform that a provider has yet to bill.
+    + count(*) FILTER (WHERE reserves_page AND NOT is_active)
+FROM ({_CHARGES_SQL.format(person=":user", per_day=":per_day")}) charges
+""")  # noqa: S608 -- our own text
+
+# True if a job is blocked by a spending limit of somebody other than :payer. It can be null.
+_WAITS_FOR_OTHER_PAYER = """(
+    wait_reason = ANY(CAST(:limits AS text[])) AND coalesce(payer, CAST(asked_by AS text)) <> :payer
+)"""
+
+_SELECT_WAITS_FOR_OTHER_PAYER = text(f"""
+SELECT {_WAITS_FOR_OTHER_PAYER} FROM fetches JOIN jobs ON jobs.id = job_id WHERE fetches.id = :fetch
+""")  # noqa: S608 -- our own text
+
+# Counts the active checks that the user started, promoted or pays for. A check from which they have
+# withdrawn (no row in `followers`) is left out, though its pages are still charged. But a promoted
+# check continues for its list or import, so it counts while in the interactive pool. A check
+# blocked by another paying user's limit does not count: this user cannot end that wait.
+_COUNT_ACTIVE_CHECKS = text(f"""
+WITH requested AS (
+    SELECT fetch_id FROM followers WHERE user_id = :user
+), candidates AS (
+    SELECT fetch_id AS id FROM requested
+    UNION
+    SELECT id FROM fetches WHERE promoted_by = :user
+)
+SELECT count(*) FROM candidates JOIN fetches USING (id) JOIN jobs ON jobs.id = job_id
+WHERE fetches.state = 'active'
+    AND (asked_by = :user AND reason = 'person' OR payer = :payer
+        OR promoted_by = :user AND promoted_at >= asked_at)  -- else a watcher has taken it over
+    AND (fetches.id IN (SELECT fetch_id FROM requested) OR pool = 'interactive')
+    AND {_WAITS_FOR_OTHER_PAYER} IS NOT true
+""")  # noqa: S608 -- our own text
+
+
+class BudgetUsed(NotAllowedNow):
+    """The user's allowance is used up, or too small for the request."""
+
+
+def pages_read(connection: Connection, user_id: int, per_day: int | None = None) -> int:
+    """Return how many pages of the last 24 hours count against an allowance of `per_day`.
+
+    Without `per_day`, every look-up counts in full.
+    """
+    parameters = {"user": user_id, "per_day": per_day}
+    pages: int = connection.execute(_SUM_CHARGES, parameters).scalar_one()
+    return pages
+
+
+def pages_used_sql(person: str, per_day: str = "NULL") -> str:
+    """Return SQL that selects a user's number of `active` checks and of charged `pages`.
+
+    The arguments are SQL expressions for the user's ID and daily allowance. A check that has not
+    begun counts as one page, its minimum.
+    """
+    return f"""
+    SELECT count(*) FILTER (WHERE is_active) AS active,
+        CAST(coalesce(sum(greatest(pages, CAST(reserves_page AS int))), 0) AS bigint) AS pages
+    FROM ({_CHARGES_SQL.format(person=person, per_day=per_day)}) charges
+    """  # noqa: S608 -- our own text
+
+
+def checks_left(connection: Connection, user_id: int | None, most: int | None) -> int | None:
+    """Return how many more one-page checks fit the daily allowance `most`; None if unlimited."""
+    if user_id is None or most is None:
+        return None
+    statement = text(pages_used_sql(":user", ":per_day"))
+    used: int = connection.execute(statement, {"user": user_id, "per_day": most}).one().pages
+    return max(0, most - used)
+
+
+def require_allowance(connection: Connection, user_id: int | None, most: int | None) -> None:
+    """Raise BudgetUsed if the daily allowance `most` is used up, or reserved by waiting searches.
+
+    Running checks may exceed the allowance.
+    """
+    if user_id is None or most is None:
+        return
+    parameters = {"user": user_id, "per_day": most}
+    if connection.execute(_SUM_CHARGES_AND_WAITING_SEARCHES, parameters).scalar_one() >= most:
+        raise BudgetUsed(describe_used_allowance(connection, user_id, most) or ALLOWANCE_RESERVED)
+
+
+def describe_used_allowance(
+    connection: Connection, user_id: int | None, per_day: int | None
+) -> str:
+    """Return a message that the user's allowance is used up, and until when; "" if it is not."""
+    if user_id is None or per_day is None or pages_read(connection, user_id, per_day) < per_day:
+        return ""
+    message = plural(
+        per_day,
+        "You have used {} page of the archive in 24 hours, the maximum.",
+        "You have used {} pages of the archive in 24 hours, the maximum.",
+    )
+    return f"{message} {describe_next_check(connection, user_id, per_day)}".rstrip()
+
+
+def describe_next_check(connection: Connection, user_id: int | None, per_day: int | None) -> str:
+    """Return a sentence on when the allowance permits the next check; "" if it does now.
+
+    Checks that are still running can make the time later.
+    """
+    until = read_used_up_until(connection, user_id, per_day)
+    if until is None:
+        return ""
+    next_minute = until + timedelta(minutes=1)  # `format_moment` drops the seconds.
+    return _("The next check is possible on {}.").format(format_moment(next_minute))
+
+
+def read_used_up_until(
+    connection: Connection, user_id: int | None, per_day: int | None
+) -> datetime | None:
+    """Return when a user's unexpired charges fall below `per_day`; None if they already have."""
+    if user_id is None or per_day is None:
+        return None
+    charges: Iterable[tuple[datetime, int]] = connection.execute(
+        _SELECT_CHARGES, {"user": user_id, "per_day": per_day}
+    )
+    total = 0
+    for charged_at, amount in sorted(charges, reverse=True):
+        total += amount
+        if total >= per_day:
+            return charged_at.astimezone(UTC) + timedelta(days=1)
+    return None
+
+
+def waits_for_other_payer(connection: Connection, fetch_id: int, user_id: int) -> bool:
+    """Return whether a check is blocked by the spending limit of a different user."""
+    parameters = {"fetch": fetch_id, "payer": str(user_id), "limits": PAYER_LIMIT_CODES}
+    return bool(connection.scalar(_SELECT_WAITS_FOR_OTHER_PAYER, parameters))
+
+
+def limit_reached(
+    connection: Connection, user_id: int | None, at_once: int | None, pages_per_day: int | None
+) -> NotAllowedNow | None:
+    """Return the error that bars a user from starting another interactive check, or None.
+
+    `at_once` is the limit of concurrent checks.
+    """
+    try:
+        require_allowance(connection, user_id, pages_per_day)
+    except BudgetUsed as error:
+        return error
+    if at_once is None or user_id is None:
+        return None
+    parameters = {"user": user_id, "payer": str(user_id), "limits": PAYER_LIMIT_CODES}
+    if (active := connection.execute(_COUNT_ACTIVE_CHECKS, parameters).scalar_one()) < at_once:
+        return None
+    return TooManyActive(
+        plural(
+            active,
+            "You have {} check running, the maximum. This one can start when it has ended.",
+            "You have {} checks running, the maximum. This one can start when one has ended.",
+        )
+    )

@@ -1,0 +1,315 @@
+"""Create checks for many domains in one transaction, for imports, domain lists and the schedule.
+
+A check is one update of a domain's ads: a row of `fetches`, with a job (`walk_job`) that does the
+work. When a user imports 500 domains, those checked recently ("fresh") are skipped, checks that are
+already active are shared, and each other domain gets a new check.
+
+A check stops at its ceiling, the most billed searches that it may use, and can be continued later.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import timedelta
+
+from sqlalchemy import Connection, Engine, text
+
+from ppcfetch.checks.lifecycle.fetch import IN_THE_FUTURE, Fetch, FetchReason, WalkScope
+from ppcfetch.checks.lifecycle.parties import party_of
+from ppcfetch.checks.lifecycle.postgres.budget import BudgetUsed, checks_left, require_allowance
+from ppcfetch.checks.lifecycle.postgres.continuing import (
+    RECENTLY_STOPPED_SQL,
+    Continuation,
+    continue_for_watcher,
+    stop_if_waiting,
+)
+from ppcfetch.checks.lifecycle.postgres.fetches import POOLS, walk_job
+from ppcfetch.checks.lifecycle.postgres.handover import record_allowance
+from ppcfetch.checks.lifecycle.postgres.parties import add_party, read_parties
+from ppcfetch.checks.lifecycle.postgres.requesters import lock_requests
+from ppcfetch.checks.lifecycle.postgres.spending import read_sizes
+from ppcfetch.checks.lifecycle.price import price_check, price_short_check
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.formatting import _, number
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.pool import Pool
+from ppcfetch.queue.postgres.admission import admit_committed
+from ppcfetch.queue.postgres.kinds import enqueue_jobs
+
+_SELECT_STORED_DOMAINS = text(
+    "SELECT domain FROM domains WHERE domain = ANY(CAST(:domains AS text[]))"
+)
+
+_ADD_DOMAINS = text("""
+INSERT INTO domains (domain, title)
+SELECT * FROM unnest(CAST(:domains AS text[]), CAST(:titles AS text[])) AS asked (domain, title)
+ORDER BY domain
+ON CONFLICT (domain) DO NOTHING
+""")
+
+# Waits for any concurrent pruning of domains. A domain deleted meanwhile must be added again.
+_LOCK_DOMAINS = text("""
+SELECT kept.domain FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+CROSS JOIN LATERAL (
+    SELECT domain FROM domains WHERE domains.domain = asked.domain OFFSET 0 FOR KEY SHARE
+) kept
+""")
+
+# One row per domain: the ID of its active check, and whether it is fresh. A check that recently
+# stopped at its ceiling counts as active too, except for the schedule. OFFSET 0 forces one index
+# lookup per domain: an import grows the tables, so table scans would make each batch slower.
+_SELECT_STATES = text(f"""
+SELECT asked.domain, active.id AS active,
+    (known.checked_at > clock_timestamp() - CAST(:window AS interval)
+        AND NOT known.checked_at {IN_THE_FUTURE}) IS true AS fresh
+FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+LEFT JOIN LATERAL (
+    SELECT fetches.id FROM fetches
+    WHERE fetches.domain = asked.domain AND fetches.state = 'active'
+    UNION ALL
+    SELECT id FROM ({RECENTLY_STOPPED_SQL}) stopped
+    WHERE domain = asked.domain AND :reason <> 'schedule'
+    OFFSET 0
+) active ON true
+LEFT JOIN LATERAL (
+    SELECT domains.checked_at FROM domains WHERE domains.domain = asked.domain
+    OFFSET 0
+) known ON true
+""")  # noqa: S608 -- our own text
+
+_COUNT_STOPPED = text(
+    "SELECT count(*) FROM fetches WHERE id = ANY(CAST(:ids AS bigint[])) AND needs_consent"
+)
+
+# Each requester has a queue of jobs, in which `turn` is the position. A shared job moves to the end
+# of :requester's queue if fewer jobs are ahead of it there, so that neither can delay the other.
+# - `own`: the next free position in :requester's queue, and that queue's length.
+# - `waiting`: the shared jobs that wait in other queues.
+# - `fronts`: the first position of each such queue, computed once because it may need a full scan.
+# - `theirs`: how many jobs are `ahead` of each shared job, and its `place` among the shared jobs.
+# - `moved`: the jobs that gain by moving, with their new positions.
+_MOVE_JOBS_AHEAD = text("""
+WITH own AS MATERIALIZED (
+    SELECT next_turn('bulk', :requester, 0) AS turn, count(*) AS jobs FROM jobs
+    WHERE pool = 'bulk' AND requester = :requester AND state IN ('queued', 'running')
+), waiting AS MATERIALIZED (
+    SELECT jobs.id, requester, turn FROM fetches JOIN jobs ON jobs.id = job_id
+    WHERE fetches.id = ANY(CAST(:ids AS bigint[])) AND pool = 'bulk' AND jobs.state = 'queued'
+        AND requester <> :requester
+), fronts AS MATERIALIZED (
+    SELECT requester, (
+        SELECT min(turn) FROM jobs
+        WHERE pool = 'bulk' AND requester = waiting.requester AND state IN ('queued', 'running')
+    ) AS first_turn
+    FROM waiting GROUP BY requester
+), theirs AS MATERIALIZED (
+    SELECT id, row_number() OVER (ORDER BY id) - 1 AS place, turn - first_turn AS ahead
+    FROM waiting JOIN fronts USING (requester)
+), moved AS (
+    SELECT jobs.id, own.turn + place AS turn FROM own, theirs JOIN jobs USING (id)
+    WHERE ahead > own.jobs + place AND state = 'queued' AND pool = 'bulk'
+    FOR UPDATE OF jobs SKIP LOCKED
+)
+UPDATE jobs SET requester = :requester, turn = moved.turn FROM moved WHERE jobs.id = moved.id
+""")
+
+# Inserts one check per domain, unless a concurrent request has just done so. Job IDs decide the
+# queue order, so rivals are numbered last; rows are still locked in the order of their domains.
+_ADD_FETCHES = text("""
+WITH numbered AS MATERIALIZED (
+    SELECT *, nextval('jobs_id_seq') AS job_id
+    FROM unnest(CAST(:domains AS text[]), CAST(:kinds AS text[]), CAST(:ends AS timestamptz[]))
+        AS wanted (domain, kind, until)
+    ORDER BY domain = ANY(CAST(:rivals AS text[])), domain
+)
+INSERT INTO fetches (
+    domain, reason, asked_by, asked_at, kind, until, job_id, is_paced, postpones_full
+)
+SELECT domain, :reason, CAST(:user AS bigint), clock_timestamp(), kind, until,
+    job_id, :is_paced, :postpones_full
+FROM numbered
+ORDER BY domain
+ON CONFLICT (domain) WHERE state = 'active' DO NOTHING
+RETURNING id, job_id, domain, until
+""")
+
+_SET_PAYER = text("UPDATE jobs SET payer = :payer WHERE id = ANY(CAST(:ids AS bigint[]))")
+
+
+@dataclass(frozen=True, slots=True)
+class BulkRequest:
+    """The options for all checks of a bulk request, passed to functions as `wish`."""
+
+    reason: FetchReason
+    window: timedelta
+    """A domain counts as fresh if its last complete check is younger than this."""
+    requester: str
+    """The name under which the jobs are queued, such as `lists:7` or `import:3fa9`."""
+    reach: WalkScope = field(default_factory=WalkScope)  # How far back the checks read.
+    asked_by: int | None = None
+    """The ID of the requesting user."""
+    pages_per_day: int | None = None
+    """The user's daily allowance of archive pages; None for no limit."""
+    is_paced: bool = False
+    """Whether the checks count against the part of the request rate for scheduled checks."""
+    is_unattended: bool = True
+    """Whether the request comes from a program, so that no user can be shown the cost."""
+    is_accepted: bool = False
+    """Whether the user has been shown the sum of the checks' ceilings."""
+    postpones_full: bool = False
+    """Whether to read only recent ads, although full checks are due."""
+    payer: int | None = None
+    """The user who is charged, instead of `asked_by`, for checks above the default ceiling."""
+    ceilings: Mapping[DomainName, int] = field(default_factory=dict, hash=False)
+    """The ceilings that the schedule has set for these domains, out of the user's budget."""
+    newest_page_only: frozenset[DomainName] = frozenset()
+    """The domains whose checks stop after their first page."""
+    rivals: frozenset[DomainName] = frozenset()
+    """The domains marked as rivals in a list. They are queued after the list's client domains."""
+
+
+@dataclass(frozen=True, slots=True)
+class BulkResult:
+    """How many domains were fresh or already being fetched, and the jobs to publish."""
+
+    fresh: int
+    active: int
+    jobs: tuple[tuple[int, Pool], ...] = ()
+    asking: int = 0
+    """How many of the `active` checks have just stopped at their ceiling. Only `look` sets this."""
+
+
+class PostgresImports:
+    """Stores bulk requests. The domains passed to a method must be distinct."""
+
+    def __init__(self, engine: Engine, window: int) -> None:
+        """`window` is how many jobs the queue admits (offers to workers) at a time, not an age."""
+        self._engine = engine
+        self._admission_window = window
+
+    def ask(self, domains: Sequence[DomainName], wish: BulkRequest) -> BulkResult:
+        """Create a check and its job for each domain that is neither fresh nor active.
+
+        Raises: BudgetUsed, after committing the checks that fit the user's allowance.
+        """
+        with translate_db_errors(), self._engine.begin() as connection:
+            fresh, active, needed = _classify(connection, domains, wish)
+            if active:
+                # Join the active checks as a party, so that they go on if others withdraw.
+                party = party_of(wish.requester)
+                # A check can be cancelled until it is locked, so classify again after locking.
+                lock_requests(connection, _not_yet_joined(connection, active, party))
+                fresh, active, needed = _classify(connection, domains, wish)
+                joined = _not_yet_joined(connection, active, party)
+                record_allowance(connection, joined, wish.pages_per_day)
+                add_party(connection, joined, party)
+                connection.execute(_MOVE_JOBS_AHEAD, {"ids": active, "requester": wish.requester})
+            # Create as many checks as the user's daily allowance covers, at one page each.
+            if needed:
+                require_allowance(connection, wish.asked_by, wish.pages_per_day)
+            affordable = needed[: checks_left(connection, wish.asked_by, wish.pages_per_day)]
+            created = _create_checks(connection, affordable, wish) if affordable else 0
+        if len(affordable) < len(needed):
+            sentence = _(
+                "Not all domains are being checked: your checks may read {} pages of the archive"
+                " in 24 hours. Please check the rest later."
+            )
+            raise BudgetUsed(sentence.format(number(wish.pages_per_day)))
+        jobs = admit_committed(self._engine, self._admission_window)
+        return BulkResult(fresh, len(active) + len(needed) - created, jobs)
+
+    def look(self, domains: Sequence[DomainName], wish: BulkRequest) -> BulkResult:
+        """Count the fresh and active domains as `ask` would, without changing anything."""
+        with translate_db_errors(), self._engine.connect() as connection:
+            fresh, active, _needed = _classify(connection, domains, wish)
+            stopped_count = connection.execute(_COUNT_STOPPED, {"ids": active}).scalar_one()
+        return BulkResult(fresh, len(active), asking=stopped_count)
+
+    def resume(self, fetch: Fetch, user_id: int, wish: BulkRequest) -> BulkResult:
+        """Continue a stopped check for a user who has its domain checked regularly.
+
+        `wish.ceilings` limits how much more it reads. The result's `active` is 1 if the check could
+        not be continued, and 0 if it was.
+        """
+        ceiling = wish.ceilings[fetch.domain]
+        continuation = Continuation(
+            POOLS[wish.reason], wish.requester, searches=ceiling, pages=ceiling
+        )
+        with translate_db_errors(), self._engine.begin() as connection:
+            resumed = continue_for_watcher(
+                connection, fetch, continuation, user_id, is_paced=wish.is_paced
+            )
+        return BulkResult(
+            0, int(not resumed), admit_committed(self._engine, self._admission_window)
+        )
+
+    def give_up(self, fetch: Fetch) -> None:
+        """End a check that is blocked by its payer's limit, so that a new check can replace it."""
+        with translate_db_errors(), self._engine.begin() as connection:
+            stop_if_waiting(connection, fetch)
+
+    def stored(self, domains: Sequence[DomainName]) -> set[DomainName]:
+        """Return the given domains that are already in the database."""
+        with translate_db_errors(), self._engine.connect() as connection:
+            names = connection.scalars(
+                _SELECT_STORED_DOMAINS, {"domains": [domain.name for domain in domains]}
+            )
+            return set(map(DomainName, names))
+
+
+def _classify(
+    connection: Connection, domains: Sequence[DomainName], options: BulkRequest
+) -> tuple[int, list[int], list[str]]:
+    """Return (number of fresh domains, IDs of active checks, names of domains needing a check)."""
+    parameters = {"domains": [domain.name for domain in domains], "window": options.window}
+    rows = connection.execute(_SELECT_STATES, {**parameters, "reason": str(options.reason)}).all()
+    active_ids = [row.active for row in rows if row.active is not None]
+    needed = [row.domain for row in rows if row.active is None and not row.fresh]
+    return len(rows) - len(active_ids) - len(needed), active_ids, needed
+
+
+def _not_yet_joined(connection: Connection, fetch_ids: Sequence[int], party: str) -> list[int]:
+    checks = read_parties(connection, fetch_ids, with_ended=True)
+    return [check.fetch_id for check in checks if party not in check]
+
+
+def _create_checks(connection: Connection, domains: Sequence[str], options: BulkRequest) -> int:
+    """Insert the domains, their checks and their jobs; return the number of checks created."""
+    domain_rows = {"domains": domains, "titles": [DomainName(domain).title for domain in domains]}
+    connection.execute(_ADD_DOMAINS, domain_rows)
+    if len(connection.execute(_LOCK_DOMAINS, {"domains": domains}).all()) < len(domains):
+        connection.execute(_ADD_DOMAINS, domain_rows)
+    sizes = read_sizes(connection, domains)
+    price_of = price_short_check if options.postpones_full else price_check
+    prices = {domain: price_of(size, options.reach) for domain, size in sizes.items()}
+    parameters = {
+        "domains": list(prices),
+        "rivals": [domain for domain in prices if DomainName(domain) in options.rivals],
+        "kinds": [str(price.kind) for price in prices.values()],
+        "ends": [price.until for price in prices.values()],
+        "reason": str(options.reason),
+        "user": options.asked_by,
+        "is_paced": options.is_paced,
+        "postpones_full": options.postpones_full,
+    }
+    jobs, costly_job_ids = [], []
+    for row in connection.execute(_ADD_FETCHES, parameters).all():
+        price, is_first = prices[row.domain], sizes[row.domain].checked_at is None
+        # The schedule's ceiling takes precedence, then an accepted cost, then the default.
+        accepted = price.ceiling if options.is_accepted else None
+        ceiling = price.allowed(accepted, is_unattended=options.is_unattended)
+        ceiling = options.ceilings.get(DomainName(row.domain), ceiling)
+        job = walk_job(
+            row,
+            POOLS[options.reason],
+            options.requester,
+            is_first=is_first,
+            max_searches=ceiling,
+            is_newest_page=DomainName(row.domain) in options.newest_page_only,
+        )
+        jobs.append(job)
+        if price.needs_agreement and ceiling > price.ordinary:
+            costly_job_ids.append(row.job_id)
+    enqueue_jobs(connection, jobs)
+    if costly_job_ids and options.payer:
+        connection.execute(_SET_PAYER, {"ids": costly_job_ids, "payer": str(options.payer)})
+    return len(jobs)

@@ -1,0 +1,157 @@
+"""Continue a check (one update of a domain's ads) that stopped at its ceiling, or spending limit.
+
+A new job resumes from the old job's checkpoint. The check keeps its ID, so the ads found so far
+still count. If the page cursor has expired, the job restarts from the first page. A short check
+(newest ads only) of a domain that has never had a complete check is widened to a full check.
+"""
+
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Any
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.checks.lifecycle.fetch import WALK, Fetch, WalkTask
+from ppcfetch.checks.lifecycle.postgres.ends import stop_check
+from ppcfetch.checks.lifecycle.postgres.handover import close_charge
+from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMIT_CODES
+from ppcfetch.pool import Pool
+from ppcfetch.queue.job import NewJob
+from ppcfetch.queue.postgres.kinds import enqueue_jobs
+
+RECENTLY_STOPPED_SQL = """
+SELECT id, domain FROM stopped_checks
+WHERE finished_at > statement_timestamp() - CAST(:window AS interval)
+"""
+"""The stopped checks that requests reuse, because a new check would pay for the same pages."""
+
+_SELECT_IS_RECENTLY_STOPPED = text(f"""
+SELECT EXISTS (SELECT FROM ({RECENTLY_STOPPED_SQL}) stopped WHERE id = :fetch)
+""")  # noqa: S608 -- our own text
+
+# Adding a check takes a shared lock on this row, so none is added until the transaction ends.
+_LOCK_DOMAIN = text("SELECT FROM domains WHERE domain = :domain FOR UPDATE")
+
+# What the new job inherits. `handover` and `resumed` divide the cost. An empty `wanted_by` is
+# inherited, or the list or schedule that has withdrawn would count as a party again.
+_SELECT_STOPPED_JOB = text("""
+SELECT jobs.pages, jobs.searches,
+    jsonb_strip_nulls(jsonb_build_object(
+        'handover', task -> 'handover',
+        'resumed', task -> 'resumed',
+        'wanted_by', CASE WHEN task -> 'wanted_by' = '[]' THEN task -> 'wanted_by' END
+    )) AS inherited_task,
+    checkpoint,
+    (SELECT checked_at IS NULL FROM domains WHERE domain = stopped.domain) AS is_first
+FROM stopped_checks stopped JOIN jobs ON jobs.id = stopped.job_id WHERE stopped.id = :fetch
+""")
+
+_REOPEN_FETCH = text("""
+UPDATE fetches SET state = 'active', needs_consent = false, finished_at = NULL, error = NULL,
+    as_of = NULL, has_recent_gap = false, broke_off = false,
+    job_id = nextval('jobs_id_seq'), kind = CASE WHEN :is_widened THEN 'full' ELSE kind END,
+    until = CASE WHEN NOT :is_widened THEN until END,
+    postpones_full = postpones_full AND NOT :is_first
+WHERE id = :fetch RETURNING job_id
+""")
+
+# Searches beyond the default ceiling count against an allowance, summed over all jobs of the check.
+_COPY_COUNTS = text("UPDATE jobs SET pages = :pages, searches = :searches WHERE id = :job")
+
+_LOCK_JOB_AT_LIMIT = text("""
+SELECT true FROM jobs
+WHERE id = :job AND state = 'queued' AND wait_reason = ANY(CAST(:limits AS text[])) FOR UPDATE
+""")
+
+# Turns the check into a scheduled check of :user, without other parties.
+_CHARGE_WATCHER = text("""
+WITH noted AS (
+    UPDATE domains SET continued_at = now() WHERE domain = :domain
+), without_parties AS (
+    UPDATE jobs SET task = task - 'wanted_by'
+    WHERE id = (SELECT job_id FROM fetches WHERE id = :fetch)
+), withdrawn AS (
+    DELETE FROM followers WHERE fetch_id = :fetch
+)
+UPDATE fetches SET reason = 'schedule', asked_by = :user, asked_at = now(), is_paced = :is_paced,
+    also_wanted = false
+WHERE id = :fetch
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class Continuation:
+    """Where the new job is queued, and how much more it may read. None means no limit."""
+
+    pool: Pool
+    requester: str
+    searches: int | None = None
+    """The limit that applies if a provider bills the requests."""
+    pages: int | None = None
+    """The limit that applies if requests are free."""
+
+
+def is_recently_stopped(connection: Connection, fetch_id: int, window: timedelta) -> bool:
+    """Return whether a check stopped within `window`, and is reused instead of a new one."""
+    parameters = {"fetch": fetch_id, "window": window}
+    return bool(connection.scalar(_SELECT_IS_RECENTLY_STOPPED, parameters))
+
+
+def continue_check(connection: Connection, fetch: Fetch, rest: Continuation) -> int | None:
+    """Reactivate a stopped check; return its new job's ID, or None if it cannot be continued."""
+    connection.execute(_LOCK_DOMAIN, {"domain": fetch.domain.name})
+    parameters: dict[str, Any] = {"fetch": fetch.id}
+    if (old := connection.execute(_SELECT_STOPPED_JOB, parameters).one_or_none()) is None:
+        return None
+    is_widened = old.is_first and fetch.until is not None
+    parameters |= {"is_first": old.is_first, "is_widened": is_widened}
+    checkpoint = _widen_checkpoint(old.checkpoint) if is_widened else old.checkpoint
+    job_id: int = connection.execute(_REOPEN_FETCH, parameters).scalar_one()
+    task = WalkTask(fetch.id, fetch.domain, max_pages=rest.pages and old.pages + rest.pages)
+    # `rest` holds the extra pages and searches allowed. `is_old` says the cursor may have expired.
+    job = NewJob(
+        kind=WALK,
+        task={**task.to_json(), **old.inherited_task},
+        subject=fetch.domain.name,
+        requester=rest.requester,
+        pool=rest.pool,
+        checkpoint=checkpoint | {"is_old": True} if "cursor" in checkpoint else checkpoint,
+        id=job_id,
+        max_searches=rest.searches and old.searches + rest.searches,
+    )
+    enqueue_jobs(connection, [job])
+    connection.execute(_COPY_COUNTS, {"job": job_id, "pages": old.pages, "searches": old.searches})
+    return job_id
+
+
+def continue_for_watcher(
+    connection: Connection, fetch: Fetch, rest: Continuation, user_id: int, *, is_paced: bool
+) -> bool:
+    """Continue a check as a scheduled check of a user who watches the domain, and pays the rest.
+
+    Return False unless the check is stopped, or is blocked by the paying user's limit.
+    """
+    stop_if_waiting(connection, fetch)
+    if continue_check(connection, fetch, rest) is None:
+        return False
+    values = {"fetch": fetch.id, "domain": fetch.domain.name, "user": user_id, "is_paced": is_paced}
+    close_charge(connection, fetch.id, user_id)
+    connection.execute(_CHARGE_WATCHER, values)
+    return True
+
+
+def stop_if_waiting(connection: Connection, fetch: Fetch) -> None:
+    """Stop a check as if at its ceiling, if it is blocked by the paying user's limit."""
+    parameters = {"job": fetch.job_id, "limits": PAYER_LIMIT_CODES}
+    if fetch.job_id and connection.scalar(_LOCK_JOB_AT_LIMIT, parameters):
+        stop_check(connection, fetch.job_id, "its payer has no searches left")
+
+
+def _widen_checkpoint(checkpoint: dict[str, Any]) -> dict[str, Any]:
+    """Remove the cut-off time from a short check's checkpoint, so that it reads to the end.
+
+    A job without a cursor of its first pass, such as one in a later pass (`lap`), starts over.
+    """
+    if "lap" in checkpoint or "cursor" not in checkpoint:
+        return {}
+    return {name: value for name, value in checkpoint.items() if name not in {"until", "ended"}}

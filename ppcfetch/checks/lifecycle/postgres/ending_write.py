@@ -1,0 +1,148 @@
+"""Store how checks have ended: their final states, the changes to their domains, and their events.
+
+A check is one update of a domain's ads. `ends` calls this module once it has locked the checks.
+"""
+
+import json
+from collections.abc import Mapping
+from dataclasses import asdict
+from datetime import datetime
+from typing import Any
+
+from ppcfetch.checks.lifecycle.ending import EndedCheck, Ending, EventScope
+from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.postgres.early_counts import store_early_count
+from ppcfetch.checks.lifecycle.postgres.missing_ads import (
+    running_from,
+)
+from ppcfetch.events.checks import CompleteCheck, write_events
+from ppcfetch.infrastructure.database.driver import RawConnection, run_prepared
+
+# Stores the endings. One row per check, with its ID, its end, and the time of its result.
+_END_FETCHES = b"""
+WITH over AS (
+    UPDATE fetches SET
+        state = ended.state,
+        finished_at = clock_timestamp(),
+        error = ended.error,
+        is_doubted = ended.is_doubted,  -- an unconfirmed loss of ads
+        shrunk = ended.shrunk,  -- a large one
+        lost = ended.lost,  -- the ads of a confirmed one
+        broke_off = ended.broke_off,
+        as_of = ended.as_of,
+        has_recent_gap = ended.has_recent_gap,
+        fills_gap = ended.fills_gap,
+        needs_consent = ended.at_ceiling,
+        -- The stored ads that the check did not find. Subtracting avoids counting millions.
+        unseen = CASE WHEN %(saw_all)s AND ended.state = 'done' AND NOT ended.shrunk
+                AND NOT ended.broke_off
+            THEN greatest(domains.ads - fetches.found, 0) END
+    FROM domains, json_to_recordset(%(endings)s) AS ended (
+        id bigint, state text, error text, at_ceiling boolean, broke_off boolean,
+        shrunk boolean, is_doubted boolean, lost bigint, doubted_from timestamptz,
+        as_of timestamptz, has_recent_gap boolean, fills_gap boolean, keeps_mark boolean,
+        stays_short boolean, gap_before timestamptz, gap_after timestamptz
+    )
+    WHERE fetches.id = ended.id AND domains.domain = fetches.domain
+        -- The IDs are passed twice, because the planner cannot see how few rows the JSON has.
+        AND fetches.id = ANY(CAST(%(ids)s AS bigint[]))
+    RETURNING fetches.id, fetches.domain, fetches.state, fetches.finished_at,
+        coalesce(fetches.as_of, fetches.finished_at) AS checked_at,
+        ended.stays_short, ended.gap_before, ended.gap_after,
+        fetches.total_lower, fetches.total_upper, fetches.found, ended.at_ceiling,
+        -- The time before which all ads are stored. Null makes the next check read all pages.
+        CASE
+            WHEN ended.keeps_mark AND domains.mark IS NOT NULL THEN domains.mark
+            WHEN fetches.in_order AND NOT ended.is_doubted THEN fetches.start_mark
+        END AS mark,
+        fetches.kind = 'full' AND NOT ended.shrunk AS walked, ended.doubted_from,
+        NOT (ended.is_doubted OR ended.keeps_mark) AS is_trusted,
+        -- A retried job may end an older check after a newer one.
+        ended.state = 'done' AND fetches.id >= coalesce(domains.complete_fetch_id, 0) AS newest
+)
+UPDATE domains SET
+    -- The time of any check. It equals `checked_at` if that check was complete.
+    attempted_at = CASE WHEN over.state = 'done' THEN over.checked_at ELSE over.finished_at END,
+    checked_at = CASE WHEN over.state = 'done' THEN over.checked_at ELSE domains.checked_at END,
+    -- Until there is a complete check: when a check last stopped at its spending limit (ceiling).
+    partly_read_at = CASE WHEN over.state = 'done' OR domains.checked_at IS NOT NULL THEN NULL
+        WHEN over.at_ceiling AND over.found > 0 THEN over.finished_at
+        ELSE domains.partly_read_at END,
+    complete_fetch_id = CASE WHEN over.state = 'done'
+        THEN greatest(domains.complete_fetch_id, over.id) ELSE domains.complete_fetch_id END,
+    mark = CASE WHEN over.newest THEN over.mark ELSE domains.mark END,
+    stays_short = CASE WHEN over.newest THEN over.stays_short ELSE domains.stays_short END,
+    gap_before = CASE WHEN over.newest THEN over.gap_before ELSE domains.gap_before END,
+    gap_after = CASE WHEN over.newest THEN over.gap_after ELSE domains.gap_after END,
+    doubted_from = CASE WHEN over.newest THEN over.doubted_from ELSE domains.doubted_from END,
+    -- The most ads of any complete check. Reading as many again needs no consent.
+    agreed_ads = greatest(domains.agreed_ads, CASE WHEN over.state = 'done' THEN over.found END),
+    -- The end of the last full check, and the ad count and ID of the last one that is trusted.
+    walked_at = CASE WHEN over.newest AND over.walked
+        THEN over.finished_at ELSE domains.walked_at END,
+    walked_ads = CASE WHEN over.newest AND over.walked AND over.is_trusted
+        THEN over.found ELSE domains.walked_ads END,
+    walked_in = CASE WHEN over.newest AND over.walked AND over.is_trusted
+        THEN over.id ELSE domains.walked_in END,
+    total_lower = coalesce(over.total_lower, domains.total_lower),
+    total_upper = coalesce(over.total_upper, domains.total_upper)
+FROM over WHERE domains.domain = over.domain
+RETURNING over.id, over.finished_at, over.checked_at
+"""
+
+
+def store_endings(
+    raw: RawConnection, endings: Mapping[EndedCheck, Ending], *, saw_all: bool, with_events: bool
+) -> None:
+    """Write the checks' final states, update their domains, and record the resulting events."""
+    rows = [_ending_row(raw, check, ending) for check, ending in endings.items()]
+    parameters = {
+        "endings": json.dumps(rows, default=datetime.isoformat),
+        "ids": [check.id for check in endings],
+        "saw_all": saw_all,
+    }
+    times = {row.id: row for row in run_prepared(raw, _END_FETCHES, parameters).fetchall()}
+    for check, ending in endings.items():
+        # A domain without any complete check gets a provisional count of its running ads.
+        if ending.state is not FetchState.DONE and check.checked_at is None and check.found:
+            store_early_count(raw, check.id, check.knowledge)
+        if with_events and ending.tells is not EventScope.NOTHING:
+            _write_events(raw, check, ending, times[check.id])
+
+
+def _ending_row(raw: RawConnection, check: EndedCheck, ending: Ending) -> dict[str, object]:
+    """Return a check's row for the parameter `endings` of `_END_FETCHES`."""
+    knowledge, gaps = check.knowledge, check.gaps_afterwards
+    return {
+        "id": check.id,
+        "state": ending.state,
+        "error": ending.error,
+        "at_ceiling": check.at_ceiling,
+        "as_of": knowledge.as_of if knowledge.is_outdated else None,
+        "broke_off": knowledge.broke_off,
+        "has_recent_gap": knowledge.has_recent_gap,
+        # If the check ended among recent ads, the next one must read back to the old mark.
+        "keeps_mark": knowledge.gap_at is not None and knowledge.has_recent_gap,
+        "fills_gap": ending.state is FetchState.DONE and check.gaps.is_filled_in(gaps),
+        **asdict(gaps),
+        **asdict(check.shrinkage),
+        "doubted_from": running_from(raw, check) if check.shrinkage.is_doubted else None,
+    }
+
+
+def _write_events(raw: RawConnection, check: EndedCheck, ending: Ending, times: Any) -> None:
+    """Write the events that the ending allows. `times` is the check's row of `_END_FETCHES`."""
+    is_partial = ending.tells is EventScope.ARRIVALS
+    summary = CompleteCheck(
+        domain=check.domain,
+        fetch_id=check.id,
+        finished_at=times.finished_at,
+        checked_before=ending.since,
+        found=check.found,
+        lost=check.shrinkage.lost,
+        as_of=times.checked_at,
+        has_recent_gap=check.knowledge.has_recent_gap,
+        may_fill_gap=check.gaps.gap_after is not None
+        or (not is_partial and check.gaps.is_filled_in(check.gaps_afterwards)),
+    )
+    write_events(raw, summary, is_partial=is_partial)

@@ -1,0 +1,138 @@
+"""Promote a check that a user waits for: move it from the bulk to the interactive worker pool.
+
+A check is one update of a domain's ads. It is promoted by an explicit request, or sometimes by a
+mere visit to the domain's page. It then counts towards that user's concurrent checks, even if
+another user (the payer) is charged for its billed searches. Without a provider, it also counts
+towards the promoter's daily allowance.
+"""
+
+from enum import Enum, auto
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.checks.lifecycle.fetch import Fetch, FetchReason
+from ppcfetch.checks.lifecycle.postgres.budget import limit_reached, waits_for_other_payer
+from ppcfetch.checks.lifecycle.postgres.requesters import add_requester, is_requester
+from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMIT_CODES
+from ppcfetch.checks.lifecycle.request import RefreshRequest
+from ppcfetch.errors import NotAllowedNow
+from ppcfetch.pool import Pool
+from ppcfetch.queue.job import JobState
+from ppcfetch.queue.postgres.kinds import promote
+
+_BULK_REASONS = frozenset({FetchReason.IMPORT, FetchReason.SCHEDULE})
+
+_READ_WAITING_CHECK = text("""
+SELECT reason, fetches.pages, promoted_at, jobs.state, pool, wait_reason,
+    EXISTS (SELECT FROM quota) AS is_billed
+FROM fetches JOIN jobs ON jobs.id = job_id
+WHERE fetches.id = :fetch AND fetches.state = 'active'
+""")
+
+_LOCK_JOB = text("SELECT id, requester FROM jobs WHERE id = :job FOR UPDATE")
+
+# `promoted_from` is set only for a visit, and holds the job's previous requester.
+_RECORD_PROMOTION = text("""
+UPDATE fetches SET promoted_at = clock_timestamp(), promoted_by = :user, promoted_from = :earlier
+WHERE id = :fetch AND promoted_at IS NULL
+""")
+
+# After an explicit request, the user who promoted the check is no longer a mere visitor.
+_CLEAR_VISITOR = text("""
+UPDATE fetches SET promoted_from = NULL
+WHERE id = :fetch AND promoted_from IS NOT NULL AND promoted_by = :user
+""")
+
+
+class _Promotable(Enum):
+    """What it takes to promote a check."""
+
+    NO = auto()
+    ON_REQUEST = auto()
+    ON_VISIT_OR_REQUEST = auto()
+
+
+def _read_promotable(connection: Connection, fetch_id: int) -> _Promotable:
+    """Decide whether a check may be promoted. Both the site's pages and requests use this rule."""
+    check = connection.execute(_READ_WAITING_CHECK, {"fetch": fetch_id}).one_or_none()
+    # Only a background check that is in the bulk pool and has read no page needs promotion.
+    if check is None or check.pool != Pool.BULK or check.pages or check.reason not in _BULK_REASONS:
+        return _Promotable.NO
+    was_demoted = check.promoted_at is not None  # Promoted once, but back in the bulk pool.
+    # A visit must not take a scheduled check out of the budget for automatic checks.
+    is_auto_billed = check.is_billed and check.reason == FetchReason.SCHEDULE
+    needs_other_payer = check.wait_reason in PAYER_LIMIT_CODES
+    if check.state != JobState.QUEUED or was_demoted or is_auto_billed or needs_other_payer:
+        return _Promotable.ON_REQUEST
+    return _Promotable.ON_VISIT_OR_REQUEST
+
+
+def is_unbegun_background_work(fetch: Fetch) -> bool:
+    """Return whether a check of a list, an import or the schedule has yet to read a page."""
+    return not fetch.pages and fetch.reason in _BULK_REASONS
+
+
+def awaits_visit(connection: Connection, fetch_id: int) -> bool:
+    """Return whether opening the domain's page may promote this check."""
+    return _read_promotable(connection, fetch_id) is _Promotable.ON_VISIT_OR_REQUEST
+
+
+def promotion_refusal(
+    connection: Connection,
+    fetch_id: int,
+    user_id: int | None,
+    *,
+    at_once: int | None,
+    per_day: int | None,
+) -> NotAllowedNow | None:
+    """Return the error for the limit that keeps a user from promoting a check, or None.
+
+    `at_once` limits concurrent checks, and `per_day` daily pages. Neither applies if the check
+    needs no promotion or the user has already requested it. However, taking over a check that is
+    blocked by another payer's limit is always subject to `at_once`.
+    """
+    needs_promotion = _read_promotable(connection, fetch_id) is not _Promotable.NO
+    if needs_promotion and not is_requester(connection, fetch_id, user_id):
+        return limit_reached(connection, user_id, at_once, per_day)
+    if user_id is not None and waits_for_other_payer(connection, fetch_id, user_id):
+        return limit_reached(connection, user_id, at_once, None)
+    return None
+
+
+def require_room_to_promote(connection: Connection, request: RefreshRequest, fetch: Fetch) -> None:
+    """Lock a check's job, and raise NotAllowedNow if promoting it would exceed a user's limit."""
+    connection.execute(_LOCK_JOB, {"job": fetch.job_id})
+    if refusal := _limit_error(connection, request, fetch):
+        raise refusal
+
+
+def promote_on_visit(connection: Connection, request: RefreshRequest, fetch: Fetch) -> None:
+    """Promote a check for a visitor if allowed, changing only its job's pool and queue position."""
+    job = connection.execute(_LOCK_JOB, {"job": fetch.job_id}).one_or_none()
+    if job and awaits_visit(connection, fetch.id) and not _limit_error(connection, request, fetch):
+        promote(connection, job.id, request.requester, keeps_backoff=True)
+        parameters = {"fetch": fetch.id, "user": request.asked_by, "earlier": job.requester}
+        connection.execute(_RECORD_PROMOTION, parameters)
+        add_requester(connection, fetch.id, request.asked_by)
+
+
+def promote_on_request(connection: Connection, request: RefreshRequest, fetch: Fetch) -> None:
+    """Make a check interactive and due now, for a button, the API or a command.
+
+    A check that has already begun uses none of this user's pages until the charged user withdraws.
+    """
+    parameters = {"fetch": fetch.id, "user": request.asked_by, "earlier": None}
+    is_by_command = request.asked_by is None and fetch.reason in _BULK_REASONS
+    is_promotion = is_by_command or _read_promotable(connection, fetch.id) is not _Promotable.NO
+    if fetch.job_id:
+        promote(connection, fetch.job_id, request.requester)
+    if is_promotion:
+        connection.execute(_RECORD_PROMOTION, parameters)
+    connection.execute(_CLEAR_VISITOR, parameters)
+
+
+def _limit_error(
+    connection: Connection, request: RefreshRequest, fetch: Fetch
+) -> NotAllowedNow | None:
+    limits = {"at_once": request.limit, "per_day": request.pages_per_day}
+    return promotion_refusal(connection, fetch.id, request.asked_by, **limits)

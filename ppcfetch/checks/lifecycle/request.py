@@ -1,0 +1,105 @@
+"""Request a check (a `Fetch`): one update of a domain's ads. Used by the site, API and commands.
+
+The request is committed to PostgreSQL first, and only then is its job published to Redis.
+"""
+
+from dataclasses import dataclass, field
+from datetime import timedelta
+from typing import Protocol
+
+import structlog
+
+from ppcfetch.checks.lifecycle.fetch import Fetch, FetchReason, WalkScope
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.errors import NotAllowedNow
+from ppcfetch.pool import Pool
+from ppcfetch.queue.after_commit import publish_committed
+from ppcfetch.queue.ports import Publisher
+
+
+class AlreadyFresh(NotAllowedNow):
+    """The domain was checked recently."""
+
+
+class TooManyActive(NotAllowedNow):
+    """The user has reached the limit of concurrent checks."""
+
+
+@dataclass(frozen=True, slots=True)
+class RefreshRequest:
+    """A request to refresh a domain."""
+
+    domain: DomainName
+    reason: FetchReason
+    asked_by: int | None = None
+    """The ID of the requesting user."""
+    force: bool = False
+    """Whether to fetch the domain even if it is fresh."""
+    window: timedelta = timedelta(0)
+    """The domain counts as fresh if its last complete check is younger than this."""
+    limit: int | None = None
+    """The user's limit of concurrent checks; None for no limit."""
+    pages_per_day: int | None = None
+    """The user's daily allowance of archive pages; None for no limit."""
+    reach: WalkScope = field(default_factory=WalkScope)
+    gives_consent: bool | None = None
+    """Whether to continue a check stopped at its spending limit; None: only if that is free."""
+    accepts: int | None = None
+    """The maximum cost, in billed searches, that the user was shown."""
+    is_unattended: bool = True
+    """Whether the request comes from a program, so that no user can be shown the cost."""
+    is_visit: bool = False
+    """Whether the request was triggered by opening the domain's page, rather than by a button."""
+
+    @property
+    def requester(self) -> str:
+        """The name under which the job takes its turn in the queue, such as `user:7`."""
+        return str(self.reason) if self.asked_by is None else f"user:{self.asked_by}"
+
+
+@dataclass(frozen=True, slots=True)
+class RefreshResult:
+    """The requested check, and the (ID, pool) of all jobs to publish, including unrelated ones."""
+
+    fetch: Fetch
+    jobs: tuple[tuple[int, Pool], ...]
+    joined: bool
+    """Whether the check already existed."""
+
+
+class Fetches(Protocol):
+    """Durable storage for checks: a request that has been acknowledged is never lost."""
+
+    def request(self, request: RefreshRequest) -> RefreshResult:
+        """Store a request with its job in one transaction, or add it to the active fetch.
+
+        Raises: AlreadyFresh unless force is on; TooManyActive when the limit is reached.
+        """
+        ...
+
+    def get(self, fetch_id: int) -> Fetch:
+        """Return a fetch. Raises: NotFound."""
+        ...
+
+    def cancel(self, fetch_id: int) -> bool:
+        """End an active fetch now, and keep what was read; return False if it was not active."""
+        ...
+
+
+def request_refresh(
+    request: RefreshRequest, *, fetches: Fetches, publisher: Publisher
+) -> RefreshResult:
+    """Return the domain's new or active fetch, or a stopped one that needs consent to continue.
+
+    Once this returns, the request is in the database and cannot be lost: while Redis is unavailable
+    no message is published, and the sweeper does it later.
+    Raises: NotAllowedNow when the domain is fresh or the requester has too many active fetches;
+    DatabaseUnavailable when nothing is known to be stored.
+    """
+    result = fetches.request(request)
+    log = structlog.get_logger().bind(
+        fetch=result.fetch.id, domain=str(request.domain), reason=str(request.reason)
+    )
+    log.info("fetch.joined" if result.joined else "fetch.requested", asked_by=request.asked_by)
+    publish_committed(publisher, result.jobs)
+    return result

@@ -1,0 +1,228 @@
+"""Decide what a job does with a response of the ad archive: store it, retry, restart or fail.
+
+`run_job` calls the pure function `decide_next_step` as it pages through ("walks") a domain's ads.
+The top is the listing's first page. A provider is a paid service that reads the archive for us.
+
+A response that would lose pages is accepted only when it comes a second time. A run may send just
+one request, so the first time is recorded in the job's row: in its checkpoint if the response had
+ads to store, and otherwise in its `wait_reason`.
+"""
+
+from dataclasses import dataclass, replace
+
+from ppcfetch.archive.ad import ArchivePage
+from ppcfetch.checks.lifecycle.fetch import REREAD_TOP_AFTER
+from ppcfetch.checks.lifecycle.reading import MAX_READING_TIME
+from ppcfetch.checks.paging.billing import CheckHistory
+from ppcfetch.checks.paging.checkpoint import Checkpoint
+from ppcfetch.checks.paging.doubts import (
+    EMPTY_PAGE_ERROR,
+    has_doubted_reply,
+    is_suspicious_end,
+    lacks_cursor,
+)
+from ppcfetch.checks.paging.notes import RequestTimes
+from ppcfetch.checks.paging.passes import checkpoint_after, keeps_order, newest_on
+from ppcfetch.errors import (
+    ArchiveChanged,
+    ArchiveRejected,
+    ArchiveThrottled,
+    ArchiveUnavailable,
+    NotYet,
+    Permanent,
+    Retryable,
+    WaitReason,
+)
+from ppcfetch.queue.job import Job
+
+Failure = Permanent | ArchiveUnavailable | ArchiveThrottled
+Reply = ArchivePage | Failure
+
+
+@dataclass(frozen=True, slots=True)
+class WalkState:
+    """The state of a walk at the time of a request."""
+
+    job: Job
+    checkpoint: Checkpoint
+    provider: str | None = None
+    """The provider's name; None if the archive is read directly."""
+    history: CheckHistory | None = None
+    """The results of the domain's earlier checks; loaded only with a provider."""
+    is_advertiser: bool = False
+    had_ads: bool = False
+    """Whether earlier checks have found ads."""
+    found: int = 0
+    """The ads found so far."""
+    times: RequestTimes = RequestTimes()  # noqa: RUF009 - it is frozen
+
+    @property
+    def is_held_up(self) -> bool:
+        """Whether the walk has been interrupted. Billed pages are worth a shorter limit."""
+        since, now = self.checkpoint.read_at or self.times.sent_at, self.times.received_at
+        max_pause = MAX_READING_TIME if self.provider else REREAD_TOP_AFTER
+        return self.checkpoint.is_held_up or bool(since and now and now - since > max_pause)
+
+    @property
+    def has_foreign_cursor(self) -> bool:
+        """Whether the cursor was issued by a different source than the current one."""
+        return self.checkpoint.cursor is not None and self.checkpoint.provider != self.provider
+
+    @property
+    def may_have_expired(self) -> bool:
+        """Whether the cursor is old, and the walk is still allowed to restart without it."""
+        return self.checkpoint.is_old and self.checkpoint.may_restart
+
+    @property
+    def probes_top(self) -> bool:
+        """Whether the request is for the first page, only to rule out an outage."""
+        return self.may_have_expired and self.job.wait_reason is WaitReason.CURSOR_FAILS
+
+
+@dataclass(frozen=True, slots=True)
+class Store:
+    """Store the page, and go on from the checkpoint."""
+
+    page: ArchivePage
+    checkpoint: Checkpoint
+
+
+@dataclass(frozen=True, slots=True)
+class AskAgain:
+    """End the run. The queue stores the error's `reason`, and runs the job again after a delay."""
+
+    error: Retryable
+
+
+@dataclass(frozen=True, slots=True)
+class StartFromTop:
+    """Discard the cursor and restart at the first page, keeping the stored ads."""
+
+    checkpoint: Checkpoint
+
+
+@dataclass(frozen=True, slots=True)
+class Fail:
+    """End the run with a permanent error, which fails the job now or when it recurs."""
+
+    error: Permanent
+
+
+_Step = Store | AskAgain | StartFromTop | Fail
+
+
+def decide_next_step(at: WalkState, reply: Reply) -> _Step:
+    """Return the walk's next step, given its state `at` and the page or error that it received."""
+    if not isinstance(reply, ArchivePage):
+        return _after_failure(at, reply)
+    if at.probes_top:
+        message = "the archive answers, so the check tries once more to go on where it stopped"
+        return AskAgain(NotYet(message, reason=WaitReason.TOP_ANSWERS))
+    # Some sources accept each other's cursors, but only ads that continue the listing prove it.
+    if at.has_foreign_cursor and not (reply.ads and keeps_order(at.checkpoint, reply)):
+        return StartFromTop(at.checkpoint.from_the_top())
+    if is_empty(reply):
+        return _after_empty_page(at, reply)
+    # A full page that should have a cursor, but has none, is requested once more.
+    if lacks_cursor(at.checkpoint, reply) and not at.checkpoint.is_repeat:
+        return _store_and_repeat(at, reply)
+    return _accept_page(at, reply)
+
+
+def is_empty(reply: Reply) -> bool:
+    """Return whether a response is a page with neither ads nor a cursor."""
+    return isinstance(reply, ArchivePage) and not reply.ads and reply.next_cursor is None
+
+
+def _accept_page(walk: WalkState, page: ArchivePage) -> Store:
+    """Store a page and advance the checkpoint. A page that is out of order gets a warning."""
+    before = walk.history.decide_on_top(walk.checkpoint, page) if walk.history else walk.checkpoint
+    if not keeps_order(before, page):
+        warning = f"page {walk.job.pages + 1} is not ordered by when its ads were last shown"
+        page = replace(page, warnings=(*page.warnings, warning))
+    before = replace(before, is_held_up=walk.is_held_up)
+    after = checkpoint_after(
+        before, page, walk_pages=walk.job.pages + 1, found=walk.found, times=walk.times
+    )
+    return Store(page, replace(after, provider=walk.provider) if after.cursor else after)
+
+
+def _store_and_repeat(walk: WalkState, page: ArchivePage) -> Store:
+    """Store a page's ads, but request the page again. Its warnings are left to the repeat."""
+    # The newest time on the first stored page decides how far back the next check must read.
+    newest = walk.checkpoint.newest if walk.checkpoint.lap_pages else newest_on(page)
+    issuer = walk.provider if walk.checkpoint.cursor else None
+    checkpoint = replace(
+        walk.checkpoint, is_repeat=True, newest=newest, is_old=False, provider=issuer
+    )
+    return Store(replace(page, warnings=()), checkpoint)
+
+
+def _after_empty_page(walk: WalkState, page: ArchivePage) -> _Step:
+    """Handle an empty page, which may mean the listing's end, a glitch or an expired cursor."""
+    job, before = walk.job, walk.checkpoint
+    # Retry once first. `has_doubted_reply` means that this request already was the retry.
+    if before.cursor is not None and not has_doubted_reply(job):
+        return AskAgain(ArchiveUnavailable(EMPTY_PAGE_ERROR, reason=WaitReason.EMPTY_PAGE))
+    if before.cursor is None and _should_retry_empty_top(walk):
+        message = "the archive lists none of the known ads"
+        return AskAgain(ArchiveUnavailable(message, reason=WaitReason.EMPTY_TOP))
+    # An old cursor has probably expired: restart if that is still allowed, and otherwise fail.
+    if walk.may_have_expired:
+        return StartFromTop(before.restart())
+    if before.is_old and before.cursor is not None:
+        return Fail(ArchiveRejected(EMPTY_PAGE_ERROR))
+    # A recent cursor gets three tries before its empty page counts as the listing's end.
+    if is_suspicious_end(job, before, page):
+        return AskAgain(ArchiveUnavailable(EMPTY_PAGE_ERROR, reason=WaitReason.EMPTY_PAGE))
+    # An advertiser without ads may not exist. `identifies` makes the next request find out.
+    if walk.is_advertiser and not job.pages:
+        return Store(page, replace(before, identifies=True))
+    return _accept_page(walk, page)
+
+
+def _should_retry_empty_top(walk: WalkState) -> bool:
+    """Return whether an empty first page contradicts the known ads for the first time."""
+    if walk.provider or walk.checkpoint.identifies:
+        return False  # A provider's client has already retried the first page.
+    if walk.checkpoint.restarted:  # Any other wait reason refers to the discarded cursor.
+        return walk.job.wait_reason is not WaitReason.EMPTY_TOP
+    return (walk.had_ads or walk.job.pages > 0) and not has_doubted_reply(walk.job)
+
+
+def _after_failure(walk: WalkState, error: Failure) -> _Step:
+    # While the circuit breaker is open, a failure arrives as the cause of ArchiveThrottled.
+    cause = error.__cause__ if isinstance(error, ArchiveThrottled) else error
+    if walk.has_foreign_cursor and isinstance(cause, Permanent | ArchiveUnavailable):
+        return StartFromTop(walk.checkpoint.from_the_top())
+    if isinstance(error, ArchiveRejected) and walk.checkpoint.may_restart:
+        return StartFromTop(walk.checkpoint.restart())
+    may_blame_cursor = walk.may_have_expired and not walk.probes_top
+    if may_blame_cursor and isinstance(cause, ArchiveUnavailable | ArchiveChanged):
+        return _after_old_cursor_failed(walk, error)
+    return Fail(error) if isinstance(error, Permanent) else AskAgain(error)
+
+
+def _after_old_cursor_failed(walk: WalkState, error: Failure) -> _Step:
+    """Distinguish an expired cursor from an outage, which must not discard the walk's progress.
+
+    1. The cursor fails, and is tried again.
+    2. The cursor fails again: CURSOR_FAILS, so the next request probes the top of the list.
+    3. The top answers: TOP_ANSWERS. If the top fails too, the source is down: back to step 2.
+    4. The cursor still fails, and is given up.
+
+    Unreadable responses are billed, so the cursor is given up at the second, without a probe.
+    """
+    if isinstance(error, Permanent) and not has_doubted_reply(walk.job):
+        # The same message twice in a row fails a job. Vary it, so that the top gets a retry too.
+        message = f"{error}, at the page where the check had stopped"
+        return AskAgain(ArchiveUnavailable(message, reason=WaitReason.UNREADABLE))
+    if isinstance(error, Permanent) or walk.job.wait_reason is WaitReason.TOP_ANSWERS:
+        return StartFromTop(walk.checkpoint.restart())
+    is_first_failure = not walk.job.error  # An open breaker counts no attempts.
+    if is_first_failure:
+        return AskAgain(error)
+    error_type = ArchiveThrottled if isinstance(error, ArchiveThrottled) else ArchiveUnavailable
+    return AskAgain(
+        error_type(str(error), retry_after=error.retry_after, reason=WaitReason.CURSOR_FAILS)
+    )

@@ -1,0 +1,239 @@
+"""The main loop of a check's job: page through ("walk") a domain's ads in Google's ad archive.
+
+Workers call `run_job`. It requests a page, lets `decide_next_step` evaluate the response, and
+stores the page with a checkpoint before requesting the next. Prefetching would hide the write time,
+but a crash would then repeat two requests.
+"""
+
+from collections.abc import Callable, Generator, Iterator
+from dataclasses import dataclass, replace
+from datetime import timedelta
+from functools import partial
+from typing import Protocol
+
+from ppcfetch.archive.ad import ArchivePage, Query
+from ppcfetch.archive.ports import Archive, RateLimiter
+from ppcfetch.checks.lifecycle.fetch import WalkTask
+from ppcfetch.checks.paging.billing import CheckHistory, Provider
+from ppcfetch.checks.paging.checkpoint import Checkpoint
+from ppcfetch.checks.paging.fetch_page import (
+    ArchiveAccess,
+    GatePort,
+    MeterPort,
+    ask_archive,
+    fetch_page,
+)
+from ppcfetch.checks.paging.next_step import (
+    AskAgain,
+    Fail,
+    Reply,
+    StartFromTop,
+    Store,
+    WalkState,
+    decide_next_step,
+)
+from ppcfetch.checks.paging.notes import RequestTimes
+from ppcfetch.errors import (
+    ArchiveChanged,
+    ArchiveThrottled,
+    ArchiveUnavailable,
+    InvalidDomain,
+    NeedsConsent,
+    NoPermit,
+    NotYet,
+    Permanent,
+)
+from ppcfetch.infrastructure.clock import Clock
+from ppcfetch.queue.job import Job, JobState
+from ppcfetch.queue.lease import Lease
+from ppcfetch.queue.worker_ports import JobRun, retry_while_leased
+
+MAX_BARREN_PAGES = 2
+"""How many consecutive pages may bring no new ad, beyond those explained by rereading."""
+_NO_PAGE = ArchivePage((), None, None)
+"""Stored in place of a response, to end a walk."""
+
+
+@dataclass(frozen=True, slots=True)
+class Progress:
+    """What one stored page changed."""
+
+    job: Job
+    """The job's state after this page."""
+    new: int
+    """Ads of this page that were not stored before."""
+    changed: int
+    found: int
+    """Ads that the fetch has found so far, each counted once."""
+    barren: int
+    """The number of consecutive pages on which this check has found no further ad."""
+
+    @property
+    def ended(self) -> bool:
+        """Whether the page was the last one."""
+        return self.job.state is JobState.DONE
+
+
+class Pages(Protocol):
+    """Storage for archive pages, which accepts writes only under the job's current lease."""
+
+    def write_page(self, lease: Lease, page: ArchivePage, checkpoint: Checkpoint) -> Progress:
+        """Store one archive page and its checkpoint atomically.
+
+        `lease.job` must reflect the last stored page. If the checkpoint has `ended`, the job and
+        its check end too. Repeating a write whose result was lost stores nothing twice, and returns
+        the same progress.
+        Raises: LeaseLost when the job has been leased again: stop, do not retry.
+        """
+        ...
+
+
+def run_job(  # noqa: PLR0913 - all but one are named
+    run: JobRun,
+    *,
+    archive: Archive,
+    pages: Pages,
+    rate_limiter: RateLimiter,
+    clock: Clock,
+    patience: timedelta,
+    ask_above: int | None = None,
+    gate: GatePort | None = None,
+    provider: Provider | None = None,
+    meter: MeterPort | None = None,
+    read_history: Callable[[WalkTask], CheckHistory] = lambda _task: CheckHistory(),
+) -> Iterator[Progress | None]:
+    """Read and store a domain's ads, from the job's checkpoint to the end.
+
+    Yields the progress after each stored page, and None at other moments when the run can safely be
+    stopped. A listing that never ends counts as broken off.
+
+    - `patience` is the longest wait in this thread; for longer waits the job is postponed.
+    - `ask_above` is the number of pages after which a domain's first check stops for consent.
+    - `meter` limits billed requests. It replaces all page limits except `is_newest_page`.
+    - `provider` is the paid service that reads the archive for us, if any.
+    - `read_history` gives the database's time, the ads found so far, and earlier checks' results.
+
+    Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.
+    """
+    access = ArchiveAccess(archive, rate_limiter, clock, patience, gate, meter)
+    task, before = _parse_job(run.lease.job)
+    # Unless billed, a first check without consent stops at `ask_above`, others at their own limit.
+    max_pages = None if meter else ask_above if task.is_unconfirmed else task.max_pages
+    max_pages = 1 if task.is_newest_page else max_pages
+    _enforce_page_limit(run.lease.job, before, max_pages)  # The last run may have been killed.
+    provider_name = provider.name if provider else None
+    read_history = provider.read_history if provider else read_history
+    latest_history = partial(retry_while_leased, run, clock, partial(read_history, task))
+    history = latest_history()
+    query = Query(task.domain, expects_ads=before.until is not None)
+
+    # `before` is the checkpoint before each request. After a long wait, its cursor may be expired.
+    before = replace(before, is_old=True) if provider and history.has_waited else before
+    # `billing` says when the top may be skipped. After a change to a free source, it saves nothing.
+    before = before if provider else replace(before, leaves_top=False)
+    while True:
+        job, sent_at = run.lease.job, history.now
+        state = WalkState(
+            job,
+            before,
+            provider_name,
+            history if provider else None,
+            bool(task.domain.advertiser_id),
+        )
+        is_first_request = not (history.was_checked or history.had_ads or job.pages)
+        request = replace(query, repeats_if_empty=is_first_request)
+        response = yield from _send_request(run, request, state, access)
+        history = latest_history()
+        times = RequestTimes(sent_at, history.now)
+        state = replace(state, had_ads=history.had_ads, found=history.found, times=times)
+
+        step = (
+            Store(_NO_PAGE, before.finish())
+            if response is None
+            else decide_next_step(state, response)
+        )
+        match step:
+            case AskAgain(error) | Fail(error):
+                raise error
+            case StartFromTop(top):
+                before = top
+            case Store(page, after):
+                progress = _store_page(run, page, after, pages=pages, clock=clock)
+                if not progress.ended and _is_endless(before, after, progress):
+                    end = after.finish(has_fault=True)
+                    progress = _store_page(run, _NO_PAGE, end, pages=pages, clock=clock)
+                if progress.ended:
+                    yield progress
+                    return
+                _enforce_page_limit(progress.job, after, max_pages)
+                before = after
+                yield progress
+
+
+def _send_request(
+    run: JobRun, query: Query, state: WalkState, access: ArchiveAccess
+) -> Generator[None, None, Reply | None]:
+    """Send the walk's next request with a permit; return the page, or how the request failed.
+
+    Return None if a held-up walk cannot afford to read the top again, which it can do without.
+    """
+    if state.history:
+        query = state.history.query_for(query, state.job, state.checkpoint)
+    try:
+        if state.checkpoint.identifies:  # No ads were listed, so ask whether the advertiser exists.
+            request = partial(access.archive.advertiser, query.domain.name)
+            advertiser = yield from ask_archive(run, request, access=access)
+            return ArchivePage((), None, None, advertiser=advertiser)
+        if state.probes_top:  # The cursor keeps failing. Try the first page to rule out an outage.
+            uncached = replace(query, bypasses_cache=True)
+            return (yield from fetch_page(run, uncached, None, access=access))
+        return (yield from fetch_page(run, query, state.checkpoint.cursor, access=access))
+    except NoPermit:
+        # Pass the checkpoint along, because a restart from the first page has not been stored yet.
+        raise NoPermit(state.checkpoint.to_json()) from None
+    except NeedsConsent:
+        if state.checkpoint.is_held_up and state.checkpoint.lap:
+            return None
+        raise
+    except (Permanent, ArchiveUnavailable, ArchiveThrottled) as failure:
+        return failure
+
+
+def _parse_job(job: Job) -> tuple[WalkTask, Checkpoint]:
+    """Return a job's task and checkpoint. Raises: NotYet if a newer release has written them."""
+    try:
+        return WalkTask.from_json(job.task), Checkpoint.from_json(job.checkpoint)
+    except (InvalidDomain, KeyError, TypeError, ValueError) as error:
+        message = "written by a newer release: update the workers"
+        raise NotYet(message, retry_after=timedelta(minutes=1)) from error
+
+
+def _store_page(
+    run: JobRun, page: ArchivePage, checkpoint: Checkpoint, *, pages: Pages, clock: Clock
+) -> Progress:
+    progress = retry_while_leased(run, clock, lambda: pages.write_page(run.lease, page, checkpoint))
+    run.advanced(progress.job)
+    return progress
+
+
+def _is_endless(before: Checkpoint, after: Checkpoint, progress: Progress) -> bool:
+    """Return whether the walk would never end. Raises: ArchiveChanged if it has found no ad.
+
+    A walk may reread its first pages in a later pass, so pages without a new ad are normal. But if
+    the last new ad came on page 10, a pass that is still going after 12 pages (`lap_pages`) is
+    endless. The counts come from the database, because a run may end after any page.
+    """
+    is_cycle = before.is_cycle(after.cursor) and not after.is_repeat
+    is_barren = after.lap_pages >= progress.job.pages - progress.barren + MAX_BARREN_PAGES
+    if (is_cycle or is_barren) and not progress.found:
+        # Field "2" of the archive's response is the cursor.
+        raise ArchiveChanged("the archive's pages have cursors, but no ads", field="2")
+    return is_cycle or is_barren
+
+
+def _enforce_page_limit(job: Job, checkpoint: Checkpoint, max_pages: int | None) -> None:
+    """Raise NeedsConsent if the job has read `max_pages` and its first pass is unfinished."""
+    has_more = checkpoint.cursor is not None and not checkpoint.lap and not checkpoint.is_repeat
+    if has_more and max_pages is not None and job.pages >= max_pages:
+        message = "there are many more ads: the rest is read when somebody asks for it"
+        raise NeedsConsent(message)

@@ -1,0 +1,159 @@
+"""Decide which job may call Google's ad archive next, when more want to than the limit allows.
+
+A worker calls `Gate.acquire` for a permit just before each search, so a late start never causes a
+burst. If it is not the job's turn, the job frees its thread and joins the permit queue, from which
+`Gate.call_next` wakes it. That wait counts neither as an attempt nor as running time.
+
+Jobs keep their positions while the archive blocks us. A priority class whose daily request budget
+is used up is skipped. Without Redis no job can be woken, so jobs wait in their threads.
+
+`buckets.free()` gives the permits available to each pool, or None without Redis. The interactive
+pool may use them all, while the bulk pool must leave a reserve. `queue.claims` holds the waiting
+jobs' requests for permits.
+"""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from datetime import timedelta
+from itertools import islice
+
+from sqlalchemy import Engine
+
+from ppcfetch.archive.egress import Permit
+from ppcfetch.archive.pace import PaceLimits
+from ppcfetch.archive.rate_limit.polite import DATABASE_DOWN_DELAY
+from ppcfetch.archive.rate_limit.shared import FreePermits, RedisRateLimiter
+from ppcfetch.checks.permits.line import (
+    PermitQueue,
+    anybody_waits,
+    read_permit_queue,
+    record_permit,
+    wake_waiting_jobs,
+)
+from ppcfetch.checks.permits.rule import OPERATOR, PermitRequest, Urgency
+from ppcfetch.errors import DatabaseUnavailable, NoPermit
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.pool import Pool
+from ppcfetch.queue.job import Job
+from ppcfetch.queue.ports import Publisher
+
+Acquire = Callable[[Pool], Permit | timedelta]
+"""The rate limiter's `acquire` method, which also applies blocks and the daily budget."""
+
+POLL_DELAY_AFTER_WAKE = timedelta(seconds=0.1)
+"""A woken job has usually taken its permit within this time."""
+MAX_POLL_DELAY = timedelta(seconds=5)
+"""The queue is polled at least this often, since a cooldown can be lifted or a pool can resume."""
+WAKE_BATCH_SIZE = 32
+"""The most jobs woken per poll. While this many permits are free, no job has to wait."""
+
+_VERIFICATION = PermitRequest(0, OPERATOR, "verification", Urgency.BACKGROUND)
+"""The permit request for probes of the archive, which have no job (see `archive.verify`)."""
+
+
+class Gate:
+    """Grants permits from the token buckets in Redis. The threads of a process can share it."""
+
+    def __init__(self, database: Engine, buckets: RedisRateLimiter, plan: PaceLimits) -> None:
+        self._database = database
+        self.buckets = buckets
+        self._limits = plan
+
+    def acquire(self, job: Job, acquire: Acquire) -> Permit | timedelta:
+        """Return the job's permit, or how long to wait in its thread during a server outage.
+
+        Raises: NoPermit if the job has to wait in the permit queue.
+        """
+        try:
+            with translate_db_errors():
+                # Billed searches always use the queue, which applies the provider's quota.
+                uses_queue = self._limits.is_billed or anybody_waits(self._database)
+                if uses_queue and (free := self.buckets.free()):
+                    if not free[Pool.INTERACTIVE].permits:
+                        raise NoPermit
+                    return self._acquire_in_turn(self._read_queue([job.id]), job.id, free, acquire)
+        except DatabaseUnavailable:
+            return DATABASE_DOWN_DELAY
+        if self._limits.is_billed:
+            return DATABASE_DOWN_DELAY  # Only Redis can enforce the provider's hourly limit.
+        # The queue is empty, or no job can be woken because Redis is unavailable.
+        permit = acquire(job.pool)
+        if isinstance(permit, Permit) or self.buckets.free() is None:
+            return permit
+        raise NoPermit
+
+    def acquire_without_job(self, acquire: Acquire) -> Permit | timedelta:
+        """Return a permit for a probe of the archive, in the operator's turn, or a retry delay."""
+        if (free := self.buckets.free()) is None:
+            return acquire(Pool.BULK)
+        with translate_db_errors():
+            queue = self._read_queue()
+        queue = replace(queue, claims=[*queue.claims, _VERIFICATION])
+        try:
+            return self._acquire_in_turn(queue, _VERIFICATION.job, free, acquire)
+        except NoPermit:
+            return max(free[next(queue.order())[1]].wait, POLL_DELAY_AFTER_WAKE)
+
+    def call_next(self, publisher: Publisher) -> timedelta | None:
+        """Wake the jobs for which permits are free, and return the delay until the next poll.
+
+        Return None if the queue is empty. Raises: DatabaseUnavailable, StreamUnavailable.
+        """
+        with translate_db_errors():
+            if not anybody_waits(self._database):
+                return None
+            if (free := self.buckets.free()) is None:
+                return MAX_POLL_DELAY
+            if not free[Pool.INTERACTIVE].permits:
+                self.buckets.note_waiting(Pool)
+                return min(free[Pool.INTERACTIVE].wait, MAX_POLL_DELAY)
+            queue = self._read_queue()
+        self.buckets.note_waiting({Pool(queue.jobs[claim.job].pool) for claim in queue.claims})
+        due_jobs = [claim.job for claim, _ in _grantable_now(queue, free)]
+        if not due_jobs:
+            return min(free[Pool.BULK].wait, MAX_POLL_DELAY) if queue.claims else MAX_POLL_DELAY
+        if sleeping := [job for job in due_jobs if not queue.jobs[job].admitted]:
+            with translate_db_errors(), self._database.begin() as connection:
+                woken = wake_waiting_jobs(connection, sleeping)
+            publisher.publish(woken)
+        return POLL_DELAY_AFTER_WAKE
+
+    def _acquire_in_turn(
+        self, queue: PermitQueue, job: int, free: Mapping[Pool, FreePermits], acquire: Acquire
+    ) -> Permit | timedelta:
+        """Call `acquire` if the job is far enough ahead in the queue; else raise NoPermit."""
+        contenders = queue
+        # With plenty of free permits, ignore the jobs ahead of this one.
+        if free[Pool.BULK].permits >= WAKE_BATCH_SIZE:
+            contenders = replace(
+                queue, claims=[claim for claim in queue.claims if claim.job == job]
+            )
+        grants = (grant for grant in _grantable_now(contenders, free) if grant[0].job == job)
+        if (job_grant := next(grants, None)) is None:
+            raise NoPermit
+        claim, bucket = job_grant
+        permit = acquire(bucket)
+        if isinstance(permit, Permit):
+            with suppress(DatabaseUnavailable), translate_db_errors():
+                record_permit(self._database, queue, claim)
+        elif (free_now := self.buckets.free()) and not free_now[bucket].permits:
+            # Queue only if the bucket is empty. Otherwise the job would be woken again immediately.
+            raise NoPermit
+        return permit
+
+    def _read_queue(self, extra_job_ids: Sequence[int] = ()) -> PermitQueue:
+        with self._database.connect() as connection:
+            return read_permit_queue(connection, self._limits, extra_job_ids)
+
+
+def _grantable_now(
+    queue: PermitQueue, free: Mapping[Pool, FreePermits]
+) -> Iterator[tuple[PermitRequest, Pool]]:
+    """Yield the permit requests at the queue's front, with their buckets, while permits last."""
+    for ahead, (claim, bucket) in enumerate(islice(queue.order(), WAKE_BATCH_SIZE)):
+        if ahead >= free[bucket].permits:
+            return
+        yield claim, bucket
+        if claim.urgency is Urgency.BACKGROUND and bucket is Pool.INTERACTIVE:
+            return  # No job may overtake background work's guaranteed turn, even with permits free.

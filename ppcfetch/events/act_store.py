@@ -1,0 +1,152 @@
+"""Store a domain's acts in the table `events`, after `events.activity` has counted its ads.
+
+An act is a launch, stop or similar change in the number of ads (see `ppcfetch.ad_volume`). Recent
+acts are stored as *news*, of which users are notified; older acts are only history. An act's `day`
+is an index into the daily counts, in which `TODAY_INDEX` is the day of the check that updated the
+ads.
+"""
+
+from collections.abc import Collection
+from dataclasses import dataclass, replace
+from datetime import date, timedelta
+
+import msgspec
+from sqlalchemy import Connection, text
+
+from ppcfetch.ad_volume.act_ads import read_act_ads
+from ppcfetch.ad_volume.acts import Act, DatedAct
+from ppcfetch.ad_volume.counts import TODAY_INDEX, ActivityCounts
+from ppcfetch.ad_volume.revision import find_contradicted, revise_acts
+from ppcfetch.ad_volume.rules import baseline_start, ongoing_stop
+from ppcfetch.ad_volume.thresholds import LOOKBACK_DAYS, MAX_NEWS_DAYS, WEEK
+from ppcfetch.events.kinds import ACT_KINDS, MAX_AD_IDS
+from ppcfetch.news_kinds import Kind
+
+_SELECT_ACTS = text("""
+SELECT id, kind, day, act, fetch_id FROM events
+WHERE domain = :domain AND kind = ANY(CAST(:kinds AS text[])) AND act IS NOT NULL
+    AND NOT is_withdrawn
+""")
+
+_INSERT_ACT = text("""
+INSERT INTO events (domain, kind, fetch_id, day, is_news, ads, act, advertiser_id, creative_ids)
+VALUES (
+    :domain, :kind, :fetch, :day, :is_news, :ads, CAST(:act AS jsonb), :advertiser,
+    CAST(:creatives AS text[])
+)
+""")
+
+_UPDATE_ACT = text("""
+UPDATE events SET day = :day, ads = :ads, act = CAST(:act AS jsonb), advertiser_id = :advertiser,
+    creative_ids = CAST(:creatives AS text[])
+WHERE id = :id
+""")
+
+_WITHDRAW_ACT = text("""
+UPDATE events SET is_withdrawn = true, is_superseded = true WHERE id = :id AND NOT is_withdrawn
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class CountedCheck:
+    """The check as of which a domain's ads were counted."""
+
+    domain: str
+    fetch_id: int
+    day: date
+    tracked_from: date
+    """The day of the domain's first complete check."""
+    counted_before: date | None
+    """The day of the previously counted check; None if this is the first count."""
+    news_from: date | None
+    """The first day that no earlier check has covered; None if nobody is to be notified."""
+    has_earlier_rules: bool = False
+    """Whether the stored acts were written by an earlier version of the counting rules."""
+    complete_from: date = date.min
+    """The first day whose count no gap affects."""
+    fills_past: bool = False
+    """Whether this is the first count since a gap in the past was filled."""
+    reviews_from_id: int | None = None
+    """After a whole, full check: the earliest check whose acts are withdrawn if contradicted."""
+
+    def index_of(self, day: date) -> int:
+        """Return the index of a day in the series of this check."""
+        return TODAY_INDEX - (self.day - day).days
+
+
+def write_acts(connection: Connection, check: CountedCheck, counts: ActivityCounts) -> None:
+    """Add the new acts of a domain, and correct the stored ones without making them news again."""
+    rows = connection.execute(
+        _SELECT_ACTS, {"domain": check.domain, "kinds": list(map(str, ACT_KINDS))}
+    ).all()
+    stored_acts = {
+        row.id: DatedAct(Kind(row.kind), check.index_of(row.day), msgspec.convert(row.act, Act))
+        for row in rows
+    }
+    since = check.index_of(check.counted_before) - LOOKBACK_DAYS if check.counted_before else 0
+    contradicted: Collection[int] = ()
+    if check.reviews_from_id is not None:
+        reviewed = [row.id for row in rows if row.fetch_id >= check.reviews_from_id]
+        contradicted = find_contradicted(counts.by_format, stored_acts, reviewed, since)
+    kept, withdrawn, new_acts = revise_acts(
+        counts.by_format,
+        {event_id: act for event_id, act in stored_acts.items() if event_id not in contradicted},
+        0 if check.fills_past else since,
+    )
+    if check.complete_from > date.min:
+        first = check.index_of(check.complete_from)
+        new_acts = [dated for dated in new_acts if baseline_start(dated) >= first]
+    for event_id in (*contradicted, *withdrawn):
+        connection.execute(_WITHDRAW_ACT, {"id": event_id})
+    # A recount also refreshes the advertisers and example ads of acts whose figures are unchanged.
+    rewrites_all = check.news_from is None or check.has_earlier_rules
+    for event_id, corrected in kept.items():
+        if corrected != stored_acts[event_id] or (rewrites_all and corrected.day > 0):
+            connection.execute(
+                _UPDATE_ACT, {**_act_columns(connection, check, corrected), "id": event_id}
+            )
+    stop = ongoing_stop(kept.values())
+    for dated in new_acts:
+        # Late-listed ads can reveal a cutback before a stop that users already know of.
+        is_redundant = dated.kind is Kind.ADS_CUT_BACK and stop is not None and dated.day < stop.day
+        is_news = not is_redundant and _is_news(
+            check, dated, is_lasting_stop=dated is ongoing_stop(new_acts)
+        )
+        # News is confirmed today. A first count instead keeps the days on which regular checks
+        # would have confirmed its acts.
+        days_to_confirm = (
+            TODAY_INDEX - dated.day
+            if is_news and check.counted_before
+            else dated.act.established_after
+        )
+        to_store = dated._replace(act=replace(dated.act, established_after=days_to_confirm))
+        connection.execute(
+            _INSERT_ACT, {**_act_columns(connection, check, to_store), "is_news": is_news}
+        )
+
+
+def _is_news(check: CountedCheck, dated: DatedAct, *, is_lasting_stop: bool) -> bool:
+    """Return whether to notify users of a new act: mainly if it is recent or an ongoing stop."""
+    if check.news_from is None:
+        return False
+    if check.counted_before:
+        return is_lasting_stop or TODAY_INDEX - dated.day <= MAX_NEWS_DAYS
+    if check.news_from <= check.tracked_from:  # A first check.
+        return is_lasting_stop or dated.day > check.index_of(check.tracked_from) - WEEK
+    # The domain was checked again before its past was counted, or before its gap was filled.
+    return dated.day + dated.act.established_after >= check.index_of(check.news_from)
+
+
+def _act_columns(connection: Connection, check: CountedCheck, dated: DatedAct) -> dict[str, object]:
+    day = check.day - timedelta(days=TODAY_INDEX - dated.day)
+    ads = read_act_ads(connection, check.domain, dated, day, examples=MAX_AD_IDS)
+    return {
+        "domain": check.domain,
+        "kind": dated.kind.value,
+        "fetch": check.fetch_id,
+        "day": day,
+        "ads": dated.ads,
+        "act": msgspec.json.encode(replace(dated.act, shares=ads.shares)).decode(),
+        "advertiser": ads.advertiser_id,
+        "creatives": list(ads.creative_ids),
+    }

@@ -1,0 +1,124 @@
+"""Find the ads whose content or countries are missing from an advertiser's evidence export.
+
+Both are downloaded ad by ad from Google's archive, so they lag behind the listing of ads. The
+evidence page shows these gaps, and lets the user request the missing data.
+"""
+
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.ad_content.request import (
+    FAILED_DETAILS_SQL,
+    MAX_DETAILS_ADS,
+    MAX_OPENED_ADS,
+    PENDING_DETAILS_SQL,
+    ContentRequests,
+)
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.errors import NotAllowedNow
+
+_SELECT_MAX_AD_COUNT = text(
+    "SELECT max(ads) FROM domain_advertisers WHERE advertiser_id = :advertiser"
+)
+
+# One row, with the fields of `EvidenceGaps` that follow `advertiser_id`, in the same order. `each`
+# has one row per ad, merged over the domains that it is stored under. A `look` (perceptual hash)
+# without a picture means that the picture was pruned. `is_asked` means that the content is
+# requested already, and `has_job` that the countries are. OFFSET 0 forces one lookup per ad.
+_SELECT_GAPS = text(f"""
+WITH each AS MATERIALIZED (
+    SELECT creative_id, min(domain) AS domain, max(last_shown) AS last_shown,
+        bool_and(coalesce(is_unread, true)) AS is_unread, bool_or(asked_at IS NOT NULL) AS is_asked,
+        creative_id NOT IN (
+            SELECT creative_id FROM ad_details WHERE advertiser_id = :advertiser
+        ) AS lacks_countries,
+        creative_id IN ({PENDING_DETAILS_SQL}) AS has_job,
+        creative_id IN ({FAILED_DETAILS_SQL}) AS has_failed
+    FROM ads LEFT JOIN LATERAL (
+        SELECT asked_at, state = 'waiting'
+            OR state = 'read' AND picture IS NULL AND look IS NOT NULL AS is_unread
+        FROM ad_content
+        WHERE domain = ads.domain AND advertiser_id = :advertiser AND creative_id = ads.creative_id
+        OFFSET 0
+    ) said ON true
+    WHERE advertiser_id = :advertiser
+        AND (CAST(:chosen AS text[]) IS NULL OR creative_id = ANY(CAST(:chosen AS text[])))
+    GROUP BY creative_id
+)
+SELECT count(*) FILTER (WHERE is_unread), count(*) FILTER (WHERE lacks_countries),
+    count(*) FILTER (WHERE is_asked OR (has_job AND lacks_countries)),
+    ARRAY(
+        SELECT ARRAY[domain, creative_id] FROM each WHERE is_unread AND NOT is_asked
+        ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {MAX_DETAILS_ADS}
+    ),
+    ARRAY(
+        SELECT creative_id FROM each WHERE lacks_countries AND NOT has_job AND NOT has_failed
+        ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {MAX_DETAILS_ADS}
+    ),
+    count(*) FILTER (WHERE lacks_countries AND has_failed)
+FROM each
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class EvidenceGaps:
+    """Counts of an advertiser's ads with missing data, and the next batches to request."""
+
+    advertiser_id: str
+    unread: int
+    """The number of ads whose content was never downloaded, or whose picture was pruned."""
+    without_countries: int
+    under_way: int
+    """The number of ads whose missing data has already been requested."""
+    next_unread: Sequence[tuple[str, str]]
+    """The next unread ads, as (target, creative ID). A target is a domain or advertiser ID."""
+    next_countries: Sequence[str]
+    """The creative IDs of the next batch of ads without countries."""
+    failed: int = 0
+    """The number of ads whose request for countries failed in the last hour. Batches skip them."""
+
+
+def min_ad_count(connection: Connection, advertiser_id: str) -> int:
+    """Return a lower bound for an advertiser's number of ads, without scanning the ads."""
+    return (
+        connection.scalar(_SELECT_MAX_AD_COUNT, {"advertiser": advertiser_id.replace("\0", "")})
+        or 0
+    )
+
+
+def read_gaps(
+    connection: Connection, advertiser_id: str, ads: Sequence[str] | None = None
+) -> EvidenceGaps:
+    """Return the gaps in all of an advertiser's ads, or only in the creative IDs `ads`."""
+    parameters = {"advertiser": advertiser_id, "chosen": None if ads is None else list(ads)}
+    return EvidenceGaps(advertiser_id, *connection.execute(_SELECT_GAPS, parameters).one())
+
+
+def request_unread(gaps: EvidenceGaps, content: ContentRequests, person: int) -> None:
+    """Request the content of the next batch of unread ads, for the user with the ID `person`.
+
+    Raises: NotAllowedNow if the first target's ads are refused. A later refusal ends the batch.
+    """
+    ads_by_target = defaultdict(list)
+    for target, creative_id in gaps.next_unread:
+        ads_by_target[target].append((gaps.advertiser_id, creative_id))
+    for targets_done, (target, ads) in enumerate(ads_by_target.items()):
+        try:
+            for start in range(0, len(ads), MAX_OPENED_ADS):
+                content.request_ads(DomainName(target), ads[start : start + MAX_OPENED_ADS], person)
+        except NotAllowedNow:
+            if targets_done:
+                return
+            raise
+
+
+def request_countries(
+    gaps: EvidenceGaps, content: ContentRequests, person: int, pages_per_day: int | None = None
+) -> None:
+    """Request the next batch's countries. Raises: NotAllowedNow if no ad can be queued."""
+    content.request_many_details(
+        gaps.advertiser_id, gaps.next_countries, person, pages_per_day=pages_per_day
+    )

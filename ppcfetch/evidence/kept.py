@@ -1,0 +1,168 @@
+"""Decide which ad pictures are *kept*, that is, exempt from pruning when storage is full.
+
+A user pins pictures in these ways, which use up their quota of `MAX_KEPT_PICTURES` in this order:
+
+1. Marking an advertiser as "somebody else" (not a domain's owner or partner). This lasts as long as
+   the mark, even if the user is disabled or deleted. Marking a look-alike domain pins the pictures
+   of its advertisers for as long as the brand alert exists.
+2. Saving an ad, for as long as the ad stays in its list.
+3. Sharing a report by secret link, until the link ends.
+
+Anybody may register, so only operators' marks on advertisers are unlimited; their marks on
+look-alike domains are not. Kept pictures do not count towards the storage limit; otherwise they
+could evict every new picture before its text is read.
+"""
+
+from dataclasses import dataclass
+from enum import StrEnum
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.brand_alerts.findings import LOOK_ALIKE_ADVERTISERS_SQL
+from ppcfetch.lists.people import LIST_OWNERS
+from ppcfetch.verdicts.store import MARKED_OTHER
+
+MAX_KEPT_PICTURES = 10_000
+"""The quota of pictures per user. Earlier marks have priority, and within a mark older pictures."""
+_MARKS_SQL = f"{MARKED_OTHER} UNION ALL {LOOK_ALIKE_ADVERTISERS_SQL}"
+
+# Ads saved by a deleted user count towards the quota of the list's owner.
+_SAVED = f"""
+SELECT coalesce(saved_ads.user_id, owners.user_id) AS set_by, saved_at, domain, advertiser_id,
+    creative_id
+FROM saved_ads JOIN ({LIST_OWNERS}) owners USING (list_id)
+"""
+
+_LINKED_SQL = "SELECT DISTINCT user_id AS set_by, advertiser_id, picture FROM report_pictures"
+
+
+def _pins_sql(user_filter: str) -> str:
+    """Return a query with a row per pin of a picture; `is_kept` says whether it fits the quota.
+
+    `user_filter` is a SQL condition on `set_by`, the ID of the user who pinned the picture.
+    """
+    # `marks` has each user's marked advertisers, and `shown` their current and replaced pictures.
+    # `claimed` lists the three kinds of pin, which `saved_id` distinguishes: NULL for a mark, the
+    # ad's ID for a saved ad, and '' for a report link, whose time 'infinity' sorts it last. OFFSET
+    # 0 forces one lookup per advertiser and domain.
+    return f"""
+    WITH marks AS (
+        SELECT set_by, advertiser_id, min(set_at) AS set_at, bool_or(by_operator) AS by_operator
+        FROM ({_MARKS_SQL}) marked WHERE {user_filter} GROUP BY set_by, advertiser_id
+    ), shown AS (
+        SELECT advertiser_id, picture FROM domain_advertisers held
+        CROSS JOIN LATERAL (
+            SELECT picture FROM ad_content
+            WHERE domain = held.domain AND advertiser_id = held.advertiser_id
+                AND picture IS NOT NULL
+            OFFSET 0
+        ) own
+        WHERE advertiser_id IN (SELECT advertiser_id FROM marks)
+        UNION SELECT advertiser_id, picture FROM earlier_pictures
+        WHERE advertiser_id IN (SELECT advertiser_id FROM marks)
+    ), claimed AS (
+        SELECT set_by, by_operator, set_at, advertiser_id, NULL AS saved_id, picture
+        FROM marks JOIN shown USING (advertiser_id)
+        UNION ALL
+        SELECT set_by, false, saved_at, advertiser_id, creative_id, picture FROM ({_SAVED}) saved
+        CROSS JOIN LATERAL (
+            SELECT picture FROM ad_content
+            WHERE domain = saved.domain AND advertiser_id = saved.advertiser_id
+                AND creative_id = saved.creative_id
+            UNION SELECT picture FROM earlier_pictures
+            WHERE advertiser_id = saved.advertiser_id AND creative_id = saved.creative_id
+        ) own
+        WHERE {user_filter}
+        UNION ALL
+        SELECT set_by, false, 'infinity', advertiser_id, '', picture FROM ({_LINKED_SQL}) linked
+        WHERE {user_filter}
+    )
+    SELECT set_by, by_operator, advertiser_id, saved_id, picture, by_operator OR row_number() OVER (
+        PARTITION BY set_by, by_operator
+        ORDER BY saved_id IS NOT NULL, set_at, advertiser_id, stored_at, picture
+    ) <= {MAX_KEPT_PICTURES} AS is_kept
+    FROM claimed JOIN pictures ON hash = picture
+    """
+
+
+KEPT_PICTURES = (
+    f"SELECT DISTINCT advertiser_id, picture FROM ({_pins_sql('true')}) one WHERE is_kept"
+)
+"""A query of all kept pictures, under any domain, including those that an ad has replaced."""
+
+# Returns no row unless the user or an operator has marked the advertiser.
+_SELECT_ADVERTISER_OVER_LIMIT = text(f"""
+SELECT NOT bool_or(by_operator) AND EXISTS (
+    SELECT FROM ({_pins_sql("set_by = :user")}) pinned
+    WHERE advertiser_id = :advertiser AND saved_id IS NULL AND NOT is_kept
+) AS is_over_limit
+FROM ({_MARKS_SQL}) marked WHERE advertiser_id = :advertiser AND (set_by = :user OR by_operator)
+HAVING count(*) > 0
+""")
+
+_SELECT_AD_OVER_LIMIT = text(f"""
+SELECT bool_or(NOT is_kept) FROM ({_pins_sql("set_by = :user")}) pinned
+WHERE advertiser_id = :advertiser AND saved_id = :creative
+""")
+
+# One row: the total size of all kept pictures, and the advertiser with the largest part of it.
+_SELECT_KEPT_SPACE = text(f"""
+SELECT CAST(sum(sum(bytes)) OVER () AS bigint) AS bytes, advertiser_id FROM (
+    SELECT min(advertiser_id) AS advertiser_id, min(octet_length(body)) AS bytes
+    FROM ({KEPT_PICTURES}) kept JOIN pictures ON hash = picture GROUP BY hash
+) sized
+GROUP BY advertiser_id ORDER BY sum(bytes) DESC LIMIT 1
+""")
+
+_SELECT_MARKED_DOMAIN = text(f"""
+SELECT min(domain) FROM ({_MARKS_SQL}) marked WHERE advertiser_id = :advertiser
+""")
+
+
+class PictureRetention(StrEnum):
+    """Whether a user can rely on an advertiser's pictures being kept."""
+
+    UNMARKED = "unmarked"
+    KEPT = "kept"
+    OVER_LIMIT = "over limit"
+
+
+@dataclass(frozen=True, slots=True)
+class KeptSpace:
+    """The storage used by kept pictures."""
+
+    bytes: int
+    largest: str
+    """The ID of the advertiser whose pictures use the most space."""
+
+
+def read_kept_space(connection: Connection) -> KeptSpace | None:
+    """Return the storage used by kept pictures, or None if there are none."""
+    row = connection.execute(_SELECT_KEPT_SPACE).one_or_none()
+    return None if row is None else KeptSpace(*row)
+
+
+def read_picture_retention(
+    connection: Connection, advertiser_id: str, user_id: int
+) -> PictureRetention:
+    """Return whether the user's or an operator's mark protects an advertiser's pictures."""
+    row = connection.execute(
+        _SELECT_ADVERTISER_OVER_LIMIT, {"advertiser": advertiser_id, "user": user_id}
+    ).first()
+    if row is None:
+        return PictureRetention.UNMARKED
+    return PictureRetention.OVER_LIMIT if row.is_over_limit else PictureRetention.KEPT
+
+
+def is_over_limit(
+    connection: Connection, advertiser_id: str, creative_id: str, user_id: int
+) -> bool:
+    """Return whether a picture of the user's saved ad falls outside the user's quota."""
+    parameters = {"advertiser": advertiser_id, "creative": creative_id, "user": user_id}
+    return bool(connection.scalar(_SELECT_AD_OVER_LIMIT, parameters))
+
+
+def read_marked_domain(connection: Connection, advertiser_id: str) -> str | None:
+    """Return a domain for which an advertiser is marked "somebody else", if there is one."""
+    domain: str | None = connection.scalar(_SELECT_MARKED_DOMAIN, {"advertiser": advertiser_id})
+    return domain

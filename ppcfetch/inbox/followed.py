@@ -1,0 +1,138 @@
+"""Read which domains a user follows and how up to date they are, for the inbox.
+
+Users follow domains through watches, lists and brand alerts. A *check* (a "fetch" in the database)
+is one update of a domain's ads from Google's ad archive.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+
+from sqlalchemy import Connection
+
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.followed import followed_domains_sql
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.watches.news import MAY_BE_FAILING
+
+MAX_FAILED_NAMES = 10
+"""The maximum number of failing domains that the inbox lists by name."""
+MAX_UNCHECKED_NAMES = 20
+"""The maximum number of outdated domains that the inbox lists by name."""
+_MAX_STALEST = 100
+
+# One row with the fields of `FollowedDomains`.
+# - `followed` has a row per domain, with the time of its last complete or else partial check.
+# - `whole` aggregates those rows. Its `doubted` array is a cheap preselection for `failed`.
+# - `failed` has each domain's latest incomplete check, if no complete check came after it.
+_SELECT_CHECK_STATUS = planned_once(f"""
+WITH followed AS MATERIALIZED (
+    SELECT domain, coalesce(checked_at, partly_read_at) AS checked_at, partly_read_at, early_count,
+        {MAY_BE_FAILING} AS may_be_failing
+    FROM ({followed_domains_sql(":viewer")}) own LEFT JOIN domains USING (domain)
+), whole AS MATERIALIZED (
+    SELECT coalesce(string_agg(domain, ' '), '') AS domains,
+        min(coalesce(checked_at, 'epoch')) AS oldest,
+        count(*) FILTER (WHERE checked_at > :since) AS checked,
+        array_agg(domain) FILTER (WHERE checked_at IS NULL OR checked_at <= :outdated) AS unchecked,
+        array_agg(domain) FILTER (WHERE may_be_failing) AS doubted,
+        array_agg(domain ORDER BY early_count DESC NULLS LAST, domain)
+            FILTER (WHERE partly_read_at IS NOT NULL) AS partly_read
+    FROM followed
+), failed AS MATERIALIZED (
+    SELECT domains.domain, id, finished_at, error
+    FROM (SELECT unnest(doubted) AS domain FROM whole) domains CROSS JOIN LATERAL (
+        SELECT * FROM incomplete_checks
+        WHERE domain = domains.domain AND id > (
+            SELECT coalesce(max(id), 0) FROM complete_checks WHERE domain = domains.domain
+        )
+        ORDER BY id DESC LIMIT 1
+    ) latest
+)
+SELECT domains, checked, partly_read, now() - oldest AS longest_unchecked,
+    ARRAY(
+        (SELECT domain FROM followed ORDER BY checked_at NULLS FIRST LIMIT {_MAX_STALEST})
+        UNION SELECT domain FROM followed JOIN fetches USING (domain) WHERE state = 'active'
+    ) AS soonest,
+    coalesce(cardinality(unchecked), 0) AS unchecked,
+    ARRAY(SELECT unnest(unchecked) ORDER BY 1 LIMIT {MAX_UNCHECKED_NAMES}) AS unchecked_names,
+    (SELECT count(*) FROM failed) AS failed,
+    ARRAY(
+        SELECT jsonb_build_array(domain, id, finished_at, error) FROM failed
+        ORDER BY finished_at DESC, domain LIMIT {MAX_FAILED_NAMES}
+    ) AS failures
+FROM whole
+""")
+
+_SELECT_DOMAINS = planned_once(f"""
+SELECT coalesce(string_agg(domain, ' '), '')
+FROM ({followed_domains_sql(":viewer", "CAST(:list AS bigint)")}) followed
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class Failure:
+    """A domain's latest check, which ended before all ads were fetched."""
+
+    domain: DomainName
+    fetch_id: int
+    at: datetime
+    error: str | None
+
+
+@dataclass(frozen=True, slots=True)
+class FollowedDomains:
+    """The domains that a user follows, with a summary of their checks."""
+
+    domains: Sequence[str]
+    checked: int
+    """The number of domains checked after the `since` passed to `read_followed_domains`."""
+    unchecked: int
+    """The number of other domains that are outdated or were never checked."""
+    unchecked_names: Sequence[DomainName]
+    soonest: Sequence[str]
+    """The domains being checked or checked longest ago. They determine when the next check is."""
+    failed: int
+    failures: Sequence[Failure]
+    longest_unchecked: timedelta = timedelta(0)
+    """The age of the stalest domain's last check; decades if a domain was never checked."""
+    partly_read: Sequence[str] = ()
+    """The domains whose first check stopped at its cost limit, by descending running ads."""
+
+    @property
+    def count(self) -> int:
+        """The number of followed domains."""
+        return len(self.domains)
+
+
+def read_followed_domains(
+    connection: Connection, user_id: int, since: datetime, outdated: datetime | None = None
+) -> FollowedDomains:
+    """Return the user's followed domains, and count how many were checked after `since`.
+
+    A domain checked after `outdated` is too fresh to check again, so it never counts as unchecked.
+    """
+    parameters = {"viewer": user_id, "since": since, "outdated": min(since, outdated or since)}
+    row = connection.execute(_SELECT_CHECK_STATUS, parameters).one()
+    return FollowedDomains(
+        domains=row.domains.split(),
+        checked=row.checked,
+        unchecked=row.unchecked,
+        unchecked_names=list(map(DomainName, row.unchecked_names)),
+        soonest=row.soonest,
+        failed=row.failed,
+        longest_unchecked=row.longest_unchecked or timedelta(0),
+        partly_read=row.partly_read or (),
+        failures=[
+            Failure(DomainName(domain), fetch_id, datetime.fromisoformat(at), error)
+            for domain, fetch_id, at, error in row.failures
+        ],
+    )
+
+
+def read_domains(connection: Connection, user_id: int, list_id: int | None = None) -> Sequence[str]:
+    """Return the domains of a list that the user may see, or by default all followed domains."""
+    names: str = connection.execute(
+        _SELECT_DOMAINS, {"viewer": user_id, "list": list_id}
+    ).scalar_one()
+    return names.split()

@@ -1,0 +1,203 @@
+"""Read one page of the news in a user's inbox, grouped by the user's domain lists.
+
+An *event* is one change in a domain's ads, and its *position* is its serial number. Events are
+*updates* (such as a price cut or a warning), *routine* (merely new ads) or *minor*. All selected
+events are ranked before pagination, so the most important appear on the first page.
+"""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime, timedelta
+
+from sqlalchemy import Connection
+
+from ppcfetch.brand_alerts.news import read_brand_events
+from ppcfetch.days import RECENT_PERIOD, archive_day
+from ppcfetch.inbox.followed import read_domains
+from ppcfetch.lists.grouping import read_lists_of
+from ppcfetch.lists.roles import with_roles
+from ppcfetch.news.event import Event
+from ppcfetch.news.grouping.ranking import (
+    group_events,
+    is_minor,
+    is_routine,
+    is_update,
+    is_warning,
+    split_biggest,
+)
+from ppcfetch.news.queries.ranked_news import AllEvents, read_ranked_news
+from ppcfetch.news.queries.selection import (
+    EventFilter,
+    read_last_position,
+    skips_more_than,
+)
+
+_UNLISTED = 0
+"""The placeholder list ID for domains and brands that are in no list."""
+_EVENTS_PER_PAGE = 50
+"""The page size if all news belongs to a single list."""
+_LISTS_PER_PAGE = 10
+_ROWS_PER_LIST, _MAX_ROWS_WITH_WARNINGS, _MAX_ROUTINE = 6, 20, 8
+"""Limits per list on a page with several: rows, rows if warnings need more, and routine rows."""
+_LONG_ABSENCE, _MAX_OLD_EVENTS = timedelta(days=30), 5_000  # Thresholds of `bound_unread`.
+
+
+@dataclass(frozen=True, slots=True)
+class ListNews:
+    """The ranked news of one domain list, with related events merged into one row."""
+
+    list_id: int
+    name: str
+    events: Sequence[Event]
+    """The events shown on this page, with their details loaded."""
+    more: Sequence[Event] = ()
+    """The events that did not fit, and appear only on the list's own news page."""
+    biggest: int = 0
+    """How many leading `events` are among their domain's biggest. The page collapses the others."""
+    minor: int = 0
+    """The number of the list's minor changes, across all pages."""
+
+
+@dataclass(frozen=True, slots=True)
+class InboxNews:
+    """A page of news."""
+
+    position: int
+    """The position that "Mark as read" stores. No news up to this position was missed."""
+    events: Sequence[Event]
+    """The merged and ranked events of all pages."""
+    lists: Sequence[ListNews]
+    """The lists on this page, ordered by their most important event."""
+    pages: int
+    later: Sequence[Event]
+    """The events on later pages."""
+    began: Sequence[Event]
+    """The selected "tracking began" events. Less is known about a domain before that day."""
+    opening: Event | None = None
+    """The biggest change, with its details, for the page's opening sentence."""
+
+
+@dataclass(frozen=True, slots=True)
+class NewsSelection:
+    """The news that a user requests: a range of events, optionally one list, and a page number."""
+
+    span: EventFilter
+    list_id: int | None = None
+    page: int = 1
+
+
+def bound_unread(
+    connection: Connection,
+    user_id: int,
+    followed: Sequence[str],
+    selection: NewsSelection,
+    *,
+    since: datetime,
+) -> NewsSelection:
+    """Narrow a selection of unread news if it would be slow to load after a long absence.
+
+    `since` is when the user last read the news. If that is over `_LONG_ABSENCE` ago, the new ads of
+    earlier weeks are omitted, provided that this saves more than `_MAX_OLD_EVENTS` events.
+    """
+    now = datetime.now(UTC)
+    if now - since <= _LONG_ABSENCE:
+        return selection
+    list_id = selection.list_id
+    domains = read_domains(connection, user_id, list_id) if list_id else followed
+    span = replace(selection.span, counted_from=archive_day(now) - RECENT_PERIOD)
+    is_slow = skips_more_than(connection, domains, span, user_id, most=_MAX_OLD_EVENTS)
+    return replace(selection, span=span) if is_slow else selection
+
+
+def read_inbox_news(
+    connection: Connection, user_id: int, followed: Sequence[str], selection: NewsSelection
+) -> InboxNews:
+    """Return a page of news about the `followed` domains and the user's brand alerts."""
+    span, list_id = selection.span, selection.list_id
+    domains = read_domains(connection, user_id, list_id) if list_id else followed
+
+    def read_list_lookup(events: Sequence[Event]) -> Callable[[Event], tuple[int, str]]:
+        """Return a function that maps an event to the (ID, name) of its domain's list."""
+        if list_id:
+            by_domain = dict.fromkeys(domains, (list_id, ""))
+        else:
+            by_domain = dict(
+                read_lists_of(connection, user_id, {event.domain.name for event in events})
+            )
+        return lambda event: by_domain.get(event.domain.name, (_UNLISTED, ""))
+
+    def filter_and_add_roles(events: Sequence[Event]) -> Sequence[Event]:
+        if list_id is not None:
+            list_of = read_list_lookup(events)
+            events = [event for event in events if list_of(event)[0] == list_id]
+        return with_roles(connection, user_id, events)
+
+    # With `summed`, new ads are counted but not loaded. `beside` ranks the brand alerts' findings
+    # with the other events.
+    query = AllEvents(domains, span, summed=True)
+    findings = read_brand_events(connection, user_id, span)
+    news = read_ranked_news(connection, query, user_id, beside=findings, adapt=filter_and_add_roles)
+    lists = [
+        _build_list_news(*entry)
+        for entry in group_events(news.rows, read_list_lookup(news.rows)).items()
+    ]
+    shown, later, pages = _paginate(lists, selection.page)
+    detailed = news.detailed(*(section.events for section in shown))
+    last_position = read_last_position(connection)
+    return InboxNews(
+        position=last_position if span.until is None else min(last_position, span.until),
+        events=news.rows,
+        lists=[
+            replace(section, events=events) for section, events in zip(shown, detailed, strict=True)
+        ],
+        pages=pages,
+        later=later,
+        opening=news.opening(news.rows),
+        began=sorted(news.began, key=lambda event: (-event.day.toordinal(), event.domain.name)),
+    )
+
+
+def _build_list_news(id_and_name: tuple[int, str], ranked: Sequence[Event]) -> ListNews:
+    """Order a list's events: each domain's biggest updates, other updates, then the remainder."""
+    biggest, smaller = split_biggest(ranked)
+    non_updates = [event for event in ranked if not is_update(event)]
+    minor = sum(map(is_minor, non_updates))
+    return ListNews(
+        *id_and_name, [*biggest, *smaller, *non_updates], biggest=len(biggest), minor=minor
+    )
+
+
+def _paginate(lists: Sequence[ListNews], page: int) -> tuple[list[ListNews], Sequence[Event], int]:
+    """Return (the lists on this page, the events on later pages, the number of pages).
+
+    A single list is paginated by event. Several lists are paginated by list, and each is truncated.
+    """
+    if len(lists) == 1:
+        events, end = lists[0].events, page * _EVENTS_PER_PAGE
+        # Subtract the biggest events that earlier pages have shown.
+        biggest = max(0, lists[0].biggest - end + _EVENTS_PER_PAGE)
+        shown = [replace(lists[0], events=events[end - _EVENTS_PER_PAGE : end], biggest=biggest)]
+        return shown, events[end:], -(-len(events) // _EVENTS_PER_PAGE)
+    end = page * _LISTS_PER_PAGE
+    later = [event for news in lists[end:] for event in news.events]
+    return (
+        list(map(_truncate, lists[end - _LISTS_PER_PAGE : end])),
+        later,
+        -(-len(lists) // _LISTS_PER_PAGE),
+    )
+
+
+def _truncate(news: ListNews) -> ListNews:
+    """Move a list's excess events to `more`. The row limit is raised to fit warnings."""
+    routine = [event for event in news.events if is_routine(event)]
+    rows = [event for event in news.events if not is_routine(event)]
+    last_warning = max(
+        (index for index, event in enumerate(rows, 1) if is_warning(event)), default=0
+    )
+    limit = max(_ROWS_PER_LIST, min(_MAX_ROWS_WITH_WARNINGS, last_warning))
+    news = replace(news, biggest=min(limit, news.biggest))
+    return replace(
+        news,
+        events=[*rows[:limit], *routine[:_MAX_ROUTINE]],
+        more=[*rows[limit:], *routine[_MAX_ROUTINE:]],
+    )

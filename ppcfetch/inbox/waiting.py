@@ -1,0 +1,128 @@
+"""Count and list the companies that a user has yet to review, for the inbox and the site's menu.
+
+*Suspects*, which brand alerts found using the user's brand, come first. Unreviewed third-party
+advertisers of the user's client domains ("strangers" in the database) follow.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from sqlalchemy import Connection, Row
+
+from ppcfetch.brand_alerts.companies import Suspect, read_companies, without_listed_rivals
+from ppcfetch.domains.targets import is_domain_sql
+from ppcfetch.followed import clients_of
+from ppcfetch.inbox.decisions import (
+    MAX_QUESTIONS,
+    Decision,
+    group_by_advertiser,
+    merge_decisions,
+    read_suspects,
+    with_example_ads,
+)
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.lists.strangers import read_advertisers_by_key
+from ppcfetch.lists.summary import (
+    LACKS_SUMMARY_SQL,
+    SUMMARY_BATCH_SIZE,
+    WITH_SUMMARY,
+    summarise,
+)
+from ppcfetch.verdicts.store import has_verdict_sql
+
+# Finds the third-party advertisers of the user's client domains that the user has not classified.
+# - `summed` has each domain with the `strangers` from its stored summary. Duplicates are removed
+#   last, because after grouping the planner always expects 200 domains.
+# - `unreviewed` has a row per domain and advertiser. Where a summary is missing, the caller
+#   computes those pairs and passes them as `:domains` and `:ids` in a second run.
+# - `companies` groups them by advertiser. `is_minor` means at most half of a domain's ads.
+# The one result row has the domains whose summary is `missing`, the number of advertisers that are
+# not suspects (`others`), and the most urgent `companies` as (advertiser ID, domains). Partly
+# checked domains never get a stored summary, so the limit on `missing` exempts them.
+_SELECT_UNREVIEWED = planned_once(f"""
+WITH summed AS MATERIALIZED (
+    SELECT DISTINCT domains.domain, domains.ads, strangers, partly_read_at,
+        {LACKS_SUMMARY_SQL} OR partly_read_at IS NOT NULL AS is_missing
+    FROM ({clients_of(":viewer")}) own JOIN domains USING (domain) {WITH_SUMMARY}
+    WHERE {is_domain_sql("domains.domain")}
+        AND (strangers <> '{{}}' OR {LACKS_SUMMARY_SQL} OR partly_read_at IS NOT NULL)
+), unreviewed AS (
+    SELECT domain, ads, unnest(strangers) AS advertiser_id FROM summed WHERE NOT is_missing
+    UNION ALL
+    SELECT domain, ads, advertiser_id
+    FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[])) AS fresh (domain, advertiser_id)
+    JOIN summed USING (domain)
+), companies AS MATERIALIZED (
+    SELECT advertiser_id, array_agg(domain) AS domains, max(held.first_shown) AS newest,
+        bool_or(held.ads * 2 <= unreviewed.ads) AS is_minor,
+        advertiser_id = ANY(CAST(:suspects AS text[])) AS is_suspect
+    FROM unreviewed JOIN domain_advertisers held USING (domain, advertiser_id)
+    WHERE NOT {has_verdict_sql("held.domain", "held.advertiser_id", ":viewer")}
+    GROUP BY advertiser_id
+)
+SELECT ARRAY(
+        (SELECT domain FROM summed WHERE is_missing ORDER BY 1 LIMIT {SUMMARY_BATCH_SIZE})
+        UNION SELECT domain FROM summed WHERE partly_read_at IS NOT NULL
+    ) AS missing,
+    (SELECT count(*) FROM companies WHERE NOT is_suspect) AS others,
+    ARRAY(
+        SELECT jsonb_build_array(advertiser_id, domains) FROM companies
+        WHERE NOT is_suspect OR advertiser_id = ANY(CAST(:shown AS text[]))
+        ORDER BY is_suspect DESC, is_minor DESC, newest DESC NULLS LAST, advertiser_id LIMIT :count
+    ) AS companies
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class PendingDecisions:
+    """The companies that a user has not reviewed yet."""
+
+    count: int
+    suspects: int
+    """How many of the companies were found by brand alerts."""
+    rows: Sequence[Decision] = ()
+    """The review rows of the most urgent companies."""
+
+
+def read_pending_decisions(connection: Connection, user_id: int, rows: int = 0) -> PendingDecisions:
+    """Count the companies that await the user's review, and load up to `rows` of them."""
+    companies = without_listed_rivals(connection, user_id, read_companies(connection, user_id))
+    unreviewed = _read_unreviewed(connection, user_id, companies, rows)
+    domains_by_advertiser = dict(unreviewed.companies)
+    keys = [
+        (domain, advertiser_id)
+        for advertiser_id, names in domains_by_advertiser.items()
+        for domain in sorted(names)[:MAX_QUESTIONS]
+    ]
+    advertiser_rows = [
+        replace(row, more=len(domains_by_advertiser[row.company.name][MAX_QUESTIONS:]))
+        for row in group_by_advertiser(read_advertisers_by_key(connection, keys, user_id))
+    ]
+    shown = merge_decisions(read_suspects(connection, companies[:rows]), advertiser_rows)[:rows]
+    return PendingDecisions(
+        len(companies) + unreviewed.others, len(companies), with_example_ads(connection, shown)
+    )
+
+
+def _read_unreviewed(
+    connection: Connection, user_id: int, companies: Sequence[Sequence[Suspect]], limit: int
+) -> Row[Any]:
+    """Read unreviewed advertisers from stored domain summaries, computing missing summaries."""
+    suspects = [company[0].company for company in companies]
+    parameters = {
+        "viewer": user_id,
+        "suspects": suspects,
+        "shown": suspects[:limit],
+        "count": limit,
+    }
+    result = connection.execute(_SELECT_UNREVIEWED, {**parameters, "domains": [], "ids": []}).one()
+    if not result.missing:
+        return result
+    pairs = [
+        (summary.domain, advertiser_id)
+        for summary in summarise(connection, result.missing)
+        for advertiser_id in summary.strangers
+    ]
+    arrays = {"domains": [pair[0] for pair in pairs], "ids": [pair[1] for pair in pairs]}
+    return connection.execute(_SELECT_UNREVIEWED, parameters | arrays).one()

@@ -1,0 +1,162 @@
+"""Read the news of a user's followed domains for the CSV download, the feeds and the API.
+
+An *event* is one change in a domain's ads, such as a price cut. News events have a *position* (a
+serial number); events that were backfilled from a domain's past have none.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from datetime import date, datetime, timedelta
+
+from sqlalchemy import Connection
+
+from ppcfetch.brand_alerts.news import read_brand_events, read_brand_feed, read_mention_events
+from ppcfetch.days import archive_day
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.inbox.followed import read_domains
+from ppcfetch.inbox.news import NewsSelection
+from ppcfetch.lists.roles import with_roles
+from ppcfetch.news.event import Event
+from ppcfetch.news.grouping.ranking import group_events, merge, rank
+from ppcfetch.news.queries.selection import (
+    EventFilter,
+    read_events,
+    read_last_position,
+    read_tracking_began,
+    with_details,
+)
+from ppcfetch.news_kinds import Kind
+from ppcfetch.watches.news import DomainStatus, read_domain_statuses, read_now
+
+_MAX_DOMAIN_EVENTS = 50
+"""The maximum number of events described per domain. Further events are only counted."""
+_PAGE_SIZE = 500
+_MICROSECOND = timedelta(microseconds=1)
+
+
+@dataclass(frozen=True, slots=True)
+class WatchedDomainNews:
+    """A followed domain with its news."""
+
+    status: DomainStatus
+    """When the domain was checked, and its ad counts."""
+    events: Sequence[Event]
+    """The most important events, with related events merged and details loaded."""
+    more: int
+    """The number of events that did not fit into `events`."""
+    began: date | None
+    """The day on which the domain's ads were first fetched completely."""
+
+
+@dataclass(frozen=True, slots=True)
+class NewsPage:
+    """All watched domains, and a page of their events."""
+
+    now: datetime
+    since: datetime
+    position: int
+    """The position to continue after. No news up to this position was missed."""
+    domains: Sequence[WatchedDomainNews]
+    """The domains, ordered by their most important event. Domains without events come last."""
+    events: Sequence[Event]
+    """This page's events: ranked and with details, but not merged."""
+    count: int
+    """The number of events on all pages."""
+    has_more: bool
+
+    @property
+    def watched(self) -> int:
+        """The number of domains."""
+        return len(self.domains)
+
+
+def read_news_page(
+    connection: Connection,
+    user_id: int,
+    selection: NewsSelection,
+    since: datetime,
+    *,
+    also_since: date | None = None,
+) -> NewsPage:
+    """Return a page of the news of one list, or of all the user's domains and brand alerts.
+
+    `since` is the baseline for changes in ad counts. `also_since` adds the backfilled events from
+    that day on, unless the selection starts at a position.
+    """
+    span, list_id, page_end = selection.span, selection.list_id, selection.page * _PAGE_SIZE
+    domains = read_domains(connection, user_id, list_id)
+    events = read_events(connection, domains, span, user_id)
+    if also_since and span.after is None:
+        dated_events = read_events(connection, domains, EventFilter(first_day=also_since), user_id)
+        events += [event for event in dated_events if event.position is None]
+    listed = frozenset(domains)
+    findings = read_brand_events(connection, user_id, span)
+    events += [event for event in findings if not list_id or event.domain.name in listed]
+    events = rank(with_roles(connection, user_id, events))
+    if span.after is not None and span.known_after is None:
+        # The selection starts at a position, not a time, so start just before its earliest event.
+        since = min(
+            (event.known_at - _MICROSECOND for event in events), default=read_now(connection)
+        )
+    last_position = read_last_position(connection)
+    return NewsPage(
+        now=read_now(connection),
+        since=since,
+        position=last_position if span.until is None else min(last_position, span.until),
+        domains=_read_by_domain(connection, domains, events, since),
+        events=with_details(connection, events[page_end - _PAGE_SIZE : page_end]),
+        count=len(events),
+        has_more=len(events) > page_end,
+    )
+
+
+def read_feed_events(connection: Connection, user_id: int, age: timedelta) -> Sequence[Event]:
+    """Return the user's news no older than `age`. A brand finding repeats each time it is found."""
+    span = EventFilter(known_after=read_now(connection) - age)
+    findings = [
+        Event(
+            Kind.BRAND,
+            news.domain,
+            archive_day(news.found_at),
+            news.found_at,
+            ads=news.ads,
+            verdict=news.review.verdict,
+            finding=news,
+        )
+        for batch in read_brand_feed(connection, user_id, age, most=None)
+        for news in batch
+    ]
+    findings += read_mention_events(connection, user_id, span)
+    events = read_events(connection, read_domains(connection, user_id), span, user_id)
+    return with_roles(connection, user_id, [*events, *findings])
+
+
+def _read_by_domain(
+    connection: Connection, domains: Sequence[str], events: Sequence[Event], since: datetime
+) -> Sequence[WatchedDomainNews]:
+    """Group events by domain, most important first; then failing domains, then quiet ones."""
+    statuses = read_domain_statuses(connection, list(map(DomainName, domains)), since)
+    began = read_tracking_began(connection, domains)
+    # `folds_moves=False` keeps changed offers as separate rows, not grouped under a launch.
+    merged = group_events(merge(events, folds_moves=False), lambda event: event.domain)
+    detailed = with_details(
+        connection, [event for rows in merged.values() for event in rows[:_MAX_DOMAIN_EVENTS]]
+    )
+    shown = group_events(detailed, lambda event: event.domain)
+    ranks = {domain: index for index, domain in enumerate(merged)}
+    return [
+        WatchedDomainNews(
+            replace(status, new=sum(event.new_ads for event in merged.get(status.domain, ()))),
+            shown.get(status.domain, ()),
+            sum(event.count for event in merged.get(status.domain, ())[_MAX_DOMAIN_EVENTS:]),
+            began.get(status.domain.name),
+        )
+        for status in sorted(
+            statuses,
+            key=lambda status: (
+                ranks.get(status.domain, len(ranks)),
+                not status.failing_since,
+                status.title,
+            ),
+        )
+    ]

@@ -1,0 +1,150 @@
+"""Extract text or rows from a list of domains uploaded as a saved e-mail, HTML or JSON.
+
+`sources` calls this before looking for domains, because headers and markup contain text that would
+be mistaken for domains.
+"""
+
+import json
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from email import message_from_bytes
+from email.errors import MessageError
+from email.policy import default
+from typing import Any
+
+from ppcfetch.formatting import _
+from ppcfetch.list_import.list_text import NotText
+from ppcfetch.list_import.roles import role_of_label
+from ppcfetch.list_import.rows import Line, Row
+
+MAX_KEYS = 50
+"""How many JSON keys get their own column; all other keys share a final column."""
+
+_HEADER_BLOCK_PATTERN = re.compile(rb"(?:[!-9;-~]+:.*\n(?:[ \t].*\n)*)+")
+_MAIL_HEADER_PATTERN = re.compile(
+    rb"^(?:mime-version|content-type|return-path): ", re.IGNORECASE | re.MULTILINE
+)
+_HTML_START_PATTERN = re.compile(
+    rb"(?:\xef\xbb\xbf)?\s*(?:<\?xml[^>]*>\s*)?"
+    rb"<(?:!doctype (?:html|netscape)|(?:html|head|meta|body|style|table)[\s>])",
+    re.IGNORECASE,
+)
+"""Also matches fragments: tables exported as HTML with the suffix .xls often lack `<html>`."""
+_BLOCK_TAGS = ("p", "div", "br", "li", "tr", "dt", "dd", "h1", "h2", "h3", "h4", "h5", "h6")
+_INLINE_TAGS = ("b", "strong", "i", "em", "u", "span", "font", "mark", "small", "wbr")
+"""Tags that can occur inside a word. Every other tag separates words."""
+_END_TAG_PATTERN = re.compile(rb"</(?:body|html)\s*>", re.IGNORECASE)
+"""These tags are removed, or the parser would drop what follows them, such as a quoted e-mail."""
+
+
+def is_mail(beginning: bytes) -> bool:
+    """Return whether a file is an e-mail as mail programs save it."""
+    headers = _HEADER_BLOCK_PATTERN.match(beginning)
+    return bool(
+        headers
+        and (_MAIL_HEADER_PATTERN.search(headers[0]) or beginning.startswith(b"Received: from"))
+    )
+
+
+def is_html(beginning: bytes) -> bool:
+    """Return whether a file is a web page."""
+    return bool(_HTML_START_PATTERN.match(beginning))
+
+
+def read_mail(content: bytes) -> tuple[str, Sequence[str]]:
+    """Return an e-mail's body text and the names of its non-image attachments. Raises: NotText."""
+    try:
+        message = message_from_bytes(content, policy=default)
+        body = message.get_body(("plain", "html"))
+        text: str = "" if body is None else body.get_content()
+        encoded = text.encode()
+        attached = [
+            part.get_filename() or part.get_content_type()
+            for part in message.walk()
+            if part is not body
+            and (part.is_attachment() or part.get_filename())
+            and part.get_content_maintype() != "image"
+        ]
+    except (MessageError, LookupError, ValueError, AttributeError, RecursionError):
+        raise NotText(_("This e-mail cannot be read. Copy its text and paste it.")) from None
+    return html_text(encoded) if body and body.get_content_subtype() == "html" else text, attached
+
+
+def html_text(content: bytes) -> str:
+    """Return a page's text and link targets, with tabs between table cells. Raises: NotText."""
+    from lxml import etree  # noqa: PLC0415 - slow to import, and seldom needed
+
+    is_utf8 = "\ufffd" not in content.decode(errors="replace")
+    parser = etree.HTMLParser(encoding="utf-8" if is_utf8 else None)
+    page = etree.fromstring(_END_TAG_PATTERN.sub(b" ", content) + b"<p>", parser)
+    if parser.error_log.filter_from_fatals():
+        raise NotText(_("This page cannot be read to its end. Copy its text and paste it."))
+    if page is None:
+        return ""
+    etree.strip_elements(page, "head", "script", "style", etree.Comment, with_tail=False)
+    # Surround each element's text with the whitespace that its tag implies, and append its link.
+    for node in page.iter(etree.Element):
+        link = node.get("href", "")
+        gap = "" if node.tag in _INLINE_TAGS else " "
+        end = "\n" if node.tag in _BLOCK_TAGS else "\t" if node.tag in {"td", "th"} else gap
+        start = "\n" if node.tag in _BLOCK_TAGS else gap
+        link_text = f" {_one_line(link)} " if link.startswith("http") else ""
+        node.text = start + _one_line(node.text)
+        node.tail = link_text + end + _one_line(node.tail)
+    return "".join(page.itertext())
+
+
+def _one_line(text: str | None) -> str:
+    return re.sub(r"[\s\x00-\x1f\ufffe\uffff]+", " ", text or "")
+
+
+def json_object(text: str) -> dict[str, Any] | None:
+    """Parse a line of JSON Lines; return None unless it is an object."""
+    value = _parse_json(text)
+    return value if isinstance(value, dict) else None
+
+
+def json_records(text: str) -> Sequence[Line]:
+    """Convert a JSON document's lists of objects to numbered JSON Lines; empty if it has none.
+
+    Lists may be nested in an object, as in our API's responses. A key such as "competitors" in
+    `{"competitors": [{...}]}` is added to each of its records as "role".
+    """
+    value = _parse_json(text)
+    records, other_items = [], []
+    # An object with a "domain" is itself a record, so do not look for lists inside it.
+    members = value if isinstance(value, dict) and "domain" not in value else {"": value}
+    for key, items in members.items():
+        if items and isinstance(items, list) and all(isinstance(item, dict) for item in items):
+            role = {} if role_of_label(key) is None else {"role": key}
+            records += [role | item for item in items]
+        elif isinstance(items, list):
+            other_items += items
+    return list(enumerate(map(json.dumps, records + other_items), 1)) if records else []
+
+
+def json_rows(lines: Iterable[Line], sample: Sequence[Line]) -> Iterator[Row]:
+    """Yield the keys of the sample as a header, then the values of each line."""
+    keys = [*{key: None for _line, text in sample for key in json_object(text) or ()}][:MAX_KEYS]
+    columns = set(keys)
+    yield 0, keys or [""]
+    for line, text in lines:
+        record = json_object(text)
+        if record and keys:
+            yield (
+                line,
+                [
+                    "false" if record.get(key) is False else str(record.get(key) or "")
+                    for key in keys
+                ]
+                + [" ".join(str(value) for key, value in record.items() if key not in columns)],
+            )
+        elif text.strip():
+            yield line, [*[""] * len(keys), text]
+
+
+def _parse_json(text: str) -> object:
+    try:
+        return json.loads(text)
+    except (ValueError, RecursionError):
+        return None

@@ -1,0 +1,406 @@
+"""Parse a user's list of domains entry by entry, and report everything that is left out.
+
+The site and the import command use `DomainList` for uploaded files and pasted text. `sources`
+detects the file's format, `free_text` finds the domains, and `role_reader` decides whether each is
+a client (whom the user works for) or a rival.
+"""
+
+import re
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from itertools import islice
+from math import inf
+from typing import BinaryIO
+
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.entries import domains_inside_links
+from ppcfetch.formatting import _, number, plural
+from ppcfetch.list_import import free_text
+from ppcfetch.list_import.free_text import DomainCandidate, short_excerpt
+from ppcfetch.list_import.list_text import NotText, read_content
+from ppcfetch.list_import.role_reader import RoleReader
+from ppcfetch.list_import.rows import SEPARATORS, Row
+from ppcfetch.list_import.sources import FileContents, InputTable, open_source
+from ppcfetch.list_import.table import Layout, header_key
+
+EVERYTHING = "*"
+"""A column name that selects all columns."""
+MAX_NAMES = 8
+"""The maximum number of columns or domains named in one message."""
+MAX_COLUMNS = 50
+"""The maximum number of a table's columns that the user can choose from."""
+BATCH = 500
+
+Stored = Callable[[Sequence[DomainName]], Collection[DomainName]]
+"""A function that filters domains to those already stored."""
+_Results = Iterator[tuple[int, DomainCandidate]]
+"""Domain candidates with their line numbers."""
+_ASCII_WORD = re.compile(r'[^ \t,;|/"]+')
+
+
+class TooManyCells(NotText):
+    """The list has more names and links than the caller's limit."""
+
+
+class UnknownColumn(ValueError):
+    """The list has no such column."""
+
+
+@dataclass(frozen=True, slots=True)
+class ListEntry:
+    """One item of a list: a domain, or the reason why the item was rejected."""
+
+    line: int
+    domain: DomainName | None
+    reason: str | None = None
+    is_rival: bool | None = None
+    """Whether a table calls the domain a rival or a client; None if it says neither."""
+
+
+@dataclass(frozen=True, slots=True)
+class DomainColumn:
+    """A column that was read (`taken`), or a skipped column that also contains domains."""
+
+    name: str
+    """The name that selects this column in `DomainList`."""
+    taken: bool
+    domains: int
+    """The number of domains, including duplicates."""
+    example: str
+
+
+class DomainList:
+    """The entries of a list. Iterate over it once; then see `description`, `columns`, `notes`.
+
+    In a table only the domain columns are read; in free text every domain is.
+    Raises: UnknownColumn if a requested column is missing; NotText.
+    """
+
+    def __init__(
+        self,
+        source: BinaryIO,
+        column: str | Sequence[str] | None = None,
+        *,
+        most: float = inf,
+        stored: Stored = lambda _domains: (),
+    ) -> None:
+        """Wrap an open binary file.
+
+        `column` selects columns by name or number. More than `most` domain-like words raise
+        TooManyCells. A domain with an unknown top-level domain is accepted if `stored` returns it.
+        """
+        self._file = source
+        self.stored = stored
+        self.columns: list[DomainColumn] = []
+        self._requested = [column] if isinstance(column, str) else list(column or ())
+        self._max_words = self._words_left = most
+        self._source = FileContents()
+        self._guessed_names: dict[str, None] = {}
+        self._warnings: list[str] = []
+        self._commented_count = 0
+        self._hidden_count = 0
+        self._rival_count = 0
+        self._roles = RoleReader()
+
+    def __iter__(self) -> Iterator[ListEntry]:
+        """Yield the entries, without empty lines and comments."""
+        self._source = open_source(read_content(self._file), self._requested)
+        results = self._scan_tables() if self._source.tables else self._scan_lines()
+        while batch := list(islice(results, BATCH)):
+            # A name with an unknown ending is accepted if already stored. Ask once per batch.
+            doubtful = [item.unless_stored for _line, item in batch if item.unless_stored]
+            stored_domains = self.stored(doubtful) if doubtful else ()
+            for line, item in batch:
+                entry = ListEntry(line, item.domain, item.reason, item.is_rival)
+                if item.unless_stored and item.unless_stored in stored_domains:
+                    entry = ListEntry(line, item.unless_stored, None, item.is_rival)
+                self._rival_count += bool(entry.domain and entry.is_rival)
+                yield entry
+
+    @cached_property
+    def line_count(self) -> int | None:
+        """How many lines a text file has, or None for another format. Iterate first."""
+        return self._source.text.text.count("\n") or None
+
+    @property
+    def description(self) -> str:
+        """The detected format and the columns used, as text for the user."""
+        source = self._source
+        kind = source.kind or _("{} text").format(source.text.encoding)
+        names = [column.name for column in self.columns if column.taken]
+        if source.heading:
+            names = [short_excerpt(source.heading[1][0].strip())]
+        if not names:
+            return _("{} without the name of a column").format(kind)
+        template = _("{} with the columns {}") if names[1:] else _("{} with the column {}")
+        summary = template.format(kind, _quote_names(names))
+        if source.separator is None or source.kind:
+            return summary
+        separator = SEPARATORS.get(source.separator) or _quote_names([source.separator])
+        return _("{}, separated by {}").format(summary, separator)
+
+    @property
+    def beginning(self) -> str:
+        """The first lines, quoted, to show to the user when no domain was found."""
+        return " / ".join(f"“{short_excerpt(text)}”" for text in self._source.beginning)
+
+    @property
+    def notes(self) -> Sequence[str]:
+        """Warnings for the user, other than rejected entries and skipped columns."""
+        notes = self._warnings[:MAX_NAMES]
+        if self._warnings[MAX_NAMES:]:
+            notes.append(_("There are more such lines."))
+        notes += self._roles.notes
+        if self._rival_count:
+            notes.append(
+                plural(
+                    self._rival_count,
+                    "The table calls {} entry a rival.",
+                    "The table calls {} entries rivals.",
+                )
+            )
+        if self._source.attachments:
+            message = _("Attachments are not read. If there are domains in {}, import that too.")
+            notes.append(message.format(_quote_names(self._source.attachments)))
+        if self._guessed_names:
+            message = _(
+                "The file does not name its encoding, so {} was guessed. Check the spelling of {};"
+                " if it is wrong, save the list as UTF-8."
+            )
+            names = _quote_names([*self._guessed_names])
+            notes.append(message.format(self._source.text.encoding, names))
+        if self._hidden_count:
+            notes.append(
+                plural(
+                    self._hidden_count,
+                    "{} domain is left out because its row is hidden or filtered out.",
+                    "{} domains are left out because their rows are hidden or filtered out.",
+                )
+            )
+        if self._commented_count:
+            notes.append(
+                plural(
+                    self._commented_count,
+                    "{} domain is left out because it is in a comment, after #.",
+                    "{} domains are left out because they are in comments, after #.",
+                )
+            )
+        return notes
+
+    def _scan_lines(self) -> _Results:
+        heading_line, names = self._source.heading or (0, ())
+        for name in self._requested:
+            if name not in {EVERYTHING, "1"} and header_key(name) not in map(header_key, names):
+                raise _unknown_column_error(name, names or self._source.beginning[:1])
+        for line, text in self._source.lines:
+            if text and not self._roles.take_heading(line, text) and line != heading_line:
+                yield from self._scan_line(line, text, needs_domain=line > heading_line)
+
+    def _scan_tables(self) -> _Results:
+        tables = self._source.tables
+        for table, selected in zip(tables, _select_columns(tables, self._requested), strict=True):
+            tally = _ColumnTally()
+            self._roles.begin_table(table, is_read=selected is None or bool(selected))
+            for row in table.rows:
+                if row[0] in table.hidden_lines:
+                    # The row is still scanned, because it may be a heading such as "Competitors".
+                    hidden = self._scan_row(row, table, selected, _ColumnTally())
+                    self._hidden_count += sum(bool(item.domain) for _line, item in hidden)
+                else:
+                    yield from self._scan_row(row, table, selected, tally)
+            indexes = sorted({*(selected or ()), *tally.counts})[:MAX_COLUMNS]
+            self.columns += [
+                DomainColumn(
+                    _column_label(table, index),
+                    taken=selected is None or index in selected,
+                    domains=tally.counts[index],
+                    example=tally.examples.get(index, ""),
+                )
+                for index in indexes
+            ]
+
+    def _scan_row(
+        self, row: Row, table: InputTable, selected: Collection[int] | None, tally: "_ColumnTally"
+    ) -> _Results:
+        """Yield a row's domains and rejections.
+
+        `selected` has the indexes of the columns to import, or is None for all. If it is empty, the
+        table's domains are only counted, so that its columns can be offered to the user.
+        """
+        (line, cells), layout = row, table.layout
+        header_line = layout.header[0] if layout.header else -1
+        is_imported = selected is None or bool(selected)
+        # Strict means that the header or the user named the column, so it is not a guess.
+        is_strict = selected is not None and (layout.is_named or bool(self._requested))
+        if line == header_line or cells == layout.names:
+            return
+        if is_imported and self._roles.take_heading(
+            line, " ".join(cells), is_title=line < header_line
+        ):
+            return
+        if free_text.is_comment(cells[0]):
+            self._commented_count += len(self._domains(" ".join(cells)))
+        elif is_imported and line < header_line and (is_strict or (selected and layout.is_regular)):
+            # A domain in a title above the table is reported, but not imported.
+            for domain in self._domains(" ".join(cells)):
+                reason = _("{} stands above the header of the table.").format(domain.unicode)
+                yield line, DomainCandidate(domain.name, reason=reason)
+        elif (
+            is_imported and not is_strict and self._source.separator and len(cells) != layout.width
+        ):
+            # The columns are a guess and this CSV row does not fit them, so read it as free text.
+            yield from self._scan_line(line, " ".join(cells), needs_domain=line > header_line)
+        else:
+            results = list(self._scan_cells(row, layout, selected, tally))
+            if is_imported and not is_strict and not layout.header:
+                results += _rejections_in_other_cells(row, selected or range(len(cells)))
+            yield from results
+            if is_imported and not results and line > header_line:
+                yield line, self._explain_no_domain(cells, selected or ())
+
+    def _scan_cells(
+        self, row: Row, layout: Layout, selected: Collection[int] | None, tally: "_ColumnTally"
+    ) -> _Results:
+        line, cells = row
+        is_imported = selected is None or bool(selected)
+        has_role = is_imported and any(map(free_text.may_have_domain, cells))
+        row_role = self._roles.of_row(line, cells, layout) if has_role else None
+        step = int(self._source.separator is not None)  # only CSV counts line breaks in cells
+        for index, cell in enumerate(cells):
+            if not cell:
+                continue
+            if selected is None or index in selected:
+                is_rival = self._roles.of_cell(index, layout, of_row=row_role)
+                for n, text in enumerate(cell.split("\n")):
+                    for line_no, item in self._scan_text(line + n * step, text, needs_domain=False):
+                        tally.add(index, [item.domain] if item.domain else ())
+                        yield (
+                            line_no,
+                            item if is_rival is None else replace(item, is_rival=is_rival),
+                        )
+            else:
+                tally.add(index, self._domains(cell))
+            line += cell.count("\n") * step
+
+    def _explain_no_domain(
+        self, cells: Sequence[str], selected: Collection[int]
+    ) -> DomainCandidate:
+        text = " ".join(cell for index, cell in enumerate(cells) if index in selected).strip()
+        reason = free_text.no_domain_result(text).reason if text else None
+        if others := free_text.domains_in(" ".join(cells)):
+            elsewhere = _("{} is in another column.").format(others[0].unicode)
+            reason = f"{reason or _('The cell is empty.')} {elsewhere}"
+        return DomainCandidate("", reason=reason or _("There is no domain on this line."))
+
+    def _scan_line(self, line: int, text: str, *, needs_domain: bool) -> _Results:
+        is_rival = None if free_text.is_comment(text) else self._roles.of_line(line, text)
+        for line_no, item in self._scan_text(line, text, needs_domain=needs_domain):
+            yield line_no, item if is_rival is None else replace(item, is_rival=is_rival)
+
+    def _scan_text(self, line: int, text: str, *, needs_domain: bool) -> _Results:
+        """Yield a text's candidates. With `needs_domain`, a text without any is rejected."""
+        text, comment = free_text.split_comment(text)
+        if comment:
+            self._commented_count += len(self._domains(comment))
+        self._enforce_word_limit(text)
+        if self._source.text.is_guessed and not text.isascii():
+            self._record_guessed_names(text)
+        for item in free_text.scan_domains(text):
+            needs_domain = False
+            if len(self._warnings) <= MAX_NAMES:
+                self._warn_if_misread(line, text, item)
+            yield line, item
+        if len(self._warnings) <= MAX_NAMES and (domain := next(domains_inside_links(text), None)):
+            warning = _("Check line {}: {} was read as a domain, but may be part of a link.")
+            self._warnings.append(warning.format(number(line), domain.unicode))
+        if needs_domain and any(char.isalnum() for char in text):
+            yield line, free_text.no_domain_result(text)
+
+    def _warn_if_misread(self, line: int, text: str, item: DomainCandidate) -> None:
+        if other := free_text.other_site_in(item):
+            warning = _("Check line {}: a link was read as {}, but may lead on to {}.")
+            self._warnings.append(warning.format(number(line), item.domain, other))
+        elif free_text.may_be_misread(text, item):
+            warning = _("Check line {}: “{}” was read as {}.")
+            self._warnings.append(
+                warning.format(number(line), short_excerpt(text.strip()), item.domain)
+            )
+
+    def _record_guessed_names(self, text: str) -> None:
+        """Record domain-like words with non-ASCII letters or punctuation, which may be garbled."""
+        for word in _ASCII_WORD.findall(text):
+            is_guessed = not word.isascii() and free_text.may_have_domain(word)
+            if is_guessed and len(self._guessed_names) <= MAX_NAMES:
+                self._guessed_names[short_excerpt(word)] = None
+
+    def _domains(self, text: str) -> Sequence[DomainName]:
+        if not free_text.may_have_domain(text):
+            return ()
+        self._enforce_word_limit(text)
+        return free_text.domains_in(text)
+
+    def _enforce_word_limit(self, text: str) -> None:
+        if self._words_left != inf:
+            self._words_left -= free_text.count_dotted(text)
+        if self._words_left < 0:
+            message = _("A list can have at most {} names and links. Please keep only the domains.")
+            raise TooManyCells(message.format(number(int(self._max_words))))
+
+
+class _ColumnTally:
+    """How many domains each column of a table has, and the first of them."""
+
+    def __init__(self) -> None:
+        self.counts: Counter[int] = Counter()
+        self.examples: dict[int, str] = {}
+
+    def add(self, index: int, domains: Sequence[DomainName]) -> None:
+        if domains:
+            self.counts[index] += len(domains)
+            if index not in self.examples:
+                self.examples[index] = domains[0].unicode
+
+
+def _select_columns(
+    tables: Sequence[InputTable], requested: Sequence[str]
+) -> Sequence[Collection[int] | None]:
+    """Return the column indexes to read in each table, None for all. Raises: UnknownColumn."""
+    if EVERYTHING in requested:
+        return [None] * len(tables)
+    if not requested:
+        # By default, import only the first table, from its detected columns or else from all.
+        return [tables[0].layout.chosen or None, *[()] * len(tables[1:])]
+    selected: list[set[int]] = [set() for _table in tables]
+    for name in requested:
+        for table, indexes in zip(tables, selected, strict=True):
+            index = table.layout.place_of(name.removeprefix(f"{table.sheet}!"))
+            if index is not None:
+                indexes.add(index)
+                break
+        else:
+            raise _unknown_column_error(name, tables[0].layout.names)
+    return selected
+
+
+def _rejections_in_other_cells(row: Row, selected: Collection[int]) -> _Results:
+    """Yield invalid domains in unselected cells: without a header, they may be mistyped entries."""
+    line, cells = row
+    others = " ".join(cell for index, cell in enumerate(cells) if index not in selected)
+    return ((line, item) for item in free_text.scan_domains(others) if item.reason)
+
+
+def _column_label(table: InputTable, index: int) -> str:
+    name = table.layout.name_of(index)
+    return f"{table.sheet}!{name}" if table.sheet else name
+
+
+def _unknown_column_error(name: str, names: Iterable[str]) -> UnknownColumn:
+    headers = ", ".join(short_excerpt(header.strip()) for header in islice(names, MAX_NAMES))
+    return UnknownColumn(f"no column {name!r}; the first line has: {headers or 'no names'}")
+
+
+def _quote_names(names: Sequence[str]) -> str:
+    quoted = ", ".join(f"“{name}”" for name in names[:MAX_NAMES])
+    return f"{quoted}, …" if names[MAX_NAMES:] else quoted

@@ -1,0 +1,72 @@
+"""Split the lines of an imported CSV file into rows of cells, tolerating stray quotes."""
+
+import csv
+from collections import deque
+from collections.abc import Iterable, Iterator, Sequence
+
+from ppcfetch.formatting import _
+
+SEPARATORS = {"\t": _("tabs"), ";": _("semicolons"), ",": _("commas"), "|": _("vertical bars")}
+MAX_CELL_LINES = 100
+"""A quote that is not closed within this many lines counts as an ordinary character."""
+MAX_BACKTRACKED_LINES = 10_000
+"""After backtracking over this many lines in total, stop looking ahead for closing quotes."""
+
+Line = tuple[int, str]
+"""A line's number and text."""
+Row = tuple[int, Sequence[str]]
+"""The number of a row's first line, and the row's cells."""
+
+
+def csv_rows(lines: Iterable[Line], separator: str) -> Iterator[Row]:
+    """Yield the rows that are not empty."""
+    reader = _Lines(lines)
+    for line, text in reader:
+        cells = reader.cells(text, separator)
+        if any(char.isalnum() for cell in cells for char in cell):
+            yield line, cells
+
+
+class _Lines:
+    """An iterator of numbered lines that can backtrack after an unclosed quote."""
+
+    def __init__(self, lines: Iterable[Line]) -> None:
+        self._source = iter(lines)
+        self._pushed_back: deque[Line] = deque()
+        self._backtracked = 0
+
+    def __iter__(self) -> "_Lines":
+        return self
+
+    def __next__(self) -> Line:
+        return self._pushed_back.popleft() if self._pushed_back else next(self._source)
+
+    def cells(self, text: str, separator: str) -> Sequence[str]:
+        """Split a line into cells, consuming further lines if a quoted cell continues.
+
+        A stray quote affects only its own line.
+        """
+        if '"' not in text:
+            return text.split(separator)
+        lookahead: list[Line] = []
+
+        def record() -> Iterator[str]:
+            yield text + "\n"
+            limit = MAX_CELL_LINES if self._backtracked < MAX_BACKTRACKED_LINES else 0
+            while len(lookahead) < limit and (line := next(self, None)):
+                lookahead.append(line)
+                yield line[1] + "\n"
+
+        try:
+            return next(
+                csv.reader(record(), delimiter=separator, skipinitialspace=True, strict=True)
+            )
+        except csv.Error:
+            self._pushed_back.extendleft(reversed(lookahead))
+            self._backtracked += len(lookahead)
+        if text.count('"') % 2:
+            return [cell.strip(' "') for cell in text.split(separator)]
+        try:
+            return next(csv.reader([text], delimiter=separator, skipinitialspace=True))
+        except csv.Error:
+            return text.split(separator)

@@ -1,0 +1,323 @@
+"""Infer the layout of an imported table: its header row, domain columns and role columns.
+
+Users upload arbitrary spreadsheets of domains, so `find_layout` guesses from the header names and a
+sample of rows, which `sources` supplies. A role says whether a domain is the user's client or a
+rival. Columns are identified by their zero-based index (`place` in method names and parameters).
+"""
+
+import re
+from collections import Counter
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cache, cached_property
+
+from ppcfetch.list_import.free_text import (
+    is_comment,
+    is_profile_site,
+    scan_domains,
+    short_excerpt,
+    words,
+)
+from ppcfetch.list_import.roles import may_state_roles, role_of_label, says_rival, says_yes
+from ppcfetch.list_import.rows import Row
+
+DOMAIN_HEADERS = (
+    *("domain", "domains", "domain name", "root domain", "website", "websites", "web site"),
+    *("website url", "url", "urls", "host", "hostname", "site", "homepage", "webseite"),
+    *("sites", "web", "www", "link", "internet", "domaine", "dominio", "domínio", "domein"),
+    *("domena", "домен", "сайт", "ドメイン", "域名", "网站"),
+)
+"""Header names that indicate a column of domains, the best first."""
+MAX_TITLE_ROWS = 50
+MAX_HEADER_WORDS = 4
+MAX_CELL_CHARS = 500
+"""How many characters of a cell are inspected."""
+REGULAR = 0.8
+"""The fraction of rows that must have equal width for text without a known header to be a table."""
+
+_NOT_IN_HEADER = frozenset(
+    {"the", "these", "our", "my", "are", "is", "please"}
+    | {"mail", "email", "logo", "image", "profile", "linkedin", "facebook", "twitter"}
+)
+"""Words that rule out a domain header: they suggest a sentence, or other URLs ("Logo URL")."""
+_PERSON_HEADERS = frozenset({"owner", "contact", "kontakt", "manager", "user", "username", "login"})
+"""Such columns hold names like k.bauer, and some surnames are also top-level domains."""
+_AD_EXPORT_HEADERS = frozenset({"domain", "advertiser id", "ad id"})
+"""The headers of ppcfetch's own ad exports, in which only `domain` is read, even if empty."""
+_ROLE_HEADERS = frozenset({"role", "rolle", "rôle", "rol", "ruolo", "rola", "роль", "relationship"})
+_CATEGORY_HEADERS = frozenset(
+    {"type", "typ", "tipo", "kind", "category", "kategorie", "group", "status"}
+)
+"""Such a column can serve as the role column if any of its cells names a role."""
+_GREETING_PATTERN = re.compile(r"(?:hi|hello|hey|dear|hallo|thanks)\b", re.IGNORECASE)
+_PATH_PATTERN = re.compile(r"\w/[^/]")
+
+
+@dataclass(frozen=True)
+class Layout:
+    """Where a table begins, and which of its columns have the domains."""
+
+    header: Row | None
+    chosen: Collection[int]
+    """The indexes of the columns to read domains from."""
+    is_named: bool
+    """Whether the header says that the chosen column has domains."""
+    is_regular: bool
+    """Whether the rows look like a table even without such a header."""
+    width: int
+    has_domains: bool
+    listed: int = 0
+    """How many rows have a domain in a cell of its own."""
+    roles: int | None = None
+    """The index of the column whose cells say client or rival."""
+    marks: Mapping[int, bool] = field(default_factory=dict, hash=False)
+    """For each yes/no column such as "Competitor?", by index: whether yes means a rival."""
+    with_domains: Collection[int] = ()
+    """The indexes of all columns with domains, chosen or not."""
+    unclear_roles: Collection[int] = ()
+    """The indexes of columns that may tell clients from rivals, but use no word for either."""
+
+    @property
+    def names(self) -> Sequence[str]:
+        """The cells of the header."""
+        return self.header[1] if self.header else ()
+
+    def name_of(self, place: int) -> str:
+        """Return what a column is called: its header if that is unique, or else its number."""
+        names = [short_excerpt(" ".join(name.split())) for name in self.names]
+        is_unique = (
+            place < len(names) and [*map(header_key, names)].count(header_key(names[place])) == 1
+        )
+        is_word = is_unique and any(char.isalpha() for char in names[place])
+        return names[place] if is_word else str(place + 1)
+
+    def role_in(self, cells: Sequence[str]) -> str:
+        """Return a row's cell in the column of roles, or an empty string."""
+        return "" if self.roles is None else "".join(cells[self.roles : self.roles + 1]).strip()
+
+    @cached_property
+    def rivals_by_header(self) -> Mapping[int, bool]:
+        """The role in each header that has one: True for "Competitor URL", False for "Client"."""
+        roles = enumerate(map(says_rival, self.names))
+        return {index: role for index, role in roles if role is not None}
+
+    @property
+    def names_rivals(self) -> bool:
+        """Whether the first column has the names of rivals, as in "Competitor, Website"."""
+        return self.rivals_by_header == {0: True} and bool(role_of_label(self.names[0]))
+
+    def place_of(self, name: str) -> int | None:
+        """Return a column's index, given its header or 1-based number; None if not found."""
+        if re.fullmatch("[1-9][0-9]{0,2}", name):
+            return int(name) - 1
+        for index, header in enumerate(self.names):
+            if header_key(name) in {
+                header_key(header),
+                header_key(short_excerpt(" ".join(header.split()))),
+            }:
+                return index
+        return None
+
+
+@dataclass(frozen=True, slots=True)
+class _DomainCell:
+    """A cell with a domain."""
+
+    domain: str
+    page: str | None
+    """The link, if it leads to a page within the site."""
+    is_alone: bool
+    """Whether there are no other words."""
+
+
+def header_key(name: str) -> str:
+    """Normalise a column name for comparison: "Website_URL:" becomes "website url"."""
+    return " ".join(re.findall(r"[^\W_]+", name[:MAX_CELL_CHARS].casefold()))
+
+
+def find_layout(rows: Sequence[Row], wanted: Collection[str] = ()) -> Layout:
+    """Return the layout that the first rows suggest. A row with a `wanted` name is the header."""
+    parse_cell = cache(_parse_cell)
+    domain_cells = [
+        {col: cell for col, text in enumerate(cells) if (cell := parse_cell(text))}
+        for _line, cells in rows
+    ]
+    header_index = _find_header(rows, domain_cells, {*map(header_key, wanted)} - {""})
+    header = None if header_index is None else rows[header_index]
+    body = [
+        (cells, domains)
+        for (line, cells), domains in zip(rows, domain_cells, strict=True)
+        if domains and (header is None or line > header[0]) and not is_comment(cells[0])
+    ]
+    # The table's width is the commonest among rows that have a domain in a cell of its own.
+    widths = Counter(
+        len(cells) for cells, domains in body if any(cell.is_alone for cell in domains.values())
+    )
+    width, row_count = widths.most_common(1)[0] if widths else (0, 0)
+    names = header[1] if header else ()
+    chosen, is_named = _choose_domain_columns(names, body)
+    # The cells without a domain, by column, show which columns state roles.
+    other_texts: dict[int, list[str]] = {}
+    for cells, domains in body:
+        for col, text in enumerate(cells):
+            if text.strip() and col not in domains:
+                other_texts.setdefault(col, []).append(text)
+    return Layout(
+        header,
+        chosen,
+        is_named,
+        is_regular=width > 1 and row_count + bool(header) > 1 and row_count >= REGULAR * len(body),
+        width=len(header[1]) if header and (is_named or not width) else width,
+        has_domains=bool(body),
+        listed=widths.total(),
+        roles=_find_role_column(names, other_texts),
+        marks=_find_yes_no_columns(names, other_texts),
+        with_domains=frozenset(col for _cells, domains in body for col in domains),
+        unclear_roles=[
+            col
+            for col, texts in other_texts.items()
+            if may_state_roles("".join(names[col : col + 1]), texts)
+        ],
+    )
+
+
+def _find_role_column(names: Sequence[str], columns: Mapping[int, Sequence[str]]) -> int | None:
+    """Return the index of the column that says client or rival, if any.
+
+    Prefer a "Role" column with role words, then any column in which at least half the filled cells
+    have them, then a "Type" column with some, then any "Role" column. In the second case one cell
+    must be just a role label, because a company may be called Rival Sports.
+    """
+    hits = {col: sum(says_rival(text) is not None for text in columns[col]) for col in columns}
+    role_cols = [col for col, name in enumerate(names) if header_key(name) in _ROLE_HEADERS]
+    type_cols = [
+        col for col, name in enumerate(names) if _CATEGORY_HEADERS & {*header_key(name).split()}
+    ]
+    candidates = [col for col in role_cols if hits.get(col)]
+    candidates += [
+        col
+        for col in sorted(hits, key=hits.__getitem__, reverse=True)
+        if 2 * hits[col] >= len(columns[col])
+        and any(role_of_label(text) is not None for text in columns[col])
+    ]
+    return next(iter(candidates + [col for col in type_cols if hits.get(col)] + role_cols), None)
+
+
+def _find_yes_no_columns(
+    names: Sequence[str], columns: Mapping[int, Sequence[str]]
+) -> Mapping[int, bool]:
+    """Return the columns that answer a header such as "Competitor?" with yes or no."""
+    return {
+        col: role
+        for col, name in enumerate(names)
+        if (role := role_of_label(name)) is not None and col in columns
+        if 2 * sum(says_yes(text) is not None for text in columns[col]) >= len(columns[col])
+    }
+
+
+def _parse_cell(text: str) -> _DomainCell | None:
+    text = text[:MAX_CELL_CHARS]
+    matches = [match for match in scan_domains(text) if match.domain]
+    if not matches:
+        return None
+    page = matches[0].word if _PATH_PATTERN.search(matches[0].word) else None
+    return _DomainCell(str(matches[0].domain), page, is_alone=len(matches) == len(words(text)))
+
+
+def _header_rank(name: str) -> float | None:
+    """Rank a header as the name of a domain column: 0 is best, and None means no match."""
+    if header_key(name) in DOMAIN_HEADERS:
+        return DOMAIN_HEADERS.index(header_key(name))
+    parts = header_key(re.sub("(?<=[a-z])(?=[A-Z])", " ", name)).split()
+    ranks = [DOMAIN_HEADERS.index(part) for part in parts if part in DOMAIN_HEADERS]
+    if not ranks or len(parts) > MAX_HEADER_WORDS or _NOT_IN_HEADER.intersection(parts):
+        return None
+    if any(scan_domains(name[:MAX_CELL_CHARS])):
+        return None
+    # The name only contains a known word. If that word is better than "URL", as in "Company
+    # Website", a fraction puts it just ahead of "URL". Otherwise it follows all exact names.
+    url_rank = DOMAIN_HEADERS.index("url")
+    return (
+        url_rank - 1 / (min(ranks) + 2)
+        if min(ranks) < url_rank
+        else len(DOMAIN_HEADERS) + min(ranks)
+    )
+
+
+def _find_header(
+    rows: Sequence[Row], domain_cells: Sequence[Mapping[int, _DomainCell]], wanted: Collection[str]
+) -> int | None:
+    """Return the index of the header row, or None if there is no header.
+
+    Prefer a row with a requested name, then a multi-cell row with a name like "Website" above
+    domains, then the row with the most filled cells, then an exact name, then the earliest row.
+    """
+    # For each column, the last row with a domain in it. A header must be above that row.
+    last_row = {col: row for row, domains in enumerate(domain_cells) for col in domains}
+    candidates, after_data = [], False
+    for row, (_line, cells) in enumerate(rows[:MAX_TITLE_ROWS]):
+        if any(cell.is_alone for cell in domain_cells[row].values()):
+            after_data = after_data or not is_comment(cells[0])
+            continue
+        if _GREETING_PATTERN.match(cells[0]):
+            continue
+        url_cols = [col for col, cell in enumerate(cells) if _header_rank(cell) is not None]
+        if after_data:  # a client called Web Works must not turn the rows above into titles
+            url_cols = [col for col in url_cols if header_key(cells[col]) in DOMAIN_HEADERS]
+        heads_domains = any(last_row.get(col, -1) > row for col in url_cols)
+        is_wanted = any(header_key(cell) in wanted and not cell.isdecimal() for cell in cells)
+        filled = sum(bool(cell.strip()) for cell in cells)
+        if (
+            is_wanted
+            or heads_domains
+            or (not after_data and not domain_cells[row] and (url_cols or filled > 1))
+        ):
+            is_exact = any(header_key(cells[col]) in DOMAIN_HEADERS for col in url_cols)
+            candidates.append((is_wanted, heads_domains and filled > 1, filled, is_exact, -row))
+    return -max(candidates)[-1] if candidates else None
+
+
+def _choose_domain_columns(
+    names: Sequence[str], body: Sequence[tuple[Sequence[str], Mapping[int, _DomainCell]]]
+) -> tuple[Collection[int], bool]:
+    """Return the indexes of the domain columns, and whether a header identified them.
+
+    Use the single column with the best header, or else all columns that are mostly domains.
+    """
+    if _AD_EXPORT_HEADERS.issubset(header := [*map(header_key, names)]):
+        return {header.index("domain")}, True
+    columns: dict[int, list[_DomainCell]] = {}
+    filled: Counter[int] = Counter()
+    for cells, domains in body:
+        filled.update(col for col, text in enumerate(cells) if text.strip())
+        for col, cell in domains.items():
+            columns.setdefault(col, []).append(cell)
+    # Ignore columns of links to LinkedIn and the like, unless there are no others.
+    site_cols = {col for col, cells in columns.items() if not _are_profiles(cells)} or {*columns}
+    ranks = {
+        col: rank for col, name in enumerate(names) if (rank := _header_rank(name)) is not None
+    }
+    mostly_domains = {col for col in site_cols if 2 * len(columns[col]) > filled[col]}
+    if named_cols := site_cols & ranks.keys():
+        # A good header loses if its column has under half as many domains as another candidate.
+        top_count = max(len(columns[col]) for col in named_cols)
+        return {
+            min(named_cols, key=lambda col: (2 * len(columns[col]) < top_count, ranks[col], col))
+        }, True
+    # No column with domains has a fitting header. An empty "Website" column still beats domains
+    # that are scattered through remarks.
+    exact_cols = [col for col in ranks if header_key(names[col]) in DOMAIN_HEADERS]
+    if exact_cols and not mostly_domains:
+        return {min(exact_cols, key=ranks.__getitem__)}, True
+    person_cols = {
+        col for col, name in enumerate(names) if _PERSON_HEADERS & {*header_key(name).split()}
+    }
+    return mostly_domains - person_cols or mostly_domains or site_cols, False
+
+
+def _are_profiles(cells: Sequence[_DomainCell]) -> bool:
+    """Return whether a column links to company profiles on a third-party site like LinkedIn."""
+    if 2 * sum(bool(cell.page) and is_profile_site(cell.domain) for cell in cells) > len(cells):
+        return True
+    pages = {cell.page for cell in cells}
+    return len({cell.domain for cell in cells}) == 1 and None not in pages and len(pages) > 1

@@ -1,0 +1,114 @@
+"""Cancel checks when a user stops a domain list's checks, or no longer follows a domain.
+
+A check (a row of `fetches`) is one update of a domain's ads. Several parties can request the same
+check, such as `lists:7` (the lists of user 7) and `schedule:7` (that user's automatic checks). A
+check ends when no remaining party can take it over, and the ads that it has already fetched stay.
+"""
+
+from collections.abc import Iterator, Sequence
+
+from sqlalchemy import Connection, Engine, text
+
+from ppcfetch.checks.lifecycle.postgres.ends import JOB_HOOKS
+from ppcfetch.checks.lifecycle.postgres.parties import leave_checks, lock_parties
+from ppcfetch.checks.lifecycle.postgres.requesters import lock_requests
+from ppcfetch.followed import WANTED_DOMAINS_SQL
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.queue.postgres.kinds import cancel
+
+BATCH = 500
+"""At most this many checks are cancelled in one transaction."""
+
+_SELECT_LIST_CHECKS = text("""
+SELECT id FROM fetches
+WHERE state = 'active' AND domain IN (SELECT domain FROM list_domains WHERE list_id = :list)
+ORDER BY id
+""")
+
+# The active checks that the user started, or that one of `:parties` has requested. A job's parties
+# are its requester (`promoted_from` if a visit promoted it) and the JSON array `wanted_by`.
+_SELECT_USER_CHECKS = text("""
+SELECT id FROM fetches
+WHERE state = 'active'
+    AND (CAST(:domains AS text[]) IS NULL OR domain = ANY(CAST(:domains AS text[])))
+    AND (asked_by = :user OR (
+        SELECT coalesce(promoted_from, requester) = ANY(CAST(:parties AS text[]))
+            OR (task -> 'wanted_by') ?| CAST(:parties AS text[])
+        FROM jobs WHERE jobs.id = fetches.job_id
+    ))
+ORDER BY id
+""")
+
+# The checks of domains that the user no longer lists or watches.
+_SELECT_ORPHANS = text(f"""
+SELECT id FROM fetches
+WHERE id = ANY(CAST(:ids AS bigint[]))
+    AND NOT EXISTS (
+        SELECT FROM ({WANTED_DOMAINS_SQL}) wanted
+        WHERE wanted.domain = fetches.domain AND user_id = :user AND NOT :is_leaving
+    )
+    AND NOT EXISTS (
+        SELECT FROM list_domains JOIN lists ON lists.id = list_id JOIN users ON users.id = user_id
+        WHERE list_domains.domain = fetches.domain AND disabled_at IS NULL AND CASE
+            WHEN EXISTS (SELECT FROM users WHERE id = :user AND disabled_at IS NULL)
+                -- Of an account that is leaving, only the lists that others may inherit count.
+                THEN user_id = :user AND (for_team OR shared OR NOT :is_leaving)
+            ELSE for_team OR shared END  -- Others may have inherited such a list from the account.
+    )
+""")
+
+
+def requester_of(user_id: int) -> str:
+    """Return the party for a user's lists, which queues separately from their single checks."""
+    return f"lists:{user_id}"
+
+
+def cancel_list(engine: Engine, list_id: int, user_id: int) -> int:
+    """Withdraw the owner's request from the checks of a list's domains; return how many ended.
+
+    A check continues if another party has requested it too, and can take it over.
+    """
+    with translate_db_errors(), engine.begin() as connection:
+        fetch_ids = connection.scalars(_SELECT_LIST_CHECKS, {"list": list_id}).all()
+    cancelled = 0
+    for batch in _batches(fetch_ids):
+        with translate_db_errors(), engine.begin() as connection:
+            lock_requests(connection, batch)
+            cancelled += _withdraw(connection, batch, [requester_of(user_id)])
+    return cancelled
+
+
+def cancel_orphans(
+    engine: Engine, user_id: int, domains: Sequence[str] | None = None, *, is_leaving: bool = False
+) -> int:
+    """Cancel a user's checks that no list or watch needs any more, and return how many ended.
+
+    If `domains` is given, only the checks of those domains are considered. Another user's watch
+    does not inherit a check: the scheduler queues a new one, within that user's limits.
+    `is_leaving` means that the account is about to be deleted, with its private lists and watches.
+    """
+    parties = [requester_of(user_id), f"schedule:{user_id}"]
+    with translate_db_errors(), engine.begin() as connection:
+        params = {"user": user_id, "parties": parties, "domains": domains}
+        fetch_ids = connection.scalars(_SELECT_USER_CHECKS, params).all()
+    cancelled = 0
+    for batch in _batches(fetch_ids):
+        with translate_db_errors(), engine.begin() as connection:
+            lock_requests(connection, batch)
+            params = {"ids": batch, "user": user_id, "is_leaving": is_leaving}
+            orphans = connection.scalars(_SELECT_ORPHANS, params).all()
+            cancelled += _withdraw(connection, orphans, parties)
+    return cancelled
+
+
+def _batches(fetch_ids: Sequence[int]) -> Iterator[Sequence[int]]:
+    return (fetch_ids[start : start + BATCH] for start in range(0, len(fetch_ids), BATCH))
+
+
+def _withdraw(connection: Connection, fetch_ids: Sequence[int], parties: Sequence[str]) -> int:
+    """Remove parties from checks, cancel the checks left without any, and return their number."""
+    checks = lock_parties(connection, fetch_ids)
+    requested = [check for check in checks if any(party in check for party in parties)]
+    job_ids = [check.job_id for check in leave_checks(connection, requested, parties)]
+    cancel(connection, job_ids, JOB_HOOKS)
+    return len(job_ids)

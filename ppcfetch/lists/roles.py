@@ -1,0 +1,98 @@
+"""The role of a domain in a list or watch: client or rival.
+
+A *client* is a domain that the user works for, say Oak; a *rival* competes with it, say Elm. Users
+are asked to review only the advertisers of clients. Roles also affect how news is ranked.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from enum import StrEnum
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.followed import editable_lists_sql, inbox_domains_sql, rivals_of
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.news.event import Event
+from ppcfetch.news.grouping.ranking import is_routine, with_clients
+from ppcfetch.news_kinds import Kind
+
+_SELECT_ROLES = text("""
+SELECT domain, is_rival FROM list_domains WHERE list_id = :list ORDER BY is_rival, domain
+""")
+
+_SELECT_RIVALS = planned_once(f"""
+SELECT domain FROM ({inbox_domains_sql(":user")}) own
+WHERE NOT is_client AND domain = ANY(CAST(:domains AS text[]))
+""")
+
+_SELECT_CLIENTS_WITH_RIVALS = planned_once(f"""
+SELECT domain FROM ({editable_lists_sql(":user")}) own JOIN list_domains listed ON list_id = own.id
+WHERE domain = ANY(CAST(:domains AS text[])) AND NOT is_rival
+    AND EXISTS (SELECT FROM list_domains WHERE list_id = listed.list_id AND is_rival)
+EXCEPT {rivals_of(":user")}
+""")
+
+SET_WATCH_ROLE = text("""
+UPDATE watches SET is_rival = :is_rival WHERE user_id = :user AND domain = :domain
+""")
+
+
+class Role(StrEnum):
+    """Whether the user works for a domain or competes with it."""
+
+    CLIENT = "client"
+    RIVAL = "rival"
+
+
+@dataclass(frozen=True, slots=True)
+class Roles:
+    """The domains of a list, each group in alphabetical order."""
+
+    clients: Sequence[DomainName]
+    rivals: Sequence[DomainName]
+
+
+def read_roles(connection: Connection, list_id: int) -> Roles:
+    """Return the clients and the rivals of a list."""
+    rows = connection.execute(_SELECT_ROLES, {"list": list_id}).all()
+    return Roles(
+        clients=[DomainName(row.domain) for row in rows if not row.is_rival],
+        rivals=[DomainName(row.domain) for row in rows if row.is_rival],
+    )
+
+
+def read_rivals(
+    connection: Connection, user_id: int, domains: Sequence[DomainName]
+) -> frozenset[DomainName]:
+    """Return the given domains that a user follows only as rivals, never as clients."""
+    params = {"user": user_id, "domains": [domain.name for domain in domains]}
+    return frozenset(map(DomainName, connection.scalars(_SELECT_RIVALS, params)))
+
+
+def with_roles(connection: Connection, user_id: int, events: Sequence[Event]) -> list[Event]:
+    """Set the flags by which events are ranked, according to the role of each event's domain.
+
+    Warnings about a client come before any news of rivals. A client's deliberate changes get
+    `is_known` and rank lower, since the user presumably knows of them. `is_known` applies only to a
+    client that is listed with rivals, and is nowhere a rival itself.
+    """
+    # Look up roles only where they matter. An event's `move` is a changed offer or phrase.
+    notable = {event.domain for event in events if event.move or not is_routine(event)}
+    rivals = read_rivals(connection, user_id, [*notable]) if notable else frozenset()
+    changed = [
+        domain.name for domain in {event.domain for event in events if _is_planned(event)} - rivals
+    ]
+    params = {"user": user_id, "domains": changed}
+    clients = set(connection.scalars(_SELECT_CLIENTS_WITH_RIVALS, params)) if changed else ()
+    return [
+        replace(event, is_known=True)
+        if event.domain.name in clients and _is_planned(event)
+        else event
+        for event in with_clients(events, rivals)
+    ]
+
+
+def _is_planned(event: Event) -> bool:
+    """Return whether an event is deliberate, like a launch or a new offer. A stop may not be."""
+    return event.move is not None or event.kind in {Kind.ADS_LAUNCHED, Kind.FORMAT_NEW}

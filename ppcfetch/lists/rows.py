@@ -1,0 +1,420 @@
+"""Build the rows of a domain list's table, with a few queries for any number of domains.
+
+A row combines a domain's stored summary (see `lists.summary`) with the viewer's verdicts, which say
+whether an advertiser is the domain's own account, a partner or "somebody else". Its numbers are as
+of the domain's last complete check (a fetch of its ads). An ad is active if it was shown in the 30
+days before that check.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import date, datetime
+from enum import StrEnum
+from typing import Any
+
+from sqlalchemy import Connection, Row, text
+
+from ppcfetch.catalogue.backlog import Backlog, read_backlog
+from ppcfetch.catalogue.extent import EXTENT_COLUMNS, Extent, extents_of
+from ppcfetch.catalogue.titles import read_disambiguated_names
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.errors import NotFound
+from ppcfetch.formatting import sanitise_text
+from ppcfetch.infrastructure.database.rows import as_named_tuples
+from ppcfetch.lists.roles import Role
+from ppcfetch.lists.summary import (
+    ACTIVE_ADS,
+    LACKS_SUMMARY_SQL,
+    WITH_SUMMARY,
+    ListRowSummary,
+    summarise,
+)
+from ppcfetch.news.grouping.ranking import WARNING_VERDICT
+from ppcfetch.news.queries.takedowns import read_takedowns
+from ppcfetch.verdicts.rule import Verdict, effective_verdict
+from ppcfetch.verdicts.store import viewer_verdicts_sql
+
+MAX_NAMES = 20
+"""A row names at most this many unreviewed advertisers."""
+
+# `running` is the domain's unfinished check, if any (`fetches` has one row per check). `is_asking`
+# is false while it runs, true if it has stopped for a user's consent, and NULL if there is none.
+FROM_LIST_DOMAINS_SQL = f"""
+FROM list_domains listed
+LEFT JOIN domains ON domains.domain = listed.domain
+{WITH_SUMMARY}
+LEFT JOIN (SELECT domain, running_ads FROM domain_activity) counted
+    ON counted.domain = listed.domain
+LEFT JOIN (
+    SELECT domain, false AS is_asking FROM fetches WHERE state = 'active'
+    UNION ALL SELECT domain, true FROM stopped_checks
+) running ON running.domain = listed.domain
+"""
+# `checked_at` is the time of the last complete check, and `attempted_at` that of any check.
+# `has_failed` looks only at the latest check, so a newer running or complete check resets it.
+ROW_STATE_COLUMNS = f"""
+listed.domain, listed.is_rival, counted.running_ads,
+domains.checked_at, domains.attempted_at, domains.ads, {LACKS_SUMMARY_SQL} AS is_missing,
+running.is_asking IS false AS is_running, running.is_asking IS true AS is_asking,
+domains.attempted_at IS DISTINCT FROM domains.checked_at AND (
+    SELECT state IN ('failed', 'partial') AND NOT needs_consent FROM fetches
+    WHERE domain = listed.domain ORDER BY id DESC LIMIT 1
+) IS true AS has_failed
+"""
+# In a summary, `advertiser_id` has the most active ads, and `own` says whether it is proven to be
+# the domain's own account. `strangers` are the active advertisers without such proof.
+_ROWS_SQL = f"""
+SELECT {ROW_STATE_COLUMNS}, now() AS now, summary.active, summary.new, summary.payers, summary.own,
+    summary.strangers, summary.first_shown, summary.last_shown, summary.advertiser_id,
+    {EXTENT_COLUMNS},
+    (SELECT name FROM advertisers WHERE advertiser_id = summary.advertiser_id) AS name
+{FROM_LIST_DOMAINS_SQL}
+WHERE listed.list_id = :list
+"""
+_SELECT_ALL_ROWS = text(f"{_ROWS_SQL} ORDER BY listed.domain")
+_SELECT_ROWS_BY_DOMAIN = text(f"{_ROWS_SQL} AND listed.domain = ANY(CAST(:domains AS text[]))")
+
+# One row per advertiser with a verdict, largest first. `active` is counted only for somebody else.
+_SELECT_VERDICTS = text(f"""
+SELECT domain, advertiser_id, verdict, advertisers.name,
+    CASE verdict WHEN '{WARNING_VERDICT}' THEN {ACTIVE_ADS} END AS active
+FROM ({viewer_verdicts_sql("domain = ANY(CAST(:domains AS text[]))")}) said
+JOIN domain_advertisers held USING (domain, advertiser_id)
+JOIN domains USING (domain)
+JOIN advertisers USING (advertiser_id)
+ORDER BY domain, held.ads DESC, advertiser_id
+""")
+
+_SELECT_NAMES = text("""
+SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(CAST(:ids AS text[]))
+""")
+
+_SELECT_COUNTRIES = text("""
+SELECT asked.domain, known.countries
+FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+CROSS JOIN LATERAL (
+    SELECT array_agg(DISTINCT country ORDER BY country) AS countries
+    FROM (
+        SELECT DISTINCT countries FROM ad_content
+        WHERE domain = asked.domain AND countries IS NOT NULL
+    ) sets, unnest(sets.countries) AS country
+) known
+WHERE known.countries IS NOT NULL
+""")
+
+_SELECT_BY_COUNTRY = text("""
+SELECT domain FROM list_domains WHERE list_id = :list AND EXISTS (
+    SELECT FROM ad_content
+    WHERE ad_content.domain = list_domains.domain AND countries IS NOT NULL
+        AND :country = ANY(countries)
+    OFFSET 0
+)
+""")
+
+_SELECT_WITH_BACKLOG = text("""
+SELECT domain FROM list_domains WHERE list_id = :list AND domain IN (
+    SELECT domain FROM preview_backlog
+    UNION SELECT domain FROM ad_content WHERE to_transcribe AND picture IS NOT NULL
+)
+""")
+
+_SELECT_LIST_ID = text("SELECT id FROM lists WHERE id = :list")
+_SELECT_DOMAINS = text("SELECT domain FROM list_domains WHERE list_id = :list ORDER BY domain")
+
+
+class Standing(StrEnum):
+    """The status of a domain's ads and checks. Each domain has exactly one."""
+
+    ACTIVE = "active"
+    QUIET = "quiet"
+    """It has ads, but none was shown in the 30 days before its last check."""
+    NONE = "none"
+    """The archive has no ads."""
+    FAILED = "failed"
+    """Its last check failed or was incomplete."""
+    UNREAD = "unread"
+    """No check has completed yet, or the last one may have missed all its active ads."""
+
+
+@dataclass(frozen=True, slots=True)
+class LargestPayer:
+    """The advertiser with the most active ads."""
+
+    advertiser_id: str
+    name: str | None
+    verdict: Verdict | None
+
+
+@dataclass(frozen=True, slots=True)
+class ListedDomain:
+    """One domain's row in a list's table. Its numbers are None until a check has completed."""
+
+    domain: DomainName
+    standing: Standing
+    checked_at: datetime | None = None
+    attempted_at: datetime | None = None
+    is_running: bool = False
+    """Whether a check is in progress."""
+    is_asking: bool = False
+    """Whether its check stopped at a spending limit, and needs a user's consent to continue."""
+    active: int | None = None
+    """The number of active ads, out of `ads` in total."""
+    ads: int | None = None
+    advertiser_id: str | None = None
+    """The advertiser to show: an active "somebody else" if any, else the most active one."""
+    advertiser: str | None = None
+    payers: int = 0
+    """The number of advertisers with active ads."""
+    verdict: Verdict | None = None
+    """The verdict on `advertiser_id`; None if it is not reviewed."""
+    active_of_other: int | None = None
+    """The number of active ads of `advertiser_id`, if that advertiser is somebody else."""
+    first_shown: datetime | None = None
+    last_shown: datetime | None = None
+    countries: Sequence[str] = ()
+    new: int | None = None
+    """Ads first shown in the 7 days before the check."""
+    unreviewed: int | None = None
+    """The number of active advertisers that have no verdict and are not proven own accounts."""
+    unreviewed_names: Sequence[str] = ()
+    """The names of up to `MAX_NAMES` unreviewed advertisers, the newest first."""
+    unreviewed_ids: Sequence[str] = ()
+    twins: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
+    """Unambiguous labels, by ID, for advertisers that share their name with another."""
+    is_rival: bool = False
+
+    @property
+    def role(self) -> Role:
+        """Whether the domain is a client or a rival in this list."""
+        return Role.RIVAL if self.is_rival else Role.CLIENT
+
+    @property
+    def to_decide(self) -> int | None:
+        """The number of advertisers to review. A rival's advertisers need no review."""
+        return 0 if self.is_rival else self.unreviewed
+
+    largest: LargestPayer | None = None
+    """The advertiser with the most active ads, if it differs from `advertiser_id`."""
+    taken_down_on: date | None = None
+    """The day its ads vanished from the archive, unless they are back. Set by `with_takedowns`."""
+    running_ads: int | None = None
+    """The number of ads shown within 3 days of the check. It is unrelated to `is_running`."""
+    extent: Extent = Extent()  # noqa: RUF009 - frozen
+
+    @property
+    def is_partly_read(self) -> bool:
+        """Whether the domain is known to have ads, although no check is complete."""
+        return self.extent.is_partial and self.checked_at is None
+
+    @property
+    def is_uncounted(self) -> bool:
+        """Whether it has active ads, but it is not known if any of them are running."""
+        may_be_running = self.running_ads == 0 and self.extent.may_lack_running_ads
+        return self.standing is Standing.ACTIVE and (self.running_ads is None or may_be_running)
+
+    @property
+    def largest_label(self) -> str | None:
+        """The display name of the advertiser with the most active ads."""
+        if self.largest is None:
+            return self.payer_label
+        largest_id = self.largest.advertiser_id
+        return self.twins.get(largest_id) or sanitise_text(self.largest.name) or largest_id
+
+    @property
+    def payer_label(self) -> str | None:
+        """The display name of `advertiser_id`."""
+        return (
+            self.twins.get(self.advertiser_id or "")
+            or sanitise_text(self.advertiser)
+            or self.advertiser_id
+        )
+
+    @property
+    def unreviewed_label(self) -> str:
+        """The display name of the newest unreviewed advertiser."""
+        return self.twins.get(self.unreviewed_ids[0]) or sanitise_text(self.unreviewed_names[0])
+
+    @property
+    def is_warning(self) -> bool:
+        """Whether an advertiser marked as somebody else has active ads for the domain."""
+        return bool(self.active) and self.verdict is WARNING_VERDICT
+
+
+@dataclass(frozen=True, slots=True)
+class ListRows:
+    """All rows of a list, sorted by domain, and the time at which they were read."""
+
+    now: datetime | None
+    """None if the list is empty."""
+    rows: Sequence[ListedDomain]
+
+
+def read_list_rows(connection: Connection, list_id: int, viewer: int | None = None) -> ListRows:
+    """Return a row for each domain of a list, with the viewer's verdicts but without countries."""
+    db_rows = connection.execute(_SELECT_ALL_ROWS, {"list": list_id}).all()
+    return ListRows(db_rows[0].now if db_rows else None, _build_rows(connection, db_rows, viewer))
+
+
+def read_some_rows(
+    connection: Connection, list_id: int, viewer: int, domains: Sequence[str]
+) -> Sequence[ListedDomain]:
+    """Like `read_list_rows`, but only for the given domains and in their order."""
+    db_rows = connection.execute(_SELECT_ROWS_BY_DOMAIN, {"list": list_id, "domains": domains})
+    by_name = {row.domain: row for row in db_rows}
+    return _build_rows(connection, [by_name[name] for name in domains], viewer)
+
+
+def _build_rows(
+    connection: Connection, result_rows: Sequence[Row[Any]], viewer: int | None
+) -> Sequence[ListedDomain]:
+    db_rows = as_named_tuples(result_rows)
+    # A database row doubles as its domain's summary. Missing or stale summaries are computed now.
+    summaries: dict[str, Row[Any] | ListRowSummary] = {
+        row.domain: row for row in db_rows if row.checked_at
+    }
+    if missing := [row.domain for row in db_rows if row.is_missing]:
+        summaries |= {summary.domain: summary for summary in summarise(connection, missing)}
+    verdicts: dict[str, dict[str, Row[Any]]] = {domain: {} for domain in summaries}
+    result = connection.execute(_SELECT_VERDICTS, {"domains": list(summaries), "viewer": viewer})
+    for verdict in as_named_tuples(result.all()):
+        verdicts[verdict.domain][verdict.advertiser_id] = verdict
+    ids = [
+        advertiser_id
+        for domain, summary in summaries.items()
+        for advertiser_id in _unreviewed_ids(summary, verdicts[domain])[:MAX_NAMES]
+    ]
+    names = {row.advertiser_id: row.name for row in connection.execute(_SELECT_NAMES, {"ids": ids})}
+    extents = extents_of(connection, db_rows)
+    return [
+        _checked_row(
+            row, summaries[row.domain], verdicts[row.domain], names, extent=extents[row.domain]
+        )
+        if row.checked_at
+        else _unchecked_row(row, extents[row.domain])
+        for row in db_rows
+    ]
+
+
+def domains_of_list(connection: Connection, list_id: int) -> Sequence[DomainName]:
+    """Return a list's sorted domains, for operators: no permission is needed. Raises: NotFound."""
+    if connection.scalar(_SELECT_LIST_ID, {"list": list_id}) is None:
+        raise NotFound(f"there is no list {list_id}")
+    return list(map(DomainName, connection.scalars(_SELECT_DOMAINS, {"list": list_id})))
+
+
+def backlog_of_list(connection: Connection, list_id: int) -> Backlog:
+    """Return the backlog of a list's ads whose text or picture is still to be read."""
+    return read_backlog(
+        connection, connection.scalars(_SELECT_WITH_BACKLOG, {"list": list_id}).all()
+    )
+
+
+def domains_shown_in(connection: Connection, list_id: int, country: str) -> frozenset[str]:
+    """Return the domains of a list with ads that were seen in a country."""
+    return frozenset(connection.scalars(_SELECT_BY_COUNTRY, {"list": list_id, "country": country}))
+
+
+def with_countries(connection: Connection, rows: Sequence[ListedDomain]) -> Sequence[ListedDomain]:
+    """Return the rows with the countries where ads were shown, as far as that was looked up."""
+    params = {"domains": [row.domain.name for row in rows if row.ads]}
+    countries: Mapping[str, Sequence[str]] = {
+        row.domain: row.countries for row in connection.execute(_SELECT_COUNTRIES, params)
+    }
+    return [replace(row, countries=countries.get(row.domain.name, ())) for row in rows]
+
+
+def with_takedowns(connection: Connection, rows: Sequence[ListedDomain]) -> Sequence[ListedDomain]:
+    """Return the rows with the day of their takedown, if their ads are not back."""
+    days = {
+        event.domain: event.day
+        for event in read_takedowns(connection, (row.domain for row in rows))
+    }
+    return [
+        replace(row, taken_down_on=days[row.domain]) if row.domain in days else row for row in rows
+    ]
+
+
+def with_unique_names(
+    connection: Connection, rows: Sequence[ListedDomain]
+) -> Sequence[ListedDomain]:
+    """Return the rows with labels that distinguish advertisers of the same name."""
+    ids = {key for row in rows for key in (row.advertiser_id, *row.unreviewed_ids[:1]) if key}
+    ids |= {row.largest.advertiser_id for row in rows if row.largest}
+    twins = read_disambiguated_names(connection, ids)
+    return [replace(row, twins=twins) for row in rows]
+
+
+def _unchecked_row(row: Row[Any], extent: Extent) -> ListedDomain:
+    return ListedDomain(
+        DomainName(row.domain),
+        _domain_status(row, extent, 0),
+        attempted_at=row.attempted_at,
+        is_running=row.is_running,
+        is_asking=row.is_asking,
+        is_rival=row.is_rival,
+        extent=extent,
+    )
+
+
+def _unreviewed_ids(
+    summary: Row[Any] | ListRowSummary, verdicts: Mapping[str, Row[Any]]
+) -> Sequence[str]:
+    return [advertiser_id for advertiser_id in summary.strangers if advertiser_id not in verdicts]
+
+
+def _checked_row(
+    row: Row[Any],
+    summary: Row[Any] | ListRowSummary,
+    verdicts: Mapping[str, Row[Any]],
+    names: Mapping[str, str | None],
+    *,
+    extent: Extent,
+) -> ListedDomain:
+    # Show the largest active "somebody else" as a warning, or else the most active advertiser.
+    somebody_else = next((judged for judged in verdicts.values() if judged.active), None)
+    advertiser = somebody_else or summary
+    unreviewed = _unreviewed_ids(summary, verdicts)
+
+    def verdict_of(advertiser_id: str | None) -> Verdict | None:
+        stored = verdicts.get(advertiser_id or "")
+        return effective_verdict(Verdict(stored.verdict) if stored else None, is_proven=summary.own)
+
+    largest = None
+    if summary.advertiser_id and summary.advertiser_id != advertiser.advertiser_id:
+        largest_id = summary.advertiser_id
+        largest = LargestPayer(largest_id, summary.name, verdict_of(largest_id))
+    return ListedDomain(
+        DomainName(row.domain),
+        _domain_status(row, extent, summary.active),
+        extent=extent,
+        checked_at=row.checked_at,
+        attempted_at=row.attempted_at,
+        is_running=row.is_running,
+        is_asking=row.is_asking,
+        is_rival=row.is_rival,
+        active=summary.active,
+        running_ads=row.running_ads,
+        ads=row.ads,
+        advertiser_id=advertiser.advertiser_id,
+        advertiser=advertiser.name,
+        payers=summary.payers,
+        verdict=verdict_of(advertiser.advertiser_id),
+        largest=largest,
+        active_of_other=somebody_else.active if somebody_else else None,
+        first_shown=summary.first_shown,
+        last_shown=summary.last_shown,
+        new=summary.new,
+        unreviewed=len(unreviewed),
+        unreviewed_names=tuple(names.get(key) or key for key in unreviewed[:MAX_NAMES]),
+        unreviewed_ids=tuple(unreviewed[:MAX_NAMES]),
+    )
+
+
+def _domain_status(row: Row[Any], extent: Extent, active: int) -> Standing:
+    if row.has_failed:
+        return Standing.FAILED
+    if row.checked_at is None or (extent.may_lack_running_ads and not active):
+        return Standing.UNREAD
+    if active:
+        return Standing.ACTIVE
+    return Standing.QUIET if row.ads else Standing.NONE

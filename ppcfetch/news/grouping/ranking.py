@@ -1,0 +1,355 @@
+"""Merge related events into news rows and rank them, for all pages, notifications and reports.
+
+Rows are ordered by `Weight`, where *lower* is more urgent, and then by *reach*, a change's size
+times the fraction of ads affected. An *act* is a launch, stop or similar change in the number of
+ads; a *move* is a change to a phrase or offer; an *arrival* is an advertiser becoming active; a
+*takedown* is the removal of almost all ads from Google's archive.
+
+The order depends on the viewer, who follows a domain as a client or as a rival, and whose *verdict*
+says whether an advertiser is the domain's own account, a partner or "somebody else".
+"""
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+from itertools import filterfalse
+from typing import TypeVar
+
+from ppcfetch.days import ACTIVE_PERIOD
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.news.event import Event
+from ppcfetch.news.grouping.act_rows import (
+    fold_corrections,
+    fold_returns,
+    fold_stops,
+    fold_third_party_acts,
+    put_under_acts,
+    without_launching_accounts,
+)
+from ppcfetch.news.grouping.move_rows import (
+    fold_earlier_phrases,
+    fold_price_feeds,
+    fold_wordings,
+)
+from ppcfetch.news.grouping.reach import has_little_reach, reach_of
+from ppcfetch.news_kinds import Kind, MoveKind, Weight
+from ppcfetch.verdicts import Verdict
+
+_Key = TypeVar("_Key", bound=Hashable)
+
+
+WARNING_VERDICT = Verdict.OTHER
+"""The verdict that turns an advertiser into a warning, both in news and in tables."""
+MAX_RIVAL_ROWS = 3
+"""How many of a domain's rows count as its biggest, which come before all others."""
+
+_ADVERTISING_KINDS = frozenset({Kind.ADVERTISER_ACTIVE, Kind.NEW_ADS, Kind.BRAND})
+
+
+def weigh(event: Event) -> Weight:
+    """Return an event's urgency for the viewer for whom it was loaded."""
+    if event.verdict is WARNING_VERDICT and event.kind in _ADVERTISING_KINDS:
+        return Weight.SOMEBODY_ELSE
+    # A row that has absorbed a brand alert's finding is as urgent as that finding.
+    if event.parts and event.parts[-1].finding:
+        return weigh(event.parts[-1])
+    if is_minor(event):
+        return max(Weight.OTHER, event.row.weight)
+    if event.verdict is None and event.kind is Kind.ADVERTISER_ACTIVE:
+        return Weight.UNREVIEWED_ADVERTISER
+    if event.is_offer and event.kind is Kind.WORDING_NEW and event.move is None:
+        return Weight.NEW_OFFER
+    # `row.weight` is the kind's default. Of an offer's successive `steps`, the top one counts.
+    return min(step.row.weight for step in event.steps or (event,))
+
+
+def is_minor(event: Event) -> bool:
+    """Return whether a row is unimportant: small, uncertain, a reseller's or already known."""
+    if event.finding:
+        return False
+    if event.is_known and all(member.is_known for member in (*event.members, *event.under)):
+        return True
+    if event.move is None:
+        return _is_account_reshuffle(event)
+    return event.move.is_minor or not event.is_owners or has_little_reach(event)
+
+
+def is_pause_or_return(event: Event) -> bool:
+    """Return whether one of a domain's accounts has gone quiet, or is back without a warning."""
+    if event.kind is Kind.ADVERTISER_ACTIVE:
+        return (
+            bool(event.away_since)
+            and event.verdict is not WARNING_VERDICT
+            and not event.domain.advertiser_id
+        )
+    return event.kind is Kind.ADVERTISER_QUIET and not event.domain.advertiser_id
+
+
+def is_price_feed(event: Event) -> bool:
+    """Return whether a row summarises many small price changes, as from a product feed."""
+    return event.move is not None and event.move.kind is MoveKind.SMALL_CHANGES
+
+
+def is_summary(event: Event) -> bool:
+    """Return whether a row summarises many moves, and quotes one only as an example."""
+    return is_price_feed(event) or (
+        event.move is not None and event.move.kind is MoveKind.EARLIER_PHRASES
+    )
+
+
+def is_warning(event: Event) -> bool:
+    """Return whether an event is urgent: somebody else's ads, use of a brand, or a takedown."""
+    return weigh(event) <= Weight.TAKEDOWN
+
+
+def with_clients(events: Iterable[Event], rivals: Collection[DomainName]) -> list[Event]:
+    """Set `is_at_rival` at rivals, and elsewhere `concerns_client` on events that need attention.
+
+    Those are warnings and unreviewed advertisers. `rank` puts them before anything that a rival
+    did, even before a rival's takedown.
+    """
+
+    def concerns_client(event: Event) -> bool:
+        if event.move:
+            return False
+        is_unreviewed = weigh(event) is Weight.UNREVIEWED_ADVERTISER
+        return is_warning(event) or (is_unreviewed and not event.domain.advertiser_id)
+
+    def with_flags(event: Event) -> Event:
+        if event.domain in rivals and event.kind is not Kind.BRAND:
+            is_unimportant = event.row.weight in {Weight.OTHER, Weight.ROUTINE}
+            return event if is_unimportant else replace(event, is_at_rival=True)
+        return replace(event, concerns_client=True) if concerns_client(event) else event
+
+    return list(map(with_flags, events))
+
+
+def is_routine(event: Event) -> bool:
+    """Return whether an event only reports new ads, and is not a warning."""
+    return weigh(event) is Weight.ROUTINE
+
+
+def rank(events: Iterable[Event]) -> list[Event]:
+    """Return the events, warnings and new advertisers first, then acts and moves by their reach.
+
+    Of the advertisers that are somebody else, the newcomers lead, the latest first.
+    """
+
+    def sort_key(event: Event) -> tuple[object, ...]:
+        weight, newest_first = weigh(event), -event.day.toordinal()
+        is_newcomer = event.kind is Kind.ADVERTISER_ACTIVE and event.away_since is None
+        priority = (
+            newest_first if is_newcomer and weight is Weight.SOMEBODY_ELSE else -reach_of(event)
+        )
+        urgency = (
+            not event.concerns_client,
+            *_tier(event, weight),
+            bool(event.is_doubted and event.move),
+        )
+        return *urgency, priority, weight, -event.ads, newest_first, event.domain.name, event.id
+
+    return sorted(events, key=sort_key)
+
+
+def merge(events: Iterable[Event], *, folds_moves: bool = True) -> list[Event]:
+    """Fold related events into rows, and return the rows ranked.
+
+    - New ads join their advertiser's arrival, or get a row per advertiser that is somebody else.
+      All other new ads become one row per domain.
+    - The end of a takedown absorbs the advertisers that returned with it.
+    - With `folds_moves`, all events of one change become one row; see `move_rows` and `act_rows`.
+    - Backfilled minor moves are summarised even without `folds_moves`.
+    - Events that a stop or a return implies are dropped; see `act_rows`.
+
+    Call this only once, and before `selection.with_details`, as `read_ranked_news` does.
+    """
+    events = fold_returns(fold_corrections(list(events)))
+    events = without_launching_accounts(events) if folds_moves else events
+    latest_first = sorted(
+        _fold_takedown_ends(events), key=lambda event: (event.day, event.id), reverse=True
+    )
+    # Set aside each advertiser's latest arrival, and assign the new ads to their rows.
+    arrivals: dict[tuple[str, str | None], list[Event]] = {}
+    new_ads: dict[tuple[str, str | None], list[Event]] = defaultdict(list)
+    merged = []
+    for event in latest_first:
+        key = event.domain.name, event.advertiser_id
+        if event.kind is Kind.ADVERTISER_ACTIVE and key not in arrivals:
+            arrivals[key] = [event]
+        elif event.kind is not Kind.NEW_ADS:
+            merged.append(event)
+    for event in latest_first:
+        if event.kind is Kind.NEW_ADS:
+            key = event.domain.name, event.advertiser_id
+            if key in arrivals and _shares_row(arrivals[key][0], event):
+                arrivals[key].append(event)
+            else:
+                new_ads[key if is_warning(event) else (key[0], None)].append(event)
+    # Fold the other events, then add the rows of arrivals and new ads.
+    merged = list(fold_earlier_phrases(merged))
+    if folds_moves:
+        merged = list(fold_price_feeds(put_under_acts(list(fold_wordings(fold_stops(merged))))))
+    merged = [row for row in merged if (row.move and not folds_moves) or not _is_explained(row)]
+    merged += map(_merge_new_ads, (*arrivals.values(), *new_ads.values()))
+    return rank(_fold_findings(fold_third_party_acts(merged)) if folds_moves else merged)
+
+
+def split_minor(ranked: Sequence[Event]) -> tuple[list[Event], list[Event]]:
+    """Split rows into (rows to show, minor changes that are only counted)."""
+    return list(filterfalse(is_minor, ranked)), list(filter(is_minor, ranked))
+
+
+def is_update(row: Event) -> bool:
+    """Return whether a row counts as an update in e-mail subjects and in the inbox.
+
+    Minor changes and routine new ads do not.
+    """
+    return not (is_minor(row) or is_routine(row))
+
+
+def split_biggest(
+    ranked: Iterable[Event], limit: int = MAX_RIVAL_ROWS
+) -> tuple[list[Event], list[Event]]:
+    """Split updates into (each domain's `limit` biggest, all others).
+
+    Warnings and a client's new advertisers are always in the first list, on top of the limit.
+    """
+    top, overflow, counts = list[Event](), list[Event](), Counter[str]()
+    for row in filter(is_update, ranked):
+        is_limited = _tier(row, weigh(row))[0] >= Weight.CHANGED
+        counts[row.domain.name] += is_limited
+        (overflow if is_limited and counts[row.domain.name] > limit else top).append(row)
+    return top, overflow
+
+
+def biggest_move(events: Iterable[Event]) -> Event | None:
+    """Return the top non-minor move or act, for the opening sentence of a page."""
+    return next(iter(rank(filter(_is_major, events))), None)
+
+
+def group_events(ranked: Iterable[Event], key: Callable[[Event], _Key]) -> dict[_Key, list[Event]]:
+    """Group ranked events by `key`, keeping their order, so that the most urgent group is first."""
+    groups: dict[_Key, list[Event]] = {}
+    for event in ranked:
+        groups.setdefault(key(event), []).append(event)
+    return groups
+
+
+def _is_major(event: Event) -> bool:
+    return bool(event.act or event.move) and not (is_minor(event) or event.is_only_listed)
+
+
+def _is_explained(row: Event) -> bool:
+    return not row.steps and all(part.is_explained for part in row.parts or (row,))
+
+
+def _is_account_reshuffle(event: Event) -> bool:
+    """Return whether a domain only spreads its ads differently over its accounts."""
+    if event.is_at_rival and is_pause_or_return(event):
+        return not any(part.finding for part in event.parts)
+    if event.kind is Kind.ADVERTISER_QUIET:
+        return bool(event.running_ads) and event.verdict is Verdict.OWN
+    is_arrival = event.is_at_rival and event.kind is Kind.ADVERTISER_ACTIVE
+    return is_arrival and event.verdict is Verdict.OWN
+
+
+def _tier(event: Event, weight: Weight) -> tuple[Weight, bool]:
+    """Return the sort key that precedes reach: (weight class, whether to rank last in it).
+
+    Acts, moves and a rival's new advertisers share one class, so that they compete by reach. Rivals
+    come first in that class, because a client already knows what it did itself.
+    """
+    is_rivals_account = event.is_at_rival and event.kind is Kind.ADVERTISER_ACTIVE
+    min_weight = Weight.UNREVIEWED_ADVERTISER if is_rivals_account else Weight.CHANGED
+    if min_weight <= weight < Weight.OTHER:
+        return Weight.CHANGED, not event.is_at_rival
+    return weight, False
+
+
+def _fold_findings(rows: Sequence[Event]) -> Sequence[Event]:
+    """Merge the two rows of a third party that both advertises a domain and uses its brand."""
+    findings = {
+        (row.domain, row.finding.target.name): row
+        for row in rows
+        if row.finding and not row.finding.quotation
+    }
+    if not findings:
+        return rows
+    merged, absorbed = [], set()
+    for row in rows:
+        advertises = row.kind is Kind.ADVERTISER_ACTIVE or (
+            row.kind is Kind.NEW_ADS and is_warning(row)
+        )
+        finding = findings.pop((row.domain, row.advertiser_id or ""), None) if advertises else None
+        absorbed.add(id(finding))
+        merged.append(replace(row, parts=[*(row.parts or [row]), finding]) if finding else row)
+    return [row for row in merged if id(row) not in absorbed]
+
+
+def _fold_takedown_ends(events: Iterable[Event]) -> Iterator[Event]:
+    """Yield the events, folding advertisers that return after a takedown into its end event."""
+    for check_events in group_events(
+        events, lambda event: (event.domain.name, event.fetch_id)
+    ).values():
+        end = next((event for event in check_events if event.ends_takedown), None)
+        if end is None:
+            yield from check_events
+            continue
+        returned = [event for event in check_events if _has_returned_with(end, event)]
+        yield replace(end, parts=[end, *returned]) if returned else end
+        yield from (
+            event
+            for event in check_events
+            if event is not end and not _has_returned_with(end, event)
+        )
+
+
+def _has_returned_with(takedown_end: Event, event: Event) -> bool:
+    """Return whether an event is about an advertiser that was active until the takedown."""
+    if event.kind is not Kind.ADVERTISER_ACTIVE or is_warning(event):
+        return False
+    taken_down, last_shown = takedown_end.away_since, event.away_since
+    return (
+        taken_down is not None
+        and last_shown is not None
+        and last_shown > taken_down - ACTIVE_PERIOD
+    )
+
+
+def _is_counted_in(arrival: Event, new_ads: Event) -> bool:
+    """Return whether an arrival's ad count already includes the new ads.
+
+    It includes the ads found up to its check or, if it was backfilled, the ads of its day.
+    """
+    if arrival.position is None:
+        return new_ads.day == arrival.day
+    return new_ads.fetch_id <= arrival.fetch_id and new_ads.day >= arrival.day
+
+
+def _shares_row(arrival: Event, new_ads: Event) -> bool:
+    """Return whether new ads join an arrival's row.
+
+    Later ads join only if the advertiser is a warning, or is unreviewed at a client.
+    """
+    is_outsider = is_warning(arrival) or (arrival.concerns_client and arrival.position is not None)
+    is_later = new_ads.day >= arrival.day or new_ads.fetch_id > arrival.fetch_id
+    return _is_counted_in(arrival, new_ads) or (is_outsider and is_later)
+
+
+def _merge_new_ads(parts: Sequence[Event]) -> Event:
+    """Merge an arrival or new-ads event with the new-ads events that follow it in `parts`."""
+    first, *others = parts
+    if not others:
+        return first
+    build_row = partial(replace, first, parts=parts, known_at=max(part.known_at for part in parts))
+    new_ads = sum(part.ads for part in parts if part.kind is Kind.NEW_ADS)
+    if first.kind is Kind.ADVERTISER_ACTIVE:
+        included = [part for part in others if _is_counted_in(first, part)]
+        # The stored number has only active ads, and none if the advertiser has already left again.
+        # Every period that has the arrival also has the ads of the arrival's day.
+        ads = max(first.ads, sum(part.ads for part in included if part.day == first.day))
+        return build_row(ads=ads, later_ads=new_ads - sum(part.ads for part in included))
+    if any(part.advertiser_id != first.advertiser_id for part in others):
+        return build_row(ads=new_ads, advertiser_id=None, verdict=None)
+    return build_row(ads=new_ads)

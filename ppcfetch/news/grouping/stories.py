@@ -1,0 +1,104 @@
+"""Join the successive moves (changes) of one offer into a *story*, such as $80, $60, $80.
+
+A story becomes one news row. Stories are built when events are read, so that they fit any period. A
+move's `topic` identifies the offer's terms, and its `wording` the text around the amount.
+"""
+
+from collections import defaultdict
+from collections.abc import Hashable, Iterable, Iterator
+from dataclasses import replace
+from itertools import pairwise
+
+from ppcfetch.ad_copy.moves import REPLACING_KINDS, Move
+from ppcfetch.days import RECENT_PERIOD
+from ppcfetch.news.event import Event
+from ppcfetch.news_kinds import MoveKind
+
+CUTS = frozenset({MoveKind.PRICE_CUT, MoveKind.LOWER_PRICE})
+
+
+def assign_change_ids(events: Iterable[Event]) -> dict[int, int]:
+    """Map the ID of each event that changes an amount to a change ID.
+
+    Events between the same two amounts share a change ID if each is within a week of the last.
+    """
+    change_ids, latest = dict[int, int](), dict[Hashable, Event]()
+    for event in sorted(
+        (event for event in events if event.move), key=lambda event: (event.day, event.id)
+    ):
+        # Only a move that says something about an amount has a `level`.
+        if event.move and event.move.old_topic and event.move.level:
+            key = event.domain.name, event.is_owners, event.move.old_topic, event.move.topic
+            previous, latest[key] = latest.get(key), event
+            change_ids[event.id] = (
+                change_ids[previous.id]
+                if previous and event.day - previous.day <= RECENT_PERIOD
+                else event.id
+            )
+    return change_ids
+
+
+def join_steps(events: Iterable[Event]) -> Iterator[Event]:
+    """Yield the events, with the moves that continue each other as the `steps` of one.
+
+    A cut in 42 towns that is undone in five is two stories, so that the cut stays one row.
+    """
+    steps = []
+    for event in events:
+        if event.move and _may_be_step(event, event.move):
+            steps.append(event)
+        else:
+            yield event
+    change_ids, wordings = assign_change_ids(steps), defaultdict[int, set[int]](set)
+    for step in steps:
+        if step.move and step.id in change_ids:
+            wordings[change_ids[step.id]].add(step.move.wording)
+    for chain in chain_moves(steps):
+        # Start a new story where two successive changes affect different sets of wordings.
+        stories = [chain[:1]]
+        for pair in pairwise(chain):
+            wording_sets = [wordings[change_ids[step.id]] for step in pair if step.id in change_ids]
+            if wording_sets and wording_sets[0] != wording_sets[-1]:
+                stories.append([])
+            stories[-1].append(pair[1])
+        yield from (_build_story(story) if story[1:] else story[0] for story in stories)
+
+
+def chain_moves(events: Iterable[Event]) -> list[list[Event]]:
+    """Group moves into chains, in which each starts from the previous move's amount and wording.
+
+    "Tents $80" to "Tents $60" is continued by "Tents $60" to "Tents $80", but not by "Maps $60".
+    """
+    chains: list[list[Event]] = []
+    open_chains: dict[tuple[str, str | None, int, int | None], list[Event]] = {}
+    for event in sorted(events, key=lambda event: (event.day, event.id)):
+        if not (move := event.move):
+            continue
+        wording_key = event.domain.name, event.advertiser_id, move.wording
+        replaced = move.old_topic if move.kind in REPLACING_KINDS else None
+        # An ending (`away_since`) continues its own offer's chain, a change the replaced offer's.
+        chain = open_chains.pop((*wording_key, move.topic if event.away_since else replaced), [])
+        if not chain:
+            chains.append(chain)
+        chain.append(event)
+        if not event.away_since:
+            open_chains[*wording_key, move.topic] = chain
+    return chains
+
+
+def _may_be_step(event: Event, move: Move) -> bool:
+    """Return False for minor moves, possible misreadings, and offers that only spread."""
+    is_unclear = event.is_doubted and move.kind is MoveKind.OFFER_CHANGED
+    return not (move.is_minor or is_unclear or move.kind is MoveKind.OFFER_SPREAD)
+
+
+def _build_story(steps: list[Event]) -> Event:
+    """Return a story's row, led by its first step, or by the change that follows a new offer."""
+    first, second, *_later = steps
+    is_new_offer = first.move and not (first.move.old_topic or first.move.kind in REPLACING_KINDS)
+    return replace(
+        second if is_new_offer and not second.away_since else first,
+        steps=steps,
+        known_at=max(step.known_at for step in steps),
+        is_doubted=any(step.is_doubted for step in steps),
+    )

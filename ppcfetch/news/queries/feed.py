@@ -1,0 +1,87 @@
+"""Group events into the entries and pages of a news feed.
+
+Feed readers show an entry only once, so an event never joins an existing entry.
+"""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.news.event import Event
+from ppcfetch.news.grouping.ranking import group_events, is_warning, merge, rank, weigh
+from ppcfetch.news.queries.selection import with_details
+from ppcfetch.news_kinds import Weight
+
+FEED_PAGE_SIZE = 50
+"""The number of entries on a page of a feed."""
+_MAX_ROWS = 20
+"""The maximum number of news rows in an entry."""
+
+_SELECT_URL_ID_CUTOFF = text("""
+SELECT CAST(value AS timestamptz) FROM facts WHERE name = 'feed addresses until'
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class FeedEntry:
+    """What became known of one domain at one moment."""
+
+    events: Sequence[Event]
+    """The news rows: merged events with their details."""
+    more: int
+    """How many further events did not fit."""
+
+
+@dataclass(frozen=True, slots=True)
+class FeedPage:
+    """One page of a feed."""
+
+    entries: Sequence[FeedEntry]
+    rest: Sequence[Event]
+    """The events of later pages."""
+
+
+def into_entries(events: Iterable[Event]) -> list[list[Event]]:
+    """Return the ranked events of each entry: the urgent entries first, then the latest."""
+    ranked = rank(event for event in events if not event.is_explained)
+    entries = group_events(
+        ranked, lambda event: (event.domain.name, event.fetch_id, event.known_at)
+    )
+    latest_first = sorted(entries.values(), key=lambda entry: entry[0].known_at, reverse=True)
+
+    def urgency(event: Event) -> tuple[bool, Weight]:
+        is_urgent = event.concerns_client or is_warning(event)
+        return not event.concerns_client, weigh(event) if is_urgent else Weight.ROUTINE
+
+    return sorted(latest_first, key=lambda entry: urgency(entry[0]))
+
+
+def read_feed_page(
+    connection: Connection, events: Iterable[Event], page: int = 1, *, ads: int = 1
+) -> FeedPage:
+    """Return one page of the events' feed, with up to `ads` example ads per row."""
+    entries = into_entries(events)
+    merged = [
+        merge(entry) for entry in entries[(page - 1) * FEED_PAGE_SIZE : page * FEED_PAGE_SIZE]
+    ]
+    detailed = iter(
+        with_details(connection, [row for entry in merged for row in entry[:_MAX_ROWS]], ads)
+    )
+    return FeedPage(
+        entries=[
+            FeedEntry(
+                [next(detailed) for _ in entry[:_MAX_ROWS]],
+                sum(row.count for row in entry[_MAX_ROWS:]),
+            )
+            for entry in merged
+        ],
+        rest=[event for entry in entries[page * FEED_PAGE_SIZE :] for event in entry],
+    )
+
+
+def read_url_id_cutoff(connection: Connection) -> datetime | None:
+    """Return the time of the last entry that a release up to 0.3 sent with its URL as ID."""
+    until: datetime | None = connection.scalar(_SELECT_URL_ID_CUTOFF)
+    return until

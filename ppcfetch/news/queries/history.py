@@ -1,0 +1,166 @@
+"""Present a domain's events on pages and in reports: choose a headline, and list the history.
+
+The *headline* is the one event to show first, such as "Oak launched 25 video ads". *Warnings*
+outrank other events: ads by an advertiser marked as "somebody else", use of a client's brand, or a
+*takedown* (almost all ads have left Google's archive). An event's `act` is a launch, stop or
+similar change in the number of ads, and its `move` a change to their text, such as a price cut.
+"""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from datetime import date, timedelta
+
+from babel.dates import format_interval
+from sqlalchemy import Connection, text
+
+from ppcfetch.ad_volume.acts import FALL_KINDS
+from ppcfetch.days import ACTIVE_PERIOD, archive_day
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.formatting import LOCALE, _, day, number
+from ppcfetch.news.event import Event
+from ppcfetch.news.grouping.ranking import is_warning, merge, weigh
+from ppcfetch.news.queries.selection import with_details
+from ppcfetch.news.sentences.descriptions import describe
+from ppcfetch.news.sentences.line import EventText
+from ppcfetch.news_kinds import Kind, Weight
+
+MAX_HEADLINE_AGE = timedelta(days=14)
+"""How long an event can be a domain's headline. A takedown stays until the ads are back."""
+
+# Whether any background work that produces events is pending for the domains. A partly checked
+# domain's `wording_queue` row is ignored: it waits until a user agrees to complete the check.
+_HAS_PENDING_WORK = text("""
+SELECT EXISTS (
+    SELECT FROM event_queue
+    WHERE domain = ANY(CAST(:domains AS text[])) AND task IN ('past', 'activity')
+) OR EXISTS (
+    SELECT FROM preview_backlog WHERE domain = ANY(CAST(:domains AS text[])) AND ads > 0
+) OR EXISTS (
+    SELECT FROM wording_queue JOIN domains USING (domain)
+    WHERE domain = ANY(CAST(:domains AS text[])) AND partly_read_at IS NULL
+) OR EXISTS (
+    SELECT FROM ad_versions WHERE domain = ANY(CAST(:domains AS text[])) AND pending IS NOT NULL
+) OR EXISTS (
+    SELECT FROM offer_queue WHERE domain = ANY(CAST(:domains AS text[]))
+) OR EXISTS (
+    SELECT FROM phrase_rules WHERE domain = ANY(CAST(:domains AS text[])) AND is_upgrading
+)
+""")
+
+_SELECT_NEAREST_DAYS = text("""
+SELECT
+    (SELECT max(day) FROM events WHERE domain = :domain AND day < :first AND NOT is_superseded)
+        AS earlier,
+    (SELECT min(day) FROM events WHERE domain = :domain AND day > :last AND NOT is_superseded)
+        AS later
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class HistoryRow:
+    """A row of a history: a formatted date or date range, and the event's text."""
+
+    days: str
+    line: EventText
+
+
+def start_of_30_days(last: date) -> date:
+    """Return the first of the 30 days that end with `last`, but no earlier than `date.min`."""
+    return last - min(ACTIVE_PERIOD - timedelta(days=1), last - date.min)
+
+
+def headline_among(events: Iterable[Event], takedowns: Sequence[Event], on: date) -> Event | None:
+    """Return a domain's ongoing takedown, or else its top important event as of the day `on`.
+
+    Once a takedown has ended, events that were found before its end qualify only as warnings.
+    """
+    if takedowns:
+        return takedowns[0]
+    recent = [
+        event
+        for event in _recent_events(list(events), on)
+        if not (event.move and event.move.is_minor)
+    ]
+    # Merge related events, the most important first, and drop unconfirmed amounts.
+    ranked = merge(event for event in recent if event.kind is not Kind.TAKEN_DOWN)
+    ranked = [event for event in ranked if not event.is_doubted]
+    # The ID of the check (a fetch) that found the ads to be back. Later checks have higher IDs.
+    ads_back_in = max((event.fetch_id for event in ranked if event.ends_takedown), default=0)
+    eligible = (event for event in ranked if event.fetch_id >= ads_back_in or is_warning(event))
+    # Lower weights are more important. A headline must matter at least as much as a price change.
+    return next((event for event in eligible if weigh(event) <= Weight.CHANGED), None)
+
+
+def sort_for_history(ranked: Iterable[Event]) -> list[Event]:
+    """Sort ranked events: warnings first, in their given order, then the others newest first."""
+    # The sort is stable. The distance to `date.max` is smallest for the newest event.
+    return sorted(
+        ranked, key=lambda event: 0 if is_warning(event) else 1 + (date.max - event.day).days
+    )
+
+
+def first_day_of(event: Event) -> date:
+    """Return when an event began. Merged new ads may have started on many days."""
+    if event.kind is not Kind.NEW_ADS:
+        return event.day
+    return min(part.day for part in event.parts or (event,))
+
+
+def read_entries(connection: Connection, events: Sequence[Event]) -> list[HistoryRow]:
+    """Load the events' details, and return a history row for each."""
+    return [
+        HistoryRow(_format_days(event), describe(event))
+        for event in with_details(connection, events)
+    ]
+
+
+def read_neighbours(
+    connection: Connection, domain: DomainName, first: date, last: date
+) -> tuple[date | None, date | None]:
+    """Return the nearest days with events before and after a period."""
+    values = {"domain": domain.name, "first": first, "last": last}
+    earlier, later = connection.execute(_SELECT_NEAREST_DAYS, values).one()
+    return earlier, later
+
+
+def is_unfinished(connection: Connection, domains: Iterable[DomainName | str]) -> bool:
+    """Return whether any of the domains is still being backfilled or having its ads analysed."""
+    return bool(connection.scalar(_HAS_PENDING_WORK, {"domains": list(map(str, domains))}))
+
+
+def describe_wording_limit(previews: int, active: int) -> str:
+    """Return a caveat if the `active` ads exceed the limit `PPCFETCH_PREVIEWS`; otherwise ""."""
+    if active <= previews:
+        return ""
+    if not previews:
+        return _("Changes of wording are not tracked: this site reads only ads that are opened.")
+    template = _("Changes of wording may be missing: this site reads at most {} ads of a domain.")
+    return template.format(number(previews))
+
+
+def _recent_events(events: Sequence[Event], on: date) -> Iterable[Event]:
+    """Return the events recent enough for a headline, without acts that a later act outdates.
+
+    Cutbacks and stops qualify for longer, because they take weeks to confirm.
+    """
+    last_act_day = max((event.day for event in events if event.act), default=on)
+    return (
+        event
+        for event in events
+        if on - _news_day(event) < (ACTIVE_PERIOD if event.kind in FALL_KINDS else MAX_HEADLINE_AGE)
+        and not (event.act and event.day < last_act_day)
+    )
+
+
+def _news_day(event: Event) -> date:
+    """Return the day from which a headline ages: for a warning, the day on which it was found."""
+    # Only events that were reported as news have a `position`; backfilled events do not.
+    is_reported_warning = event.position is not None and is_warning(event)
+    return archive_day(event.known_at) if is_reported_warning else event.day
+
+
+def _format_days(event: Event) -> str:
+    first, last = first_day_of(event), event.latest.day
+    if first == last:
+        return day(last)
+    return str(format_interval(first, last, "yMMMd", locale=LOCALE))

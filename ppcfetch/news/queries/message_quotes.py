@@ -1,0 +1,44 @@
+"""Quote a new ad message ("Sleep Better Outdoors") in its original context, despite later edits."""
+
+from collections.abc import Iterable, Mapping
+
+from sqlalchemy import Connection
+
+from ppcfetch.ad_copy.messages import quote_message
+from ppcfetch.ad_copy.postgres.phrase_store import read_phrases_by_key
+from ppcfetch.formatting import sanitise_text
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.news.event import Event
+from ppcfetch.news_kinds import MoveKind
+
+# One row per event: the phrases in the earliest version of its first ad that has the message.
+_SELECT_FIRST_VERSIONS = planned_once("""
+SELECT events.id, events.domain, message.phrase_id, version.phrase_ids
+FROM events
+CROSS JOIN LATERAL (SELECT CAST(move ->> 'phrase_id' AS integer) AS phrase_id) message
+CROSS JOIN LATERAL (
+    SELECT phrase_ids FROM (
+        SELECT id, phrase_ids FROM ad_versions
+        WHERE domain = events.domain AND advertiser_id = events.advertiser_id
+            AND creative_id = events.creative_ids[1]
+        OFFSET 0
+    ) own
+    WHERE message.phrase_id = ANY(phrase_ids) ORDER BY id LIMIT 1
+) version
+WHERE events.id = ANY(CAST(:ids AS bigint[]))
+""")
+
+
+def read_message_quotes(connection: Connection, events: Iterable[Event]) -> Mapping[int, str]:
+    """Return the quotation of each new message whose ad is still stored, by event ID."""
+    ids = [event.id for event in events if event.move and event.move.kind is MoveKind.NEW_PHRASE]
+    rows = connection.execute(_SELECT_FIRST_VERSIONS, {"ids": ids}).all() if ids else ()
+    keys = {(row.domain, phrase_id) for row in rows for phrase_id in row.phrase_ids}
+    phrases = read_phrases_by_key(connection, keys) if keys else {}
+    quotes = {}
+    for row in rows:
+        ad_phrases = [phrases[row.domain, phrase_id] for phrase_id in row.phrase_ids]
+        quotes[row.id] = sanitise_text(
+            quote_message(phrases[row.domain, row.phrase_id], ad_phrases)
+        )
+    return quotes

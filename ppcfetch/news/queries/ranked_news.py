@@ -1,0 +1,191 @@
+"""`read_ranked_news`, the source of news for the inbox, notifications, domain lists and reports.
+
+It selects events, folds related events into rows, and ranks the rows. Folding needs every event of
+a row, so callers paginate afterwards, and then load details only for the rows that they show.
+
+An *act* is a launch, stop or similar change in the number of a domain's ads. A *move* is a change
+to a phrase or offer in the ads, such as a price cut.
+"""
+
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import date, datetime
+from itertools import chain, islice
+
+from sqlalchemy import Connection
+
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.events.kinds import ACT_KINDS
+from ppcfetch.news.event import Event
+from ppcfetch.news.grouping.ranking import biggest_move, merge
+from ppcfetch.news.queries.act_reading import without_third_parties
+from ppcfetch.news.queries.biggest_moves import read_biggest_moves
+from ppcfetch.news.queries.follow_ups import with_follow_ups
+from ppcfetch.news.queries.selection import (
+    REPORTED_KINDS,
+    EventFilter,
+    read_acts,
+    read_events,
+    with_details,
+)
+from ppcfetch.news_kinds import Kind
+
+
+@dataclass(frozen=True, slots=True)
+class AllEvents:
+    """A request for every event of the domains within `span`, as for an inbox."""
+
+    domains: Collection[DomainName | str]
+    span: EventFilter
+    summed: bool = False
+    """Whether new ads are only counted, which keeps a long span cheap."""
+    skipped_until: Mapping[str, datetime] = field(default_factory=dict)
+    """By domain name: skip the events that became known up to this time."""
+
+
+@dataclass(frozen=True, slots=True)
+class BiggestEvents:
+    """A request for a period's events without routine new ads, and with only the biggest moves."""
+
+    moves_of_each: Mapping[DomainName, int]
+    """Maps each domain to the maximum number of rows that its moves may get."""
+    first_day: date
+    last_day: date
+    kinds: Collection[Kind] = REPORTED_KINDS
+    """The kinds that are wanted besides moves and acts."""
+
+    # Only report links without a stored page override these defaults.
+    with_acts: bool = True
+    with_payers: bool = True
+    """Whether to include the acts of third-party advertisers."""
+    of_any_reach: bool = False
+    """Whether to include moves that affect very few ads."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Selected:
+    """The `events` to fold: those `stored`, plus additions. Other fields match `RankedNews`."""
+
+    stored: Sequence[Event]
+    events: Sequence[Event]
+    further: Counter[tuple[str, str]] = field(default_factory=Counter)
+    changed: frozenset[str] = frozenset()
+
+
+@dataclass(frozen=True, slots=True)
+class RankedNews:
+    """News rows, the most important first. Call `detailed` to add names, ad text and ads."""
+
+    _connection: Connection
+    rows: Sequence[Event]
+    began: Sequence[Event]
+    """The "tracking began" events, which are not among the rows."""
+    stored: Sequence[Event]
+    """The selected events before folding, unordered. For `BiggestEvents`, moves are omitted."""
+    further: Counter[tuple[str, str]]
+    """For `BiggestEvents`: how many rows of moves were not loaded, by (domain, kind)."""
+    changed: frozenset[str]
+    """For `BiggestEvents`: the domains with any move, even a minor one."""
+
+    def detailed(self, *sections: Sequence[Event], ads: int = 1) -> list[list[Event]]:
+        """Load the details for several lists of rows in one batch, with `ads` examples per row."""
+        rows = iter(with_details(self._connection, list(chain(*sections)), ads))
+        return [list(islice(rows, len(section))) for section in sections]
+
+    def opening(self, among: Iterable[Event]) -> Event | None:
+        """Return the biggest move or act of the given rows, with details, to open a page with."""
+        biggest = biggest_move(among)
+        return biggest and with_details(self._connection, [biggest])[0]
+
+
+def read_ranked_news(
+    connection: Connection,
+    wanted: AllEvents | BiggestEvents,
+    viewer: int,
+    *,
+    beside: Sequence[Event] = (),
+    adapt: Callable[[Sequence[Event]], Sequence[Event]] = list,
+) -> RankedNews:
+    """Return the wanted events, folded into rows and ranked for the user with the ID `viewer`.
+
+    `beside` adds events from elsewhere, such as the findings of brand alerts. Before folding,
+    `adapt` may filter the events or mark them, say as a rival's. The default only copies them.
+    """
+    if isinstance(wanted, AllEvents):
+        selected = _select_all(connection, wanted, viewer, beside, adapt=adapt)
+    else:
+        selected = _select_biggest(connection, wanted, viewer, beside)
+    events = adapt(selected.events)
+    return RankedNews(
+        connection,
+        rows=merge(event for event in events if event.kind is not Kind.TRACKING_BEGAN),
+        began=[event for event in events if event.kind is Kind.TRACKING_BEGAN],
+        stored=[event for event in selected.stored if event.kind is not Kind.TRACKING_BEGAN],
+        further=selected.further,
+        changed=selected.changed,
+    )
+
+
+def _select_all(
+    connection: Connection,
+    wanted: AllEvents,
+    viewer: int,
+    extra_events: Sequence[Event],
+    *,
+    adapt: Callable[[Sequence[Event]], Sequence[Event]],
+) -> _Selected:
+    span, kinds = wanted.span, {*REPORTED_KINDS, Kind.TRACKING_BEGAN}
+    events_in_span = read_events(
+        connection, wanted.domains, span, viewer, kinds=kinds, summed=wanted.summed
+    )
+    stored = [
+        event
+        for event in events_in_span
+        if (until := wanted.skipped_until.get(event.domain.name)) is None or event.known_at > until
+    ]
+    # Demote events that only continue earlier news. Here `adapt` is applied to that earlier news.
+    events = with_follow_ups(connection, [*stored, *extra_events], span.after, viewer, adapt=adapt)
+    return _Selected(stored, events)
+
+
+def _select_biggest(
+    connection: Connection, wanted: BiggestEvents, viewer: int, extra_events: Sequence[Event]
+) -> _Selected:
+    """Select moves last, because a move that is grouped under an act needs no row of its own."""
+    row_limits, first, last = wanted.moves_of_each, wanted.first_day, wanted.last_day
+    span, kinds = (
+        EventFilter(first_day=first, last_day=last, with_move=False),
+        {*wanted.kinds} - ACT_KINDS,
+    )
+    stored = read_events(
+        connection, row_limits, span, viewer, kinds=kinds, summed=True, routine=False
+    )
+    if wanted.with_acts:
+        acts = read_acts(connection, row_limits, first, last, viewer=viewer)
+        stored += acts if wanted.with_payers else without_third_parties(acts)
+    events, unloaded, changed = (
+        [*stored, *extra_events],
+        Counter[tuple[str, str]](),
+        frozenset[str](),
+    )
+    # Domains with the same limit are loaded together. Each call returns the events passed as
+    # `beside` plus the moves that it loaded, so `events` grows with every pass.
+    for row_limit in set(row_limits.values()):
+        moves = read_biggest_moves(
+            connection,
+            {domain: first for domain in row_limits if row_limits[domain] == row_limit},
+            last,
+            viewer,
+            of_each=row_limit,
+            with_explained=not wanted.with_acts,
+            beside=events,
+            of_any_reach=wanted.of_any_reach,
+        )
+        events, unloaded, changed = moves.events, unloaded + moves.further, changed | moves.changed
+    # Stops are not shown, so the endings that a stop would explain need their own rows.
+    if not wanted.with_acts:
+        events = [
+            replace(event, is_explained=False) if event.is_explained else event for event in events
+        ]
+    return _Selected(stored, events, unloaded, changed)

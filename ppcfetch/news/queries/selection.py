@@ -1,0 +1,457 @@
+"""Load the stored events of domains, for pages, notifications, reports and the API.
+
+`read_events` returns all matching events without names or ad text, so that they can be ranked
+before pagination. `with_details` then completes the events that are shown.
+
+Events carry the viewer's *verdict* on their advertiser: own account, partner or "somebody else". An
+*act* is a launch, stop or similar change in the number of ads, and a *move* a change to a phrase or
+offer. *News* is the events with a *position*, a serial number that backfilled events lack.
+"""
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import date, datetime
+from functools import cache
+from itertools import islice
+from typing import Any
+
+import msgspec
+from sqlalchemy import Connection, TextClause, text
+
+from ppcfetch.ad_copy.moves import Move
+from ppcfetch.ad_copy.phrase import Phrase
+from ppcfetch.ad_copy.postgres.phrase_store import read_phrases_by_key
+from ppcfetch.ad_volume.acts import Act, effective_date, established_on, lead_day
+from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, STORED_AD_COLUMNS, stored_ads
+from ppcfetch.catalogue.titles import read_advertiser_names, read_brand_names
+from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.days import start_of_sql
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.events.kinds import ACT_KINDS, MAX_AD_IDS, MAX_EXPANDED
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.news.event import Event
+from ppcfetch.news.queries.act_reading import (
+    attribute_acts,
+    with_act_details,
+    with_explained_endings,
+    with_explained_messages,
+    with_running_ads,
+)
+from ppcfetch.news.queries.message_quotes import read_message_quotes
+from ppcfetch.news.queries.rough_days import AdKey, with_rough_days
+from ppcfetch.news.queries.shown_payers import OwnerAdvertiser, read_move_advertisers
+from ppcfetch.news_kinds import Kind
+from ppcfetch.verdicts import Verdict
+from ppcfetch.verdicts.accounts import read_verdicts_and_owners
+from ppcfetch.verdicts.store import MARKED_OTHER, AdvertiserKey, viewer_verdicts_sql
+
+REPORTED_KINDS = frozenset(Kind) - {Kind.TRACKING_BEGAN, Kind.BRAND}
+"""The stored kinds that are worth reporting."""
+_KINDS_BY_VALUE = {kind.value: kind for kind in Kind}
+_MOVE_DECODER = msgspec.json.Decoder(Move)
+_ACT_DECODER = msgspec.json.Decoder(Act)
+_MAX_VARIANTS = 5
+"""The maximum number of phrases that a news row names besides its first."""
+
+# Domain names are bound as one string and split in a subquery: an array of thousands would take
+# longer to send and to plan with than to look up.
+_OF_DOMAINS = "domain = ANY(CAST((SELECT string_to_array(:domains, ' ')) AS text[]))"
+# Indexes into a row of `_SELECT_SQL`, whose columns are the first fields of `Event` and then the
+# JSON of a move or act. Access by index takes a third of the time.
+_DOMAIN, _DAY, _ADVERTISER, _AWAY_SINCE, _PAYLOAD = 1, 2, 7, 11, 15
+_SELECT_SQL = """
+SELECT kind, domain, day, known_at, id, position, fetch_id, advertiser_id, ads, creative_ids,
+    old_creative_id, away_since, read_ads, is_doubted, is_offer, CAST(coalesce(move, act) AS text)
+FROM events
+"""
+_SELECT_EVENTS = f"""
+{_SELECT_SQL} WHERE {_OF_DOMAINS} AND kind = ANY(CAST(:kinds AS text[])) AND {{limits}}
+"""
+# Acts are few and have an index of their own, so one query plan suits every domain.
+_SELECT_ACTS = f"""
+{_SELECT_SQL} WHERE {_OF_DOMAINS} AND {{limits}}
+    AND kind IN ({", ".join(f"'{kind}'" for kind in sorted(ACT_KINDS))})
+"""
+_SELECT_BY_ID = planned_once(f"{_SELECT_SQL} WHERE id = ANY(CAST(:ids AS bigint[]))")
+# Like `_SELECT_EVENTS`, but sums each advertiser's new ads. Ads from before, with and after the
+# advertiser's arrival are summed separately, because `ranking.merge` distinguishes them. Arrivals
+# are looked up in a JSON object, since the planner might join them row by row.
+_SELECT_SUMMED = f"""
+WITH chosen AS ({_SELECT_EVENTS}), arrivals AS (
+    SELECT jsonb_object_agg(concat(domain, ' ', advertiser_id), fetch_id ORDER BY day, id) AS found,
+        jsonb_object_agg(concat(domain, ' ', advertiser_id), day ORDER BY day, id) AS days
+    FROM chosen WHERE kind = '{Kind.ADVERTISER_ACTIVE}'
+)
+SELECT * FROM chosen WHERE kind <> '{Kind.NEW_ADS}'
+UNION ALL
+SELECT kind, domain, max(day), max(known_at), max(id), max(position), min(fetch_id), advertiser_id,
+    CAST(sum(ads) AS bigint), CAST(ARRAY[] AS text[]), NULL, NULL, NULL, false, false, NULL
+FROM chosen WHERE kind = '{Kind.NEW_ADS}'
+GROUP BY kind, domain, advertiser_id,
+    sign(fetch_id - CAST((SELECT found FROM arrivals) -> (domain || ' ' || advertiser_id) AS int8)),
+    sign(day - CAST((SELECT days FROM arrivals) ->> (domain || ' ' || advertiser_id) AS date))
+"""
+# Keeps new ads only if their advertiser has arrived in the span, or any user has marked it as
+# somebody else. The viewer's verdict is applied afterwards.
+_NOT_ROUTINE_SQL = f"""
+(kind <> '{Kind.NEW_ADS}' OR (domain, advertiser_id) IN (
+    SELECT domain, advertiser_id FROM ({MARKED_OTHER}) marked WHERE {_OF_DOMAINS}
+    UNION ALL
+    SELECT domain, advertiser_id FROM events
+    WHERE {_OF_DOMAINS} AND kind = '{Kind.ADVERTISER_ACTIVE}' AND {{limits}}
+))
+"""
+_SOMEBODY_ELSE_SQL = f"""
+SELECT domain, advertiser_id FROM ({viewer_verdicts_sql(_OF_DOMAINS)}) seen
+WHERE verdict = '{Verdict.OTHER}'
+"""
+# Events from the day `:warned_from` on, plus older ads of somebody else that were found since.
+_BEGUN_OR_WARNED_SQL = f"""(
+    day >= :warned_from
+    OR is_news AND known_at >= {start_of_sql("CAST(:warned_from AS date)")}
+        AND kind IN ('{Kind.NEW_ADS}', '{Kind.ADVERTISER_ACTIVE}')
+        AND (domain, advertiser_id) IN ({_SOMEBODY_ELSE_SQL})
+)"""
+_SPAN_CONDITIONS = {
+    "after": "position > :after",
+    "until": "position <= :until",
+    "known_after": "is_news AND known_at > :known_after",
+    "first_day": "day >= :first_day",
+    "last_day": "day <= :last_day",
+    "warned_from": _BEGUN_OR_WARNED_SQL,
+    "with_move": "(move IS NOT NULL) = :with_move",
+}
+# The new ads that `EventFilter.counted_from` skips. Arriving advertisers and "somebody else" are
+# exempt, because `ranking.merge` reports their ads by name.
+_SKIP_SQL = f"""
+kind = '{Kind.NEW_ADS}' AND day < :counted_from AND (domain, advertiser_id) NOT IN (
+    {_SOMEBODY_ELSE_SQL}
+    UNION ALL
+    SELECT domain, advertiser_id FROM events
+    WHERE {_OF_DOMAINS} AND kind = '{Kind.ADVERTISER_ACTIVE}' AND {{limits}}
+)
+"""
+_HAS_MORE_SKIPPED = f"""
+SELECT EXISTS (SELECT FROM events WHERE {_OF_DOMAINS} AND {{limits}} AND {_SKIP_SQL} OFFSET :most)
+"""
+
+_SELECT_TRACKING_BEGAN = text(f"""
+SELECT domain, min(day) AS day FROM events
+WHERE domain = ANY(CAST(:domains AS text[])) AND kind = '{Kind.TRACKING_BEGAN}'
+    AND advertiser_id IS NULL
+GROUP BY domain
+""")
+
+_SELECT_ADS = planned_once(f"""
+SELECT {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS}
+FROM unnest(CAST(:domains AS text[]), CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
+    AS asked (domain, advertiser_id, creative_id)
+CROSS JOIN LATERAL (
+    SELECT * FROM ads
+    WHERE domain = asked.domain AND advertiser_id = asked.advertiser_id
+        AND creative_id = asked.creative_id
+    OFFSET 0
+) kept
+LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+{JOIN_CONTENT_SQL}
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class EventFilter:
+    """A filter for events. An event must satisfy every limit that is set.
+
+    Limits on the position or `known_after` select only news. Limits on days alone also select
+    backfilled events, which supersede the stored events about whole headlines.
+    """
+
+    after: int | None = None
+    """The last position already seen (exclusive)."""
+    until: int | None = None
+    """The last position to include."""
+    known_after: datetime | None = None
+    first_day: date | None = None
+    last_day: date | None = None
+    counted_from: date | None = None
+    """Skip new ads before this day, unless their advertiser became active or is somebody else."""
+    warned_from: date | None = None
+    """Like `first_day`, but also selects the older ads of somebody else that were found since."""
+    with_move: bool | None = None
+    """False excludes moves, for callers that load them through `biggest_moves`."""
+
+
+def read_events(
+    connection: Connection,
+    domains: Iterable[DomainName | str],
+    span: EventFilter,
+    viewer: int | None = None,
+    *,
+    kinds: Collection[Kind] = REPORTED_KINDS,
+    summed: bool = False,
+    routine: bool = True,
+) -> list[Event]:
+    """Return the domains' events in a span, unordered. `viewer` is None for anonymous visitors.
+
+    With `summed`, each advertiser's new ads are summed into a few events without ad IDs, which
+    keeps a long span cheap. With `routine=False`, new ads are omitted unless their advertiser
+    became active or is somebody else.
+    """
+    limits = _span_limits(span)
+    values = {"domains": " ".join(map(str, domains)), "kinds": list(map(str, kinds)), **limits}
+    values |= {"viewer": viewer, "counted_from": span.counted_from}
+    template = _SELECT_SUMMED if summed else _SELECT_ACTS if kinds == ACT_KINDS else _SELECT_EVENTS
+    statement = _build_query(template, *limits, routine=routine, skips_old=bool(span.counted_from))
+    rows = connection.execute(statement, values).all() if values["domains"] else ()
+    return _build_events(connection, rows, viewer, summed=summed)
+
+
+def read_events_by_id(
+    connection: Connection, ids: Collection[int], viewer: int | None = None
+) -> list[Event]:
+    """Return the events with the given IDs, unordered."""
+    rows = connection.execute(_SELECT_BY_ID, {"ids": list(ids)}).all() if ids else ()
+    return _build_events(connection, rows, viewer)
+
+
+def _build_events(
+    connection: Connection,
+    rows: Sequence[Sequence[Any]],
+    viewer: int | None,
+    *,
+    summed: bool = False,
+) -> list[Event]:
+    """Convert database rows to events, and add the viewer's verdicts and other derived fields."""
+    keys = {(row[_DOMAIN], row[_ADVERTISER]) for row in rows}
+    accounts = [(domain, account) for domain, account in keys if account not in {None, domain}]
+    # Only a user's verdict can make a warning, so summed new ads need no inferred verdict.
+    keys_with_other_events = {
+        (row[_DOMAIN], row[_ADVERTISER]) for row in rows if row[0] != Kind.NEW_ADS
+    }
+    user_verdict_only = keys - keys_with_other_events if summed else ()
+    verdicts, _main = read_verdicts_and_owners(connection, accounts, viewer, user_verdict_only)
+    moves = {
+        ((row[_DOMAIN], row[_ADVERTISER]), row[_AWAY_SINCE] or row[_DAY])
+        for row in rows
+        if row[_PAYLOAD] and row[0] not in ACT_KINDS
+    }
+    owners = read_move_advertisers(connection, moves, verdicts, viewer)
+    domain_names = {domain: DomainName(domain) for domain, _account in keys}
+    events = [_build_event(row, domain_names, verdicts, owners) for row in rows]
+    events = with_explained_endings(connection, attribute_acts(connection, events, viewer))
+    events = with_explained_messages(connection, events)
+    return with_rough_days(connection, with_running_ads(connection, events))
+
+
+def read_acts(
+    connection: Connection,
+    domains: Iterable[DomainName | str],
+    first: date,
+    last: date,
+    *,
+    viewer: int | None,
+) -> list[Event]:
+    """Return the acts that happened in a period, or were only confirmed in it.
+
+    An act that thus belongs to two periods may open the report of only one, and has
+    `is_only_listed` set in the other.
+    """
+
+    def is_within(event: Event) -> bool:
+        dated = effective_date(event.kind, event.day) if event.act else event.day
+        established = established_on(event.kind, event.day, event.act) if event.act else event.day
+        return dated <= last and (dated >= first or first <= established <= last)
+
+    candidates = read_events(
+        connection, domains, EventFilter(last_day=last), viewer, kinds=ACT_KINDS
+    )
+    acts = list(filter(is_within, candidates))
+    began = read_tracking_began(connection, {event.domain for event in acts}) if acts else {}
+
+    def may_open_report(event: Event) -> bool:
+        tracked_from = began.get(event.domain.name, date.min)
+        day = lead_day(event.kind, event.day, event.act, tracked_from) if event.act else event.day
+        return first <= day <= last
+
+    return [replace(event, is_only_listed=not may_open_report(event)) for event in acts]
+
+
+def skips_more_than(
+    connection: Connection, domains: Iterable[str], span: EventFilter, viewer: int, *, most: int
+) -> bool:
+    """Return whether a span's `counted_from` leaves out more than `most` events."""
+    limits = _span_limits(span)
+    values = {"domains": " ".join(domains), "viewer": viewer, "counted_from": span.counted_from}
+    statement = _build_query(_HAS_MORE_SKIPPED, *limits)
+    return bool(connection.scalar(statement, {**values, **limits, "most": most}))
+
+
+def read_last_position(connection: Connection) -> int:
+    """Return the position up to which this snapshot sees all news. Later news gets a larger one."""
+    position: int = connection.execute(text("SELECT last_position()")).scalar_one()
+    return position
+
+
+def read_tracking_began(
+    connection: Connection, domains: Iterable[DomainName | str]
+) -> Mapping[str, date]:
+    """Return the day of the first complete check of each domain that has had one."""
+    rows = connection.execute(_SELECT_TRACKING_BEGAN, {"domains": list(map(str, domains))})
+    return {row.domain: row.day for row in rows}
+
+
+def with_details(connection: Connection, events: Sequence[Event], ads: int = 1) -> list[Event]:
+    """Return the events with their names, phrases and up to `ads` example ads each.
+
+    Unless `ads` is 0, an act gets up to three distinct examples.
+    """
+    # Load the events and their steps (one offer's successive moves) together, then nest them again.
+    steps = [step for event in events for step in event.steps]
+    detailed = with_act_details(connection, _with_names_and_ads(connection, [*events, *steps], ads))
+    detailed_steps = iter(detailed[len(events) :])
+    rows = [
+        replace(event, steps=[next(detailed_steps) for _ in event.steps]) if event.steps else event
+        for event in detailed[: len(events)]
+    ]
+    return _with_opened(connection, rows)
+
+
+def _with_opened(connection: Connection, rows: Sequence[Event]) -> list[Event]:
+    """Set `opened`, the events that an expanded row lists. These need only their phrases."""
+    events_by_row = [(row.parts if row.move else row.under)[:MAX_EXPANDED] for row in rows]
+    keys = {key for events in events_by_row for event in events for key in _phrase_keys(event)}
+    phrases = read_phrases_by_key(connection, keys) if keys else {}
+    return [
+        replace(row, opened=[_with_phrases(event, phrases) for event in events]) if events else row
+        for row, events in zip(rows, events_by_row, strict=True)
+    ]
+
+
+def _with_phrases(event: Event, phrases: Mapping[tuple[str, int], Phrase]) -> Event:
+    if event.move is None:
+        return event
+    current = [phrases[key] for key in _phrase_keys(event)]
+    old = [current.pop()] if event.move.old_phrase_id else []
+    return replace(
+        event,
+        phrase=current[0].excerpt,
+        old_phrase=old[0].excerpt if old else "",
+        variants=[phrase.excerpt for phrase in current[1:]],
+        former_topics=[topic for phrase in current for topic in phrase.former_topics],
+        phrases=[current[0], *old],
+    )
+
+
+def _with_names_and_ads(connection: Connection, events: Sequence[Event], ads: int) -> list[Event]:
+    keys_by_event = [
+        [(event.domain.name, *key) for key in islice(dict.fromkeys(event.ad_keys), max_ads)]
+        for event in events
+        for max_ads in [MAX_AD_IDS if event.act and ads else ads]
+    ]
+    old_keys = {key for key in map(_old_ad_key, events) if key}
+    ads_by_key = read_ads_by_key(connection, old_keys.union(*keys_by_event))
+    labels = _read_labels(connection, events)
+    quotes = read_message_quotes(connection, events)
+    brands = read_brand_names(
+        connection, {event.domain for event in events if "{who}" in event.row.sentence}
+    )
+    phrases = read_phrases_by_key(
+        connection, {key for event in events for key in _phrase_keys(event)}
+    )
+    return [
+        replace(
+            _with_phrases(event, phrases),
+            title=labels.get(event.domain.name) or event.domain.unicode,
+            advertiser=labels.get(event.advertiser_id or "") or event.advertiser_id or "",
+            shown=[ads_by_key[key] for key in keys if key in ads_by_key],
+            old=ads_by_key.get(old_key) if (old_key := _old_ad_key(event)) else None,
+            brand=brands.get(event.domain.name, ""),
+            message_quote=quotes.get(event.id, ""),
+        )
+        for event, keys in zip(events, keys_by_event, strict=True)
+    ]
+
+
+def _span_limits(span: EventFilter) -> dict[str, object]:
+    return {name: value for name in _SPAN_CONDITIONS if (value := getattr(span, name)) is not None}
+
+
+@cache
+def _build_query(
+    template: str, *limits: str, routine: bool = True, skips_old: bool = False
+) -> TextClause:
+    """Fill a template's `{limits}` with the conditions for the named fields of `EventFilter`."""
+    where = " AND ".join(_SPAN_CONDITIONS[name] for name in limits) or "true"
+    # A query by days skips the stored events about whole headlines (`is_superseded`). A query for
+    # news includes ads found too late to be new (`only_warns`) only if they are somebody else's.
+    if not {"after", "known_after"}.intersection(limits):
+        where += " AND NOT is_superseded"
+    else:
+        where += f" AND (NOT only_warns OR (domain, advertiser_id) IN ({_SOMEBODY_ELSE_SQL}))"
+    where += " AND NOT is_withdrawn"
+    if skips_old:
+        where += f" AND ({_SKIP_SQL.format(limits=where)}) IS NOT true"
+    if not routine:
+        where += f" AND {_NOT_ROUTINE_SQL.format(limits=where)}"
+    return (planned_once if template is _SELECT_ACTS else text)(template.format(limits=where))
+
+
+def _build_event(
+    row: Sequence[Any],
+    names: Mapping[str, DomainName],
+    verdicts: Mapping[AdvertiserKey, Verdict | None],
+    owners: Mapping[AdvertiserKey, OwnerAdvertiser],
+) -> Event:
+    kind, domain, *fields = row[:_PAYLOAD]
+    key = domain, row[_ADVERTISER]
+    fields.append(verdicts.get(key))
+    if row[_PAYLOAD] is None:
+        return Event(_KINDS_BY_VALUE[kind], names[domain], *fields)
+    extra_fields: dict[str, Any]
+    if kind in ACT_KINDS:
+        extra_fields = {"act": _ACT_DECODER.decode(row[_PAYLOAD])}
+    elif key in owners and owners[key].is_shown_on(row[_AWAY_SINCE] or row[_DAY]):
+        extra_fields = {
+            "move": _MOVE_DECODER.decode(row[_PAYLOAD]),
+            "payer": owners[key].name,
+            "may_be_reseller": owners[key].may_be_reseller,
+        }
+    else:
+        extra_fields = {
+            "move": _MOVE_DECODER.decode(row[_PAYLOAD]),
+            # A key is absent only if the advertiser is unknown or is followed directly.
+            "is_owners": key not in verdicts,
+        }
+    return Event(_KINDS_BY_VALUE[kind], names[domain], *fields, **extra_fields)
+
+
+def _phrase_keys(event: Event) -> list[tuple[str, int]]:
+    """Return the keys of an event's phrase, of its first variants, and of its old phrase."""
+    if event.move is None:
+        return []
+    moves = [part.move for part in (event.parts or [event])[: _MAX_VARIANTS + 1] if part.move]
+    ids = [*(move.phrase_id for move in moves), event.move.old_phrase_id]
+    return [(event.domain.name, phrase_id) for phrase_id in ids if phrase_id]
+
+
+def _old_ad_key(event: Event) -> AdKey | None:
+    if event.advertiser_id is None or event.old_creative_id is None:
+        return None
+    return event.domain.name, event.advertiser_id, event.old_creative_id
+
+
+def read_ads_by_key(connection: Connection, keys: Collection[AdKey]) -> Mapping[AdKey, StoredAd]:
+    """Return ads by (domain, advertiser ID, creative ID), omitting ads that are not stored."""
+    if not keys:
+        return {}
+    domains, advertisers, creatives = map(list, zip(*keys, strict=True))
+    values = {"domains": domains, "advertisers": advertisers, "creatives": creatives}
+    ads = stored_ads(connection.execute(_SELECT_ADS, values).all())
+    return {(item.domain.name, item.ad.advertiser_id, item.ad.creative_id): item for item in ads}
+
+
+def _read_labels(connection: Connection, events: Sequence[Event]) -> Mapping[str, str]:
+    """Return display names by ID for the events' advertisers, including those followed directly."""
+    ids = {
+        key for event in events for key in (event.advertiser_id, event.domain.advertiser_id) if key
+    }
+    return read_advertiser_names(connection, ids)

@@ -1,0 +1,80 @@
+"""The text of a news event, in parts that pages, notifications and feeds assemble and link."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.formatting import _, isolate_bidi
+from ppcfetch.news.sentences.clause import Clause
+
+DOUBT_MARK = "\N{DAGGER}"
+DOUBT_NOTE = _("† Unconfirmed: read from a single picture, so a figure may be wrong.")
+
+
+@dataclass(frozen=True, slots=True)
+class EventText:
+    """An event's text: `event` ("Oak launched"), `subject` ("25 ads"), `rest` (" on 15 May").
+
+    A table row begins with `label` instead of `event`.
+    """
+
+    event: str
+    subject: str = ""
+    """The link text: a name, a headline or a number of ads. Often written by an advertiser."""
+    rest: str = ""
+    was: str = ""
+    """What the subject has replaced."""
+    advertiser_id: str | None = None
+    """The advertiser that the subject names."""
+    is_warning: bool = False
+    label: str = ""
+    path: str = ""
+    """The page of the site that shows the subject."""
+    is_sentence: bool = False
+    """Whether the text says who acted, and so needs neither a label nor the domain."""
+    evidence: str = ""
+    """The ads' own words before and after a change, unless the sentence quotes them."""
+    note: str = ""
+    """Secondary information, such as the number of ads."""
+    is_doubted: bool = False
+    has_days: bool = False
+    """Whether the text includes the event's date."""
+    ads: Sequence[StoredAd] = ()
+    """A few distinct ads of a launch, to show beneath the words."""
+    folded_label: str = ""
+    """The caption of a merged row's expandable list, such as "42 wordings"."""
+    folded: Sequence[str] = ()
+    """The first items of that list. `more_folded` counts the others."""
+    more_folded: int = 0
+    clause: Clause | None = None
+    """The sentence as clauses that record which events they depend on. Only for moves and acts."""
+    folded_clauses: Sequence[Clause] = ()
+    """The same for `folded`."""
+
+    def with_clauses(
+        self, frame: Clause, subject: Sequence[str], *rest: str | Clause
+    ) -> "EventText":
+        """Append `rest` to the text, and build `clause`.
+
+        `frame` has the grounds (event keys) of the whole sentence, `subject` those of the subject.
+        """
+        what = Clause((self.subject,), subject, role="subject")
+        parts = (self.event and f"{self.event} ", what, self.rest, *rest)
+        return replace(self, rest=self.rest + str(Clause(rest)), clause=replace(frame, parts=parts))
+
+    @property
+    def sentence(self) -> str:
+        """The full text without "(unconfirmed)", for callers that show `DOUBT_MARK` instead."""
+        was = _(" (was: {})").format(self.was) if self.was else ""
+        subject = isolate_bidi(self.subject) if self.is_sentence else self.subject
+        return f"{self.event} {subject}{was}{self.rest}".strip()
+
+    def __str__(self) -> str:
+        return self.sentence + (_(" (unconfirmed)") if self.is_doubted else "")
+
+
+def fill_template(sentence: str, what: str, **values: str) -> EventText:
+    """Fill in a sentence template, and split it at `{what}`, which becomes the subject."""
+    before, _what, after = sentence.partition("{what}")
+    isolated = {name: isolate_bidi(value) for name, value in values.items()}
+    return EventText(before.format_map(isolated).strip(), what, after.format_map(isolated))

@@ -1,0 +1,151 @@
+"""Describe in a notification which of the subscriber's domains were checked, and which were not.
+
+A *check* is one update of a domain's ads. Without these sentences, a reader could mistake a missed
+or failed check for "nothing happened". An example is "Not checked since 3 May: Oak; Elm."
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import UTC, datetime, tzinfo
+
+from ppcfetch.formatting import _, isolate_bidi, number, plural, with_one_full_stop
+from ppcfetch.news.sentences.descriptions import name_day
+from ppcfetch.notifications.notice import MAX_NAMES, Notice
+from ppcfetch.notifications.rhythm import Rhythm
+
+_SUBJECTS = {
+    Rhythm.WEEKLY: _("Your week: {}"),
+    Rhythm.DAILY: _("Your day: {}"),
+    Rhythm.AT_ONCE: _("Your update: {}"),
+}
+
+
+@dataclass(frozen=True, slots=True)
+class SubscriptionCoverage:
+    """The checks since a subscription's last notification. Watched advertisers count as domains."""
+
+    since: datetime
+    """The time of the previous notification."""
+    now: datetime
+    zone: tzinfo = UTC
+    followed: int = 0  # The number of domains that the subscription covers.
+    quiet_domains: int = 0
+    """The number of domains that were checked and have no news."""
+    quiet_advertisers: int = 0
+    has_advertisers: bool = False
+    unchecked: Sequence[str] = ()
+    """The domains that were not checked, have no news and are not failing."""
+    failing: Mapping[str, datetime] = field(default_factory=dict, hash=False)
+    """When each failing domain's checks began to fail, by name."""
+    unread: Sequence[str] = ()
+    """The checked domains without news so far, whose ad texts have not all been read yet."""
+    last_checks: Mapping[str, datetime | None] = field(default_factory=dict, hash=False)
+    """When each `unchecked` domain was last checked; None if never."""
+    checked_with_news: int = 0
+    """The number of domains that were checked and have news, however minor."""
+    rhythm: Rhythm = Rhythm.AT_ONCE
+
+    @property
+    def newly_failing(self) -> Sequence[str]:
+        """The domains that began to fail in this period. Only new failures trigger sending."""
+        return [name for name, began in self.failing.items() if self.is_recent(began)]
+
+    @property
+    def has_checks(self) -> bool:
+        """Whether any domain was checked since the previous notification."""
+        return self._checked_count > 0
+
+    @property
+    def neutral_subject(self) -> str:
+        """The subject line to use if no event is important enough to supply it."""
+        return _SUBJECTS[self.rhythm].format(plural(self.followed, "{} company", "{} companies"))
+
+    @property
+    def _checked_count(self) -> int:
+        without_news = self.quiet_domains + self.quiet_advertisers + len(self.unread)
+        return without_news + self.checked_with_news
+
+    def is_recent(self, when: datetime) -> bool:
+        """Return whether a time lies between the previous notification and now."""
+        return self.since < when <= self.now
+
+    def notes(self) -> tuple[str, ...]:
+        """Return the closing sentences about unchecked, unread and failing domains."""
+        return tuple(self._describe_gaps())
+
+    def notice(self) -> Notice:
+        """Return a notification that only reports checks. It never claims that nothing happened."""
+        lead = self._describe_checks()
+        if self.newly_failing:
+            lead = _("{} cannot be checked.").format(isolate_bidi(self.newly_failing[0]))
+        elif self.has_checks:
+            return Notice(self.neutral_subject, lead, notes=self.notes())
+        return Notice(lead.removesuffix("."), lead, notes=self.notes())
+
+    def _describe_gaps(self) -> Iterator[str]:
+        if self.unchecked:
+            yield with_one_full_stop(self._describe_unchecked())
+        if self.unread:
+            names = _join_names([isolate_bidi(name) for name in self.unread])
+            yield with_one_full_stop(
+                _("Not all ads are read, so news may be missing: {}.").format(names)
+            )
+        if self.failing:
+            newest_first = sorted(self.failing.items(), key=lambda item: item[1], reverse=True)
+            names = _join_names(
+                [
+                    _("{} since {}").format(isolate_bidi(name), self._format_day(at))
+                    for name, at in newest_first
+                ]
+            )
+            yield _("Could not be checked completely: {}. We keep trying.").format(names)
+
+    def _describe_unchecked(self) -> str:
+        """List the unchecked domains. If all were last checked on one day, name it only once."""
+        times = {name: self.last_checks.get(name, self.since) for name in self.unchecked}
+        days = {isolate_bidi(name): at and self._format_day(at) for name, at in times.items()}
+        if len(set(days.values())) > 1:
+            entries = [
+                _("{} since {}").format(name, day) if day else name for name, day in days.items()
+            ]
+            return _("Not checked: {}.").format(_join_names(entries))
+        names = _join_names(list(days))
+        if day := next(iter(days.values())):
+            return _("Not checked since {}: {}.").format(day, names)
+        return _("Not checked yet: {}.").format(names)
+
+    def _describe_checks(self) -> str:
+        count, checked = self.followed, self._checked_count
+        if not count:
+            return _("There are no domains to tell you about yet.")
+        if checked >= count:
+            return plural(
+                count,
+                "We checked the company you follow.",
+                "We checked the {} companies you follow.",
+            )
+        if checked:
+            template = _("We checked {} of the {} companies you follow.")
+            return template.format(number(checked), number(count))
+        if self.has_advertisers:
+            return _("Not everything that you follow was checked.")
+        if not self.failing:
+            return plural(
+                count,
+                "The domain you follow was not checked.",
+                "None of your {} domains was checked.",
+            )
+        return plural(
+            count,
+            "The domain you follow could not be checked.",
+            "None of your {} domains could be checked.",
+        )
+
+    def _format_day(self, when: datetime) -> str:
+        return name_day(when.astimezone(self.zone).date(), self.now.astimezone(self.zone).date())
+
+
+def _join_names(names: Sequence[str]) -> str:
+    if len(names) <= MAX_NAMES:
+        return "; ".join(names)
+    return _("{}; and {} more").format("; ".join(names[:MAX_NAMES]), number(len(names) - MAX_NAMES))

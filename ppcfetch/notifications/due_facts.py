@@ -1,0 +1,148 @@
+"""Read the facts that determine whether a subscription's notification is due.
+
+A subscription's `rhythm` is 'daily', 'weekly' or 'at once': soon after a *check* (an update of a
+domain's ads, stored in `fetches`). Events have a serial number, `position`. A subscription has
+reported them up to `told_position` and the time `told_until`; "untold" means unreported.
+"""
+
+from collections.abc import Mapping, Sequence
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.followed import (
+    followed_domains_sql,
+    list_entry_sql,
+    listed_domains_sql,
+    user_alerts_sql,
+)
+from ppcfetch.notifications.due_rule import QUIET_AFTER, Candidate, SubscriptionFacts
+
+# One row per subscription that has reached `next_at` and has no notification job in progress.
+# `has_notices` means that a status report, such as "checks have stopped", waits to be sent.
+# Disabled users are sent nothing; they are included only so that days without news are skipped. The
+# result is empty while ad texts queued before an upgrade (`is_inherited`) are still being stored,
+# because their events get earlier positions.
+_SELECT_CANDIDATES = text(f"""
+SELECT sub.id, sub.id || '/' || sub.xmin AS version, now, (SELECT last_position()), rhythm, next_at,
+    told_until, sent_at, waiting_since, disabled_at IS NOT NULL AS is_disabled,
+    rhythm = 'at once' AND EXISTS (
+        SELECT FROM watch_notices
+        WHERE user_id = sub.user_id AND position > told_notice
+            AND (kind <> 'cost' OR since > sub.created_at)
+            AND (ended_at < sub.created_at) IS NOT true
+            AND (sub.list_id IS NULL OR domain IN (
+                SELECT domain FROM ({listed_domains_sql("sub.user_id")}) listed
+                WHERE list_id = sub.list_id
+            ))
+    ) AS has_notices
+FROM subscriptions sub JOIN users ON users.id = user_id, clock_timestamp() AS now
+WHERE next_at <= now
+    AND (disabled_at IS NULL OR rhythm = 'at once' AND told_until < now - CAST(:quiet AS interval))
+    AND NOT EXISTS (
+        SELECT FROM jobs WHERE kind = 'message' AND subject = 'message ' || sub.id
+            AND state IN ('queued', 'running')
+    )
+    AND NOT EXISTS (SELECT FROM wording_queue WHERE retry_at IS NULL AND is_inherited)
+""")  # noqa: S608 -- our own text
+
+# One row per subscription. The lateral joins compute three flags for each of its domains:
+# 1. `is_untold`: an 'at once' subscription has something to report, because
+# - the domain has a new event, or a rival's ad mentions it;
+# - the domain joined the subscription (`since`, `chosen_at`) after the last notification;
+# - a new check was incomplete or lost nearly all ads (`shrunk`), or every check is to be reported;
+# - or a new check may have confirmed an event that was deferred (`held_events`).
+# 2. `is_being_read`: the domain's ads are still being downloaded or analysed.
+# 3. `is_busy`: a check is in progress, for which a daily or weekly notification may wait.
+#
+# `has_findings` means that a brand alert has unreported results; an alert that is new to the
+# subscription is reported from position 0. `awaits_new_rules` means that an upgrade is
+# re-evaluating an unreported change of ad text (`move`); if that fails, the wait ends after a day.
+# OFFSET 0 stops the planner from scanning all domains for each subscription.
+_SELECT_FACTS = text(f"""
+SELECT sub.id, count(domain) > 0 AS has_domains,
+    count(*) FILTER (WHERE is_untold) > 0 AS has_untold,
+    count(*) FILTER (WHERE is_untold AND is_being_read) > 0 AS is_being_read,
+    min(attempt_ended_at) FILTER (WHERE is_untold) AS first_check_at,
+    max(attempt_ended_at) FILTER (WHERE is_untold) AS last_check_at,
+    rhythm = 'at once' AND EXISTS (
+        SELECT FROM brand_alerts alert
+        LEFT JOIN LATERAL ({list_entry_sql("sub.list_id", "alert.domain")}) listed ON true,
+        LATERAL (
+            SELECT CASE WHEN greatest(chosen_at, added_at) >= told_until THEN 0
+                ELSE told_position END AS after
+        ) told
+        WHERE alert.id = ANY(ARRAY({user_alerts_sql("sub.user_id")}))
+            AND (sub.list_id IS NULL OR list_id IS NOT NULL AND count(followed.domain) > 0)
+            AND (EXISTS (SELECT FROM brand_ads WHERE alert_id = alert.id AND position > after)
+            OR EXISTS (SELECT FROM brand_findings WHERE alert_id = alert.id AND position > after))
+    ) AS has_findings,
+    count(*) FILTER (WHERE is_busy) > 0 AS has_checks,
+    count(*) FILTER (WHERE (checked_at > told_until) IS NOT true AND is_busy) > 0
+        AS has_missed_checks,
+    count(*) FILTER (WHERE domain IN (
+        SELECT domain FROM phrase_rules JOIN event_queue USING (domain)
+        WHERE is_upgrading AND task = 'endings' AND queued_at > now() - interval '1 day'
+    ) AND EXISTS (
+        SELECT FROM events
+        WHERE domain = followed.domain AND position > told_position AND move IS NOT NULL
+        UNION ALL SELECT FROM events WHERE id = ANY(held_events) AND domain = followed.domain
+    )) > 0 AS awaits_new_rules
+FROM subscriptions sub
+LEFT JOIN LATERAL ({followed_domains_sql("sub.user_id", "sub.list_id")}) followed ON true
+LEFT JOIN LATERAL (
+    SELECT checked_at, check_ended_at, attempt_ended_at, rhythm = 'at once' AND (
+        EXISTS (SELECT FROM events WHERE domain = domains.domain AND position > told_position)
+        OR EXISTS (SELECT FROM mentions WHERE client = domains.domain AND position > told_position)
+        OR checked_at IS NOT NULL AND greatest(since, chosen_at) >= told_until
+        OR attempt_ended_at > told_until AND (
+            even_if_nothing OR attempted_at IS DISTINCT FROM checked_at
+            OR complete_fetch_id IN (SELECT id FROM fetches WHERE shrunk)
+        )
+        OR held_events <> '{{}}' AND EXISTS (
+            SELECT FROM events WHERE id = ANY(held_events) AND domain = domains.domain
+        ) AND check_ended_at > told_until
+    ) AS is_untold
+    FROM (
+        -- The domain's times are those of its result, which a delayed check dates before its end.
+        SELECT domain, checked_at, attempted_at, complete_fetch_id,
+            greatest(checked_at, ended.finished_at) AS check_ended_at,
+            greatest(attempted_at, ended.finished_at) AS attempt_ended_at
+        FROM domains LEFT JOIN LATERAL (
+            SELECT finished_at FROM fetches WHERE id = complete_fetch_id AND as_of IS NOT NULL
+        ) ended ON true
+        WHERE domain = followed.domain OFFSET 0
+    ) domains
+) stored ON true
+CROSS JOIN LATERAL (
+    SELECT EXISTS (
+            SELECT FROM jobs WHERE kind = 'previews' AND subject = followed.domain
+                AND state IN ('queued', 'running')
+        ) OR EXISTS (SELECT FROM preview_backlog WHERE domain = followed.domain AND ads > 0)
+        OR EXISTS (
+            SELECT FROM event_queue
+            WHERE domain = followed.domain AND task IN ('activity', 'summary')
+        )
+        OR EXISTS (SELECT FROM wording_queue WHERE domain = followed.domain) AS is_being_read
+) reading
+CROSS JOIN LATERAL (
+    SELECT rhythm <> 'at once' AND (
+        EXISTS (SELECT FROM fetches WHERE domain = followed.domain AND state = 'active')
+        OR check_ended_at > next_at AND is_being_read
+    ) AS is_busy
+) checking
+WHERE sub.id = ANY(:ids) GROUP BY sub.id
+""")  # noqa: S608 -- our own text
+
+
+def read_candidates(connection: Connection) -> Sequence[Candidate]:
+    """Return the subscriptions that may be due. They are not locked."""
+    return [
+        Candidate(*row) for row in connection.execute(_SELECT_CANDIDATES, {"quiet": QUIET_AFTER})
+    ]
+
+
+def read_due_facts(connection: Connection, ids: Sequence[int]) -> Mapping[int, SubscriptionFacts]:
+    """Return the facts by subscription ID. Facts irrelevant to its rhythm stay false or None."""
+    rows = connection.execute(_SELECT_FACTS, {"ids": ids}).all() if ids else ()
+    # As for `Candidate`, the columns must be in the order of the fields.
+    return {row.id: SubscriptionFacts(*row[1:]) for row in rows}

@@ -1,0 +1,122 @@
+"""Decide whether to send a subscription's notification now. Pure functions, called by `due`.
+
+A subscription's *rhythm* is daily, weekly, or "at once": soon after a *check* (an update of a
+domain's ads) finds news. The ads' text is *read* after the check, so a short wait often gives a
+better notification. `due_facts` loads the inputs from the database.
+"""
+
+from datetime import datetime, timedelta
+from enum import Enum, auto
+from typing import NamedTuple
+
+from ppcfetch.notifications.rhythm import BATCHING_DELAY, Rhythm
+
+MAX_WAIT = timedelta(hours=1)
+"""How long a daily or weekly notification waits for checks in progress."""
+REMIND_EVERY = timedelta(days=1)
+"""How often "at once" subscribers are reminded that checks have stopped."""
+QUIET_AFTER = timedelta(days=1)  # An "at once" subscription is idle after this long without news.
+
+
+class Candidate(NamedTuple):
+    """A subscription that has reached `next_at` and has no notification job in progress."""
+
+    id: int
+    version: str
+    """The row's version, to detect concurrent changes."""
+    now: datetime
+    last_position: int
+    """The serial number of the site's newest event, taken before `SubscriptionFacts` was loaded."""
+    rhythm: str
+    next_at: datetime
+    told_until: datetime
+    """The time up to which news has been reported."""
+    sent_at: datetime | None = None
+    waiting_since: datetime | None = None  # When it began to wait for running checks.
+    is_disabled: bool = False
+    has_notices: bool = False
+    """Whether a watch has an unreported change of status, such as that its checks have stopped."""
+
+
+class SubscriptionFacts(NamedTuple):
+    """The state of a subscription's domains and brand alerts."""
+
+    has_domains: bool = False
+    has_untold: bool = False
+    """Whether any domain has unreported changes, even if they prove too minor to send."""
+    is_being_read: bool = False
+    """Whether the ads of a changed domain are still being read."""
+    first_check_at: datetime | None = None
+    """The earliest of the changed domains' latest check times."""
+    last_check_at: datetime | None = None
+    has_findings: bool = False  # Whether a brand alert has unreported results.
+    has_checks: bool = False
+    """Whether a domain is being checked, or is being read after a check later than `next_at`."""
+    has_missed_checks: bool = False
+    """Whether a domain that is being checked would be reported as unchecked if we sent now."""
+    awaits_new_rules: bool = False
+    """Whether an ongoing upgrade of the detection rules may invalidate an unreported change."""
+
+    @property
+    def is_owed(self) -> bool:
+        """Whether an "at once" subscription has unreported changes or brand alert findings."""
+        return self.has_untold or self.has_findings
+
+
+class DueAction(Enum):
+    """What to do about a candidate in this round."""
+
+    NOTHING = auto()
+    BEGIN_WAITING = auto()
+    SEND = auto()
+
+
+def decide(one: Candidate, news: SubscriptionFacts, *, has_stopped: bool) -> DueAction:
+    """Return the action for the candidate `one`. `has_stopped` means that no checks can run."""
+    if one.is_disabled or news.awaits_new_rules:
+        return DueAction.NOTHING
+    if one.rhythm != Rhythm.AT_ONCE:
+        return _decide_digest(one, news)
+    was_reminded = one.sent_at is not None and one.sent_at > one.now - REMIND_EVERY
+    needs_reminder = has_stopped and news.has_domains and not was_reminded
+    is_due = one.has_notices or needs_reminder or _is_ready(news, one.now)
+    return DueAction.SEND if is_due else DueAction.NOTHING
+
+
+def _is_ready(facts: SubscriptionFacts, now: datetime) -> bool:
+    """Return whether an "at once" subscription has news that should be sent now.
+
+    Wait until the new ads are read and can be quoted, but at most `BATCHING_DELAY`; text that is
+    read later is reported later. A check time in the future (the clock was set back) also ends the
+    wait.
+    """
+    if not facts.is_being_read:
+        return facts.is_owed
+    check_times = filter(None, (facts.first_check_at, facts.last_check_at))
+    return any(not now - BATCHING_DELAY <= checked_at <= now for checked_at in check_times)
+
+
+def _decide_digest(candidate: Candidate, facts: SubscriptionFacts) -> DueAction:
+    """Decide whether a daily or weekly notification is sent now or waits for running checks.
+
+    With many domains, some check is always running. So wait only if a domain would be reported as
+    unchecked, or if the notification is late, which means that workers are catching up.
+    """
+    wait_start = candidate.waiting_since
+    if wait_start and not candidate.next_at <= wait_start <= candidate.now:
+        wait_start = None  # Left over from another notification.
+    is_late = (wait_start or candidate.now) > candidate.next_at + BATCHING_DELAY
+    if not (facts.has_checks if is_late else facts.has_missed_checks):
+        return DueAction.SEND
+    if wait_start is None:
+        return DueAction.BEGIN_WAITING
+    return DueAction.SEND if candidate.now - wait_start >= MAX_WAIT else DueAction.NOTHING
+
+
+def is_quiet(one: Candidate, news: SubscriptionFacts) -> bool:
+    """Return whether to advance an idle candidate's `told_until` without sending any news.
+
+    Otherwise, a domain added after months without news would bring the news of all those months.
+    """
+    is_old = one.now - one.told_until > QUIET_AFTER
+    return one.rhythm == Rhythm.AT_ONCE and is_old and not news.is_owed

@@ -1,0 +1,112 @@
+"""Defer ("hold") events that a later notification can probably report better.
+
+Suppose that Oak starts 25 ads with a new slogan. The slogan is a *move* (a changed phrase or offer)
+and is detected quickly. The launch is an *act* (a change in the number of ads) and takes days to
+confirm. Waiting gives the user one e-mail instead of two. These events are deferred:
+
+- A move that an act will probably cover. A new phrase is sent after all if its ads prove not to be
+  a launch, and an offer's end if other ads begin.
+- Text that one ad showed on a single day. It is sent if it is shown again.
+- A rival's new advertiser whose ads look like a launch.
+
+The subscription stores the events' IDs, and they are re-evaluated for each notification. An
+offer's end is never sent if the offer returns, or if the newer ads' text stays unread for 30 days.
+"""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.ad_volume.store import read_activity
+from ppcfetch.ad_volume.thresholds import LOOKBACK_DAYS, MIN_CHANGE_ADS
+from ppcfetch.events.kinds import ACT_KINDS
+from ppcfetch.news.event import Event
+from ppcfetch.news.grouping.act_rows import act_window
+from ppcfetch.news.grouping.ranking import is_update, is_warning
+from ppcfetch.news.queries.selection import EventFilter, read_events, read_events_by_id
+from ppcfetch.news_kinds import Kind
+from ppcfetch.notifications.scope import COVERED_DOMAINS
+
+# One row per deferred event that still applies. For an ended offer, `away_since` is its last day.
+# If `offer_runs` shows the offer after that day, it had only paused, and the event is dropped.
+# `is_unread` means that this is still unknown, because the newest ads have not all been analysed.
+_SELECT_DEFERRED = text(f"""
+SELECT events.id, away_since IS NOT NULL AND (
+    EXISTS (SELECT FROM offer_queue WHERE domain = events.domain) OR NOT EXISTS (
+        SELECT FROM phrase_rules JOIN domain_activity USING (domain)
+        WHERE domain = events.domain AND all_read_on >= checked_on
+    )
+) AS is_unread
+FROM subscriptions JOIN events ON events.id = ANY(held_events)
+WHERE subscriptions.id = :id AND NOT is_withdrawn
+    AND known_at > told_until - interval '{LOOKBACK_DAYS} days'
+    AND events.domain IN (SELECT domain FROM ({COVERED_DOMAINS}) followed)
+    AND NOT EXISTS (
+        SELECT FROM offer_runs
+        WHERE domain = events.domain AND topic = CAST(events.move ->> 'topic' AS integer)
+            AND last_day > events.away_since
+    )
+""")  # noqa: S608 -- our own text
+
+_STORE_DEFERRED = text(
+    "UPDATE subscriptions SET held_events = CAST(:events AS bigint[]) WHERE id = :id"
+)
+
+
+def read_held_events(connection: Connection, subscription_id: int, viewer: int) -> list[Event]:
+    """Return the events that the previous notification deferred, if they still apply."""
+    is_unread = {
+        row.id: row.is_unread
+        for row in connection.execute(_SELECT_DEFERRED, {"id": subscription_id})
+    }
+    events = read_events_by_id(connection, is_unread, viewer) if is_unread else []
+    return [
+        # `is_explained` keeps an event that is still uncertain from being reported by itself.
+        replace(event, is_explained=True) if is_unread[event.id] or event.is_single_day else event
+        for event in events
+    ]
+
+
+def select_held_events(connection: Connection, events: Sequence[Event], viewer: int) -> list[int]:
+    """Return the IDs of the moves to defer, as their launch, stop or second day may still come."""
+    deferrable = (event for event in events if _may_be_reported_later(event))
+    moves = [event for event in deferrable if event.move and not event.move.is_minor]
+    if not moves:
+        return []
+    domains, kinds = {event.domain for event in moves}, {*ACT_KINDS, Kind.TAKEN_DOWN}
+    acts = read_events(connection, domains, EventFilter(), viewer, kinds=kinds)
+    # A move within the dates of a confirmed act is covered by that act, and waits no longer.
+    windows = [(event.domain, window) for event in acts if (window := act_window(event))]
+    return [
+        move.id
+        for move in moves
+        if not any(domain == move.domain and window.includes(move) for domain, window in windows)
+    ]
+
+
+def select_held_arrivals(connection: Connection, rows: Sequence[Event]) -> list[int]:
+    """Return the IDs of events about rivals' new advertisers whose launch is not confirmed yet."""
+    launching = {row.domain for row in rows if row.act and row.act.started}
+    arrivals = [
+        row
+        for row in rows
+        if row.kind is Kind.ADVERTISER_ACTIVE and row.is_at_rival and row.domain not in launching
+        if row.ads >= MIN_CHANGE_ADS and is_update(row) and not (is_warning(row) or row.away_since)
+    ]
+    activities = read_activity(connection, {row.domain for row in arrivals}) if arrivals else {}
+    return [
+        row.id
+        for row in arrivals
+        if (activity := activities.get(row.domain.name)) and activity.may_be_launching(row.day)
+    ]
+
+
+def _may_be_reported_later(event: Event) -> bool:
+    """Return whether the event is new text seen on one day, or a change that an act implies."""
+    return not event.away_since if event.is_single_day else event.is_explained
+
+
+def store_held_events(connection: Connection, subscription_id: int, ids: Sequence[int]) -> None:
+    """Replace the subscription's deferred events with `ids`."""
+    connection.execute(_STORE_DEFERRED, {"id": subscription_id, "events": list(ids)})

@@ -1,0 +1,459 @@
+"""Arrange ranked events as a notification: its subject, opening sentence, links and sections.
+
+`finding` calls `select_items`, `with_item_text` and `lay_out`, in that order. The *lead* is the
+item that the notification opens with. An event is an *update* unless it is minor or *routine*
+(merely new ads). It may carry a *move* (a changed phrase or offer), an *act* (a launch, stop or
+similar change in the number of ads) or a *finding* (a use of the user's brand).
+"""
+
+import re
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime
+
+from ppcfetch.ad_volume.acts import FALL_KINDS
+from ppcfetch.brand_alerts.findings import Review
+from ppcfetch.brand_alerts.news import BrandNews
+from ppcfetch.catalogue.payers import PayingAdvertiser
+from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.catalogue.wordings import DiffSegment, diff_words, landing_page
+from ppcfetch.catalogue.words import count_ads
+from ppcfetch.days import archive_day
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.formatting import (
+    _,
+    isolate_bidi,
+    number,
+    plural,
+    sanitise_text,
+    shorten,
+    with_one_full_stop,
+)
+from ppcfetch.news.event import Event
+from ppcfetch.news.grouping.act_rows import is_third_party_act
+from ppcfetch.news.grouping.ranking import (
+    is_minor,
+    is_price_feed,
+    is_routine,
+    is_update,
+    is_warning,
+    split_biggest,
+)
+from ppcfetch.news.sentences.act_words import quoted_launch_move
+from ppcfetch.news.sentences.descriptions import path_of, still_shows
+from ppcfetch.news.sentences.line import DOUBT_MARK, DOUBT_NOTE, EventText
+from ppcfetch.news.sentences.move_words import count_move_ads
+from ppcfetch.news.sentences.sentences import count_rows, describe_row
+from ppcfetch.news_kinds import Kind, MoveKind
+from ppcfetch.notifications.notice import (
+    MAX_AD_TEXT_LENGTH,
+    MAX_DOMAINS,
+    MAX_NAMES,
+    AdText,
+    Notice,
+    NoticeEntry,
+    NoticeLink,
+    NoticeSection,
+    SharedRow,
+)
+from ppcfetch.verdicts import Verdict
+
+_MAX_SUBJECT = 100
+"""The length limit of a subject, excluding the list's name and the count of further updates."""
+_MAX_STOP_SUBJECT = 140
+"""A subject about stopped ads may be longer, because its source and date come last."""
+_BEFORE_AMOUNT_PATTERN = re.compile(r"(“[^\d“”]*?) - [^\d“”]* - (?=[^“”]*\d)")
+"""Matches the start of a quotation, to shorten “Tents - Shop Now - $80” to “Tents … $80”."""
+_THIRD_PARTY_VERDICTS = {Verdict.OTHER, None}
+_KEYWORD_PATTERN = re.compile(r"\{keyword:([^{}]*)\}", re.IGNORECASE)
+"""Google's placeholder for a search term, with the words that it shows by default."""
+
+
+@dataclass(frozen=True, slots=True)
+class NotificationItem:
+    """An event in a notification."""
+
+    event: Event
+    list_name: str = ""
+    """Empty for a domain in none of the user's watched lists."""
+    is_standing: bool = False
+    """Whether the item introduces an existing advertiser of a domain new to the subscription."""
+    line: EventText = EventText("")  # noqa: RUF009 - it is frozen
+    """The event's text, which `with_item_text` fills in only for the items that are shown."""
+    is_rival: bool = False
+    """Whether the user follows the domain only as a rival, whose advertisers need no review."""
+
+    @property
+    def shared_label(self) -> str:
+        """The label of the row shared with similar items; empty if the item has its own row."""
+        if self.is_standing and not is_warning(self.event):
+            return _("Who pays for ads to these sites, for you to review")
+        return _("New ads") if is_routine(self.event) else ""
+
+
+def introduction_event(domain: DomainName, payer: PayingAdvertiser, now: datetime) -> Event:
+    """Return a synthetic "became active" event that introduces an existing advertiser."""
+    return Event(
+        Kind.ADVERTISER_ACTIVE,
+        domain,
+        archive_day(payer.first_shown or now),
+        now,
+        advertiser_id=payer.advertiser_id,
+        ads=payer.figures.active,
+        verdict=payer.verdict,
+        advertiser=payer.label,
+    )
+
+
+def with_item_text(item: NotificationItem, now: datetime) -> NotificationItem:
+    """Return the item with its `line` of text filled in. The event's details must be loaded."""
+    line = describe_row(item.event, now)
+    if item.is_standing and (label := item.shared_label):
+        suffix = _(" runs {} for {}, and is not reviewed yet").format(
+            count_ads(item.event.ads), isolate_bidi(item.event.title)
+        )
+        line = replace(line, event="", rest=suffix, label=label)
+    return replace(item, line=line)
+
+
+def select_items(ranked: Iterable[NotificationItem]) -> list[NotificationItem]:
+    """Select the items that fit into a notification, taking only each domain's biggest updates.
+
+    Minor changes get no row, and ordinary new ads get one only if there is no update.
+    """
+    counts, chosen, items = Counter[tuple[str, ...]](), [], list(ranked)
+    top_events, _further = split_biggest(item.event for item in items if not item.is_standing)
+    top_ids = set(map(id, _without_lesser_offers(top_events)))
+    updates = [item for item in items if item.is_standing or id(item.event) in top_ids]
+    for item in updates or (item for item in items if is_routine(item.event)):
+        # Cap the items of each row type, and the names in each list's shared row.
+        limits: dict[tuple[str, ...], int] = {(item.shared_label,): MAX_DOMAINS}
+        if item.shared_label:
+            limits["shared", item.shared_label, item.list_name] = MAX_NAMES
+        if all(counts[key] < limit for key, limit in limits.items()):
+            counts.update(limits.keys())
+            chosen.append(item)
+    return chosen
+
+
+def _without_lesser_offers(ranked: Iterable[Event]) -> Iterator[Event]:
+    """Yield the rows, without those that add little to a bigger new offer of the same domain.
+
+    A grocer's weekly offer comes with further prices and slogans in single ads, and with older
+    offers in more ads. A notification only counts those, and the inbox has their rows.
+    """
+    with_offer = set[DomainName]()
+    for row in ranked:
+        kind = row.move.kind if row.move else None
+        is_lone = row.ads == 1 and kind in {MoveKind.NEW_AMOUNT, MoveKind.NEW_PHRASE}
+        if not (row.domain in with_offer and (is_lone or kind is MoveKind.OFFER_SPREAD)):
+            yield row
+        if kind is MoveKind.NEW_OFFER:
+            with_offer.add(row.domain)
+
+
+def describe_minor_news(left_out: Sequence[Event]) -> str:
+    """Return a sentence that counts the omitted minor changes and new ads, or "" if none."""
+    counts = count_rows([event for event in left_out if not is_update(event)])
+    return _("Your inbox also has {}.").format(counts) if counts else ""
+
+
+def describe_left_out(items: Sequence[NotificationItem]) -> Iterator[str]:
+    """Yield sentences that count the omitted `items`: introductions, and updates per list."""
+    updates = [item for item in items if is_update(item.event) and not item.is_standing]
+    if warnings := sum(item.is_standing and is_warning(item.event) for item in items):
+        yield plural(warnings, "{} more warning did not fit.", "{} more warnings did not fit.")
+    if unreviewed := sum(item.is_standing and not is_warning(item.event) for item in items):
+        yield plural(
+            unreviewed,
+            "{} more advertiser is not reviewed.",
+            "{} more advertisers are not reviewed.",
+        )
+    lists = Counter(item.list_name or _("Not in a list") for item in updates)
+    if len(lists) > 1:
+        names = [f"{isolate_bidi(name)} ({number(count)})" for name, count in lists.items()]
+        if more := len(names[MAX_DOMAINS:]):
+            names[MAX_DOMAINS:] = [plural(more, "{} more list", "{} more lists")]
+        yield _("Updates that are only in your inbox: {}.").format("; ".join(names))
+
+
+def has_lead(items: Sequence[NotificationItem], *, is_digest: bool) -> bool:
+    """Return whether any item can be the lead. Routine items lead no daily or weekly digest."""
+    events = [item.event for item in items]
+    return not (all(map(is_minor, events)) or (is_digest and all(map(is_routine, events))))
+
+
+def lay_out(
+    items: Sequence[NotificationItem], left_out: int = 0, *, is_digest: bool = False
+) -> Notice:
+    """Build a notice from ranked items with their text. `left_out` counts the omitted updates.
+
+    The first item is the lead. If it repeats an earlier warning, the first newly reported third
+    party or takedown becomes a second lead and supplies the subject.
+    """
+    if not has_lead(items, is_digest=is_digest):
+        return _base_notice(items, (), left_out)
+    first = items[0]
+    subject_item = (
+        next(filter(_is_first_report, items), first) if _is_repeated_warning(first) else first
+    )
+    leads = [first] if subject_item is first else [first, subject_item]
+    news = (item.event for item in items if item is not subject_item and not item.is_standing)
+    other_updates = sum(map(is_update, news)) + left_out
+    subject = _subject_line(subject_item)
+    if other_updates:
+        more = plural(other_updates, "plus {} more update", "plus {} more updates")
+        subject = f"{subject}, {more}"
+    return replace(
+        _base_notice(items, leads, left_out),
+        subject=subject,
+        lead=" ".join(
+            _lead_sentence(item, in_other_list=item.list_name != first.list_name) for item in leads
+        ),
+        is_warning=is_warning(first.event),
+        ad=_lead_ad(first),
+        evidence=_supporting_text(first),
+        links=_lead_links(first, items),
+        list_name=isolate_bidi(first.list_name),
+    )
+
+
+def _base_notice(
+    items: Sequence[NotificationItem], leads: Sequence[NotificationItem], left_out: int
+) -> Notice:
+    """Return a notice with the items' sections, and a generic subject and opening sentence."""
+    names = (name for item in items for name in (item.event.advertiser_id, item.event.domain.name))
+    return Notice(
+        _("Your update"),
+        _("Here is what the latest checks found."),
+        sections=_sections(items, leads),
+        notes=(DOUBT_NOTE,) if any(item.line.is_doubted for item in items) else (),
+        more=plural(left_out, "See {} more update", "See {} more updates") if left_out else "",
+        # Advertiser IDs begin with "AR". A followed advertiser has its ID in place of a domain.
+        advertisers=tuple(sorted({name for name in names if name and name.startswith("AR")})),
+    )
+
+
+def _is_repeated_warning(item: NotificationItem) -> bool:
+    return is_warning(item.event) and not _is_first_report(item)
+
+
+def _is_first_report(item: NotificationItem) -> bool:
+    """Return whether an item reports a third party or a takedown of ads for the first time."""
+    event = item.event
+    if isinstance(event.finding, BrandNews):
+        return event.finding.is_first
+    is_stranger = event.kind is Kind.ADVERTISER_ACTIVE and event.verdict in _THIRD_PARTY_VERDICTS
+    return (is_stranger or event.kind is Kind.TAKEN_DOWN) and not item.is_standing
+
+
+def _subject_line(item: NotificationItem) -> str:
+    entry = _entry(item)
+    subject = _with_domain(item, replace(entry, rest=_subject_suffix(item)))
+    subject = f"[{isolate_bidi(item.list_name)}] {subject}" if item.list_name else subject
+    max_length = len(item.list_name) + (
+        _MAX_STOP_SUBJECT if item.event.kind is Kind.ADS_STOPPED else _MAX_SUBJECT
+    )
+    if len(subject) > max_length:
+        subject = _BEFORE_AMOUNT_PATTERN.sub(r"\1 … ", subject, count=1)
+    if len(subject) > max_length:
+        subject = _cut(subject, max_length)
+    return subject + (_(" (unconfirmed)") if item.line.is_doubted else "")
+
+
+def _cut(text: str, length: int) -> str:
+    """Truncate text without splitting an amount, and close any open quotation or bidi isolate."""
+    # Drop the last word, which may be incomplete, or else trailing digits: "$80" must not be "$8".
+    prefix = re.sub(r"\s\S{0,20}$|[\d.,]+$", "", text[:length])
+    prefix = shorten(f"{text} ", len(prefix) + 1).removesuffix("…").rstrip(" -|,")
+    pairs = (("\N{FIRST STRONG ISOLATE}", "\N{POP DIRECTIONAL ISOLATE}"), ("“", "”"))
+    return (
+        prefix
+        + "…"
+        + "".join(end for start, end in pairs if prefix.count(start) > prefix.count(end))
+    )
+
+
+def _subject_suffix(item: NotificationItem) -> str:
+    """Return the part of a sentence's ending that the subject needs in order to be accurate."""
+    event = item.event
+    if biggest := quoted_launch_move(event):
+        return _(", with “{}”").format(isolate_bidi(biggest.phrase))
+    if (
+        is_third_party_act(event) and event.kind not in FALL_KINDS
+    ):  # The advertiser is named already.
+        return _(" for {}").format(isolate_bidi(event.title))
+    # If the row merges changes of one kind (`row`) in several ads, give the number of ads.
+    is_one_kind = event.parts and all(part.row is event.row for part in event.parts)
+    if event.old_phrase and is_one_kind and event.ads > 1 and not event.steps:
+        return _(" ({})").format(count_ads(event.ads))
+    is_complete = event.act or (event.move and not event.steps) or not item.line.is_sentence
+    return "" if is_complete else item.line.rest
+
+
+def _lead_sentence(item: NotificationItem, *, in_other_list: bool) -> str:
+    text = with_one_full_stop(f"{_with_domain(item, replace(_entry(item), rest=item.line.rest))}.")
+    text += DOUBT_MARK if item.line.is_doubted else ""
+    return f"[{isolate_bidi(item.list_name)}] {text}" if in_other_list and item.list_name else text
+
+
+def _with_domain(item: NotificationItem, entry: NoticeEntry) -> str:
+    """Return an entry's text, adding the domain unless the text already names the company."""
+    if is_routine(item.event):
+        template = _("{} by {}") if item.event.domain.advertiser_id else _("{} for {}")
+        return template.format(replace(entry, rest=""), entry.place) + entry.rest
+    names_domain = entry.is_sentence or item.line.subject == item.event.title
+    return str(entry) if names_domain else f"{entry} ({entry.place})"
+
+
+def _supporting_text(item: NotificationItem) -> str:
+    """Return the line below a sentence: quoted ad text, related events, ad count and domain."""
+    event, line = item.event, item.line
+    folded = "" if event.move else line.folded_label
+    domain = "" if event.title in line.sentence else isolate_bidi(event.title)
+    parts = line.evidence, folded, count_move_ads(event) if line.note else "", domain
+    return " · ".join(filter(None, parts)) if line.is_sentence else ""
+
+
+def _lead_links(
+    lead: NotificationItem, items: Sequence[NotificationItem]
+) -> tuple[NoticeLink, ...]:
+    """Return the links below the opening sentence: to its ads, and to any review that it needs."""
+    event = lead.event
+    if isinstance(event.finding, BrandNews):
+        if event.finding.rival:
+            return (NoticeLink(_("See the ad"), event.finding.path),)
+        same_domain = [item.event.finding for item in items if item.event.domain == event.domain]
+        unreviewed = (
+            finding
+            for finding in same_domain
+            if isinstance(finding, BrandNews)
+            and finding.review is Review.UNKNOWN
+            and not finding.rival
+        )
+        return (
+            NoticeLink(_("Review the findings"), _findings_path(next(unreviewed, event.finding))),
+        )
+    entry = _entry(lead)
+    if lead.line.advertiser_id and event.ads:
+        label = _("See the {}").format(count_ads(event.ads + event.later_ads))
+    elif event.act:
+        label = _("See the ads")
+    elif event.shown and not is_routine(event) and not is_price_feed(event):
+        label = _("See the ad")
+    else:
+        label = _("See the advertiser") if event.domain.advertiser_id else _("See the domain")
+    findings = (part.finding for part in event.parts if isinstance(part.finding, BrandNews))
+    reviews = (
+        NoticeLink(_("Review the findings"), _findings_path(finding)) for finding in findings
+    )
+    return (NoticeLink(label, entry.path), *filter(None, [entry.action]), *reviews)
+
+
+def _sections(
+    items: Sequence[NotificationItem], leads: Sequence[NotificationItem]
+) -> tuple[NoticeSection, ...]:
+    """Group the items into a section per domain list, ordered by each list's top item."""
+    lists: dict[str, list[tuple[int, NotificationItem]]] = {}
+    for rank, item in enumerate(items):
+        lists.setdefault(item.list_name, []).append((rank, item))
+    unlisted = _("Not in a list") if len(lists) > 1 else _("What is new")
+    sections = []
+    for name, ranked_items in lists.items():
+        news, shared = [], dict[str, SharedRow]()
+        for rank, item in ranked_items:
+            is_lead = any(item is lead for lead in leads)
+            if (label := item.shared_label) and not is_lead:
+                row = shared.get(label, SharedRow(label, (), rank))
+                shared[label] = replace(row, links=(*row.links, _shared_link(item)))
+            else:
+                news.append(replace(_entry(item), rank=rank, is_lead=is_lead))
+        sections.append(
+            NoticeSection(isolate_bidi(name) or unlisted, tuple(news), tuple(shared.values()))
+        )
+    return tuple(sections)
+
+
+def _shared_link(item: NotificationItem) -> NoticeLink:
+    event, domain = item.event, isolate_bidi(item.event.title)
+    if item.is_standing:
+        return NoticeLink(f"{isolate_bidi(event.advertiser)} ({domain})", item.line.path)
+    return NoticeLink(f"{domain} +{number(event.ads)}{item.line.rest}", item.line.path)
+
+
+def _entry(item: NotificationItem) -> NoticeEntry:
+    """Convert an item to its stored entry, with a review link if its advertiser is unclassified.
+
+    The text has three parts: `line.event` ("Oak launched"), `line.subject` ("25 ads") and
+    `line.rest` (" on 15 May"). If the subject replaced older text (`line.was`), it becomes a diff.
+    """
+    event, line = item.event, item.line
+    subject, suffix, path, action = line.subject, line.rest, line.path or path_of(event), None
+    if isinstance(finding := event.finding, BrandNews):
+        subject, suffix, path = _defang(subject), f" {finding.claim}", _findings_path(finding)
+        suffix += f": “{isolate_bidi(_defang(finding.quote.text))}”" if finding.quote else ""
+    elif event.kind is Kind.ADVERTISER_ACTIVE and event.verdict is None and not item.is_rival:
+        verdicts = f"{path_of(event)}/verdicts/{event.advertiser_id}"
+        action = (
+            None if event.domain.advertiser_id else NoticeLink(_("Whose account is it?"), verdicts)
+        )
+    unchanged = [DiffSegment(subject, was=True, now=True)] if subject else []
+    return NoticeEntry(
+        line.event,
+        tuple(diff_words(line.was, subject) if line.was else unchanged),
+        suffix + (DOUBT_MARK if line.is_doubted else ""),
+        is_sentence=line.is_sentence,
+        evidence=_supporting_text(item),
+        label=line.label,
+        path=path,
+        place=isolate_bidi(event.title),
+        action=action,
+        is_warning=line.is_warning,
+    )
+
+
+def _findings_path(news: BrandNews) -> str:
+    return news.path if news.rival else f"/brands/{news.domain.name}?review={news.review}"
+
+
+def _defang(text: str) -> str:
+    """Turn `oak.example` into `oak[.]example`, so mail and chat apps do not link or fetch it."""
+    return re.sub(r"(?<=\w)\.(?=[^\W\d]{2})", "[.]", text)
+
+
+def _lead_ad(lead: NotificationItem) -> AdText | None:
+    """Return an example ad to show below the lead, or None if the lead already quotes the ads."""
+    event = lead.event
+    if event.move or quoted_launch_move(event) or lead.line.evidence:
+        return None
+    return None if event.finding and event.finding.quotation else _quoted_ad(event)
+
+
+def _quoted_ad(event: Event) -> AdText | None:
+    """Return an ad that illustrates the event, or None if no ad has suitable text."""
+    if isinstance(finding := event.finding, BrandNews):
+        if finding.quote is None:
+            return None
+        return AdText(
+            place=_("Read from a picture")
+            if finding.quote.from_picture
+            else _defang(finding.label),
+            headline=_defang(finding.quote.text),
+            description="",
+            path=f"/ads/{finding.target.name}/{finding.quote.creative_id}",
+        )
+    quotable = (ad for ad in event.shown if ad.content.words.headline and not is_routine(event))
+    quotable = (ad for ad in quotable if still_shows(event, ad))
+    return next(map(_ad_text, quotable), None)
+
+
+def _ad_text(stored: StoredAd) -> AdText:
+    words, page = stored.content.words, landing_page(stored) or ""
+    domain = stored.leads_to.unicode if stored.leads_to else ""
+    return AdText(
+        place=f"{domain}{page}" if page.startswith("/") else page or domain,
+        headline=_KEYWORD_PATTERN.sub(r"\1", sanitise_text(words.headline, MAX_AD_TEXT_LENGTH)),
+        description=sanitise_text(words.description, MAX_AD_TEXT_LENGTH),
+        path=f"/ads/{stored.ad.advertiser_id}/{stored.ad.creative_id}",
+    )

@@ -1,0 +1,155 @@
+"""Write a notification's sentences about the status of the user's watches, for `finding`.
+
+A *watch* has a domain's ads checked regularly, which may cost paid searches. The table
+`watch_notices` records when checks stop, slow down, resume or become more expensive, and when a
+large domain's first check is postponed or needs the user's consent. Each row is reported once.
+"""
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from functools import partial
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.catalogue.titles import read_titles
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.formatting import _, isolate_bidi, number, plural
+from ppcfetch.notifications.notice import MAX_NAMES
+from ppcfetch.notifications.scope import covers_brand
+from ppcfetch.watches.budget.consent import FirstCheck, describe_searches, read_first_checks
+from ppcfetch.watches.budget.watch_cost import describe_growth
+from ppcfetch.watches.lateness.late_reasons import explain_late
+from ppcfetch.watches.lateness.lateness import WatchConcern, WatchNotice
+
+# The notices after `told_notice`, the serial number of the last one reported. Cost increases and
+# resolved problems that predate the subscription are skipped.
+_SELECT_UNREPORTED = text(f"""
+SELECT domain, kind, payer, since, position, coalesce(reason, '') AS reason, chosen_interval
+FROM subscriptions JOIN watch_notices USING (user_id)
+WHERE id = :id AND position > told_notice AND (kind <> 'cost' OR since > created_at)
+    AND (ended_at < created_at) IS NOT true AND {covers_brand("domain")}
+ORDER BY since, domain
+""")  # noqa: S608 -- our own text
+
+_SELECT_IS_COVERED = text(f"""
+SELECT {covers_brand("CAST(:domain AS text)")} FROM subscriptions WHERE id = :id
+""")  # noqa: S608 -- our own text
+
+
+@dataclass(frozen=True, slots=True)
+class WatchNotes:
+    """The unreported status changes of a subscription's watches."""
+
+    sentences: Sequence[str] = ()
+    subject: str = ""
+    """The subject line to use if the notification has no other news."""
+    late: Collection[DomainName] = ()
+    position: int = 0
+    """The serial number of the last `watch_notices` row that the sentences cover."""
+    partly_read: Collection[DomainName] = ()
+    """The domains whose first check waits for the user's consent or for available searches."""
+    is_warning: bool = False
+    """Whether a watch is overdue, rather than merely moved to a longer interval."""
+
+
+def read_watch_notes(connection: Connection, subscription_id: int, user_id: int) -> WatchNotes:
+    """Return the sentences for a subscription's next notification, the most serious first."""
+    rows = connection.execute(_SELECT_UNREPORTED, {"id": subscription_id}).all()
+    if not rows:
+        return WatchNotes()
+    notices = [
+        WatchNotice(
+            DomainName(row.domain),
+            WatchConcern(row.kind),
+            row.payer,
+            row.since,
+            row.reason,
+            row.chosen_interval,
+        )
+        for row in rows
+    ]
+    # Describe late watches, one sentence per cause. "Stopped" overrides "slowed" for a domain.
+    late = {notice.domain: notice for notice in notices if notice.kind is WatchConcern.SLOWED}
+    late |= {notice.domain: notice for notice in notices if notice.kind is WatchConcern.STOPPED}
+    resumed = [notice for notice in notices if notice.kind is WatchConcern.RESUMED]
+    is_covered = partial(_is_covered, connection, subscription_id)
+    delays = explain_late(connection, user_id, [*late.values(), *resumed], is_covered)
+    sentences = [
+        f"{lag.opening} {', '.join(map(isolate_bidi, lag.titles.values()))}{lag.more}. {lag.reason}"
+        for lag in delays
+    ]
+    cost_note = describe_growth(
+        connection, [notice.domain for notice in notices if notice.kind is WatchConcern.COST]
+    )
+    postponed = [notice.domain for notice in notices if notice.kind is WatchConcern.POSTPONED]
+    # Keep only first checks: some stored notices are about postponed monthly checks.
+    postponed = [check.domain for check in read_first_checks(connection, postponed)]
+    # Each later assignment overrides the subject with a more important topic.
+    subject = _("Watching has become dearer") if cost_note else _("A full check is postponed")
+    need_consent = read_first_checks(
+        connection, [notice.domain for notice in notices if notice.kind is WatchConcern.ASKING]
+    )
+    subject = _("Checks have resumed") if resumed else subject
+    subject = _("A large domain needs your agreement") if need_consent else subject
+    slowed = sum(lag.count for lag in delays if lag.interval)
+    if overdue := len(late) - slowed:
+        subject = plural(
+            overdue, "{} watch is not checked on time", "{} watches are not checked on time"
+        )
+    elif slowed:
+        subject = plural(slowed, "{} watch has a new interval", "{} watches have a new interval")
+    # ASKING requests the user's consent. It has a `reason` if a check that was agreed has failed.
+    failed = [notice for notice in notices if notice.kind is WatchConcern.ASKING and notice.reason]
+    sentences += [
+        f"{_join_titles(connection, [notice.domain])}: {notice.reason}"
+        for notice in failed[:MAX_NAMES]
+    ]
+    sentences += filter(
+        None,
+        (
+            _describe_consent(connection, need_consent),
+            cost_note,
+            _describe_postponed(connection, postponed),
+        ),
+    )
+    position = max(row.position for row in rows)
+    partly_read = [*(check.domain for check in need_consent), *postponed]
+    return WatchNotes(sentences, subject, late, position, partly_read, is_warning=overdue > 0)
+
+
+def _is_covered(connection: Connection, subscription_id: int, domain: DomainName) -> bool:
+    """Return whether a domain may be named. A list's notifications may go to an outside client."""
+    return bool(
+        connection.scalar(_SELECT_IS_COVERED, {"id": subscription_id, "domain": domain.name})
+    )
+
+
+def _describe_consent(connection: Connection, checks: Sequence[FirstCheck]) -> str:
+    if not checks:
+        return ""
+    template = _(
+        "Only the newest ads of {} are checked. Reading all costs {}. Until you agree in your"
+        " inbox, each check reads 100 ads for one search, and you get no chart, offers or"
+        " takedowns."
+    )
+    return template.format(
+        _join_titles(connection, [check.domain for check in checks]), describe_searches(checks)
+    )
+
+
+def _describe_postponed(connection: Connection, domains: Sequence[DomainName]) -> str:
+    if not domains:
+        return ""
+    template = _(
+        "The full check of {} is postponed: it does not fit the watcher’s share or allowance."
+        " Until it has been read whole, it has no chart, offers or takedowns. You can start the"
+        " full check on its page."
+    )
+    return template.format(_join_titles(connection, domains))
+
+
+def _join_titles(connection: Connection, domains: Sequence[DomainName]) -> str:
+    names = ", ".join(map(isolate_bidi, read_titles(connection, domains[:MAX_NAMES]).values()))
+    if more := len(domains[MAX_NAMES:]):
+        names += _(" and {} more").format(number(more))
+    return names

@@ -1,0 +1,228 @@
+"""Build the structured JSON that webhooks receive alongside a notification's text.
+
+There is one object per domain with news, and one per result of a brand alert. Most arrays are cut
+to `MAX_NAMES` entries: 13 new *wordings* (distinct ad texts) give ten `new_wordings` and
+`"more_wordings": 3`. A *move* is a change to a phrase or offer, such as a price cut.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
+
+from sqlalchemy import Connection
+
+from ppcfetch.brand_alerts.news import BrandNews
+from ppcfetch.catalogue.payers import PayingAdvertiser
+from ppcfetch.catalogue.wordings import SameAds
+from ppcfetch.days import RECORDS_BEGIN
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.events.kinds import MAX_AD_IDS
+from ppcfetch.formatting import sanitise_text
+from ppcfetch.lists.strangers import read_advertisers_by_key
+from ppcfetch.news.event import Event
+from ppcfetch.news.grouping.act_rows import is_third_party_act
+from ppcfetch.news.grouping.ranking import group_events, is_warning, rank
+from ppcfetch.news.queries.selection import with_details
+from ppcfetch.news.sentences.act_words import act_data
+from ppcfetch.news.sentences.descriptions import describe, quote
+from ppcfetch.news_kinds import NEWS, Kind, MoveKind
+from ppcfetch.notifications.layout import introduction_event
+from ppcfetch.notifications.notice import MAX_NAMES
+from ppcfetch.watches.news import DomainStatus
+
+_WORDINGS_FIELD = "new_wordings"
+_CUSTOM_FIELDS = frozenset(
+    {_WORDINGS_FIELD, "new_ads", "new_advertisers", "lost_ads", "gone_quiet"}
+)
+"""The fields that `_domain_data` builds. Other event fields are arrays of `_event_data` objects."""
+_ADVERTISER_KINDS = frozenset({Kind.ADVERTISER_ACTIVE, Kind.ADVERTISER_QUIET})
+
+
+def read_domains_data(
+    connection: Connection,
+    statuses: Sequence[DomainStatus],
+    events: Iterable[Event],
+    viewer: int,
+    *,
+    standing: Mapping[DomainName, Sequence[PayingAdvertiser]],
+) -> tuple[Mapping[str, Any], ...]:
+    """Return a JSON object for each domain in `statuses`, built from its unmerged events.
+
+    `viewer` is the subscriber's user ID. `standing` has the existing advertisers to introduce for
+    domains that are new to the subscription.
+    """
+    domains = {status.domain for status in statuses}
+    ranked = rank(event for event in events if event.domain in domains)
+    advertiser_keys = {
+        (event.domain.name, event.advertiser_id)
+        for event in ranked
+        if event.advertiser_id and (event.kind in _ADVERTISER_KINDS or is_warning(event))
+    }
+    advertisers = {
+        (domain, advertiser.advertiser_id): advertiser
+        for domain, advertiser in read_advertisers_by_key(
+            connection, list(advertiser_keys), viewer, with_quiet=True
+        )
+    }
+    wordings, by_domain = (
+        _read_wordings(connection, ranked),
+        group_events(ranked, lambda event: event.domain),
+    )
+    event_fields = _read_event_fields(connection, ranked, domains)
+    return tuple(
+        {
+            **_domain_data(
+                status,
+                by_domain.get(status.domain, ()),
+                advertisers,
+                wordings.get(status.domain.name, ()),
+                standing=standing.get(status.domain, ()),
+            ),
+            **event_fields[status.domain],
+        }
+        for status in statuses
+    )
+
+
+def _domain_data(
+    status: DomainStatus,
+    events: Sequence[Event],
+    accounts: Mapping[tuple[DomainName, str], PayingAdvertiser],
+    wordings: Sequence[Mapping[str, Any]],
+    *,
+    standing: Sequence[PayingAdvertiser],
+) -> Mapping[str, Any]:
+    """Return a domain's counts, advertisers and wordings. `accounts` is keyed by (domain, ID)."""
+
+    def of_kind(kind: Kind) -> Sequence[Event]:
+        return [event for event in events if event.kind is kind]
+
+    def advertisers(selected: Iterable[Event]) -> list[dict[str, Any]]:
+        keys = dict.fromkeys((event.domain, event.advertiser_id or "") for event in selected)
+        return advertisers_data([accounts[key] for key in keys if key in accounts])
+
+    arrivals = {event.advertiser_id: event for event in of_kind(Kind.ADVERTISER_ACTIVE)}
+    other_new_ads = (
+        event for event in of_kind(Kind.NEW_ADS) if event.advertiser_id not in arrivals
+    )
+    introduced = (introduction_event(status.domain, account, RECORDS_BEGIN) for account in standing)
+    return {
+        "domain": status.domain.name,
+        "advertiser_id": status.domain.advertiser_id,
+        "is_warning": any(map(is_warning, (*events, *introduced))),
+        "checked_at": status.checked_at and status.checked_at.isoformat(),
+        "new_ads": sum(event.new_ads for event in events),
+        "running_ads": status.running_ads,
+        "active_ads": status.active,
+        **status.extent.fields,
+        "new_advertisers": advertisers(arrivals.values()),
+        "new_wordings": wordings[:MAX_NAMES],
+        "more_wordings": len(wordings[MAX_NAMES:]),
+        "returned": [key for key, event in arrivals.items() if event.away_since],
+        "others_with_new_ads": advertisers(filter(is_warning, other_new_ads)),
+        "lost_ads": max((event.ads for event in of_kind(Kind.TAKEN_DOWN)), default=0),
+        "read_ads": next((event.read_ads for event in events if event.read_ads is not None), None),
+        "standing": advertisers_data(standing[:MAX_NAMES]),
+        "more_standing": len(standing[MAX_NAMES:]),
+        "gone_quiet": advertisers(of_kind(Kind.ADVERTISER_QUIET)),
+        "unreadable_since": status.failing_since and status.failing_since.isoformat(),
+    }
+
+
+def _read_event_fields(
+    connection: Connection, events: Sequence[Event], domains: Iterable[DomainName]
+) -> Mapping[DomainName, Mapping[str, Any]]:
+    """Return each domain's generic event arrays, with their `more_*` counts."""
+    # `NEWS` assigns each kind of event to a JSON field; `event.row` is the event's entry there.
+    fields = sorted({row.webhook_field for row in NEWS.values()} - _CUSTOM_FIELDS - {""})
+    grouped = group_events(events, lambda event: (event.domain, event.row.webhook_field))
+    by_field = {
+        (domain, field): grouped.get((domain, field), []) for domain in domains for field in fields
+    }
+    included = [event for matches in by_field.values() for event in matches[:MAX_NAMES]]
+    # Load all details in one batch. The loop below consumes them in the same order.
+    detailed = iter(with_details(connection, included))
+    result: dict[DomainName, dict[str, Any]] = defaultdict(dict)
+    for (domain, field), matches in by_field.items():
+        result[domain][field] = [_event_data(next(detailed)) for _ in matches[:MAX_NAMES]]
+        result[domain][f"more_{field}"] = len(matches[MAX_NAMES:])
+    return result
+
+
+def _event_data(event: Event) -> Mapping[str, Any]:
+    return {
+        **(act_data(event, event.act) if event.act else {}),
+        **({"paid_by": event.advertiser_id} if is_third_party_act(event) else {}),
+        "day": event.day.isoformat(),
+        "ads": event.ads,
+        "text": event.phrase or quote(next(iter(event.shown), None)) or None,
+        "move": event.move and event.move.kind.value,
+        "sentence": str(describe(event)),
+    }
+
+
+def _read_wordings(
+    connection: Connection, events: Sequence[Event]
+) -> Mapping[str, Sequence[Mapping[str, Any]]]:
+    """Return the new and changed wordings of each domain, with what they have replaced."""
+    detailed = with_details(
+        connection,
+        [event for event in events if event.row.webhook_field == _WORDINGS_FIELD],
+        MAX_AD_IDS,
+    )
+    by_domain = group_events(
+        (event for event in detailed if event.shown), lambda event: event.domain.name
+    )
+    return {
+        name: [
+            {
+                # `shown` has the event's example ads, and `face` is the one that represents them.
+                "text": event.phrase or quote(SameAds(tuple(event.shown)).face),
+                "replaces": _replaced_text(event),
+                "ads": len(event.shown),
+                "move": event.move and event.move.kind.value,
+                "sentence": str(describe(event)),
+            }
+            for event in domain_events
+        ]
+        for name, domain_events in by_domain.items()
+    }
+
+
+def _replaced_text(event: Event) -> str | None:
+    """Return the ad text before a change, or None if there is none or it is still advertised."""
+    if event.move and event.move.kind is MoveKind.ALSO_ADVERTISED:
+        return None
+    return event.old_phrase or quote(event.old) or None
+
+
+def finding_data(news: BrandNews) -> Mapping[str, Any]:
+    """Return the JSON object for an advertiser or domain that a brand alert has found."""
+    advertiser = news.target.advertiser_id
+    return {
+        "brand": news.domain.name,
+        "advertiser_id": advertiser,
+        "domain": None if advertiser else news.target.name,
+        "is_warning": True,
+        "name": news.name,
+        "review": news.review.value,
+        "word": news.word,
+        "ads": news.ads,
+        "new_ads": news.new_ads,
+        "creative_id": news.quote and news.quote.creative_id,
+        "quote": news.quote and news.quote.text,
+        **({"rival": news.rival.name} if news.rival else {}),
+    }
+
+
+def advertisers_data(found: Sequence[PayingAdvertiser]) -> list[dict[str, Any]]:
+    """Return a JSON object per advertiser. `account` is its relation to the domain's owner."""
+    return [
+        {
+            "id": advertiser.advertiser_id,
+            "name": sanitise_text(advertiser.name) or None,
+            "account": advertiser.verdict or "unknown",
+            "active_ads": advertiser.figures.active,
+        }
+        for advertiser in found
+    ]

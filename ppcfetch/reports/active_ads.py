@@ -1,0 +1,65 @@
+"""Count each domain's active ads at the end of a period, for list overviews and client reports.
+
+An ad is active on a day if it was shown within the 30 days up to that day.
+"""
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from datetime import date
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.catalogue.figures import AsOf
+from ppcfetch.days import ACTIVE_PERIOD, archive_day
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.news.queries.takedowns import read_removal_days
+from ppcfetch.reports.period import ReportPeriod
+
+_SELECT_CHECKED_DOMAINS = text("""
+SELECT domain, checked_at FROM domains
+WHERE domain = ANY(CAST(:domains AS text[])) AND checked_at >= :start
+""")
+
+_SELECT_DAILY_COUNTS = text("""
+SELECT asked.domain, counted.*
+FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+CROSS JOIN LATERAL (
+    SELECT day, CAST(sum(started) AS bigint) AS started, CAST(sum(ended) AS bigint) AS ended
+    FROM ad_days WHERE domain = asked.domain AND advertiser_id = '' AND day > :after GROUP BY day
+) counted
+""")
+
+
+def count_active_ads(
+    connection: Connection, domains: Sequence[DomainName], period: ReportPeriod
+) -> Mapping[DomainName, int]:
+    """Return each domain's active ads at the end of a period, or at its last check before that.
+
+    Domains that have not been checked since the period began are left out.
+    """
+    names = [domain.name for domain in domains]
+    rows = connection.execute(_SELECT_CHECKED_DOMAINS, {"domains": names, "start": period.start})
+    last_days = {row.domain: min(archive_day(row.checked_at), period.last) for row in rows}
+    days = defaultdict(list)
+    daily_rows = connection.execute(
+        _SELECT_DAILY_COUNTS, {"domains": list(last_days), "after": period.first - ACTIVE_PERIOD}
+    )
+    for domain, day, started, ended in daily_rows:
+        days[domain].append((day, started, ended))
+    removed = read_removal_days(connection, last_days)
+    return {
+        DomainName(name): _active_on(last, days[name], removed.get(name, date.max))
+        for name, last in last_days.items()
+    }
+
+
+def _active_on(day: date, days: Sequence[tuple[date, int, int]], taken_down: date) -> int:
+    """Count like `RECENT_COUNTS_SQL`: ads last shown after the cutoff, minus ads begun after `day`.
+
+    Each entry of `days` is (date, ads first shown, ads last shown).
+    """
+    cutoff = AsOf(day, day, taken_down if taken_down <= day else None).quiet
+    active = 0
+    for when, started, ended in days:
+        active += (ended if when > cutoff else 0) - (started if when > day else 0)
+    return active

@@ -1,0 +1,127 @@
+"""Store what a user last entered in the report form for each client, to prefill the form.
+
+`web.reports` uses `ReportChoices`, which mostly wraps `saved_form` in transactions. Choices (title,
+sender, rivals) apply to all reports to a client, and a draft to one period. Presets (rivals'
+display names and pinned offers) belong to the domain list, and all its editors share them.
+"""
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+
+import msgspec
+from sqlalchemy import Engine, text
+
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.followed import listed_domains_sql
+from ppcfetch.formatting import sanitise_text
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.reports.drafts import ReportDraft
+from ppcfetch.reports.edits import Edits, without_hidden_names
+from ppcfetch.reports.saved_form import (
+    FormEdit,
+    FormKey,
+    SavedForm,
+    read_form,
+    read_presets,
+    save_form,
+)
+from ppcfetch.verdicts.names import Likeness, brand_name, likeness
+
+# One row per client: the user's choices and most recently edited draft.
+_SELECT_CHOICES = text(f"""
+SELECT client, client_name, title, sender, unticked, ARRAY(
+    SELECT domain FROM ({listed_domains_sql(":user")}) listed
+    WHERE list_id = :list AND domain = ANY(rivals) ORDER BY domain
+) AS rivals, (
+    SELECT draft FROM report_drafts
+    WHERE user_id = :user AND list_id = :list AND client = chosen.client
+    ORDER BY edited_at DESC LIMIT 1
+) AS draft
+FROM report_choices chosen WHERE user_id = :user AND list_id = :list ORDER BY chosen_at DESC
+""")
+
+_SELECT_LATEST_SENDER = text("""
+SELECT sender FROM report_choices WHERE user_id = :user ORDER BY chosen_at DESC LIMIT 1
+""")
+
+_SELECT_BUSINESS_NAMES = text("""
+SELECT business FROM (
+    SELECT business FROM ad_content WHERE domain = :domain AND business IS NOT NULL LIMIT 200
+) some_ads
+GROUP BY business ORDER BY count(*) DESC, business
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class Choices:
+    """A user's lasting report settings for one client, and the most recently edited draft."""
+
+    client: DomainName
+    rivals: Sequence[DomainName]
+    """The selected rivals that are still in the list."""
+    title: str
+    sender: str
+    unticked: Collection[str]
+    """The keys of the brand findings, news rows and saved ads that the user has left out."""
+    client_name: str = ""
+    draft: ReportDraft | None = None
+
+
+class ReportChoices:
+    """The store of report form settings. Raises: DatabaseUnavailable from every method."""
+
+    def __init__(self, engine: Engine) -> None:
+        self._engine = engine
+
+    def of_list(self, list_id: int, user_id: int) -> Sequence[Choices]:
+        """Return a user's choices for each client of a list, the latest first."""
+        with translate_db_errors(), self._engine.connect() as connection:
+            rows = connection.execute(_SELECT_CHOICES, {"list": list_id, "user": user_id}).all()
+        return [
+            Choices(
+                DomainName(row.client),
+                [DomainName(name) for name in row.rivals],
+                row.title,
+                row.sender,
+                frozenset(row.unticked),
+                row.client_name,
+                row.draft and msgspec.convert(row.draft, ReportDraft),
+            )
+            for row in rows
+        ]
+
+    def latest_sender(self, user_id: int) -> str:
+        """Return the sender of a user's latest report to any client."""
+        with translate_db_errors(), self._engine.connect() as connection:
+            return connection.scalar(_SELECT_LATEST_SENDER, {"user": user_id}) or ""
+
+    def suggest_name(self, client: DomainName) -> str:
+        """Return a business name from the client's ads that matches its domain, if there is one."""
+        with translate_db_errors(), self._engine.connect() as connection:
+            names = connection.scalars(_SELECT_BUSINESS_NAMES, {"domain": client.name}).all()
+        name = next(
+            (sanitise_text(name) for name in names if likeness(name, client) is Likeness.SAME), ""
+        )
+        return name and (brand_name(name, client) or name)
+
+    def read_form(self, key: FormKey) -> SavedForm:
+        """Return the saved state of a report form."""
+        with translate_db_errors(), self._engine.connect() as connection:
+            return read_form(connection, key)
+
+    def save_form(self, key: FormKey, edit: FormEdit) -> None:
+        """Save the changes of one form submission. Raises: NotAllowedNow."""
+        with translate_db_errors(), self._engine.begin() as connection:
+            save_form(connection, key, edit)
+
+    def presets(self, list_id: int, user_id: int) -> Edits:
+        """Return a list's display names and pinned offers, if the user may edit the list."""
+        with translate_db_errors(), self._engine.connect() as connection:
+            return read_presets(connection, list_id, user_id)
+
+    def without_hidden_names(self, list_id: int, edits: Edits) -> Edits:
+        """Redact hidden advertiser names from the author's edits, as a shared link does."""
+        if not (edits.names or edits.wordings):
+            return edits
+        with translate_db_errors(), self._engine.connect() as connection:
+            return without_hidden_names(connection, list_id, edits)

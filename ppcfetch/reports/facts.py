@@ -1,0 +1,266 @@
+"""Read a domain's basic figures ("facts") for a period: running ads, chart markers, sample ads.
+
+List pages, the inbox and client reports show these even for a domain without news. An act is a
+launch, stop or similar change in the number of ads (see `ppcfetch.ad_volume`). `viewer` is the ID
+of the user whose verdicts apply, which say whether an advertiser belongs to a domain's owner.
+"""
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import date, timedelta
+from functools import cached_property
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.ad_volume.busiest import read_busiest
+from ppcfetch.ad_volume.comparison import (
+    Comparison,
+    baseline_for,
+    baseline_period,
+    compare,
+    rounded,
+)
+from ppcfetch.ad_volume.levels import Activity
+from ppcfetch.ad_volume.store import read_activity, read_each_activity
+from ppcfetch.ad_volume.thresholds import HORIZON
+from ppcfetch.catalogue.extent import Extent, read_extents
+from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.events.kinds import ACT_KINDS
+from ppcfetch.lists.roles import Roles
+from ppcfetch.news.event import Event
+from ppcfetch.news.grouping.ranking import group_events, is_minor
+from ppcfetch.news.queries.selection import (
+    EventFilter,
+    read_events,
+    with_details,
+)
+from ppcfetch.news.queries.takedowns import read_takedowns
+from ppcfetch.reports.cards import choose_cards, has_visible_content, read_candidates
+from ppcfetch.reports.period import ReportPeriod
+
+_PAGE_SIZE = 10
+
+_SELECT_RUNNING_ADS = text("""
+SELECT domain, running_ads FROM domain_activity WHERE domain = ANY(CAST(:domains AS text[]))
+""")
+
+
+@dataclass(frozen=True)
+class Facts:
+    """A domain's running ads in a period."""
+
+    activity: Activity
+    period: ReportPeriod
+    acts: Sequence[Event] = ()
+    """Its launches, cutbacks, stops and returns in the year up to the period's end."""
+    is_taken_down: bool = False
+    ads: Sequence[StoredAd] = ()
+    """Its newest distinct ads, if `with_newest_ads` has added them."""
+    is_over: bool = False
+    """Whether the period has ended for the reader. If so, pages show its average ad count."""
+    payers: Mapping[str, str] = field(default_factory=dict, hash=False)
+    """The names to print beside `ads`, by advertiser ID."""
+    longest_id: str = ""
+    """The creative ID of its longest-running ad, which only a report looks for."""
+    unread_ads: Sequence[StoredAd] = ()
+    """The newest or longest-running ads for a report, if only their format and dates are known."""
+    extent: Extent = Extent()  # noqa: RUF009 - frozen
+    """Why the counts are minimums, if checks have missed ads."""
+
+    @cached_property
+    def numbers(self) -> Comparison:
+        """The ad counts of this period and the previous one. Bars and sorting use the former."""
+        return compare(self.activity, self.period.first, self.period.last, is_over=self.is_over)
+
+    @property
+    def day(self) -> date:
+        """The day of `running_ads`: the period's end, or the last check if that was earlier."""
+        return min(self.period.last, self.activity.checked_on)
+
+    @property
+    def running_ads(self) -> int | None:
+        """The ad count on `day`; None if the archive has expired or removed that day's ads."""
+        return self.activity.running_on(self.day)
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether the domain is known to have run no ads on `day`."""
+        return self.running_ads == 0 and not self.activity.completeness.is_lower_bound
+
+    @property
+    def dates_as_of(self) -> date:
+        """The day up to which an ad's last-shown date says whether the ad still ran."""
+        return min(self.day, self.activity.completeness.last_known_day)
+
+    @property
+    def is_outdated(self) -> bool:
+        """Whether the last check is too old to say anything about the period."""
+        return self.numbers.is_outdated
+
+
+@dataclass(frozen=True, slots=True)
+class _FactsPage:
+    """One page of a list's domains: clients first, then the rivals with the most running ads."""
+
+    domains: Sequence[DomainName]
+    facts: Mapping[DomainName, Facts]
+    page: int
+    pages: int
+    most: float
+    """The highest ad count on any page, so that the bars of all pages share one scale."""
+
+
+def read_facts_page(
+    connection: Connection,
+    roles: Roles,
+    period: ReportPeriod,
+    viewer: int,
+    *,
+    page: int,
+    is_over: bool = False,
+) -> _FactsPage:
+    """Return one page of a list's facts. A page number out of range is clamped."""
+    listed = [*roles.clients, *roles.rivals]
+    ad_counts = _read_ad_counts(connection, listed, period, is_over=is_over)
+    ranked = [
+        *roles.clients,
+        *sorted(roles.rivals, key=lambda rival: -ad_counts.get(rival.name, 0)),
+    ]
+    pages = max(1, -(-len(ranked) // _PAGE_SIZE))
+    page = min(max(1, page), pages)
+    domains = ranked[(page - 1) * _PAGE_SIZE : page * _PAGE_SIZE]
+    facts = read_facts(connection, domains, period, viewer, is_over=is_over)
+    facts = with_newest_ads(connection, facts, domains, viewer, clients=roles.clients)
+    return _FactsPage(domains, facts, page, pages, max(ad_counts.values(), default=0))
+
+
+def read_facts_of_busiest(
+    connection: Connection,
+    domains: Sequence[str],
+    period: ReportPeriod,
+    viewer: int | None,
+    *,
+    most: int,
+) -> Mapping[DomainName, Facts]:
+    """Return the facts and newest ads of the domains with the most running ads, in that order."""
+    busiest = read_busiest(connection, domains, period.last, most)
+    facts = read_facts(connection, busiest, period, viewer) if busiest else {}
+    return with_newest_ads(connection, facts, busiest, viewer)
+
+
+def _read_ad_counts(
+    connection: Connection, domains: Sequence[DomainName], period: ReportPeriod, *, is_over: bool
+) -> Mapping[str, float]:
+    """Return each domain's ad count. Only a past period needs the whole year's daily series."""
+    if not is_over:
+        return dict(
+            connection.execute(_SELECT_RUNNING_ADS, {"domains": list(map(str, domains))}).all()
+        )
+    return {
+        domain: compare(activity, period.first, period.last, is_over=True).ads or 0
+        for domain, activity in read_each_activity(connection, domains)
+    }
+
+
+def read_averages(
+    connection: Connection, domains: Sequence[DomainName], period: ReportPeriod, *, is_over: bool
+) -> Mapping[str, Sequence[int | None]]:
+    """Return each counted domain's rounded average of a period, and of the period before."""
+    earlier, averages = baseline_period(period.first, period.last, is_over=is_over), {}
+    for domain, activity in read_each_activity(connection, domains):
+        average = activity.average(period.first, period.last)
+        is_comparable = activity.completeness.covers(*earlier)
+        before = baseline_for(activity, earlier, average or 0) if is_comparable else None
+        averages[domain] = [None if ads is None else rounded(ads) for ads in (average, before)]
+    return averages
+
+
+def read_facts(
+    connection: Connection,
+    domains: Sequence[DomainName],
+    period: ReportPeriod,
+    viewer: int | None,
+    *,
+    is_over: bool = False,
+) -> Mapping[DomainName, Facts]:
+    """Return the facts of those domains whose ads have been counted, in the given order."""
+    activity = read_activity(connection, domains)
+    with_gap = [name for name, counts in activity.items() if counts.completeness.is_lower_bound]
+    extents = read_extents(connection, list(map(DomainName, with_gap)))
+    acts = group_events(
+        read_chart_events(connection, domains, period.last, viewer), lambda act: act.domain
+    )
+    taken_down = {
+        event.domain for event in read_takedowns(connection, domains) if event.day <= period.last
+    }
+    return {
+        domain: Facts(
+            activity[domain.name],
+            period,
+            acts.get(domain, ()),
+            domain in taken_down,
+            is_over=is_over,
+            extent=extents.get(domain, Extent()),
+        )
+        for domain in domains
+        if domain.name in activity
+    }
+
+
+def read_chart_events(
+    connection: Connection, domains: Sequence[DomainName], last: date, viewer: int | None
+) -> Sequence[Event]:
+    """Return the major acts in the year up to `last`, which charts show as markers."""
+    span = EventFilter(first_day=last - timedelta(days=HORIZON), last_day=last)
+    events = read_events(connection, domains, span, viewer, kinds=ACT_KINDS)
+    acts = [event for event in events if not is_minor(event)]
+    return acts and with_details(connection, acts, ads=0)
+
+
+def with_newest_ads(  # noqa: PLR0913 - options with defaults
+    connection: Connection,
+    facts: Mapping[DomainName, Facts],
+    rivals: Collection[DomainName],
+    viewer: int | None,
+    *,
+    sift: Callable[[Sequence[StoredAd]], Sequence[StoredAd]] = list,
+    featured: Sequence[StoredAd] = (),
+    clients: Collection[DomainName] | None = None,
+    with_longest: bool = False,
+) -> Mapping[DomainName, Facts]:
+    """Return `facts` with the newest distinct ads of each of `rivals`, excluding resellers' ads.
+
+    `sift` gets the candidates of all rivals, and returns the ads that may be shown.
+    `featured` ads come before the newest ones, even if they have ended.
+    At `clients` (default: the viewer's), a new advertiser's ads need a verdict to be shown.
+    """
+    domains = [domain for domain in facts if domain in rivals and not facts[domain].is_taken_down]
+    if not domains:
+        return facts
+    period, result = facts[domains[0]].period, dict(facts)
+    pools = read_candidates(
+        connection, domains, period, viewer, clients=clients, with_longest=with_longest
+    )
+    # Filter all domains' candidates in one call, then choose each domain's ads from what is left.
+    candidates = (card for pool in pools.values() for card in (*pool.newest, *pool.lasting))
+    allowed = {(card.domain, card.ad.creative_id) for card in sift([*featured, *candidates])}
+    for domain, pool in pools.items():
+        featured_ads, newest, lasting = (
+            [card for card in ads if (domain, card.ad.creative_id) in allowed]
+            for ads in (featured, pool.newest, pool.lasting)
+        )
+        featured_ads = [
+            card
+            for card in featured_ads
+            if card.domain == domain and (card.ad.last_shown or period.start) >= period.start
+        ]
+        cards = choose_cards(featured_ads, newest, lasting, facts[domain].day)
+        result[domain] = replace(
+            facts[domain],
+            ads=list(filter(has_visible_content, cards)),
+            unread_ads=[card for card in cards if not has_visible_content(card)],
+            payers=pool.payers,
+            longest_id=pool.longest_id,
+        )
+    return result

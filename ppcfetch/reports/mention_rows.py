@@ -1,0 +1,109 @@
+"""Build the report rows for mentions: ads in which a rival names the client.
+
+A report includes such a row only if its author ticks it. Each quotation has its own checkbox,
+because a client called Next matches both "Cheaper Than Next" and "Next Day Delivery". A shared link
+therefore never shows text that its author has not seen.
+"""
+
+from collections import defaultdict
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, replace
+from zlib import crc32
+
+from sqlalchemy import Connection
+
+from ppcfetch.brand_alerts.mentions import Mention, read_mentions
+from ppcfetch.catalogue.words import count_ads
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.formatting import _, isolate_bidi, sanitise_text
+from ppcfetch.news.queries.selection import EventFilter
+from ppcfetch.news.sentences.line import fill_template
+from ppcfetch.reports.changes import RivalChange, RivalChanges
+from ppcfetch.reports.report import Brief
+
+_MENTION_RANK = -1
+"""Mentions sort before all other rows, and are recognised by this rank."""
+_MAX_ROWS = 20
+"""The form offers this many quotations per rival, plus any that are already ticked."""
+
+
+@dataclass(frozen=True, slots=True)
+class MentionRows:
+    """One rival's quotations, by descending ad count. `more` counts the omitted ones."""
+
+    domain: DomainName
+    rows: Sequence[RivalChange]
+    more: int
+    unticked: Collection[str] = ()
+    """The quotations that the author has not ticked, including the omitted ones."""
+
+
+def read_mentions_of_client(connection: Connection, brief: Brief) -> Sequence[Mention]:
+    """Return each quotation in which any rival of the list named the client in the period."""
+    span = EventFilter(first_day=brief.period.first, last_day=brief.period.last)
+    mentions = read_mentions(connection, brief.user_id, span, brief.list_id, by_quote=True)
+    return sorted(
+        (mention for mention in mentions if mention.client == brief.client),
+        key=lambda mention: -mention.ads,
+    )
+
+
+def read_mention_rows(
+    connection: Connection, brief: Brief, names: Mapping[str, str]
+) -> Sequence[MentionRows]:
+    """Return the mention rows of each rival in `names`, which maps domains to display names."""
+    by_rival, result = defaultdict(list), []
+    for mention in read_mentions_of_client(connection, brief):
+        if mention.rival.name in names:
+            by_rival[mention.rival].append(mention)
+    for rival, mentions in by_rival.items():
+        rows = [_build_row(mention, names[rival.name]) for mention in mentions]
+        # Keep only the first row of each excerpt.
+        rows = list({row.key: row for row in reversed(rows)}.values())[::-1]
+        unticked = [row.words for row in rows if row.key not in (brief.ticked or ())]
+        rows[_MAX_ROWS:] = [row for row in rows[_MAX_ROWS:] if row.key in (brief.ticked or ())]
+        result.append(MentionRows(rival, rows, len(mentions) - len(rows), unticked))
+    return result
+
+
+def with_mentions(
+    changes: Sequence[RivalChanges], mentions: Sequence[MentionRows], ticked: Collection[str]
+) -> Sequence[RivalChanges]:
+    """Return the rivals' changes with the ticked mentions before all other rows."""
+    others, mentioning = {rival.domain: rival for rival in changes}, []
+    for rival in mentions:
+        if rows := [row for row in rival.rows if row.key in ticked]:
+            rival_changes = others.pop(rival.domain, RivalChanges(rival.domain, (), 0))
+            mentioning.append(replace(rival_changes, listed=[*rows, *rival_changes.listed]))
+    return [*mentioning, *others.values()]
+
+
+def is_mention(row: RivalChange) -> bool:
+    """Return whether a row quotes an ad that names the client."""
+    return row.place == _MENTION_RANK
+
+
+def find_quotation(key: str, texts: Sequence[str]) -> str:
+    """Return the quotation in a stored page's `texts` whose checksum matches a row key, or ""."""
+    quoted = (sanitise_text(words[1:-1], len(words)) for words in texts if words.startswith("“"))
+    return next((quote for quote in quoted if _row_key(key.partition("/")[0], quote) == key), "")
+
+
+def _row_key(rival: str, quote: str) -> str:
+    return f"{rival}/mention{crc32(quote.encode())}"
+
+
+def _build_row(mention: Mention, name: str) -> RivalChange:
+    quote = mention.quote.text
+    sentence = _("{who} named you in {ads}: {what}")
+    line = fill_template(sentence, f"“{isolate_bidi(quote)}”", who=name, ads=count_ads(mention.ads))
+    return RivalChange(
+        quote,
+        mention.since,
+        ad_key=(mention.rival.name, mention.advertiser_id, mention.quote.creative_id),
+        key=_row_key(mention.rival.name, quote),
+        note=_("read from a picture") if mention.quote.from_picture else "",
+        sentence=f"{line.sentence}.",
+        place=_MENTION_RANK,
+        line=replace(line, is_sentence=True),
+    )

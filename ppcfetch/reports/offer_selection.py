@@ -1,0 +1,430 @@
+"""Query the offers that domains ("shops") advertised in the period from :first to :last.
+
+A row of `offer_runs` is a run: one advertiser showed one offer (`topic`), say "Tents $80", from
+`first_day` to `last_day`. It counts as ended from `ends_on`, up to 30 days later; both are
+'infinity' while it is shown. `moves` has its launch and changes, dated by `move_days`. Its
+`benefit` is a price, discount, trial or perk, and a lower `cost` is better for the buyer.
+
+Most of a retailer's runs are *steady*: nothing about them changed in the period. They are only
+counted and sorted by stored columns, so a page's cost depends mainly on what changed. Ads and moves
+are looked up only for the rows returned.
+
+Two idioms only steer the planner: `domain || ''` chooses the index on that expression and rules out
+others, and `OFFSET 0` keeps a subquery from being merged into the outer query.
+"""
+
+import re
+from collections import defaultdict
+from collections.abc import Collection, Sequence
+from typing import Any
+
+from sqlalchemy import Connection, Row, TextClause
+
+from ppcfetch.checks.lifecycle.gaps import DATES_AS_OF_SQL
+from ppcfetch.days import ACTIVE_PERIOD, archive_day_sql
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.rows import as_named_tuples
+from ppcfetch.news.queries.shown_payers import read_period_advertisers
+from ppcfetch.reports.period import DAY, ReportPeriod
+from ppcfetch.verdicts.store import read_user_verdicts
+
+# The advertisers that may belong to each domain's owner: the three largest and, if there are more,
+# all with offers. A marketplace has thousands, so known third parties (`strangers`) are skipped.
+_SELECT_OWNER_CANDIDATES = planned_once("""
+SELECT name, advertiser_id FROM unnest(CAST(:domains AS text[])) AS name
+CROSS JOIN LATERAL (
+    SELECT DISTINCT advertiser_id FROM offer_runs
+    WHERE domain || '' = name AND ends_on > :first AND first_day <= :last
+        AND EXISTS (SELECT FROM domain_advertisers WHERE domain = name OFFSET 3)
+    EXCEPT
+    SELECT unnest(strangers) FROM domain_summaries JOIN domains USING (domain)
+    WHERE domain = name AND fetch_id = complete_fetch_id
+    UNION
+    (SELECT advertiser_id FROM domain_advertisers WHERE domain = name ORDER BY ads DESC LIMIT 3)
+) paying
+""")
+
+# One row per domain (`name`) checked since the period began; the fragments below use its columns.
+# `owners` are the owner's advertiser IDs, and `all_read_on` is the last day on which all ad texts
+# were known. After Google has removed the domain's ads (`removed_on`), no run counts as steady.
+_SHOPS_SQL = f"""
+SELECT name, string_to_array(accounts, ' ') AS owners, checked_on, removed_on,
+    (SELECT all_read_on FROM phrase_rules WHERE domain = name),
+    CASE WHEN removed_on IS NULL THEN least(CAST(:steady_by AS date), checked_on)
+        ELSE '-infinity' END AS steady_by
+FROM unnest(CAST(:domains AS text[]), CAST(:owners AS text[])) AS asked (name, accounts)
+CROSS JOIN LATERAL (
+    SELECT {archive_day_sql(DATES_AS_OF_SQL)} AS checked_on
+    FROM domains WHERE domain = name OFFSET 0
+) checked
+CROSS JOIN LATERAL (
+    SELECT max(day) AS removed_on FROM removals WHERE domain = name AND day <= :last
+) removal
+WHERE checked_on >= :first
+"""
+
+# `IS true` keeps the planner from searching a whole index for the advertiser.
+_STEADY_SQL = """
+SELECT *, advertiser_id = ANY(owners) IS true AS is_owners FROM offer_runs
+WHERE domain || '' = name AND ends_on = 'infinity' AND steady_from <= steady_by
+"""
+
+# One row per run of one shop that is not steady, with its ad count and last move in the period.
+# `started` and `stopped` are running totals of ads for each of `days`, and `width_bucket` finds a
+# day's index in that array. For some days after a removal or a change of amount (`cut_off`), a run
+# still looks open; it `is_cut_off` if none of its ads has been shown since.
+_CHANGING_SQL = f"""
+SELECT *, advertiser_id = ANY(owners) IS true AS is_owners,
+    started[width_bucket(:last, days)]
+        - coalesce(stopped[width_bucket(least(:first, last_day), days)], 0) AS ads,
+    CASE WHEN move_days[width_bucket(:last, move_days)] >= :first
+        THEN moves -> width_bucket(:last, move_days) - 1 END AS move,
+    cut_off IS NOT NULL AND NOT EXISTS (
+        SELECT FROM offer_ads shown
+        WHERE domain = name AND topic = run.topic AND advertiser_id = run.advertiser_id
+            AND last_day > cut_off AND last_day <= run.last_day AND (
+                SELECT {archive_day_sql("last_shown")} > cut_off FROM ads
+                WHERE domain = name AND advertiser_id = run.advertiser_id
+                    AND creative_id = shown.creative_id
+            )
+    ) AS is_cut_off
+FROM offer_runs run CROSS JOIN LATERAL (
+    SELECT greatest(removed_on, CASE WHEN changed_on <= :last THEN changed_on - 1 END) AS cut_off
+) latest
+WHERE domain || '' = name AND ends_on > :first AND first_day <= :last AND steady_from > steady_by
+    AND (last_day >= :first OR ends_on > checked_on)
+"""
+
+# One row per offer of one shop: its latest run, preferably the owner's, with its state and the move
+# or ending (`told`) that caused it. An offer whose only news is being replaced is omitted.
+_OFFERS_SQL = f"""
+SELECT *, CASE WHEN move IS NULL THEN CASE WHEN has_ended THEN 'ended' ELSE 'running' END
+        WHEN CAST(move -> 'is_change' AS boolean) THEN 'changed' ELSE 'new' END AS state,
+    coalesce(move, CASE WHEN has_ended AND NOT is_cut_off THEN ending END) AS told
+FROM (
+    SELECT DISTINCT ON (topic) topic, advertiser_id, first_day, is_owners, is_offer, is_cut_off,
+        ending, move, ads,
+        is_replaced AND ends_on <= :last OR is_cut_off AND cut_off IS DISTINCT FROM removed_on
+            AS is_replaced,
+        is_cut_off OR CASE WHEN is_replaced THEN ends_on <= :last
+            ELSE (last_day <= :last AND ends_on <= all_read_on) IS true END AS has_ended
+    FROM ({_CHANGING_SQL} OFFSET 0) runs
+    ORDER BY topic, is_owners DESC, last_day DESC, ads DESC, advertiser_id
+) offers
+WHERE move IS NOT NULL OR NOT is_replaced
+"""
+
+# The `:most` top-ranked offers, each with the totals of all. `offers` has the changing offers, and
+# `steady` the others. After a cut from $80 to $60, only the $60 offer is listed (`is_story`).
+# `weighed` marks an offer as minor if a reseller made it, or its move is of a minor kind or has
+# little effect. `points` is a move's size times the fraction of ads affected.
+_SELECT_TOP_STORIES = planned_once(f"""
+WITH shops AS MATERIALIZED ({_SHOPS_SQL}), offers AS MATERIALIZED (
+    SELECT name AS domain, topic, advertiser_id, first_day, is_owners, has_ended, ads,
+        state, told, is_offer AND NOT is_replaced AS is_story
+    FROM shops CROSS JOIN LATERAL ({_OFFERS_SQL}) own
+), steady AS MATERIALIZED (
+    SELECT name AS domain, topic, advertiser_id, first_day, is_owners, last_ads, is_offer
+    FROM shops CROSS JOIN LATERAL ({_STEADY_SQL} OFFSET 0) own
+), weighed AS NOT MATERIALIZED (
+    SELECT *, NOT is_owners OR CAST(told -> 'is_minor' AS boolean) IS true AS is_minor
+    FROM offers
+)
+SELECT domain, topic, advertiser_id, is_owners, has_ended, ads,
+    state, CAST(told -> 'id' AS bigint) AS event_id, is_story, counted.*, (
+        SELECT jsonb_object_agg(state, count) FROM (
+            SELECT state, count(*) FROM weighed
+            WHERE told IS NOT NULL AND is_story AND NOT is_minor
+                AND domain = ANY(CAST(:rivals AS text[]))
+            GROUP BY state
+        ) states
+    ) AS of_rivals
+FROM (
+    SELECT * FROM (
+        SELECT * FROM weighed
+        UNION ALL (
+            SELECT domain, topic, advertiser_id, first_day, is_owners, false, last_ads, 'running',
+                NULL, is_offer, NOT is_owners
+            FROM steady
+            ORDER BY is_offer DESC, is_owners DESC, last_ads DESC, first_day DESC, domain, topic
+            LIMIT :most
+        )
+    ) candidates
+    ORDER BY is_story DESC, is_minor, CAST(told -> 'points' AS real) DESC NULLS LAST, ads DESC,
+        first_day DESC, domain, topic
+    LIMIT :most
+) first
+CROSS JOIN (
+    SELECT count(*) AS offers, count(*) FILTER (WHERE is_story) AS stories
+    FROM (SELECT is_story FROM offers UNION ALL SELECT is_offer FROM steady) every
+) counted
+ORDER BY is_story DESC, is_minor, CAST(told -> 'points' AS real) DESC NULLS LAST, ads DESC,
+    first_day DESC, domain, topic
+""")
+
+_SELECT_ALL_OFFERS = planned_once(f"""
+WITH shops AS MATERIALIZED ({_SHOPS_SQL})
+SELECT name AS domain, topic, advertiser_id, is_owners, has_ended,
+    state, CAST(told -> 'id' AS bigint) AS event_id
+FROM shops CROSS JOIN LATERAL ({_OFFERS_SQL}) own
+""")
+
+# One row per offer that a shop's owner makes on the last day, summed over all its accounts.
+_CURRENT_OFFERS_SQL = f"""
+SELECT topic, benefit, unit,
+    (array_agg(advertiser_id ORDER BY last_day DESC, advertiser_id))[1] AS advertiser_id,
+    min(cost) AS cost, bool_and(is_doubted) AS is_doubted, sum(
+        started[width_bucket(least(:last, last_day), days)]
+        - stopped[width_bucket(least(:last, last_day), days)]
+    ) AS ads
+FROM ({_CHANGING_SQL}) runs
+WHERE is_owners AND NOT is_cut_off AND benefit IS NOT NULL
+    AND (last_day >= :last OR ends_on > checked_on)
+GROUP BY topic, benefit, unit
+UNION ALL
+SELECT topic, benefit, unit, advertiser_id, cost, is_doubted, last_ads FROM ({_STEADY_SQL}) runs
+WHERE is_owners AND benefit IS NOT NULL
+"""
+
+# The shops with a current offer that only third-party advertisers make, whose ads are not shown.
+_SELECT_THIRD_PARTY_SHOPS = planned_once(f"""
+WITH shops AS MATERIALIZED ({_SHOPS_SQL})
+SELECT name FROM shops
+WHERE CASE WHEN EXISTS (
+    SELECT FROM domain_advertisers WHERE domain = name AND advertiser_id <> ALL(owners)
+) THEN EXISTS (
+    SELECT FROM offer_runs run
+    WHERE domain || '' = name AND ends_on > :first AND first_day <= :last
+        AND (last_day >= :last OR ends_on > checked_on) AND benefit IS NOT NULL
+        AND advertiser_id <> ALL(owners) AND NOT EXISTS (
+            SELECT FROM offer_runs
+            WHERE domain = name AND topic = run.topic AND advertiser_id = ANY(owners) IS true
+                AND first_day <= :last AND (last_day >= :last OR ends_on > checked_on)
+            OFFSET 0
+        )
+) END
+""")
+
+# One row per current offer. `rank` orders by value within a benefit and unit; `alike` counts the
+# shop's offers with the same benefit.
+_SELECT_CURRENT_OFFERS = planned_once(f"""
+WITH shops AS MATERIALIZED ({_SHOPS_SQL})
+SELECT name AS domain, true AS is_owners, false AS has_ended, 'running' AS state, NULL AS event_id,
+    ranked.*
+FROM shops CROSS JOIN LATERAL (
+    SELECT *, count(*) OVER (PARTITION BY is_doubted, benefit) AS alike,
+        row_number() OVER (PARTITION BY is_doubted, benefit, unit ORDER BY cost, ads DESC, topic)
+            AS rank
+    FROM ({_CURRENT_OFFERS_SQL}) running
+) ranked
+WHERE (rank > CAST(:most AS integer)) IS NOT true
+ORDER BY ads DESC, cost, topic
+""")
+
+# The same columns, but only for the `:most` offers of each benefit that have the most ads.
+_SELECT_MOST_ADVERTISED = planned_once(f"""
+WITH shops AS MATERIALIZED ({_SHOPS_SQL})
+SELECT name AS domain, true AS is_owners, false AS has_ended, 'running' AS state, NULL AS event_id,
+    ranked.*
+FROM shops CROSS JOIN LATERAL (
+    WITH running AS MATERIALIZED ({_CURRENT_OFFERS_SQL})
+    SELECT first.*, alike, (
+        SELECT count(*) FILTER (
+            WHERE (is_doubted, benefit, unit) = (first.is_doubted, first.benefit, first.unit)
+        )
+        FROM running
+        WHERE (coalesce(cost, 'infinity'), -ads, topic)
+            <= (coalesce(first.cost, 'infinity'), -first.ads, first.topic)
+    ) AS rank
+    FROM (
+        SELECT is_doubted, benefit, count(*) AS alike FROM running GROUP BY is_doubted, benefit
+    ) kinds
+    CROSS JOIN LATERAL (
+        SELECT * FROM running WHERE is_doubted = kinds.is_doubted AND benefit = kinds.benefit
+        ORDER BY ads DESC, cost, topic LIMIT :most
+    ) first
+) ranked
+ORDER BY ads DESC, cost, topic
+""")
+
+# One row per matching offer. Words are matched in each phrase and the headline quoted with it.
+_SEARCH_CURRENT_OFFERS = planned_once(f"""
+WITH shops AS MATERIALIZED ({_SHOPS_SQL})
+SELECT name AS domain, true AS is_owners, false AS has_ended, 'running' AS state, NULL AS event_id,
+    ranked.*, count(*) OVER () AS found
+FROM shops CROSS JOIN LATERAL (
+    SELECT *, count(*) OVER (PARTITION BY benefit) AS alike,
+        row_number() OVER (PARTITION BY benefit, unit ORDER BY cost, ads DESC, topic) AS rank
+    FROM ({_CURRENT_OFFERS_SQL}) running WHERE NOT is_doubted
+) ranked
+WHERE (topic = ANY(CAST(:topics AS integer[]))) IS NOT false
+    AND (CAST(:patterns AS text[]) = '{{}}' OR EXISTS (
+        SELECT FROM offer_ads shown
+        JOIN phrases said ON (said.domain, said.id) = (shown.domain, shown.phrase_id)
+        WHERE shown.domain = name AND shown.topic = ranked.topic AND concat_ws(' ', said.text, (
+            SELECT text FROM phrases WHERE domain = said.domain AND id = said.name_id
+        )) ILIKE ALL (CAST(:patterns AS text[]))
+    ))
+ORDER BY ads DESC, cost, topic LIMIT :most
+""")
+
+# One row per requested offer (`number` is its topic, `payer` its advertiser), in the given order.
+# `run` is its latest run. `began` extends its start back across short gaps that were reported as
+# neither an end nor a replacement. `shown` has parallel arrays about its 16 latest ads, and `event`
+# is the requested move, or else its last. Runs count an ad twice if it dropped the offer and
+# resumed it (`previous_day`), so `ads` subtracts those duplicates.
+_SELECT_OFFER_DETAILS = planned_once(f"""
+SELECT nullif(run.first_day, '-infinity') AS first_day, nullif(since, '-infinity') AS since,
+    shown.*, event.*,
+    coalesce(nullif(run.last_day, 'infinity'), seen_on, (
+        SELECT {archive_day_sql(DATES_AS_OF_SQL)} FROM domains WHERE domain = name
+    )) AS last_day, (
+        SELECT sum(
+            started[width_bucket(:last, days)]
+            - coalesce(stopped[width_bucket(least(:first, last_day), days)], 0)
+        )
+        FROM offer_runs
+        WHERE domain = name AND topic = number AND first_day <= :last
+            AND last_day >= least(:first, run.last_day)
+    ) - (
+        SELECT count(*) FROM offer_ads
+        WHERE topic = number AND domain || '' = name AND previous_day >= :first
+            AND first_day <= :last
+    ) AS ads
+FROM unnest(
+    CAST(:domains AS text[]), CAST(:topics AS integer[]), CAST(:payers AS text[]),
+    CAST(:events AS bigint[])
+) WITH ORDINALITY AS asked (name, number, payer, event_id, place)
+CROSS JOIN LATERAL (
+    SELECT first_day, last_day, move_days, moves FROM offer_runs
+    WHERE domain = name AND topic = number AND advertiser_id = payer AND first_day <= :last
+    ORDER BY first_day DESC LIMIT 1
+) run
+CROSS JOIN LATERAL (
+    SELECT max(first_day) AS since FROM (
+        SELECT first_day, lag(CASE WHEN ending IS NULL AND NOT is_replaced THEN last_day END)
+            OVER (ORDER BY first_day) AS paused_on
+        FROM offer_runs
+        WHERE domain = name AND topic = number AND advertiser_id = payer AND first_day <= :last
+    ) runs
+    WHERE (first_day <= paused_on + {ACTIVE_PERIOD.days}) IS NOT true
+) began
+CROSS JOIN LATERAL (
+    SELECT array_agg(phrase_id) AS phrase_ids, array_agg(creative_id) AS creative_ids,
+        array_agg(last_day >= least(:last, run.last_day)) AS are_shown,
+        array_agg(greatest(first_day, since, '0001-01-01')) AS first_days,
+        max((
+            SELECT greatest(latest.first_day, {archive_day_sql("last_shown")}) FROM ads
+            WHERE domain = name AND advertiser_id = payer AND creative_id = latest.creative_id
+                AND latest.last_day = 'infinity'
+        )) AS seen_on
+    FROM (
+        SELECT * FROM offer_ads
+        WHERE domain = name AND topic = number AND advertiser_id = payer
+            AND last_day <= run.last_day AND first_day <= :last
+        ORDER BY last_day DESC, creative_id DESC LIMIT 16
+    ) latest
+) shown
+LEFT JOIN LATERAL (
+    SELECT day, is_doubted, creative_ids[1] AS creative_id, CAST(move AS text) AS move
+    FROM events
+    WHERE id = coalesce(
+        event_id, CAST(moves -> nullif(width_bucket(:last, move_days), 0) - 1 -> 'id' AS bigint)
+    ) AND NOT is_withdrawn
+    OFFSET 0
+) event ON true
+ORDER BY place
+""")
+
+
+class OfferSelection:
+    """Offer queries for a period. The viewer's verdicts decide which advertisers are owners."""
+
+    def __init__(
+        self,
+        connection: Connection,
+        domains: Sequence[DomainName],
+        period: ReportPeriod,
+        viewer: int | None,
+        *,
+        clients: Collection[DomainName] | None = None,
+    ) -> None:
+        self.connection, self.period, self.viewer = connection, period, viewer
+        self._domains, self._days = domains, {"first": period.first, "last": period.last}
+        names = list(map(str, domains))
+        candidates = connection.execute(_SELECT_OWNER_CANDIDATES, {"domains": names, **self._days})
+        keys = {*map(tuple, candidates), *read_user_verdicts(connection, names, viewer)}
+        self._owners = defaultdict[str, list[str]](list)
+        days = period.first, period.last
+        self.payers = read_period_advertisers(connection, keys, days, viewer, clients=clients)
+        for domain, advertiser_id in self.payers:
+            self._owners[domain].append(advertiser_id)
+
+    def every(self) -> Sequence[Row[Any]]:
+        """Return all offers, except those whose only news in the period is being replaced."""
+        return self._select(_SELECT_ALL_OFFERS, self._domains, "-infinity")
+
+    def stories(self, most: int, rivals: Collection[DomainName]) -> Sequence[Row[Any]]:
+        """Return up to `most` offers: major moves, then running offers, then minor moves.
+
+        Every row also has the totals `offers`, `stories` and `of_rivals` (major moves by state).
+        """
+        before, names = self.period.first - DAY, list(map(str, rivals))
+        return self._select(
+            _SELECT_TOP_STORIES, self._domains, str(before), most=most, rivals=names
+        )
+
+    def current(self, domains: Sequence[DomainName], most: int | None) -> Sequence[Row[Any]]:
+        """Return the owners' offers on the last day: the top `most` per benefit, by ad count."""
+        statement = _SELECT_CURRENT_OFFERS if most is None else _SELECT_MOST_ADVERTISED
+        return self._select(statement, domains, str(self.period.last), most=most)
+
+    def with_other_offers(self, domains: Sequence[DomainName]) -> Collection[str]:
+        """Return the domains for which `current` omits an offer made only by third parties."""
+        return {row.name for row in self._select(_SELECT_THIRD_PARTY_SHOPS, domains, "-infinity")}
+
+    def best(self, domains: Sequence[DomainName], most: int) -> Sequence[Row[Any]]:
+        """Return the best current offers for the buyer, up to `most` per benefit and unit."""
+        return self._select(_SELECT_CURRENT_OFFERS, domains, str(self.period.last), most=most)
+
+    def find(
+        self,
+        domain: DomainName,
+        *,
+        topics: Sequence[int] | None = None,
+        words: str = "",
+        most: int | None = None,
+    ) -> Sequence[Row[Any]]:
+        """Search confirmed current offers by topic or words. Column `found` counts all matches."""
+        patterns = ["%" + re.sub(r"[%_\\]", r"\\\g<0>", word) + "%" for word in words.split()]
+        last = str(self.period.last)
+        return self._select(
+            _SEARCH_CURRENT_OFFERS, [domain], last, topics=topics, patterns=patterns, most=most
+        )
+
+    def details(self, offers: Sequence[Row[Any]]) -> Sequence[Row[Any]]:
+        """Return the days, the latest ads and the last move of each of these offers."""
+        parameters = {
+            "domains": [offer.domain for offer in offers],
+            "topics": [offer.topic for offer in offers],
+            "payers": [offer.advertiser_id for offer in offers],
+            "events": [offer.event_id for offer in offers],
+        }
+        rows = (
+            self.connection.execute(_SELECT_OFFER_DETAILS, parameters | self._days).all()
+            if offers
+            else ()
+        )
+        return list(as_named_tuples(rows))
+
+    def _select(
+        self, statement: TextClause, domains: Sequence[DomainName], steady_by: str, **extra: object
+    ) -> Sequence[Row[Any]]:
+        """Execute a query. Runs unchanged since the day `steady_by` count as steady."""
+        names = list(map(str, domains))
+        shops = {"domains": names, "owners": [" ".join(self._owners[name]) for name in names]}
+        result = self.connection.execute(
+            statement, {**shops, **self._days, **extra, "steady_by": steady_by}
+        )
+        return list(as_named_tuples(result.all()))

@@ -1,0 +1,262 @@
+"""Read an offer's price or discount history for a step chart, such as $80, then $60, then $80.
+
+List overviews and ad pages show these charts. A topic is an offer's ID, a move is a change to the
+offer, and a story is a chain of moves. Only moves with a direction (claim level 1) make a step: a
+cut, a rise, or a bigger or smaller discount. See `ppcfetch.ad_copy`.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import date
+from typing import Any, NamedTuple
+
+from sqlalchemy import Connection, Row
+
+from ppcfetch.ad_copy.phrase import Phrase
+from ppcfetch.ad_copy.postgres.phrase_store import read_phrases_by_key
+from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.days import archive_day_sql
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.news.event import Event
+from ppcfetch.news.grouping.stories import chain_moves
+from ppcfetch.news.queries.selection import read_events_by_id, read_tracking_began
+from ppcfetch.reports.period import DAY, ReportPeriod
+from ppcfetch.text.prices.amounts import Amount
+from ppcfetch.text.prices.roles import AmountRole
+
+_MAX_STEPS = 8
+"""A chart shows this many of the latest steps, and only counts earlier ones."""
+_Phrases = Mapping[tuple[str, int], Phrase]
+
+# One row (a "sighting") per requested offer and ad: the offer's phrase in that ad (`own`), and the
+# last day on which any ad showed that phrase in the same unbroken run of the offer (`latest`). Here
+# and below, (name, payer, creative, number) are the four fields of `OfferInAd`, and `domain || ''`
+# only steers the planner's choice of index.
+_SELECT_SIGHTINGS = planned_once(f"""
+SELECT name, payer, creative, number, phrase_id, nullif(first_day, '-infinity') AS first_day,
+    latest.last_day
+FROM unnest(
+    CAST(:domains AS text[]), CAST(:advertisers AS text[]), CAST(:creatives AS text[]),
+    CAST(:topics AS integer[])
+) AS asked (name, payer, creative, number)
+CROSS JOIN LATERAL (
+    SELECT phrase_id, first_day FROM offer_ads
+    WHERE creative_id = creative AND advertiser_id = payer AND domain || '' = name
+        AND topic = number AND first_day <= :last
+    ORDER BY first_day DESC LIMIT 1
+) own
+CROSS JOIN LATERAL (
+    SELECT coalesce(nullif(last_day, 'infinity'), greatest(first_day, (
+        SELECT {archive_day_sql("last_shown")} FROM ads
+        WHERE domain = name AND advertiser_id = payer AND creative_id = same.creative_id
+    ))) AS last_day
+    FROM offer_ads same
+    WHERE domain = name AND topic = number AND advertiser_id = payer AND phrase_id = own.phrase_id
+        AND last_day <= (
+            SELECT max(last_day) FROM offer_runs
+            WHERE domain = name AND topic = number AND advertiser_id = payer
+                AND first_day <= own.first_day
+        )
+    ORDER BY same.last_day DESC LIMIT 1
+) latest
+""")
+
+# One row per change to or from the offer that involves the ad or its phrase. `related` lists the
+# events with the same text apart from the amount.
+_SELECT_CHANGES = planned_once("""
+SELECT name, payer, creative, number, own.id, ARRAY(
+    SELECT id FROM events
+    WHERE CAST(move ->> 'wording' AS bigint) = CAST(own.move ->> 'wording' AS bigint)
+        AND move ->> 'wording' <> '0' AND domain || '' = name AND day > :first AND day <= :last
+        AND advertiser_id = payer AND NOT is_withdrawn
+) AS related
+FROM unnest(
+    CAST(:domains AS text[]), CAST(:advertisers AS text[]), CAST(:creatives AS text[]),
+    CAST(:topics AS integer[]), CAST(:phrases AS integer[])
+) AS asked (name, payer, creative, number, phrase)
+CROSS JOIN LATERAL (
+    SELECT * FROM events
+    WHERE domain || '' = name AND CAST(move ->> 'topic' AS integer) = number
+        AND (creative = ANY(creative_ids) OR CAST(move ->> 'phrase_id' AS integer) = phrase)
+    UNION ALL
+    SELECT * FROM events
+    WHERE domain || '' = name AND CAST(move ->> 'old_topic' AS integer) = number
+        AND (creative = old_creative_id OR CAST(move ->> 'old_phrase_id' AS integer) = phrase)
+    OFFSET 0
+) own
+WHERE advertiser_id = payer AND day > :first AND day <= :last AND old_creative_id IS NOT NULL
+    AND NOT is_withdrawn
+ORDER BY day, id
+""")
+
+_SELECT_AD_TOPICS = planned_once("""
+SELECT unnest(offer_topics) FROM ad_versions
+WHERE domain = :domain AND advertiser_id = :advertiser AND creative_id = :creative
+    AND replaced_on IS NULL
+""")
+
+
+class OfferInAd(NamedTuple):
+    """Identifies an offer (`topic`) and one ad that makes it."""
+
+    domain: str
+    advertiser_id: str
+    creative_id: str
+    topic: int
+
+
+@dataclass(frozen=True, slots=True)
+class OfferStep:
+    """A price or discount, and the days on which it applied."""
+
+    amount: Amount
+    first_day: date
+    last_day: date
+    """When the amount was last shown, but no later than the start of the next step."""
+    creative_id: str
+    is_doubted: bool
+    has_start: bool
+    """Whether `first_day` is when the amount began, rather than just when its ad did."""
+    has_rough_start: bool = False
+    """Whether `first_day` is only when a check noticed the amount, which may be much older."""
+
+
+@dataclass(frozen=True, slots=True)
+class OfferSteps:
+    """An offer's amounts over time."""
+
+    quote: str
+    """The ad text of the latest step."""
+    advertiser_id: str
+    shown: Sequence[OfferStep]
+    """The steps to draw, oldest first; never empty."""
+    earlier: int
+    """How many older steps in the period are omitted."""
+    tracked_since: date
+    """The day of the domain's first check. What lies before it is inferred."""
+
+
+def read_steps(
+    connection: Connection, offers: Mapping[OfferInAd, date | None], period: ReportPeriod
+) -> Mapping[OfferInAd, OfferSteps]:
+    """Return the chart of each offer that has exactly one price or one discount.
+
+    `offers` maps each offer to its first day, if known, which is used if the amount never changed.
+    """
+    sightings = _read_sightings(connection, list(offers), period)
+    stories = _read_stories(connection, sightings, period)
+    # A chart ends with the offer's latest successor, which may be in another ad.
+    final_offers = {offer: _offer_after(story[-1]) for offer, story in stories.items()}
+    latest = sightings | _read_sightings(
+        connection, list({*final_offers.values()} - {*sightings}), period
+    )
+    phrase_keys = {(offer.domain, row.phrase_id) for offer, row in latest.items()}
+    for offer, story in stories.items():
+        phrase_keys |= {
+            (offer.domain, event.move.old_phrase_id or 0) for event in story if event.move
+        }
+    phrases, charts = read_phrases_by_key(connection, phrase_keys), {}
+    tracked_since = (
+        read_tracking_began(connection, {offer.domain for offer in sightings}) if sightings else {}
+    )
+    # Build each chart from its final amount backwards.
+    for offer in sightings:
+        row = latest.get(final_offers.get(offer, offer))
+        if not (row and (phrase := phrases.get((offer.domain, row.phrase_id)))):
+            continue
+        if amount := _single_amount(phrase):
+            since, until = offers[offer], min(row.last_day, period.last)
+            days = since or row.first_day or period.first, until
+            last_step = OfferStep(
+                amount, *days, row.creative, is_doubted=False, has_start=bool(since)
+            )
+            steps = list(_steps_backwards(last_step, stories.get(offer, ()), phrases, period))
+            fields = (
+                steps[:_MAX_STEPS][::-1],
+                len(steps[_MAX_STEPS:]),
+                tracked_since.get(offer.domain, date.max),
+            )
+            charts[offer] = OfferSteps(phrase.excerpt, offer.advertiser_id, *fields)
+    return charts
+
+
+def read_steps_of_ad(
+    connection: Connection, stored: StoredAd, period: ReportPeriod
+) -> Sequence[OfferSteps]:
+    """Return the steps of those offers of an ad whose amount has changed in a period."""
+    key = stored.domain.name, stored.ad.advertiser_id, stored.ad.creative_id
+    parameters = dict(zip(("domain", "advertiser", "creative"), key, strict=True))
+    topics = connection.scalars(_SELECT_AD_TOPICS, parameters)
+    offers = dict.fromkeys(OfferInAd(*key, topic) for topic in topics)
+    return [chart for chart in read_steps(connection, offers, period).values() if chart.shown[1:]]
+
+
+def _read_sightings(
+    connection: Connection, offers: Sequence[OfferInAd], period: ReportPeriod
+) -> dict[OfferInAd, Row[Any]]:
+    rows = (
+        connection.execute(_SELECT_SIGHTINGS, _query_parameters(offers, period)) if offers else ()
+    )
+    return {OfferInAd(*row[:4]): row for row in rows}
+
+
+def _read_stories(
+    connection: Connection, sightings: Mapping[OfferInAd, Row[Any]], period: ReportPeriod
+) -> Mapping[OfferInAd, Sequence[Event]]:
+    """Return the changes before and after each offer, the oldest first, if it has any."""
+    if not sightings:
+        return {}
+    parameters = _query_parameters(list(sightings), period) | {
+        "phrases": [row.phrase_id for row in sightings.values()]
+    }
+    rows = connection.execute(_SELECT_CHANGES, parameters).all()
+    events = read_events_by_id(
+        connection, {event_id for row in rows for event_id in (row.id, *row.related)}
+    )
+    directional = (
+        event for event in events if event.move and event.move.level == 1 and event.old_creative_id
+    )
+    chains = {event.id: chain for chain in chain_moves(directional) for event in chain}
+    return {OfferInAd(*row[:4]): chains[row.id] for row in rows if row.id in chains}
+
+
+def _query_parameters(offers: Sequence[OfferInAd], period: ReportPeriod) -> dict[str, object]:
+    columns = map(list, zip(*offers, strict=True))
+    names = "domains", "advertisers", "creatives", "topics"
+    return {"first": period.first, "last": period.last, **dict(zip(names, columns, strict=True))}
+
+
+def _offer_after(change: Event) -> OfferInAd:
+    """Return the offer that resulted from a change."""
+    topic = change.move.topic if change.move else 0
+    return OfferInAd(change.domain.name, change.advertiser_id or "", change.creative_ids[0], topic)
+
+
+def _steps_backwards(
+    step: OfferStep, story: Sequence[Event], phrases: _Phrases, period: ReportPeriod
+) -> Iterator[OfferStep]:
+    """Yield steps from the latest back, until an amount is missing or in another currency."""
+    for change, move in ((event, event.move) for event in reversed(story) if event.move):
+        yield replace(
+            step,
+            first_day=change.day,
+            last_day=max(change.day, step.last_day),
+            is_doubted=change.is_doubted,
+            has_start=True,
+            has_rough_start=change.has_rough_day,
+        )
+        amount = _single_amount(phrases.get((change.domain.name, move.old_phrase_id or 0)))
+        if amount is None or amount.currency != step.amount.currency:
+            return
+        began = None if move.old_first_day == date.min else move.old_first_day
+        last = min(move.old_last_day or date.max, change.day - DAY)
+        days, ad = (min(last, began or period.first), last), change.old_creative_id or ""
+        step = OfferStep(amount, *days, ad, is_doubted=False, has_start=bool(began))
+    yield step
+
+
+def _single_amount(phrase: Phrase | None) -> Amount | None:
+    if phrase is None or phrase.terms is None:
+        return None
+    amounts = phrase.terms.of_role(AmountRole.PRICE) or phrase.terms.of_role(AmountRole.DISCOUNT)
+    return amounts[0] if len(amounts) == 1 else None

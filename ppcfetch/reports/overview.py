@@ -1,0 +1,258 @@
+"""Read the overview page of a domain list with rivals: its news and offers for a period.
+
+`viewer` is the ID of the user who opens the page; callers must already have checked their access to
+the list. A move is a change to an offer, such as a price cut, and a topic is an offer's ID.
+"""
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import partial
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.brand_alerts.news import read_brand_events
+from ppcfetch.catalogue.extent import read_extents
+from ppcfetch.catalogue.figures import RECENT_COUNTS_SQL
+from ppcfetch.days import end_of
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.lists.roles import Roles, read_roles
+from ppcfetch.news.event import Event
+from ppcfetch.news.grouping.ranking import is_minor, is_warning, split_biggest, with_clients
+from ppcfetch.news.queries.history import is_unfinished
+from ppcfetch.news.queries.ranked_news import BiggestEvents, read_ranked_news
+from ppcfetch.news.queries.selection import (
+    EventFilter,
+)
+from ppcfetch.reports.active_ads import count_active_ads
+from ppcfetch.reports.current_offers import Shop, fill_shops, read_main_offers
+from ppcfetch.reports.offer_selection import OfferSelection
+from ppcfetch.reports.offer_steps import OfferInAd, OfferSteps, read_steps
+from ppcfetch.reports.offers import Offer, OfferState, offers_from_rows, read_all_offers
+from ppcfetch.reports.period import ReportPeriod
+from ppcfetch.reports.report import MAX_COMPARED
+from ppcfetch.reports.tense import in_tense_of
+
+_MAX_CHARTS = 15
+"""This many domains are shown side by side, each with a chart."""
+_MAX_DOMAIN_UPDATES = 20
+"""This many updates of each domain are listed. Any others are counted."""
+_PAGE_SIZE = 20
+_MAX_PAGE = 1_000_000
+
+_HAS_PENDING_OFFERS = text("""
+SELECT EXISTS (SELECT FROM offer_queue WHERE domain = ANY(CAST(:domains AS text[])))
+""")
+
+# One row: the ads of the domains that ran in a period, and those among them whose words were read.
+_COUNT_READ_ADS = text(f"""
+SELECT (
+    SELECT count(*) FROM ad_content JOIN ads USING (domain, advertiser_id, creative_id)
+    WHERE domain = ANY(CAST(:domains AS text[]))
+        AND last_shown >= :start AND (first_shown > :end) IS NOT true
+        -- The state 'none' means that the ad has nothing to read. A picture also needs OCR.
+        AND state IN ('read', 'none') AND NOT to_transcribe AND unread IS NULL
+) AS read_ads, active AS ads
+FROM (
+    SELECT {RECENT_COUNTS_SQL} FROM ad_days
+    WHERE domain = ANY(CAST(:domains AS text[])) AND advertiser_id = '' AND day > :quiet
+) counted
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class ListOffers:
+    """The offers that a list's domains advertised in a period."""
+
+    roles: Roles
+    offers: Sequence[Offer]
+    left_out: int
+    """How many domains were skipped because the list has more than `MAX_COMPARED`."""
+    shops: Sequence[Shop] = ()
+    """The domains' offers at the period's end, clients first; up to `_MAX_CHARTS` in overviews."""
+    is_incomplete: bool = False
+    """Whether a worker is still storing offers of these domains, as after an upgrade."""
+    partial_domains: int = 0
+    """How many of the domains may have ads that no check has found."""
+    ads: int = 0
+    read_ads: int = 0
+    """The stored `ads` of the period whose words were read. Only those can show offers."""
+
+    # The remaining fields are set only if `read_overview` limits the number of offers.
+    count: int = 0
+    """The total number of offers in the period, which is the row count of the export."""
+    more: int = 0
+    """How many further offers could be listed, not counting those replaced by a later offer."""
+    of_rivals: Mapping[OfferState, int] = field(default_factory=dict)
+    """How many of the rivals' offers had a major move, by state."""
+    steps: Mapping[tuple[str, int], OfferSteps] = field(default_factory=dict)
+    """The charts of prices and discounts, by domain and topic."""
+
+
+@dataclass(frozen=True, slots=True)
+class ListOverview:
+    """What the page of a list with rivals shows."""
+
+    period: ReportPeriod
+    listed: ListOffers
+    max_active_ads: int
+    """The most active ads that any of the charted domains has at the end of the period."""
+    events: Sequence[Event]
+    """One page of updates. Warnings and every domain's three biggest come before all others."""
+    warnings: int
+    """How many of the events on all pages are warnings."""
+    page: int
+    pages: int
+    is_unfinished: bool
+    """Whether ads are still being read, or history is being backfilled."""
+    opening: Event | None = None
+    """The news that opens the page: a rival's biggest move, or else the first eligible row."""
+    further: Mapping[DomainName, int] = field(default_factory=dict)
+    """For each domain with any change, the number of updates that no page lists; descending."""
+
+
+def read_list_offers(
+    connection: Connection, list_id: int, period: ReportPeriod, viewer: int
+) -> ListOffers:
+    """Return all offers of a list in a period."""
+    roles = read_roles(connection, list_id)
+    domains = _compared_domains(roles)
+    left_out = len(roles.clients) + len(roles.rivals) - len(domains)
+    selection = OfferSelection(connection, domains, period, viewer, clients=roles.clients)
+    current = selection.current(domains, None)
+    offers = read_all_offers(selection, current)
+    shops = fill_shops(connection, domains, period, current=current, offers=offers)
+    parameters = {
+        "domains": list(map(str, domains)),
+        "start": period.start,
+        "end": end_of(period.last),
+    }
+    counts = connection.execute(_COUNT_READ_ADS, parameters | period.values).one()
+    extents = read_extents(connection, domains).values()
+    return ListOffers(
+        roles,
+        offers,
+        left_out,
+        shops,
+        is_incomplete=connection.scalar(_HAS_PENDING_OFFERS, parameters),
+        partial_domains=sum(extent.is_lower_bound for extent in extents),
+        ads=counts.ads,
+        read_ads=counts.read_ads,
+    )
+
+
+def read_overview(
+    connection: Connection,
+    list_id: int,
+    period: ReportPeriod,
+    viewer: int,
+    *,
+    page: int = 1,
+    offers: int | None = None,
+    is_over: bool = False,
+) -> ListOverview:
+    """Return a list's overview, with one page of its news.
+
+    `offers` limits how many offers are loaded, the biggest moves first; the others are counted.
+    `is_over` says that the period has ended in the viewer's time zone.
+    """
+    if offers is None:
+        list_offers = read_list_offers(connection, list_id, period, viewer)
+        list_offers = replace(list_offers, shops=list_offers.shops[:_MAX_CHARTS])
+    else:
+        list_offers = _read_top_offers(connection, list_id, period, viewer, limit=offers)
+    roles, page = list_offers.roles, min(max(1, page), _MAX_PAGE)
+    domains, compared, rivals = (
+        {*roles.clients, *roles.rivals},
+        _compared_domains(roles),
+        set(roles.rivals),
+    )
+    # Rank the domains' news together with the findings of the viewer's brand alerts (`beside`).
+    span = EventFilter(first_day=period.first, last_day=period.last)
+    news = read_ranked_news(
+        connection,
+        BiggestEvents(dict.fromkeys(domains, _MAX_DOMAIN_UPDATES), period.first, period.last),
+        viewer,
+        beside=[
+            event
+            for event in read_brand_events(connection, viewer, span)
+            if event.domain in domains
+        ],
+        adapt=partial(with_clients, rivals=rivals),
+    )
+    # List each domain's biggest rows. Count the others, including unloaded ones (`news.further`).
+    listed, further = split_biggest(news.rows, _MAX_DOMAIN_UPDATES)
+    ranked = _in_fair_order(listed)
+    extra_counts = Counter(row.domain.name for row in further)
+    extra_counts.update(name for name, _kind in news.further.elements())
+    pages = max(1, -(-len(ranked) // _PAGE_SIZE))
+    page = min(page, pages)
+    [events] = news.detailed(ranked[(page - 1) * _PAGE_SIZE : page * _PAGE_SIZE])
+    minor_domains = (row.domain.name for row in news.rows if is_minor(row))
+    changed = sorted(
+        {*extra_counts, *minor_domains, *news.changed}, key=lambda name: (-extra_counts[name], name)
+    )
+    active_ads = count_active_ads(connection, compared[:_MAX_CHARTS], period)
+    # Choose the top story, preferably a rival's. A row that `is_only_listed` is not eligible.
+    opening = news.opening(row for row in ranked if row.domain in rivals)
+    if opening is None and (leading := [row for row in ranked if not row.is_only_listed]):
+        [[opening]] = news.detailed(leading[:1])
+    return ListOverview(
+        period=period,
+        listed=list_offers,
+        max_active_ads=max(active_ads.values(), default=0),
+        events=[in_tense_of(period, row, is_over=is_over) for row in events],
+        warnings=sum(map(is_warning, ranked)),
+        page=page,
+        pages=pages,
+        is_unfinished=is_unfinished(connection, compared),
+        opening=opening and in_tense_of(period, opening, is_over=is_over),
+        further={DomainName(name): extra_counts[name] for name in changed},
+    )
+
+
+def is_list_unfinished(connection: Connection, list_id: int) -> bool:
+    """Return `ListOverview.is_unfinished` alone, which is quick enough to be polled."""
+    return is_unfinished(connection, _compared_domains(read_roles(connection, list_id)))
+
+
+def _in_fair_order(ranked: Sequence[Event]) -> list[Event]:
+    """Put each domain's three biggest first, then the rest, with the noisiest domain's last."""
+    biggest, smaller = split_biggest(ranked)
+    counts = Counter(row.domain for row in smaller)
+    return [*biggest, *sorted(smaller, key=lambda row: counts[row.domain])]
+
+
+def _read_top_offers(
+    connection: Connection, list_id: int, period: ReportPeriod, viewer: int, *, limit: int
+) -> ListOffers:
+    """Return the top-ranked offers with their price charts, and counts of the other offers."""
+    roles = read_roles(connection, list_id)
+    domains = _compared_domains(roles)
+    selection = OfferSelection(connection, domains, period, viewer, clients=roles.clients)
+    shops = read_main_offers(selection, domains[:_MAX_CHARTS], 1)
+    list_offers = ListOffers(
+        roles, (), len(roles.clients) + len(roles.rivals) - len(domains), shops
+    )
+    if not (rows := selection.stories(limit, roles.rivals)):
+        return list_offers
+    offers = offers_from_rows(selection, [row for row in rows if row.is_story])
+    first_days = {
+        OfferInAd(
+            offer.domain.name, offer.advertiser_id, offer.creative_id, offer.topic
+        ): offer.first_day
+        for offer in offers
+    }
+    steps = read_steps(connection, first_days, period.charted)
+    return replace(
+        list_offers,
+        offers=offers,
+        count=rows[0].offers,
+        more=rows[0].stories - len(offers),
+        of_rivals={OfferState(state): count for state, count in (rows[0].of_rivals or {}).items()},
+        steps={(key.domain, key.topic): chart for key, chart in steps.items()},
+    )
+
+
+def _compared_domains(roles: Roles) -> Sequence[DomainName]:
+    return [*roles.clients, *roles.rivals][:MAX_COMPARED]

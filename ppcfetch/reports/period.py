@@ -1,0 +1,101 @@
+"""The date range of a report or list overview, in the ad archive's time zone (Pacific time)."""
+
+from dataclasses import dataclass
+from datetime import date, datetime, timedelta
+
+from ppcfetch.days import ACTIVE_PERIOD, RECORDS_BEGIN, archive_day, start_of
+from ppcfetch.errors import NotAllowedNow
+from ppcfetch.formatting import _, day
+
+MAX_DAYS = 366
+DAY = timedelta(days=1)
+_MIN_CHART_SPAN = timedelta(weeks=13)
+
+
+@dataclass(frozen=True, slots=True)
+class ReportPeriod:
+    """A range of days, both ends included."""
+
+    first: date
+    last: date
+
+    @classmethod
+    def until(cls, last: date) -> "ReportPeriod":
+        """Return the 30 days ending on `last`: an ad shown in them counts as active on that day."""
+        return cls(last - ACTIVE_PERIOD + DAY, last)
+
+    @classmethod
+    def month_until(cls, last: date) -> "ReportPeriod":
+        """Return the period from the first of the month to `last`."""
+        return cls(last.replace(day=1), last)
+
+    @classmethod
+    def month_before(cls, today: date) -> "ReportPeriod":
+        """Return the last whole month before a day."""
+        return cls.month_until(today.replace(day=1) - DAY)
+
+    @classmethod
+    def parse(cls, first: str, last: str, today: date) -> "ReportPeriod":
+        """Return the period between two ISO dates. Raises: NotAllowedNow, which says why not.
+
+        The day after `today` is already today for readers further east, and is read as `today`.
+        """
+        try:
+            period = cls(date.fromisoformat(first), date.fromisoformat(last))
+        except ValueError:
+            raise NotAllowedNow(_("Enter both dates like this: {}.").format(today)) from None
+        earliest = archive_day(RECORDS_BEGIN) + DAY
+        if period.first > period.last:
+            raise NotAllowedNow(_("The period ends before it begins."))
+        if period.last > today + DAY:
+            sentence = _("The period must end by {}, which is today in Pacific time.")
+            raise NotAllowedNow(sentence.format(day(today)))
+        period = cls(min(period.first, today), min(period.last, today))
+        if period.first < earliest:
+            sentence = _("The archive has no exact dates before {}.")
+            raise NotAllowedNow(sentence.format(day(earliest)))
+        if period.days > MAX_DAYS:
+            raise NotAllowedNow(_("A period can have at most {} days.").format(MAX_DAYS))
+        return period
+
+    def is_over(self, reader_today: date, archive_today: date) -> bool:
+        """Return whether the reader's own date has passed the period.
+
+        East of the archive, the last 30 days and the month so far may end on the reader's
+        yesterday. Those periods are still about today, unless they make a whole month.
+        """
+        is_current = self in {self.until(archive_today), self.month_until(archive_today)}
+        is_month = self == self.month_before(self.after)
+        return self.last < reader_today and (is_month or not is_current)
+
+    @property
+    def days(self) -> int:
+        """The number of days in the period."""
+        return (self.last - self.first).days + 1
+
+    @property
+    def start(self) -> datetime:
+        """The moment at which the first day begins."""
+        return start_of(self.first)
+
+    @property
+    def after(self) -> date:
+        """The first day after the period."""
+        return self.last + DAY
+
+    @property
+    def charted(self) -> "ReportPeriod":
+        """The days that its charts show: at least the 13 weeks up to its end."""
+        return ReportPeriod(min(self.first, self.last - _MIN_CHART_SPAN), self.last)
+
+    @property
+    def before(self) -> "ReportPeriod":
+        """The period of the same length that ends where this one begins."""
+        return ReportPeriod(self.first - self.days * DAY, self.first - DAY)
+
+    @property
+    def values(self) -> dict[str, date]:
+        """Parameters for `RECENT_COUNTS_SQL` to count the ads that ran or began in the period."""
+        return {"until": self.last} | dict.fromkeys(
+            ("recent", "quiet", "quieter"), self.first - DAY
+        )

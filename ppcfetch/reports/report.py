@@ -1,0 +1,268 @@
+"""A client report's parameters (`Brief`), and the ad counts of the client and its rivals.
+
+`competitor_report` builds the full report on these counts. The simpler `Report` is shown only by
+legacy links: shared links without a stored page, whose report is rebuilt on each visit. A report's
+size is bounded, however long the user's domain list is.
+"""
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import datetime, timedelta
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.catalogue.extent import Extent, read_extents
+from ppcfetch.catalogue.figures import RECENT_COUNTS_SQL
+from ppcfetch.days import start_of
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.errors import NotAllowedNow
+from ppcfetch.followed import followed_domains_sql, listed_domains_sql
+from ppcfetch.formatting import _
+from ppcfetch.reports.chapter import Chapter, read_chapter
+from ppcfetch.reports.edits import Edits
+from ppcfetch.reports.period import ReportPeriod
+from ppcfetch.reports.saved_ads import SavedAd
+from ppcfetch.reports.typed import parse_line, parse_lines
+
+MAX_COMPARED = 200
+"""Ads are counted for this many domains: the client, and the rivals with the most stored ads."""
+MAX_DETAILED_RIVALS = 8
+"""This many rivals, those with the most ads in the period, are shown in detail."""
+MAX_UNCHECKED_SHOWN = 20
+"""A report names at most this many unchecked domains."""
+MAX_TITLE, MAX_SENDER, MAX_COMMENT = 100, 100, 2_000
+"""Length limits, in characters."""
+ARCHIVE_RETENTION = timedelta(days=365)
+"""How long the archive keeps an ad after it was last shown."""
+
+# The client and the chosen rivals (all if :rivals is NULL) that were in the list by :listed_by.
+# `is_known` means that the domain has been checked since the period began.
+_REPORT_DOMAINS_SQL = f"""
+SELECT domain, ads, created_at, checked_at, coalesce(checked_at >= :start, false) AS is_known
+FROM ({followed_domains_sql(":user", "CAST(:list AS bigint)")}) listed
+LEFT JOIN domains USING (domain)
+WHERE since <= coalesce(CAST(:listed_by AS timestamptz), 'infinity')
+    AND (domain = :client OR coalesce(domain = ANY(CAST(:rivals AS text[])), true))
+"""
+
+_COUNT_DOMAINS = text(f"""
+SELECT count(*) AS listed, count(*) FILTER (WHERE NOT is_known) AS unchecked,
+    (array_agg(domain ORDER BY domain) FILTER (WHERE NOT is_known))[1 : {MAX_UNCHECKED_SHOWN}]
+        AS names,
+    bool_or(domain = :client) AS has_client, now() AS made_at
+FROM ({_REPORT_DOMAINS_SQL}) listed
+""")
+
+# In `ad_days`, advertiser '' holds a domain's totals. :quiet is the day before the period.
+_COUNT_ADS = text(f"""
+SELECT domain, created_at, checked_at, counted.active, counted.new FROM (
+    SELECT * FROM ({_REPORT_DOMAINS_SQL}) listed WHERE is_known
+    ORDER BY domain = :client DESC, ads DESC, domain LIMIT {MAX_COMPARED}
+) compared
+CROSS JOIN LATERAL (
+    SELECT {RECENT_COUNTS_SQL} FROM ad_days
+    WHERE domain = compared.domain AND advertiser_id = '' AND day > :quiet
+) counted
+ORDER BY counted.active DESC, domain
+""")
+
+_COUNT_EARLIER_ADS = text(f"""
+SELECT domain, counted.active FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+CROSS JOIN LATERAL (
+    SELECT {RECENT_COUNTS_SQL} FROM ad_days
+    WHERE domain = asked.domain AND advertiser_id = '' AND day > :quiet
+) counted
+""")
+
+_SELECT_DOMAINS = text(f"SELECT domain FROM ({_REPORT_DOMAINS_SQL}) listed")
+
+_SELECT_UNLISTED_RIVALS = text(f"""
+SELECT unnest(CAST(:rivals AS text[]))
+EXCEPT SELECT domain FROM ({listed_domains_sql(":user")}) listed WHERE list_id = :list
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class Brief:
+    """The parameters of a report: client, rivals, period, and the author's choices in the form."""
+
+    user_id: int
+    """The author, whose verdicts (own account, partner, somebody else) apply to advertisers."""
+    list_id: int
+    client: DomainName
+    period: ReportPeriod
+    listed_by: datetime | None = None
+    """When the report's link was created, if any. Domains added to the list later are left out."""
+    rivals: Sequence[DomainName] | None = None
+    """None means all other domains of the list, as in legacy links."""
+    sender: str = ""
+    comment: str = ""
+    with_changes: bool = True
+    """Whether to build a `CompetitorReport`. The oldest legacy links keep showing a `Report`."""
+    title: str = ""
+    saved: Sequence[SavedAd] = ()
+    """The ticked saved ads, with the notes that the client is to read."""
+    findings: Collection[str] = ()
+    """The ticked advertisers and domains that used the brand."""
+    client_name: str = ""
+    """What the report calls the client. If empty, it uses the domain."""
+    unticked: Collection[str] = ()
+    """The keys of the rows about rivals that are left out."""
+    ticked: Collection[str] | None = None
+    """The keys of the ticked opt-in rows. None, in legacy links, admits all unconfirmed rows."""
+    with_acts: bool = True
+    """Whether to list launches, stops and the like, and the most advertised offers.
+
+    False in older legacy links, which show the lowest prices instead."""
+    edits: Edits = field(default_factory=Edits)
+    is_concise: bool = True
+    """Whether each rival gets three rows with their ads, and only its main offers.
+
+    False in older legacy links: six rows, the newest ads, and no summary row for price changes."""
+
+    @property
+    def values(self) -> dict[str, object]:
+        """The author, list, client and rivals as SQL parameters."""
+        return {
+            "user": self.user_id,
+            "list": self.list_id,
+            "client": self.client.name,
+            "rivals": None if self.rivals is None else [rival.name for rival in self.rivals],
+        }
+
+
+@dataclass(frozen=True, slots=True)
+class DomainInPeriod:
+    """How many ads a domain ran in the period, and how many of them were new."""
+
+    domain: DomainName
+    checked_at: datetime
+    ads: int
+    new: int
+    chapter: Chapter | None
+    before: int | None = None
+    """The previous period's ad count; None if ads may have expired or been missed."""
+    extent: Extent = Extent()  # noqa: RUF009 - frozen
+
+
+@dataclass(frozen=True, slots=True)
+class Report:
+    """The ad counts of a client and its rivals, optionally with a chapter about each domain."""
+
+    brief: Brief
+    made_at: datetime
+    standings: Sequence[DomainInPeriod]
+    """One entry per compared domain, by descending ad count."""
+    listed: int
+    """The number of domains that the report covers, checked or not."""
+    unchecked: int
+    """How many domains have no counts, for want of a complete check since the period began."""
+    unchecked_names: Sequence[DomainName]
+
+    @property
+    def client(self) -> DomainInPeriod | None:
+        """The client's ad counts, or None if the client is unchecked."""
+        return next((entry for entry in self.standings if entry.domain == self.brief.client), None)
+
+
+def read_report(connection: Connection, brief: Brief) -> Report:
+    """Return a report with chapters. Raises: NotAllowedNow if a domain is not in the list."""
+    report = read_base_report(connection, brief)
+    rivals = [entry.domain for entry in report.standings if entry.domain != brief.client][
+        :MAX_DETAILED_RIVALS
+    ]
+    standings = [
+        replace(entry, chapter=read_chapter(connection, entry.domain, brief.period, brief.user_id))
+        if entry.domain in {brief.client, *rivals}
+        else entry
+        for entry in report.standings
+    ]
+    return replace(report, standings=standings)
+
+
+def read_base_report(connection: Connection, brief: Brief) -> Report:
+    """Return a report with only the ad counts, and no chapters. Raises: NotAllowedNow."""
+    parameters = {
+        **brief.values,
+        "listed_by": brief.listed_by,
+        "start": start_of(brief.period.first),
+        **brief.period.values,
+    }
+    summary = connection.execute(_COUNT_DOMAINS, parameters).one()
+    if not summary.has_client:
+        raise not_in_list_error(brief.client)
+    if brief.listed_by is None:
+        require_rivals(connection, brief)
+    rows = connection.execute(_COUNT_ADS, parameters).all()
+    # Compare with the previous period only if the archive still had its ads when tracking began.
+    earlier = brief.period.before
+    extents = read_extents(connection, [DomainName(row.domain) for row in rows])
+    comparable = [
+        row.domain
+        for row in rows
+        if row.created_at - ARCHIVE_RETENTION <= start_of(earlier.first)
+        and not extents[DomainName(row.domain)].is_lower_bound
+    ]
+    earlier_rows = connection.execute(_COUNT_EARLIER_ADS, {"domains": comparable, **earlier.values})
+    earlier_counts = {row.domain: row.active for row in earlier_rows}
+    standings = [
+        DomainInPeriod(
+            DomainName(row.domain),
+            row.checked_at,
+            row.active,
+            row.new,
+            None,
+            earlier_counts.get(row.domain),
+            extents[DomainName(row.domain)],
+        )
+        for row in rows
+    ]
+    names = [DomainName(name) for name in summary.names or ()]
+    return Report(brief, summary.made_at, standings, summary.listed, summary.unchecked, names)
+
+
+def read_ticked_ads(connection: Connection, brief: Brief) -> Sequence[SavedAd]:
+    """Return the ticked saved ads, except those of a rival that has left the list."""
+    domains = read_report_domains(connection, brief) if brief.saved else set()
+    return [ad for ad in brief.saved if ad.domain.name in domains]
+
+
+def read_report_domains(connection: Connection, brief: Brief) -> set[str]:
+    """Return the client and those rivals of a report that have not left the list."""
+    parameters = brief.values | {"listed_by": brief.listed_by, "start": brief.period.start}
+    return set(connection.scalars(_SELECT_DOMAINS, parameters))
+
+
+def require_rivals(connection: Connection, brief: Brief) -> None:
+    """Make sure that the rivals are in the list, and not too many. Raises: NotAllowedNow."""
+    if len(brief.rivals or ()) >= MAX_COMPARED:
+        raise NotAllowedNow(_("Choose at most {} rivals.").format(MAX_COMPARED - 1))
+    if missing := connection.scalar(_SELECT_UNLISTED_RIVALS, brief.values):
+        raise not_in_list_error(DomainName(missing))
+
+
+def parse_title(typed: str) -> str:
+    """Return a title on one line. Raises: NotAllowedNow."""
+    return parse_line(typed, MAX_TITLE, _("The title has {} characters, but at most {} fit."))
+
+
+def parse_client_name(typed: str) -> str:
+    """Return the client's name on one line. Raises: NotAllowedNow."""
+    refusal = _("The client’s name has {} characters, but at most {} fit.")
+    return parse_line(typed, MAX_TITLE, refusal)
+
+
+def parse_sender(typed: str) -> str:
+    """Return the sender's name on one line. Raises: NotAllowedNow."""
+    refusal = _("The sender’s name has {} characters, but at most {} fit.")
+    return parse_line(typed, MAX_SENDER, refusal)
+
+
+def parse_comment(typed: str) -> str:
+    """Return a comment with its line breaks. Raises: NotAllowedNow."""
+    return parse_lines(typed, MAX_COMMENT, _("The comment has {} characters, but at most {} fit."))
+
+
+def not_in_list_error(client: DomainName) -> NotAllowedNow:
+    """Return the error for a domain that the list does not have."""
+    return NotAllowedNow(_("{} is not in this list.").format(client.unicode))

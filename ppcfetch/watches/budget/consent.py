@@ -1,0 +1,230 @@
+"""Get a watcher's agreement before the scheduler pays for a large domain's first complete check.
+
+A provider bills each request for ads (a *search*), so a first check stops after a few searches,
+leaving the domain *partly read*. Until the watcher agrees to the remaining cost, only the newest
+ads are checked, and the inbox and notifications ask for agreement. The scheduler calls
+`read_unagreed` before continuing any check; `first_checks` decides when an agreed check runs.
+
+An agreement covers one user and one domain: for a list, only the domains whose cost was shown. It
+ends with the watch, or when the attempt fails (see `attempts`).
+"""
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import timedelta
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.archive.pace import read_default_ceiling
+from ppcfetch.archive.wire.page import PAGE_SIZE
+from ppcfetch.checks.lifecycle.fetch import Fetch, FetchState, WalkScope
+from ppcfetch.checks.lifecycle.postgres.fetches import FETCH_COLUMNS, fetch_of
+from ppcfetch.checks.lifecycle.postgres.spending import read_sizes
+from ppcfetch.checks.lifecycle.price import DomainSize, price_check, with_margin
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.followed import WANTED_DOMAINS_SQL
+from ppcfetch.formatting import _, number, plural
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.watches.budget.first_checks import (
+    RemainingSearches,
+    estimate_first_check,
+    maximum_searches,
+)
+
+MAX_CONSENT_DOMAINS = 200
+"""The most domains that a user can agree to in one form. The inbox asks about the others."""
+
+# The watches of domains that have neither a complete check nor the watcher's agreement. Two things
+# count as agreement only while their check is active: clicking "Read all", and a stored agreement
+# without `goes_first`, which promised to delay no other watch.
+_UNAGREED = f"""
+SELECT user_id, domain, every, partly_read_at
+FROM ({WANTED_DOMAINS_SQL}) wanted JOIN domains USING (domain)
+WHERE checked_at IS NULL AND EXISTS (SELECT FROM quota)
+    AND NOT EXISTS (
+        SELECT FROM watch_agreements WHERE user_id = wanted.user_id AND domain = wanted.domain
+            AND (goes_first OR EXISTS (
+                SELECT FROM fetches
+                WHERE domain = wanted.domain AND state = 'active' AND until IS NULL AND pages > 0
+            ))
+    )
+    AND NOT EXISTS (
+        SELECT FROM fetches JOIN jobs ON jobs.id = job_id
+        WHERE fetches.domain = wanted.domain AND fetches.state = 'active'
+            AND (task -> 'confirmed_by') ? CAST(wanted.user_id AS text)
+    )
+"""
+
+_SELECT_UNAGREED = text(f"""
+SELECT user_id, domain FROM ({_UNAGREED}) unagreed WHERE domain = ANY(CAST(:domains AS text[]))
+""")
+
+# A user is prompted to agree only for a partly read domain that has a check interval.
+_PROMPTS_SQL = f"""
+SELECT DISTINCT user_id, domain FROM ({_UNAGREED}) unagreed
+WHERE partly_read_at IS NOT NULL AND coalesce(every, CAST(:every AS interval)) IS NOT NULL
+"""
+
+_SELECT_USER_PROMPTS = planned_once(f"""
+SELECT asked.domain, coalesce(reason, '') AS failure FROM ({_PROMPTS_SQL}) asked
+LEFT JOIN watch_notices noted
+    ON (noted.user_id, noted.domain, kind) = (asked.user_id, asked.domain, 'asking')
+WHERE asked.user_id = :user
+""")
+
+# Keeps exactly one 'asking' notice per open prompt, so that notifications report each prompt once.
+_SYNC_PROMPT_NOTICES = text(f"""
+WITH asked AS MATERIALIZED ({_PROMPTS_SQL}), answered AS (
+    DELETE FROM watch_notices WHERE kind = 'asking' AND (user_id, domain) NOT IN (TABLE asked)
+)
+INSERT INTO watch_notices (user_id, domain, kind, payer, since, position)
+SELECT user_id, domain, 'asking', user_id, now(), next_position() FROM (
+    TABLE asked EXCEPT SELECT user_id, domain FROM watch_notices WHERE kind = 'asking'
+) untold
+ON CONFLICT DO NOTHING
+""")
+
+# Deletes an enabled user's agreement once the domain is completely checked or no longer watched,
+# and any stored agreement without `goes_first` that no longer counts.
+_END_AGREEMENTS = text(f"""
+DELETE FROM watch_agreements WHERE (user_id, domain) IN (
+    SELECT user_id, domain FROM watch_agreements JOIN users ON id = user_id AND disabled_at IS NULL
+    EXCEPT
+    SELECT user_id, domain FROM ({WANTED_DOMAINS_SQL}) wanted LEFT JOIN domains USING (domain)
+    WHERE checked_at IS NULL
+) OR NOT goes_first AND (user_id, domain) IN (SELECT user_id, domain FROM ({_UNAGREED}) unagreed)
+""")
+
+# A form that is sent twice buys no second attempt.
+_UPSERT_AGREEMENTS = text(f"""
+INSERT INTO watch_agreements AS agreed (user_id, domain, goes_first, searches_left)
+SELECT DISTINCT user_id, domain, true, maximum FROM ({WANTED_DOMAINS_SQL}) wanted
+JOIN unnest(CAST(:domains AS text[]), CAST(:maximums AS bigint[])) AS shown (domain, maximum)
+    USING (domain)
+WHERE user_id = :user
+ON CONFLICT (user_id, domain) DO UPDATE
+SET goes_first = true, searches_left = least(agreed.searches_left, excluded.searches_left)
+""")
+
+# One check per partly read domain: the latest that has stopped at its limit (`needs_consent`) or is
+# in the middle of reading all ads (`until IS NULL`), or else simply the latest.
+_SELECT_LAST_CHECKS = text(f"""
+SELECT last.* FROM domains, LATERAL (
+    SELECT {FETCH_COLUMNS} FROM fetches WHERE domain = domains.domain
+    ORDER BY needs_consent OR state = 'active' AND until IS NULL AND pages > 0 DESC, id DESC LIMIT 1
+) last
+WHERE domains.domain = ANY(CAST(:domains AS text[])) AND partly_read_at IS NOT NULL
+ORDER BY domains.domain
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class FirstCheck:
+    """The cost, in searches, of completing the first check of a partly read domain."""
+
+    domain: DomainName
+    searches: int
+    is_known: bool
+    """Whether the total of ads is credible. If not, `searches` covers only the ads found so far."""
+    rest: RemainingSearches = field(default=RemainingSearches(1, 1, 1), compare=False)
+    """The estimates of the remaining searches that the scheduler uses."""
+    minimum: int = field(default=1, compare=False)
+    """The fewest searches that could finish, given the archive's total and the ads found."""
+    maximum: int = field(default=0, compare=False)
+    """The most searches that an agreement allows."""
+    last_failure: str = field(default="", compare=False)
+    """Why the watcher's previous agreement ended. Only `read_awaiting_consent` sets this."""
+
+
+def read_unagreed(connection: Connection, domains: Collection[str]) -> set[tuple[int, str]]:
+    """Return the (user ID, domain) pairs whose first check lacks the user's agreement."""
+    rows = connection.execute(_SELECT_UNAGREED, {"domains": list(domains)})
+    return {(row.user_id, row.domain) for row in rows}
+
+
+def read_first_checks(
+    connection: Connection, domains: Collection[DomainName | str]
+) -> Sequence[FirstCheck]:
+    """Return the cost of completing each of the domains that is partly read, sorted by name."""
+    rows = connection.execute(_SELECT_LAST_CHECKS, {"domains": list(map(str, domains))}).all()
+    sizes = read_sizes(connection, [row.domain for row in rows]) if rows else {}
+    return [_estimate_completion(sizes[row.domain], fetch_of(row)) for row in rows]
+
+
+def _estimate_completion(size: DomainSize, last_check: Fetch) -> FirstCheck:
+    is_active = last_check.state is FetchState.ACTIVE
+    if not (is_active or last_check.needs_consent):  # A failed check leaves no cursor.
+        last_check = replace(last_check, pages=0, needs_consent=True)
+    price, remaining = (
+        price_check(size, WalkScope(), last_check),
+        estimate_first_check(size, last_check),
+    )
+    stored_ads = size.partly_read_ads
+    # The archive gives its total as a range. Without one, allow for twice the ads stored so far.
+    min_ads, max_ads = stored_ads, max(size.ads, 2 * stored_ads)
+    if price.is_known and last_check.total:
+        min_ads = max(last_check.total.lower, min(stored_ads, last_check.total.upper))
+        max_ads = max(last_check.total.upper, size.ads)
+    return FirstCheck(
+        last_check.domain,
+        price.estimate if price.is_known else stored_ads // PAGE_SIZE,
+        price.is_known,
+        replace(remaining, now=price.estimate) if is_active else remaining,
+        minimum=max(min_ads // PAGE_SIZE - last_check.pages, 1),
+        maximum=maximum_searches(max_ads, size.early_count),
+    )
+
+
+def read_awaiting_consent(
+    connection: Connection, user_id: int, every: timedelta | None
+) -> Sequence[FirstCheck]:
+    """Return the first checks that await a user's agreement. `every` is the watch interval."""
+    rows = connection.execute(_SELECT_USER_PROMPTS, {"user": user_id, "every": every})
+    failures = {row.domain: row.failure for row in rows}
+    checks = read_first_checks(connection, failures) if failures else ()
+    return [replace(check, last_failure=failures[check.domain.name]) for check in checks]
+
+
+def describe_searches(checks: Sequence[FirstCheck]) -> str:
+    """Describe the total cost of first checks, such as "about 100 searches, at most 140"."""
+    total = sum(check.searches for check in checks if check.is_known)
+    searches = plural(total, "{} search", "{} searches")
+    if all(check.is_known for check in checks):
+        price = _("about {}").format(searches)
+    else:
+        price = _("more than {}").format(searches) if total else _("an unknown number of searches")
+    maximum = sum(check.maximum for check in checks)
+    return _("{}, at most {}").format(price, number(maximum)) if maximum else price
+
+
+def agree_to_first_checks(
+    connection: Connection,
+    user_id: int,
+    shown: Mapping[DomainName, int | None],
+    maximums: Mapping[DomainName, int] | None = None,
+) -> Sequence[DomainName]:
+    """Store a user's agreements; return the domains that were skipped because their cost rose.
+
+    `shown` and `maximums` hold the estimate and the limit that the user saw for each domain. An API
+    client passes None to accept any cost. Rereading the first pages does not count as a rise.
+    """
+    reread_cost, maximums = read_default_ceiling(connection), maximums or {}
+    rejected = [
+        check.domain
+        for check in read_first_checks(connection, shown)
+        if check.maximum > maximums.get(check.domain, check.maximum)
+        or (
+            (shown_cost := shown[check.domain]) is not None
+            and check.searches > with_margin(shown_cost) + reread_cost
+        )
+    ]
+    agreed = {domain.name: maximums.get(domain) for domain in shown.keys() - rejected}
+    parameters = {"user": user_id, "domains": list(agreed), "maximums": list(agreed.values())}
+    connection.execute(_UPSERT_AGREEMENTS, parameters)
+    return rejected
+
+
+def record_consent_prompts(connection: Connection, every: timedelta | None) -> None:
+    """Delete ended agreements, and store which agreements notifications must ask for."""
+    connection.execute(_END_AGREEMENTS)
+    connection.execute(_SYNC_PROMPT_NOTICES, {"every": every})

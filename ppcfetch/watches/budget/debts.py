@@ -1,0 +1,152 @@
+"""Throttle scheduled checks of watched domains to their share of the ad archive's rate limit.
+
+The scheduler uses this throttle unless the operator has fixed the watch interval, or a provider
+bills the searches. With a provider, `plan_share` takes its place and reuses only
+`SELECT_RECENT_REQUESTS`.
+
+`share` is the number of requests a day for all watches together. `update_stretches` lengthens the
+intervals of the heaviest users until demand fits the share, and `Debts` keeps a backlog from
+reaching the job queue.
+"""
+
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from datetime import timedelta
+from itertools import zip_longest
+from math import inf
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.checks.lifecycle.fetch import IN_THE_FUTURE
+from ppcfetch.followed import WANTED_DOMAINS_SQL
+from ppcfetch.watches.budget.share import (
+    DAY,
+    DueDomain,
+    divide_fairly,
+    store_stretches,
+    stretch_factors,
+)
+
+BURST_PERIOD = timedelta(minutes=10)
+"""The allowed burst: this much time's worth of the share may be requested in advance."""
+_MAX_LARGE_DEBTS = 10
+"""When this many users have a large debt, all users wait, to keep the queue short."""
+
+# A check without ads costs one more request, which verifies that the archive is working.
+_REQUEST_COUNT_SQL = "greatest(pages, 1) + CAST(found = 0 AND state = 'done' AS int)"
+
+# The pages that a check had read for somebody else before the watcher's schedule continued it.
+_OTHERS_PAGES_SQL = """coalesce(
+    CASE WHEN started_at < asked_at AND promoted_by IS DISTINCT FROM asked_by THEN (
+        SELECT CAST(task #>> '{resumed,pages}' AS bigint) FROM jobs WHERE jobs.id = job_id
+    ) END, 0
+)"""
+
+# One row per user: the requests to check all their watches once. A domain's watchers split its
+# cost, and pay nothing if a list or alert already has it checked at least as often.
+_SELECT_DEMANDS = text(f"""
+SELECT user_id, CAST(sum(cost) AS float8) AS requests FROM (
+    SELECT array_agg(DISTINCT user_id) FILTER (WHERE every IS NULL) AS watchers,
+        coalesce((SELECT previous_requests FROM check_sizes WHERE domain = wanted.domain), 1)
+            AS requests
+    FROM ({WANTED_DOMAINS_SQL}) wanted GROUP BY domain
+    HAVING coalesce(min(every) > :every, true)
+) watched, unnest(watchers) AS user_id,
+    LATERAL (SELECT CAST(requests AS float8) / cardinality(watchers) AS cost) shared
+GROUP BY user_id
+""")
+
+# `is_paced` marks the checks that use the share. A running check (`is_going`) counts with its full
+# expected cost, as of now. A check that is backing off or waiting for a provider's plan counts only
+# what it has used, so that it delays no others.
+SELECT_RECENT_REQUESTS = text(f"""
+WITH spent AS (
+    SELECT asked_by, finished_at AS at, {_REQUEST_COUNT_SQL} - {_OTHERS_PAGES_SQL} AS requests
+    FROM fetches
+    WHERE state <> 'active' AND finished_at > now() - interval '1 day' AND is_paced
+        AND NOT finished_at {IN_THE_FUTURE}
+    UNION ALL
+    SELECT asked_by, CASE WHEN is_going THEN now() ELSE asked_at END,
+        greatest(running.pages, CASE WHEN is_going THEN (
+            SELECT previous_requests FROM check_sizes WHERE domain = running.domain
+        ) ELSE 1 END) - {_OTHERS_PAGES_SQL}
+    FROM fetches running JOIN jobs ON jobs.id = running.job_id, LATERAL (
+        SELECT attempts = 0
+            AND NOT (due_at > now() AND EXISTS (SELECT FROM quota)) AS is_going
+    ) judged
+    WHERE running.state = 'active' AND is_paced
+)
+SELECT asked_by, CAST(sum(requests) AS bigint) AS requests,
+    CAST(greatest(floor(extract(epoch FROM now() - at) / 60), 0) AS int) AS minutes_ago
+FROM spent GROUP BY asked_by, minutes_ago ORDER BY minutes_ago DESC
+""")
+"""The requests of each user's automatic checks within a day, by minute, the oldest first."""
+
+
+class Debts:
+    """A leaky bucket per user: each request adds to the user's debt, which time pays off.
+
+    The share pays off all debts at equal rates, so a large debt delays only its own user.
+    """
+
+    def __init__(
+        self, connection: Connection, share: float, ahead: timedelta = BURST_PERIOD
+    ) -> None:
+        """Replay the last day's requests. A burst may use `ahead`'s worth of the share."""
+        self._burst_limit = share * (ahead / DAY)
+        # A debt is large if it exceeds the burst limit by another `BURST_PERIOD` of the share.
+        self._large_debt = self._burst_limit + max(share * (BURST_PERIOD / DAY), 1)
+        self._used = Counter[int]()
+        self._debts: dict[int, float] = {}
+        rows = connection.execute(SELECT_RECENT_REQUESTS).all()
+        # Charge each row, then pay off debts for the minutes until the next row, or until now.
+        for row, next_row in zip_longest(rows, rows[1:]):
+            self._charge(row.asked_by, row.requests)
+            if minutes := row.minutes_ago - (next_row.minutes_ago if next_row else 0):
+                paid = divide_fairly(self._debts, share * (timedelta(minutes=minutes) / DAY))
+                unpaid = {user: debt - paid[user] for user, debt in self._debts.items()}
+                self._debts = {user: debt for user, debt in unpaid.items() if debt > 0}
+
+    @property
+    def large_debtors(self) -> list[int]:
+        """The IDs of users who must first pay off a large debt, while other users continue."""
+        return [user for user, debt in self._debts.items() if debt >= self._large_debt]
+
+    @property
+    def debtors(self) -> list[int]:
+        """The IDs of users whose next check may have to wait until debts are paid off."""
+        return self.large_debtors if self._has_capacity() else list(self._debts)
+
+    def choose(self, due: Iterable[DueDomain]) -> list[DueDomain]:
+        """Select and charge the checks that may start now, the last day's lightest user first."""
+        waiting = list(due)
+        # A check with no `requests` is already queued for another user, so it is free.
+        selected = [check for check in waiting if not check.requests]
+        waiting = [check for check in waiting if check.requests]
+        while self._has_capacity():
+            blocked_users = self.large_debtors
+            allowed = [check for check in waiting if check.user_id not in blocked_users]
+            if not allowed:
+                break
+            next_check = min(allowed, key=lambda check: self._used[check.user_id])
+            waiting.remove(next_check)
+            selected.append(next_check)
+            self._charge(next_check.user_id, next_check.requests)
+        return selected
+
+    def _charge(self, user: int, requests: int) -> None:
+        self._used[user] += requests
+        self._debts[user] = self._debts.get(user, 0) + requests
+
+    def _has_capacity(self) -> bool:
+        small_debts = sum(debt for debt in self._debts.values() if debt < self._large_debt)
+        return small_debts < self._burst_limit and len(self.large_debtors) < _MAX_LARGE_DEBTS
+
+
+def update_stretches(connection: Connection, every: timedelta | None, share: float) -> None:
+    """Store the factor by which each user's watch interval, `every`, must grow to fit the share."""
+    factors: Mapping[int, float] = {}
+    if every and share < inf:
+        demands = {row[0]: row[1] for row in connection.execute(_SELECT_DEMANDS, {"every": every})}
+        factors = stretch_factors(demands, share * (every / DAY))
+    store_stretches(connection, factors)

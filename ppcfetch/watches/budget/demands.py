@@ -1,0 +1,114 @@
+"""Read how many paid searches each user's watches, lists and brand alerts need.
+
+`plan_share` divides a provider's plan by these demands. `every` is the check interval of watches.
+"""
+
+from collections import defaultdict
+from collections.abc import Mapping
+from datetime import timedelta
+from typing import Any
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.archive.postgres.quota import Quota
+from ppcfetch.archive.sources import SOURCES
+from ppcfetch.archive.sources.source import Feature
+from ppcfetch.checks.lifecycle.fetch import IS_OUT_OF_ORDER
+from ppcfetch.followed import OWN_DOMAINS_SQL, WANTED_DOMAINS_SQL
+from ppcfetch.watches.budget.domain_shares import Demand
+from ppcfetch.watches.budget.share import MEAN_JITTER_FACTOR
+
+NAME_SEARCHES = ""
+"""The pseudo-domain for the searches by name that a user's brand alerts send."""
+
+# One row per user and domain: the daily `checks` that the user pays for, and their `cost` each.
+#
+# `wishes` has the checks a day that each user wants. The domain is checked at the highest of these
+# rates, and users split that cost in proportion, so each has searches for it. With 1 and 3 checks a
+# day, each pays for 3/4 of their own rate (`paid_part`, before allowing for jitter).
+#
+# `cost` is normally that of a short check, which reads only recent ads. After the archive has
+# listed ads out of order, all pages must be read again. While checks stop at their spending limit
+# (`needs_consent`) and cannot finish, each costs one page.
+_DEMANDS_SQL = f"""
+WITH wishes AS (
+    SELECT user_id, domain,
+        86400 / extract(epoch FROM min(coalesce(every, CAST(:every AS interval)))) AS checks
+    FROM ({WANTED_DOMAINS_SQL}) wanted GROUP BY user_id, domain
+), costs AS MATERIALIZED (
+    SELECT domain, max(checks) / sum(checks) / {MEAN_JITTER_FACTOR} AS paid_part, coalesce((
+        SELECT CASE WHEN (SELECT {IS_OUT_OF_ORDER} FROM fetches WHERE id = complete_fetch_id)
+            THEN previous_requests ELSE short_requests END
+        FROM check_sizes sizes JOIN domains USING (domain)
+        WHERE domain = wishes.domain AND NOT EXISTS (
+            SELECT FROM fetches
+            WHERE domain = wishes.domain AND needs_consent AND id > coalesce(complete_fetch_id, 0)
+                AND (until IS NOT NULL OR sizes.mark IS NULL)
+        )
+    ), 1) AS cost
+    FROM wishes GROUP BY domain
+)
+SELECT user_id, domain, checks * paid_part AS checks, cost, 1 / checks AS interval_days
+FROM wishes JOIN costs USING (domain) WHERE checks IS NOT NULL
+UNION ALL
+SELECT user_id, '{NAME_SEARCHES}', sum(cardinality(searches)), 1, 1
+FROM brand_alerts JOIN users ON users.id = user_id
+WHERE :names AND disabled_at IS NULL GROUP BY user_id
+"""
+
+_SUM_BY_USER = text(f"""
+SELECT user_id, CAST(sum(checks * cost) AS float8) FROM ({_DEMANDS_SQL}) demands GROUP BY user_id
+""")
+
+# The columns after user and domain are the fields of `Demand`: checks_a_day, cost, interval_days,
+# days_since_check, used, used_today, is_own, is_partly_read, had_first_check and is_out_of_order.
+# `:began` is the start of the billing period. Without a `mark`, no short check is possible.
+_SELECT_BY_DOMAIN = text(f"""
+SELECT user_id, domain, CAST(checks AS float8), cost, CAST(interval_days AS float8),
+    CAST(coalesce(extract(epoch FROM now() - coalesce(checked_at, partly_read_at)) / 86400, 0)
+        AS float8),
+    coalesce(used, 0), coalesce(used_today, 0),
+    domain = '{NAME_SEARCHES}' OR own.user_id IS NOT NULL, partly_read_at IS NOT NULL,
+    (continued_at >= :began AND used > 0) IS true AND NOT EXISTS (
+        SELECT FROM fetches
+        WHERE domain = domains.domain AND state = 'done' AND finished_at < continued_at
+    ),
+    mark IS NULL AND (SELECT {IS_OUT_OF_ORDER} FROM fetches WHERE id = complete_fetch_id) IS true
+FROM ({_DEMANDS_SQL}) demands
+LEFT JOIN domains USING (domain)
+LEFT JOIN ({OWN_DOMAINS_SQL}) own USING (user_id, domain)
+LEFT JOIN (
+    SELECT user_id, domain, sum(searches) AS used,
+        sum(searches) FILTER (WHERE sent_at > now() - interval '1 day') AS used_today
+    FROM spending WHERE purpose = 'automatic' AND sent_at BETWEEN :began AND :now
+    GROUP BY user_id, domain
+) spent USING (user_id, domain)
+WHERE user_id = coalesce(CAST(:user AS bigint), user_id)
+""")
+
+
+def read_demands(
+    connection: Connection, every: timedelta | None, quota: Quota
+) -> Mapping[int, float]:
+    """Return the searches a day that each user's short checks and alerts need."""
+    return {row[0]: row[1] for row in connection.execute(_SUM_BY_USER, _parameters(every, quota))}
+
+
+def read_domain_demands(
+    connection: Connection, every: timedelta | None, quota: Quota, user_id: int | None = None
+) -> dict[int, dict[str, Demand]]:
+    """Return the demands by user ID and domain: everybody's, or only those of `user_id`."""
+    values = _parameters(every, quota) | {
+        "began": quota.began_at,
+        "now": quota.now,
+        "user": user_id,
+    }
+    demands = defaultdict[int, dict[str, Demand]](dict)
+    for watcher_id, domain, *fields in connection.execute(_SELECT_BY_DOMAIN, values):
+        demands[watcher_id][domain] = Demand(*fields)
+    return dict(demands)
+
+
+def _parameters(every: timedelta | None, quota: Quota) -> dict[str, Any]:
+    source = SOURCES.get(quota.source)
+    return {"every": every, "names": source is not None and source.offers(Feature.NAME_SEARCH)}

@@ -1,0 +1,190 @@
+"""Divide one user's share of a provider's paid searches among the domains that the user watches.
+
+A check updates a domain's ads, at one search per page. The searches must last until the provider's
+plan renews, at the end of its *period*. Each domain's allocation is proportional to the square root
+of its check's cost, which minimises the mean age of the data: four times the cost gets twice the
+searches. What a domain does not need goes to the others. The scheduler divides the remaining
+searches afresh in every round, so an allocation is not a balance: it only sets a check interval.
+"""
+
+from bisect import bisect_left
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+from math import inf, sqrt
+
+from ppcfetch.watches.budget.share import MEAN_JITTER_FACTOR, divide_fairly, round_stretch
+
+PERIOD_DAYS = 30
+_WEEK_DAYS = 7
+_EPSILON = 1e-6
+
+
+@dataclass(frozen=True, slots=True)
+class Demand:
+    """What the regular checks of one domain cost one watcher."""
+
+    checks_a_day: float
+    """The daily checks that this watcher pays for. A domain's watchers split its checks."""
+    cost: int = 1
+    """The searches of one check."""
+    interval_days: float = 1
+    days_since_check: float = 0
+    used: int = 0
+    """The domain's automatic searches for this watcher in the plan's period."""
+    used_today: int = 0
+    """The part of `used` from the last 24 hours."""
+    is_own: bool = False
+    """Whether the domain is the watcher's or a client's, or belongs to a brand alert."""
+    is_partly_read: bool = False
+    had_first_check: bool = False
+    """Whether the schedule has continued the domain's first check in this period."""
+    is_out_of_order: bool = False
+    """Whether `cost` is a one-off full check, needed after the archive listed ads out of order."""
+
+    def need(self, days: float) -> float:
+        """Return the searches needed for `days` days at the requested interval."""
+        return self.checks_a_day * self.cost * days
+
+    def weekly_need(self, days: float) -> float:
+        """Return the searches for `days` days if each check or name search runs at most weekly."""
+        checks = max(self.checks_a_day * self.interval_days, 1)
+        return min(self.need(days), checks * self.cost * days / _WEEK_DAYS)
+
+
+@dataclass(frozen=True)
+class DomainShares:
+    """A user's demands by domain, and the `searches` available for the `days` until renewal."""
+
+    demands: Mapping[str, Demand] = field(hash=False)
+    searches: float
+    days: float
+    ordinary: int
+    """The most searches that a check may use without consent. A costlier domain is *large*."""
+    whole: float = 0
+    """The user's searches for a whole period. Ignored if lower than `searches`."""
+    has_agreed: bool = False
+    """Whether a large first check ran in this period. `weekly` needs then have priority."""
+
+    @cached_property
+    def renewed(self) -> "DomainShares":
+        """The same demands at the start of a period."""
+        searches = max(self.whole, self.searches)
+        return replace(self, searches=searches, days=PERIOD_DAYS, has_agreed=False)
+
+    @cached_property
+    def weekly(self) -> Mapping[str, float]:
+        """The searches for a weekly check of each of the user's own and clients' domains."""
+        return {
+            name: demand.weekly_need(self.days)
+            for name, demand in self.demands.items()
+            if demand.is_own
+        }
+
+    def with_costs(self, costs: Mapping[str, int]) -> "DomainShares":
+        """Return a copy in which the given domains have new costs per check."""
+        names = costs.keys() & self.demands.keys()
+        changed = {name: replace(self.demands[name], cost=costs[name]) for name in names}
+        return replace(self, demands={**self.demands, **changed})
+
+    def parts(self, without: Collection[str] = ()) -> dict[str, float]:
+        """Return the searches allocated to each domain, excluding the domains in `without`."""
+        needs = {
+            name: demand.need(self.days)
+            for name, demand in self.demands.items()
+            if name not in without
+        }
+        weights = {name: sqrt(self.demands[name].cost) for name in needs}
+        minimums = divide_fairly(self.weekly, self.searches) if self.has_agreed else {}
+        # Pin any domain that falls below its minimum, then divide again among the others.
+        pinned = dict[str, float]()
+        while True:
+            others = {name: need for name, need in needs.items() if name not in pinned}
+            parts = divide_fairly(others, max(self.searches - sum(pinned.values()), 0), weights)
+            too_low = {
+                name: minimums[name] for name in parts if parts[name] < minimums.get(name, 0)
+            }
+            if not too_low:
+                return parts | pinned
+            pinned |= too_low
+
+    def too_large(self) -> set[str]:
+        """Return the large domains whose allocation for a whole period cannot pay for one check.
+
+        These get only their newest page checked. They are dropped, costliest first, until the
+        others fit. An out-of-order domain is exempt unless it exceeds the entire share, because
+        only a complete check makes it cheap again.
+        """
+        renewed = self.renewed
+        large = [
+            name
+            for name, demand in self.demands.items()
+            if demand.cost > max(self.ordinary, renewed.searches if demand.is_out_of_order else 0)
+        ]
+        large.sort(key=lambda name: (-self.demands[name].cost, name))
+
+        def fits(index: int) -> bool:
+            # Could this domain afford one check, if all costlier domains got only one page?
+            name, cost = large[index], self.demands[large[index]].cost
+            demands = renewed.with_costs(dict.fromkeys(large[:index], 1)).demands
+            parts = replace(renewed, demands={**demands, name: Demand(inf, cost)}).parts()
+            return parts[name] + _EPSILON >= cost
+
+        # Binary search for the first domain that fits (True == 1); all before it are too large.
+        return set(large[: bisect_left(range(len(large)), 1, key=fits)])
+
+    def room_by_domain(self) -> dict[str, float]:
+        """Return the most searches that a check of each domain may use now.
+
+        A check may exceed its domain's allocation, or costly domains would go unchecked from
+        mid-period on. It must leave half the allocation of each cheaper domain that is not large.
+        With `has_agreed`, the `weekly` domains may use everything, and the others must also leave
+        the `weekly` searches.
+        """
+        parts, weekly = self.parts(), self.weekly if self.has_agreed else {}
+        remaining, for_rivals = self.searches, self.searches - sum(weekly.values())
+        limits_by_cost, limits = dict[int, float](), {}
+        for name, demand in sorted(self.demands.items(), key=lambda entry: entry[1].cost):
+            # Domains of equal cost get the same limit, whichever of them is sorted first.
+            limit = limits_by_cost.setdefault(demand.cost, remaining)
+            limits[name] = (self.searches if name in weekly else min(limit, for_rivals)) + _EPSILON
+            remaining -= parts[name] / 2 if demand.cost <= self.ordinary else 0
+        return limits
+
+    def available_for(self, domain: str, cost: int) -> float:
+        """Return a domain's search limit if its check cost `cost`; 0 if that is too large."""
+        demand = replace(self.demands.get(domain, Demand(1)), cost=cost)
+        shares = replace(self, demands={**self.demands, domain: demand})
+        return 0 if domain in shares.too_large() else shares.room_by_domain()[domain]
+
+    def waiting(self) -> set[str]:
+        """Return the domains whose next check has to wait for the renewal.
+
+        An ordinary check that would not fit after the renewal either runs now, as far as it can.
+        """
+        limits, fresh_limits = self.room_by_domain(), self.renewed.room_by_domain()
+        return {
+            name
+            for name, demand in self.demands.items()
+            if demand.cost > limits[name] and not fresh_limits[name] < demand.cost <= self.ordinary
+        }
+
+    def stretch_by_domain(self) -> dict[str, float]:
+        """Return the factor, at least 1, that lengthens each domain's interval to fit the share.
+
+        An interval ends by the renewal, unless it would be longer in a fresh period too. A large
+        domain is due within one period, before other domains have spent its searches.
+        """
+        waiting, factors = self.waiting(), {}
+        parts, fresh_parts = self.parts(without=waiting), self.renewed.parts()
+        for name, demand in self.demands.items():
+            # Needing 60 searches with an allocation of 20 gives 3. `_EPSILON` avoids dividing by 0.
+            factor = demand.need(self.days) / (parts.get(name, 0) + _EPSILON)
+            fresh_factor = demand.need(PERIOD_DAYS) / (fresh_parts[name] + _EPSILON)
+            max_days = demand.days_since_check + self.days
+            if demand.cost > self.ordinary and name not in waiting:
+                max_days = min(max_days, PERIOD_DAYS / MEAN_JITTER_FACTOR)
+            factors[name] = round_stretch(
+                min(factor, max(max_days / demand.interval_days, fresh_factor))
+            )
+        return factors

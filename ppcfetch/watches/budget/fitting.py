@@ -1,0 +1,172 @@
+"""Choose, for the scheduler, the kind of check of a due domain that its watcher can afford.
+
+A full check reads all pages of a domain's ads, and a short check only the recent ones. Each check
+gets a *ceiling*, the most requests (searches) that it may use, and stops there. The rules:
+
+- A stopped check is continued if its remainder fits. Otherwise the domain gets its usual short
+  check, so a stopped check never leaves a domain worse off.
+- A full check that a short one can replace may use the spare searches or a tenth of the watcher's
+  remaining share, within the daily allowance. Otherwise it is postponed.
+- Any other check gets what `domain_shares` makes available. A first check starts with the default
+  ("ordinary") ceiling; `consent` decides whether it may continue, and `first_checks` when.
+- With a paid provider, a check that could not finish reads only the newest page. That gives the
+  total of ads, and a fresh cursor to continue from once the remainder fits. In case the total is
+  wrong, a complete check is also tried monthly, with the default ceiling.
+"""
+
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from math import inf
+
+from ppcfetch.checks.lifecycle.fetch import Fetch, FetchKind, WalkScope
+from ppcfetch.checks.lifecycle.price import (
+    RETRY_STOPPED_AFTER,
+    CheckCost,
+    DomainSize,
+    estimate_remaining,
+    price_check,
+    price_short_check,
+    with_margin,
+)
+from ppcfetch.watches.budget.share import DueDomain
+
+_FULL_CHECK_FRACTION = 0.1
+
+
+@dataclass(frozen=True, slots=True)
+class CheckBudget:
+    """The budget of requests for a watcher's next check."""
+
+    spare: float
+    """The requests that no user's short checks need."""
+    left: float = 0
+    """The remainder of the watcher's own share of automatic requests."""
+    allowance: int | None = None
+    """What is left of the watcher's allowance for the day, if they have one."""
+    per_day: int | None = None
+    """That allowance for a whole day. A larger check would hold up all their watches for days."""
+    available: Callable[[int], float] | None = None
+    """Maps a check's cost to the searches that it may use; None without a provider."""
+    promised: int = 0
+    """The searches reserved for the watcher's checks that are already starting or running."""
+
+    @property
+    def left_today(self) -> float:
+        """The remaining daily `allowance`; infinite if the watcher has no daily limit."""
+        return _or_unlimited(self.allowance)
+
+    def part(self, of_share: float) -> float:
+        """Return the spare requests or the fraction `of_share` of `left`, whichever is more."""
+        return max(self.spare, self.left * of_share, 1)
+
+
+def fit_check(
+    due: DueDomain, size: DomainSize, reach: WalkScope, room: CheckBudget
+) -> DueDomain | None:
+    """Return the check to start or to continue; None if the domain has to wait for its turn.
+
+    `reach` has the settings that decide when a full check is due. `room` is the watcher's budget.
+    """
+    stopped = due.stopped
+    if stopped is None:
+        return _fit_new_check(due, size, reach, room)
+    if room.allowance == 0:
+        return None
+    if due.may_continue and (
+        continued := _fit_continuation(due, stopped, size, reach, budget=room)
+    ):
+        return continued
+    new_check = replace(due, stopped=None, replaces=stopped)
+    return (
+        _fit_new_check(new_check, size, reach, room, may_be_full=False) if due.may_replace else None
+    )
+
+
+def _fit_new_check(
+    due: DueDomain,
+    size: DomainSize,
+    reach: WalkScope,
+    budget: CheckBudget,
+    *,
+    may_be_full: bool = True,
+) -> DueDomain:
+    """Plan a new check: full, short, or of the newest page only."""
+    price, short = price_check(size, reach), price_short_check(size, reach)
+    # The kinds differ if a full check is due, but a short check could replace it.
+    may_postpone = price.kind is not short.kind
+    limit = short.estimate + budget.part(_FULL_CHECK_FRACTION)
+    may_be_full = may_be_full and price.estimate <= _or_unlimited(budget.per_day)
+    postpones = may_postpone and not (may_be_full and price.estimate <= limit)
+    if postpones:
+        price = short
+    # `unattended` is a ceiling that covers the largest check that the domain has completed so far.
+    ceiling = max(price.ceiling, int(min(price.unattended, limit)))
+    # Until a domain has had a complete check, it gets only the default ceiling.
+    if size.checked_at is None:
+        ceiling = price.ordinary
+    needed = _estimate_needed(size, short, due.replaces)
+    # At a provider, a check that could not finish reads one page, except for the monthly retry.
+    if budget.available and (
+        size.partly_read_ads or needed > max(min(ceiling, budget.available(needed)), price.ordinary)
+    ):
+        is_retry = _is_retry_due(size)
+        return replace(
+            due,
+            requests=price.ordinary if is_retry else 1,
+            postpones_full=may_postpone,
+            ceiling=price.ordinary,
+            is_newest_page=not is_retry,
+        )
+    requests = min(price.estimate, ceiling)
+    return replace(due, requests=requests, postpones_full=postpones, ceiling=ceiling)
+
+
+def _estimate_needed(size: DomainSize, short: CheckCost, replaced: Fetch | None) -> int:
+    """Return the searches of the shortest complete check, given what stopped checks have shown."""
+    # `tried_pages` is how far a recent check got before it stopped. Only short checks have `until`.
+    needed = max(short.estimate, with_margin(size.tried_pages) if size.tried_pages else 0)
+    if replaced and (replaced.until or short.kind is FetchKind.FULL):
+        return max(needed, estimate_remaining(size, replaced))
+    return needed
+
+
+def _is_retry_due(size: DomainSize) -> bool:
+    """Return whether a month has passed since the last complete check and any try at another."""
+    if size.checked_at is None or size.tried_pages:
+        return False
+    return size.now - size.checked_at >= RETRY_STOPPED_AFTER
+
+
+def _fit_continuation(
+    due: DueDomain, stopped: Fetch, size: DomainSize, reach: WalkScope, *, budget: CheckBudget
+) -> DueDomain | None:
+    """Plan the continuation of a stopped check; None if its remainder exceeds the budget."""
+    remaining = estimate_remaining(size, stopped)
+    allows_short = price_check(size, reach.without_full_checks).kind is FetchKind.REFRESH
+    # Without a provider, or for a full check that a short one could replace, the limit is the spare
+    # searches or a tenth of the share.
+    if budget.available is None or (allows_short and not stopped.until and stopped.needs_consent):
+        limit = budget.part(_FULL_CHECK_FRACTION)
+    else:
+        limit = budget.available(remaining + stopped.pages) - budget.promised
+    limit = min(limit, budget.left_today)
+    return (
+        continue_within(due, stopped, size, remaining, most=limit) if remaining <= limit else None
+    )
+
+
+def continue_within(
+    due: DueDomain, stopped: Fetch, size: DomainSize, rest: int, *, most: float
+) -> DueDomain:
+    """Return the continuation of a stopped check that needs `rest` searches and may use `most`.
+
+    The ceiling allows for the whole domain, since nobody knows how far a short check has to go.
+    An agreed first check comes with a ceiling, which is what is left of its maximum.
+    """
+    estimate = price_check(size, WalkScope(), stopped).estimate
+    total = max(price_check(size, WalkScope(full=True)).estimate, estimate + stopped.pages)
+    return replace(due, requests=rest, ceiling=int(min(due.ceiling or with_margin(total), most)))
+
+
+def _or_unlimited(requests: int | None) -> float:
+    return inf if requests is None else requests

@@ -1,0 +1,173 @@
+"""Divide the requests available for automatic checks of domains fairly among users.
+
+Each user gets an equal *share*, and what one user does not need goes to the others. A user who
+needs more has their check intervals multiplied by a *stretch factor*: needing 800 requests with a
+share of 400 turns one day into two. `debts` applies this to the ad archive's rate limit (its
+*pace*), and `plan_share` to a provider's plan of paid searches.
+"""
+
+import json
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
+from datetime import timedelta
+from math import ceil, inf
+from typing import TypeVar
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.archive.pace import Pace
+from ppcfetch.checks.lifecycle.fetch import Fetch
+from ppcfetch.domains.domain_name import DomainName
+
+DAY = timedelta(days=1)
+MEAN_JITTER_FACTOR = 1.125
+"""The mean factor by which jitter (0 to 25%) lengthens a check interval."""
+WATCH_PACE_FRACTION = 0.25
+"""The fraction of the pace for watches. More could slow look-ups or get the site blocked."""
+_MAX_STRETCH = 365.0
+
+_Key = TypeVar("_Key")
+
+# `facts` is a key-value table. The factors are JSON such as {"7": 2, "7 oak.example": 4}.
+_FACTORS_SQL = "(SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch')"
+
+_STORE_DEFERRED_USERS = text("""
+INSERT INTO facts (name, value) VALUES ('held back', :held)
+ON CONFLICT (name) DO UPDATE SET value = excluded.value WHERE facts.value <> excluded.value
+""")
+
+_SELECT_DAILY_ALLOWANCE = text("""
+SELECT CAST(CAST(value AS jsonb) ->> 'per_day' AS int) FROM facts WHERE name = 'held back'
+""")
+
+_STORE_STRETCHES = text("""
+INSERT INTO facts (name, value) SELECT 'stretch', CAST(:stretch AS text)
+WHERE CAST(:stretch AS text) <> coalesce((SELECT value FROM facts WHERE name = 'stretch'), '{}')
+ON CONFLICT (name) DO UPDATE SET value = excluded.value
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class DueDomain:
+    """A domain that is due for a check on a user's behalf, and how that check may run."""
+
+    domain: DomainName
+    user_id: int
+    requests: int = 1
+    """The expected number of requests; 0 if the check is already queued for another user."""
+    postpones_full: bool = False
+    """Whether only recent ads are checked although a full check is due."""
+    ceiling: int | None = None
+    """The most requests that the check may send; None for the default of automatic checks."""
+    stopped: Fetch | None = None
+    """The check to continue, in place of a new one."""
+    may_continue: bool = True
+    """False if a check was already continued in this interval, or the user's consent is missing."""
+    may_replace: bool = True
+    """False if a new check would repeat what the stopped one has read within this interval."""
+    replaces: Fetch | None = None
+    """The stopped check that the new one takes the place of."""
+    is_newest_page: bool = False
+    """Whether the check stops after its first page."""
+
+
+def total_daily_share(pace: Pace) -> float:
+    """Return the daily requests for all watches; with a provider, for lists and alerts too."""
+    by_rate = pace.per_second * DAY.total_seconds() if pace.per_second else inf
+    daily_limit = min(by_rate, pace.per_day or inf)
+    return (
+        min(pace.quota.automatic_per_day, daily_limit)
+        if pace.quota
+        else WATCH_PACE_FRACTION * daily_limit
+    )
+
+
+def stretch_factors(demands: Mapping[_Key, float], share: float) -> Mapping[_Key, float]:
+    """Return the stretch factor of each demand that exceeds its fair part of the total `share`."""
+    return {
+        key: round_stretch(demands[key] / part if part else inf)
+        for key, part in divide_fairly(demands, share).items()
+        if demands[key] > part
+    }
+
+
+def round_stretch(factor: float) -> float:
+    """Round a factor up to a multiple of 0.25, from 1 to 365, so that intervals seldom change."""
+    return max(ceil(min(factor, _MAX_STRETCH) * 4) / 4, 1)
+
+
+def divide_fairly(
+    demands: Mapping[_Key, float], total: float, weights: Mapping[_Key, float] | None = None
+) -> dict[_Key, float]:
+    """Divide a total equally or by `weights`, giving no key more than its demand.
+
+    For example, demands of 10, 80 and 200 get 10, 45 and 45 of a total of 100.
+    """
+    weight_of = weights or dict.fromkeys(demands, 1.0)
+    parts, weight_left = {}, sum(weight_of[key] for key in demands)
+    for key in sorted(demands, key=lambda key: demands[key] / weight_of[key]):
+        parts[key] = min(demands[key], total * weight_of[key] / weight_left, total)
+        total, weight_left = total - parts[key], weight_left - weight_of[key]
+    return parts
+
+
+def divide_remaining(
+    left: float, needs: Mapping[int, float], used: Mapping[int, float]
+) -> dict[int, float]:
+    """Divide the requests `left` by user ID, evening out totals that include those already `used`.
+
+    No user gets more than they need. A user who has already exceeded the even total gets nothing.
+    """
+    spent = {user: used.get(user, 0) for user in needs}
+    # Drop the users who have spent more than their part, and divide again until none has.
+    while True:
+        totals = {user: needs[user] + spent[user] for user in spent}
+        parts = divide_fairly(totals, left + sum(spent.values()))
+        eligible = {user: spent[user] for user in spent if spent[user] <= parts[user]}
+        if len(eligible) == len(spent):
+            return {user: parts.get(user, 0) - spent.get(user, 0) for user in needs}
+        spent = eligible
+
+
+def store_stretches(
+    connection: Connection,
+    found: Mapping[int, float],
+    by_domain: Mapping[tuple[int, str], float] | None = None,
+) -> None:
+    """Store the stretch factors, from which `watches.due` and pages compute intervals.
+
+    `found` maps user IDs to factors. `by_domain` overrides them for a user's slower domains.
+    """
+    factors = {str(user_id): factor for user_id, factor in found.items()}
+    factors |= {watch_key(*watch): factor for watch, factor in (by_domain or {}).items()}
+    connection.execute(_STORE_STRETCHES, {"stretch": json.dumps(factors, sort_keys=True)})
+
+
+def stretch_factor_sql(person: str, every: str, domain: str = "NULL") -> str:
+    """Return SQL for a stored stretch factor. The arguments are SQL too.
+
+    `every` is a list's or alert's interval, or null for a watch. Without a provider only watches
+    are stretched. With one, any interval can be, and a large domain has its own factor.
+    """
+    return f"""coalesce(CASE WHEN {every} IS NULL OR EXISTS (SELECT FROM quota) THEN CAST(coalesce(
+        {_FACTORS_SQL} ->> ({person} || ' ' || {domain}), {_FACTORS_SQL} ->> CAST({person} AS text)
+    ) AS float8) END, 1)"""
+
+
+def record_deferred_users(
+    connection: Connection, people: Collection[int], per_day: int | None
+) -> None:
+    """Store which users have used their share for now, and the scheduler's daily allowance."""
+    deferred = {"people": sorted(set(people)), "per_day": per_day}
+    connection.execute(_STORE_DEFERRED_USERS, {"held": json.dumps(deferred)})
+
+
+def read_daily_allowance(connection: Connection) -> int | None:
+    """Return the daily requests per user that the scheduler last allowed; None if unlimited."""
+    per_day: int | None = connection.scalar(_SELECT_DAILY_ALLOWANCE)
+    return per_day
+
+
+def watch_key(user_id: int, domain: str) -> str:
+    """Return the key of one user's domain in a JSON object, such as the stored stretches."""
+    return f"{user_id} {domain}"

@@ -1,0 +1,317 @@
+"""Compute when a domain's ads are due for an automatic check, and describe that time on pages.
+
+Watches, lists and brand alerts each have a check interval ("rhythm" in the SQL). A domain is due
+one interval after its last complete check, plus up to 25% jitter so that domains drift apart. No
+calendar is stored, so none needs repair after an outage. Only three things move the due time:
+
+- A scheduled check that began after the due time and failed is retried with backoff. If the
+  archive's listing broke off, only the first retry is early, because each costs all its pages.
+- A user who cancels a check delays only their own next check.
+- A last check dated in the future means that the clock was set back, so the domain is due now.
+
+A user's intervals are *stretched* (lengthened) to fit that user's *share* of automatic requests. A
+check is *stopped* when it reaches its ceiling, the most paid searches that it may use.
+"""
+
+import json
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+
+from sqlalchemy import Connection
+
+from ppcfetch.archive.postgres.quota import QuotaHold, read_quota
+from ppcfetch.checks.lifecycle.fetch import IN_THE_FUTURE, IS_OUT_OF_ORDER
+from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMIT_CODES, read_allowance
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.errors import WaitReason
+from ppcfetch.followed import WANTED_DOMAINS_SQL
+from ppcfetch.formatting import _, duration, plural
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.watches.budget.share import DAY, stretch_factor_sql
+
+FIRST_RETRY = timedelta(hours=1)
+"""The delay after a failed scheduled check. It doubles each time, up to a day or the interval."""
+DUE_SOON_MARGIN = timedelta(minutes=5)
+
+
+# `:every` is the interval of watches, null for never. The due time is the later of two times.
+#
+# `regular.at` is one interval after the last complete check, plus jitter. `% 1000 / 4e3` turns a
+# hash of the domain and that check into 0 to 0.25, so every round computes the same time.
+#
+# `tried.again_at` delays a retry after incomplete checks. Its three terms are the exponential
+# backoff, a whole interval if the listing broke off and a retry has failed, and up to a day after a
+# cancellation. Stopped checks (`needs_consent`) cause no delay here.
+DUE_TIMES = f"""
+SELECT wish.user_id, wish.domain, wish.every IS NULL AS is_watch, rhythm.every, rhythm.stretch,
+    greatest(regular.at, tried.again_at) AS due_at
+FROM ({WANTED_DOMAINS_SQL}) wish
+LEFT JOIN domains ON domains.domain = wish.domain
+CROSS JOIN LATERAL (
+    SELECT coalesce(wish.every, CAST(:every AS interval)) * stretch AS every, stretch
+    FROM (SELECT {stretch_factor_sql("user_id", "wish.every", "wish.domain")} AS stretch) stretched
+) rhythm
+CROSS JOIN LATERAL (
+    SELECT CASE WHEN coalesce(domains.checked_at, wish.since) {IN_THE_FUTURE} THEN '-infinity'
+            ELSE coalesce(domains.checked_at + rhythm.every, wish.since, '-infinity') END
+        + CASE WHEN domains.checked_at IS NULL THEN least(rhythm.every, interval '1 day')
+            ELSE rhythm.every END
+        * (abs(hashtextextended(wish.domain, coalesce(domains.complete_fetch_id, 0)) % 1000) / 4e3)
+        AS at
+) regular
+CROSS JOIN LATERAL (
+    SELECT greatest(
+        max(finished_at) FILTER (WHERE reason = 'schedule') + least(
+            rhythm.every, interval '1 day', interval '{FIRST_RETRY.seconds} seconds'
+                * 2 ^ least(count(*) FILTER (WHERE reason = 'schedule') - 1, 10)
+        ),
+        CASE WHEN bool_or(broke_off) AND count(*) FILTER (WHERE reason = 'schedule') > 1
+            THEN max(finished_at) FILTER (WHERE reason = 'schedule') + rhythm.every END,
+        max(finished_at) FILTER (WHERE reason <> 'schedule') + least(rhythm.every, interval '1 day')
+    ) AS again_at
+    FROM fetches
+    WHERE domains.attempted_at IS DISTINCT FROM domains.checked_at
+        AND fetches.domain = wish.domain AND fetches.id > coalesce(domains.complete_fetch_id, 0)
+        AND NOT finished_at {IN_THE_FUTURE} AND NOT needs_consent
+        AND CASE WHEN reason = 'schedule' THEN asked_at >= regular.at
+            ELSE state = 'cancelled' AND asked_by = wish.user_id END
+) tried
+WHERE rhythm.every IS NOT NULL
+"""
+"""One row per user, domain and reason to check it, with the interval and the due time."""
+
+UNFINISHED_CHECKS_SQL = """
+SELECT fetches.domain, false AS needs_consent,
+    CASE WHEN wait_reason = ANY(CAST(:limits AS text[])) AND due_at > now() THEN wait_reason END
+        AS limited_by,
+    fetches.id AS fetch_id
+FROM fetches JOIN jobs ON jobs.id = job_id WHERE fetches.state = 'active'
+UNION ALL
+SELECT domain, true, NULL, id FROM stopped_checks
+"""
+"""One row per check that is active, or has stopped and needs consent to continue.
+
+`limited_by` is the spending limit that an active check waits for, if any.
+"""
+
+# One row that summarises a user's domains, each at its shortest interval; `NextCheck` explains the
+# columns. `needs_consent` is true for a stopped check, false for an active one, and otherwise null.
+# `:domains` holds the names as keys of a JSON object, which is faster to search than an array.
+_SELECT_NEXT_CHECK = planned_once(f"""
+SELECT greatest(
+        min(due_at) FILTER (WHERE needs_consent IS NOT true AND limited_by IS NULL), now()
+    ) AS at,
+    now() AS now, min(every) AS every,
+    max(every) FILTER (WHERE stretch > 1) AS stretched_to,
+    max(every) AS longest,
+    count(*) FILTER (WHERE NOT needs_consent AND limited_by IS NULL) AS active,
+    array_remove(array_agg(limited_by), NULL) AS limits,
+    count(*) FILTER (WHERE needs_consent) AS unconfirmed, count(*) AS domains,
+    count(*) FILTER (WHERE (
+        SELECT postpones_full FROM domains JOIN fetches ON fetches.id = complete_fetch_id
+        WHERE domains.domain = fastest.domain
+    )) AS postponed,
+    count(*) FILTER (WHERE needs_consent AND (
+        SELECT partly_read_at IS NOT NULL FROM domains WHERE domains.domain = fastest.domain
+    )) AS partly_read,
+    count(*) FILTER (WHERE NOT needs_consent AND (
+        SELECT partly_read_at IS NOT NULL FROM domains WHERE domains.domain = fastest.domain
+    )) AS completing,
+    count(*) FILTER (WHERE EXISTS (SELECT FROM quota) AND (
+        SELECT bool_or({IS_OUT_OF_ORDER})
+        FROM domains JOIN fetches ON fetches.id IN (complete_fetch_id, running.fetch_id)
+        WHERE domains.domain = fastest.domain AND checked_at IS NOT NULL
+    )) AS out_of_order
+FROM (
+    SELECT DISTINCT ON (domain) domain, stretch, every,
+        min(due_at) OVER (PARTITION BY domain) AS due_at
+    FROM ({DUE_TIMES}) times
+    WHERE user_id = :user
+        AND (CAST(:domains AS jsonb) IS NULL OR CAST(:domains AS jsonb) ? domain)
+    ORDER BY domain, every
+) fastest
+LEFT JOIN ({UNFINISHED_CHECKS_SQL}) running USING (domain)
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class NextCheck:
+    """The schedule of a set of domains: their next check, their intervals and any delays."""
+
+    at: datetime
+    """The earliest due time, but never before `now`."""
+    now: datetime
+    every: timedelta
+    """The shortest check interval among the domains."""
+    longest: timedelta
+    stretched_to: timedelta | None = None
+    """The longest stretched interval; None if the user's share slows no domain."""
+    is_under_way: bool = False
+    """Whether a check of any of the domains is queued or running."""
+    unconfirmed: int = 0
+    """How many domains have a check that stopped at its ceiling and needs consent to continue."""
+    is_all_unconfirmed: bool = False
+    is_billed: bool = False
+    """Whether requests are paid searches from a provider's plan, which limits the intervals."""
+    held: str = ""
+    """Why the plan allows no automatic check now, as a sentence; otherwise empty."""
+    postponed: int = 0
+    """How many domains had only recent ads checked, because a full check exceeded the share."""
+    limits: Sequence[str] = ()
+    """The `WaitReason` of each check that is waiting at a user's spending limit."""
+    is_all_waiting: bool = False
+    partly_read: int = 0
+    """How many `unconfirmed` domains never had a complete check. Their table rows explain why."""
+    out_of_order: int = 0
+    """How many domains cost extra searches, because the archive lists their ads out of order."""
+    is_completing: bool = False
+    """Whether a partly read domain is being checked, whose result may slow the watches."""
+
+    @property
+    def is_stretched(self) -> bool:
+        """Whether watched domains are checked less often than they should be."""
+        return self.stretched_to is not None
+
+    @property
+    def slowed(self) -> str:
+        """The current interval as a sentence; empty unless a share stretches the interval."""
+        return self._interval_sentence if self.is_stretched else ""
+
+    @property
+    def sentence(self) -> str:
+        """The full description of the schedule, for display on a page."""
+        cost_warning = plural(
+            self.out_of_order,
+            "The archive lists the ads of {} domain out of order. While that lasts, each check has"
+            " to read all its ads, which costs more searches.",
+            "The archive lists the ads of {} domains out of order. While that lasts, each check has"
+            " to read all their ads, which costs more searches.",
+        )
+        return (
+            f"{self._schedule_sentences} {cost_warning}"
+            if self.out_of_order
+            else self._schedule_sentences
+        )
+
+    @property
+    def _schedule_sentences(self) -> str:
+        stopped = self.unconfirmed - self.partly_read
+        if self.is_all_unconfirmed:
+            newest_only = _("Only the newest ads are checked until all have been read once.")
+            return (
+                f"{describe_limits(stopped, ()) or self.held or newest_only} {self.slowed}".strip()
+            )
+        if self.held:
+            return f"{self.held} {self.slowed}".strip()
+        wait = self.at - self.now
+        when = _("Next check in about {}.").format(duration(wait))
+        if self.longest == DAY <= wait < 1.5 * DAY:  # Checks are spread over some hours.
+            when = _("Next check in about {}.").format(_("a day"))
+        if self.is_under_way:
+            when = _("A check has been requested.")
+        elif wait < DUE_SOON_MARGIN:
+            when = "" if self.is_all_waiting else _("The next check is due.")
+        waiting = describe_limits(stopped, self.limits)
+        postponed = plural(
+            self.postponed,
+            "The full check of {} domain is postponed: it does not fit your share or allowance."
+            " Short checks go on, and “Check now” on its page offers the full one.",
+            "The full checks of {} domains are postponed: they do not fit your share or allowance."
+            " Short checks go on, and “Check now” on their pages offers the full ones.",
+        )
+        parts = [self._interval_sentence, when, waiting, self.postponed and postponed]
+        return " ".join(part for part in parts if part)
+
+    @property
+    def _interval_sentence(self) -> str:
+        if self.stretched_to and self.is_billed:
+            template = _("Checked only about every {}: the searches in the plan allow no more.")
+            if self.every != self.longest:
+                template = _("Some are checked only about every {}: the plan’s searches are few.")
+            return template.format(duration(self.longest))
+        if self.stretched_to:
+            stretched = _(
+                "Watched domains are checked only about every {}: you watch more than your share"
+                " of the archive’s pace allows."
+            )
+            return stretched.format(duration(self.stretched_to))
+        if self.is_completing and self.is_billed:
+            return ""
+        if self.every != self.longest:
+            return _("Checked about every {} or more often.").format(duration(self.longest))
+        common_intervals = {
+            DAY: _("Checked about once a day."),
+            7 * DAY: _("Checked about once a week."),
+        }
+        return common_intervals.get(self.every) or _("Checked about every {}.").format(
+            duration(self.every)
+        )
+
+
+def describe_limits(unconfirmed: int, limits: Sequence[str]) -> str:
+    """Describe how many checks have stopped, or wait for a share or an allowance; empty if none."""
+    share_count = limits.count(WaitReason.SHARE)
+    allowance_count = len(limits) - share_count
+    for_consent = plural(
+        unconfirmed,
+        "{} check has stopped at its ceiling. “Read all” on its page reads the rest. Until then,"
+        " a watch checks the newest ads.",
+        "{} checks have stopped at their ceilings. “Read all” on their pages reads the rest. Until"
+        " then, a watch checks the newest ads.",
+    )
+    for_share = plural(
+        share_count,
+        "{} check waits for its share of the plan.",
+        "{} checks wait for their share of the plan.",
+    )
+    for_allowance = plural(
+        allowance_count,
+        "{} check waits for an allowance. Somebody with searches left can continue it.",
+        "{} checks wait for an allowance. Somebody with searches left can continue them.",
+    )
+    parts = [
+        unconfirmed and for_consent,
+        share_count and for_share,
+        allowance_count and for_allowance,
+    ]
+    return " ".join(part for part in parts if part)
+
+
+def read_next_check(
+    connection: Connection,
+    user_id: int,
+    every: timedelta | None,
+    domains: Collection[DomainName] | None = None,
+) -> NextCheck | None:
+    """Return the schedule of a user's domains, or only of `domains`; None if none is scheduled.
+
+    `every` is the interval of watches. Other users' watches are ignored, because they are private.
+    """
+    names = None if domains is None else json.dumps({domain.name: None for domain in domains})
+    parameters = {"user": user_id, "every": every, "domains": names, "limits": PAYER_LIMIT_CODES}
+    row = connection.execute(_SELECT_NEXT_CHECK, parameters).one()
+    if row.every is None:
+        return None
+    quota = read_quota(connection)
+    hold = quota.hold(is_automatic=True) if quota else None
+    if quota and not hold and read_allowance(connection, quota, user_id, None).automatic == 0:
+        hold = QuotaHold.SHARE_USED
+    return NextCheck(
+        row.at,
+        row.now,
+        row.every,
+        row.longest,
+        row.stretched_to,
+        is_under_way=row.active > 0,
+        unconfirmed=row.unconfirmed,
+        is_all_unconfirmed=row.unconfirmed == row.domains,
+        is_billed=quota is not None,
+        held=quota.explain(hold) if quota and hold and hold is not QuotaHold.HOURLY else "",
+        postponed=row.postponed,
+        limits=tuple(row.limits),
+        is_all_waiting=row.unconfirmed + len(row.limits) == row.domains,
+        partly_read=row.partly_read,
+        out_of_order=row.out_of_order,
+        is_completing=row.completing > 0,
+    )

@@ -1,0 +1,214 @@
+"""User actions that start checks: look up a domain, watch it, or create and refresh a list.
+
+A check updates a domain's ads from Google's ad archive. The site and the API both call this module,
+so they enforce the same limits. If a provider bills each request (a *search*), a check has a
+*ceiling*, the most searches that it may use, and the user must accept a high ceiling first.
+"""
+
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from datetime import timedelta
+
+from ppcfetch.archive.pace import read_default_ceiling
+from ppcfetch.archive.postgres.quota import read_quota
+from ppcfetch.catalogue.reader import Catalogue
+from ppcfetch.checks.lifecycle.fetch import Fetch, FetchReason, WalkScope
+from ppcfetch.checks.lifecycle.import_domains import request_domains
+from ppcfetch.checks.lifecycle.postgres.budget import BudgetUsed, describe_next_check
+from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest, PostgresImports
+from ppcfetch.checks.lifecycle.request import AlreadyFresh, Fetches, RefreshRequest, request_refresh
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.formatting import _
+from ppcfetch.lists.cancelling import requester_of
+from ppcfetch.lists.lists import PostgresLists
+from ppcfetch.lists.roles import Role, read_roles
+from ppcfetch.lists.rows import Standing, read_list_rows
+from ppcfetch.queue.ports import Publisher
+from ppcfetch.watches.budget.cost import read_cost
+from ppcfetch.watches.watches import PostgresWatches
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CheckRequests:
+    """Starts checks on behalf of users, within the site's limits.
+
+    Several methods return a *refusal*: a sentence that explains why not all domains are being
+    checked, or an empty string on success.
+    """
+
+    catalogue: Catalogue
+    """Database access: `catalogue.read(f, *args)` returns `f(connection, *args)`."""
+    lists: PostgresLists
+    watches: PostgresWatches
+    fetches: Fetches
+    imports: PostgresImports
+    publisher: Publisher
+    window: timedelta
+    """The age at which a domain is outdated."""
+    reach: WalkScope
+    """How far back checks read."""
+    at_once: int
+    """The maximum number of concurrent look-ups per user."""
+    pages_per_day: int | None
+    accepts: int | None = None
+    """The ceiling in searches that the user has been shown for this action."""
+    is_unattended: bool = True
+    """Whether the caller is a program such as an API client, which cannot be shown a cost."""
+
+    def check(
+        self,
+        domain: DomainName,
+        user_id: int,
+        *,
+        force: bool = False,
+        gives_consent: bool | None = None,
+        is_visit: bool = False,
+    ) -> Fetch:
+        """Start a check, or join the running one. Raises: AlreadyFresh, TooManyActive, BudgetUsed.
+
+        `gives_consent` lets a check that awaits consent continue; None does so only if it is free.
+        `is_visit` means that opening a page made the request, without a click.
+        """
+        request = RefreshRequest(
+            domain=domain,
+            reason=FetchReason.PERSON,
+            asked_by=user_id,
+            force=force,
+            window=self.window,
+            reach=self.reach,
+            limit=self.at_once,
+            pages_per_day=self.pages_per_day,
+            gives_consent=gives_consent,
+            accepts=self.accepts,
+            is_unattended=self.is_unattended,
+            is_visit=is_visit,
+        )
+        return request_refresh(request, fetches=self.fetches, publisher=self.publisher).fetch
+
+    def check_outdated(self, domains: Iterable[DomainName], user_id: int) -> None:
+        """Start an interactive check of each outdated domain. Raises: TooManyActive, BudgetUsed."""
+        targets = list(domains)
+        # If the user has accepted the total, each check gets its own ceiling, not the default.
+        is_accepted = self._is_cost_accepted(targets, self.window)
+        for domain in targets:
+            cost = (
+                self.catalogue.read(read_cost, [domain], self.window, self.reach)
+                if is_accepted
+                else None
+            )
+            with suppress(AlreadyFresh):
+                with_ceiling = replace(self, accepts=(cost and cost.ceiling) or None)
+                with_ceiling.check(domain, user_id, gives_consent=False)
+
+    def watch(self, domains: Sequence[DomainName], user_id: int, role: Role | None = None) -> str:
+        """Watch a few domains and check the outdated ones; return the refusal, if any."""
+        for domain in domains:
+            self.watches.add(user_id, domain, role)
+        return self.check_in_bulk(domains, user_id)
+
+    def create_list(
+        self,
+        name: str,
+        domains: Sequence[DomainName],
+        user_id: int,
+        rivals: Sequence[DomainName] = (),
+    ) -> tuple[int, str]:
+        """Create a list and check its outdated domains; return its ID and the refusal, if any."""
+        list_id = self.lists.create(user_id, name, domains, rivals)
+        return list_id, self._check_added(list_id, user_id, [*domains, *rivals])
+
+    def add_to_list(
+        self,
+        list_id: int,
+        domains: Sequence[DomainName],
+        user_id: int,
+        rivals: Sequence[DomainName] = (),
+    ) -> tuple[int, str]:
+        """Add domains and check the outdated ones; return how many are new, and the refusal."""
+        added_count = self.lists.add(list_id, user_id, domains, rivals)
+        return added_count, self._check_added(list_id, user_id, [*domains, *rivals])
+
+    def check_list(self, list_id: int, user_id: int, *, failed: bool = False) -> None:
+        """Check a list's outdated domains, or instead retry the `failed`. Raises: BudgetUsed."""
+        self.lists.require_editor(list_id, user_id)
+        rows = self.catalogue.read(read_list_rows, list_id).rows
+        # Select either the failed domains or all others. A max age of 0 forces the retry.
+        selected = (row.domain for row in rows if (row.standing is Standing.FAILED) is failed)
+        self._request_for_list(list_id, user_id, selected, timedelta(0) if failed else None)
+
+    def check_in_bulk(self, domains: Iterable[DomainName], user_id: int) -> str:
+        """Queue background checks of the outdated domains; return the refusal, if any."""
+        try:
+            targets = list(domains)
+            self._request(targets, self._with_consent(targets, self.wish(user_id), user_id))
+        except BudgetUsed as error:
+            return str(error)
+        return ""
+
+    def wish(self, user_id: int, window: timedelta | None = None) -> BulkRequest:
+        """Build the bulk request for a user's domains. `window` overrides the default max age."""
+        return BulkRequest(
+            FetchReason.IMPORT,
+            self.window if window is None else window,
+            requester_of(user_id),
+            self.reach,
+            asked_by=user_id,
+            pages_per_day=self.pages_per_day,
+            is_unattended=self.is_unattended,
+        )
+
+    def _check_added(self, list_id: int, user_id: int, domains: Iterable[DomainName]) -> str:
+        try:
+            self._request_for_list(list_id, user_id, dict.fromkeys(domains))
+        except BudgetUsed as error:
+            return str(error)
+        return ""
+
+    def _request_for_list(
+        self,
+        list_id: int,
+        user_id: int,
+        domains: Iterable[DomainName],
+        window: timedelta | None = None,
+    ) -> None:
+        """Request checks, charged to the list's owner. Large checks are charged to `user_id`."""
+        owner_id = self.lists.get(list_id, user_id).user_id
+        targets = list(domains)
+        request = self._with_consent(targets, self.wish(owner_id, window), user_id)
+        rivals = frozenset(self.catalogue.read(read_roles, list_id).rivals)
+        try:
+            self._request(targets, replace(request, rivals=rivals))
+        except BudgetUsed:
+            if owner_id == user_id:
+                raise
+            reason = _("This list’s checks count against its owner’s allowance, which is used up.")
+            next_check = self.catalogue.read(describe_next_check, owner_id, self.pages_per_day)
+            raise BudgetUsed(f"{reason} {next_check}".rstrip()) from None
+
+    def _request(self, domains: Sequence[DomainName], request: BulkRequest) -> None:
+        request_domains(domains, request, imports=self.imports, publisher=self.publisher)
+
+    def _with_consent(
+        self, domains: Sequence[DomainName], request: BulkRequest, user_id: int
+    ) -> BulkRequest:
+        return replace(
+            request, is_accepted=self._is_cost_accepted(domains, request.window), payer=user_id
+        )
+
+    def _is_cost_accepted(self, domains: Sequence[DomainName], window: timedelta) -> bool:
+        """Return whether the ceiling that was shown still covers the checks of the domains.
+
+        Raises: BudgetUsed if it does not, and they cost more than an ordinary look-up.
+        """
+        read = self.catalogue.read
+        if self.is_unattended or read(read_quota) is None:
+            return False
+        cost = read(read_cost, domains, window, self.reach)
+        is_covered = cost.ceiling <= (self.accepts or 0)
+        if not is_covered and cost.searches > read(read_default_ceiling):
+            template = _(
+                "No check was started: that now costs {}, which you have not agreed to yet."
+            )
+            raise BudgetUsed(template.format(cost.describe()))
+        return is_covered

@@ -1,0 +1,92 @@
+"""The scheduler: request checks of the due domains in each sweep (a worker's maintenance round).
+
+Each sweep reads all watched domains and requests at most fifty. A million watches would need an
+indexed due date.
+"""
+
+from collections import defaultdict
+from datetime import timedelta
+from math import ceil
+
+import structlog
+
+from ppcfetch.checks.lifecycle.fetch import FetchReason, WalkScope
+from ppcfetch.checks.lifecycle.postgres.budget import BudgetUsed
+from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest, PostgresImports
+from ppcfetch.pool import Pool
+from ppcfetch.queue.after_commit import publish_committed
+from ppcfetch.queue.pause import Pauses
+from ppcfetch.queue.ports import Publisher
+from ppcfetch.watches.budget.share import DueDomain
+from ppcfetch.watches.watches import PostgresWatches
+
+MAX_PER_ROUND = 50
+"""The maximum number of new checks that one query for due domains selects."""
+SCHEDULED_FRACTION = 0.9
+"""The fraction of a user's daily pages for scheduled checks. Manual look-ups get the rest."""
+DAY = timedelta(days=1)
+"""The shortest time after which a list is refreshed."""
+
+
+def schedule(  # noqa: PLR0913 - all but one are named
+    every: timedelta | None,
+    *,
+    watched: PostgresWatches,
+    imports: PostgresImports,
+    publisher: Publisher,
+    pauses: Pauses,
+    reach: WalkScope,
+    pages_per_day: int | None = None,
+    is_paced: bool = False,
+) -> int:
+    """Request checks of the domains that are due; return how many were requested.
+
+    `every` is the interval of watches, None for never; lists and alerts have their own. If
+    `is_paced`, watches stay within their share of the archive's rate limit. `reach` sets how far
+    back checks read. Each check counts against the `pages_per_day` of a user who wants it.
+
+    Nothing is requested while the bulk pool is paused; due domains stay due.
+    """
+    watched.note_standstill()
+    if pauses.pause_of(Pool.BULK) is not None:
+        return 0
+    page_limit = pages_per_day and ceil(pages_per_day * SCHEDULED_FRACTION)
+    unpaced, paced = watched.plan(every, MAX_PER_ROUND, page_limit, is_paced=is_paced, reach=reach)
+    # Only `paced` checks use their user's share. Batch the checks by user and request options.
+    batches = defaultdict[tuple[int, bool, bool], list[DueDomain]](list)
+    for due in (*unpaced, *paced):
+        batches[due.user_id, due in paced, due.postpones_full].append(due)
+    if not batches:
+        return 0
+    reason = FetchReason.SCHEDULE
+    max_age = min(every or DAY, DAY)
+    requested, jobs = 0, list[tuple[int, Pool]]()
+    for (user_id, uses_share, postpones), batch in batches.items():
+        request = BulkRequest(
+            reason,
+            max_age,
+            f"{reason}:{user_id}",
+            reach,
+            user_id,
+            page_limit,
+            uses_share,
+            postpones_full=postpones,
+            ceilings={due.domain: due.ceiling for due in batch if due.ceiling},
+            newest_page_only=frozenset(due.domain for due in batch if due.is_newest_page),
+        )
+        # Continue stopped checks, end those that are being replaced, then request the new checks.
+        results = [imports.resume(due.stopped, user_id, request) for due in batch if due.stopped]
+        for replaced in filter(None, (due.replaces for due in batch)):
+            imports.give_up(replaced)
+        new_domains = [due.domain for due in batch if not due.stopped]
+        try:
+            results += [imports.ask(new_domains, request)] if new_domains else []
+        except BudgetUsed:
+            requested -= len(new_domains)
+        # Do not count domains that turned out to be up to date, or to have a check already.
+        requested += len(batch) - sum(result.fresh + result.active for result in results)
+        jobs += [job for result in results for job in result.jobs]
+    log = structlog.get_logger().bind(due=len(unpaced) + len(paced), asked=requested)
+    log.info("schedule.requested")
+    publish_committed(publisher, jobs)
+    return requested

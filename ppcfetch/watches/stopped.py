@@ -1,0 +1,106 @@
+"""Find the stopped checks that the scheduler may now continue, or replace with a new check.
+
+A check has stopped if it has reached its ceiling (the most searches that it may spend), or is
+waiting at a spending limit of its payer that does not apply to the watcher. Per interval, a domain
+gets at most one continuation and one repeat; `budget.fitting` chooses between the two. A first
+check that the watcher has agreed to is limited by the agreed maximum instead.
+"""
+
+from collections.abc import Iterable
+from datetime import timedelta
+from typing import Any
+
+from sqlalchemy import Connection, Row, text
+
+from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.postgres.fetches import FETCH_COLUMNS, fetch_of
+from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMIT_CODES
+from ppcfetch.errors import WaitReason
+from ppcfetch.watches.budget.attempts import AgreedAttempt
+from ppcfetch.watches.budget.consent import read_unagreed
+from ppcfetch.watches.budget.share import DueDomain
+from ppcfetch.watches.due import DUE_TIMES, UNFINISHED_CHECKS_SQL
+
+# `limited_by` names the limit that a check waits at. `is_read_all` marks a click on "Read all".
+_SELECT_STOPPED_CHECKS = text(f"""
+SELECT {FETCH_COLUMNS}, coalesce(
+    (SELECT payer FROM jobs WHERE id = job_id), CAST(asked_by AS text)
+) AS payer, limited_by, (SELECT task ? 'confirmed_by' FROM jobs WHERE id = job_id) AS is_read_all,
+    -- A waiting check has not finished. It stopped at its last page, or when "Read all" renewed it.
+    coalesce(
+        finished_at,
+        (SELECT greatest(created_at, progressed_at) FROM jobs WHERE id = job_id)
+    ) AS stopped_at
+FROM ({UNFINISHED_CHECKS_SQL}) unfinished (name, is_at_ceiling, limited_by, fetch_id)
+JOIN fetches ON id = fetch_id
+WHERE is_at_ceiling OR limited_by IS NOT NULL
+""")
+
+# One row per watcher of a due or partly read domain. Jitter makes an interval up to 1.25 times as
+# long. `may_continue` is true unless a check was continued within the interval. `has_short_checks`
+# is true if earlier checks have left a time from which a check can read just the recent ads.
+_SELECT_DUE_WATCHES = text(f"""
+SELECT user_id, domain, clock_timestamp() - min(every) AS interval_ago,
+    clock_timestamp() - min(every) * 1.25 AS longest_interval_ago,
+    bool_or((continued_at > clock_timestamp() - every) IS NOT true) AS may_continue,
+    bool_or((mark, walked_at) IS NOT NULL OR doubted_from IS NOT NULL) AS has_short_checks
+FROM ({DUE_TIMES}) times JOIN domains USING (domain)
+WHERE domain = ANY(CAST(:domains AS text[]))
+    AND (due_at <= clock_timestamp() OR partly_read_at IS NOT NULL)
+GROUP BY user_id, domain ORDER BY min(due_at), domain, user_id
+""")
+
+
+def read_stopped_due(
+    connection: Connection, every: timedelta | None, attempts: Iterable[AgreedAttempt] = ()
+) -> list[DueDomain]:
+    """Return an entry for each watcher of each due domain that has a stopped check.
+
+    Continuable entries come first, then the longest overdue. `every` is the interval of watches.
+    """
+    stopped = {
+        row.domain: row
+        for row in connection.execute(_SELECT_STOPPED_CHECKS, {"limits": PAYER_LIMIT_CODES})
+    }
+    if not stopped:
+        return []
+    candidates, unagreed = [], read_unagreed(connection, stopped)
+    agreed = {(attempt.user_id, attempt.check.domain): attempt for attempt in attempts}
+    for watch in connection.execute(
+        _SELECT_DUE_WATCHES, {"every": every, "domains": list(stopped)}
+    ):
+        row = stopped[watch.domain]
+        # Skip a watcher whose own limit blocks the check: a scheduled check would be blocked too.
+        is_watch_limit = row.limited_by in {WaitReason.SHARE, WaitReason.DAILY_ALLOWANCE}
+        if not (is_watch_limit and row.payer == str(watch.user_id)):
+            fetch = fetch_of(row)
+            attempt = agreed.get((watch.user_id, fetch.domain))
+            may_continue = attempt.may_continue(fetch) if attempt else watch.may_continue
+            candidate = DueDomain(
+                fetch.domain,
+                watch.user_id,
+                ceiling=attempt.searches_left if attempt else None,
+                stopped=fetch,
+                may_continue=may_continue and (watch.user_id, watch.domain) not in unagreed,
+                may_replace=_may_replace(row, watch),
+            )
+            candidates += [candidate] if candidate.may_continue or candidate.may_replace else []
+    return sorted(candidates, key=lambda candidate: not candidate.may_continue)
+
+
+def _may_replace(check: Row[Any], watch: Row[Any]) -> bool:
+    """Return whether a new check would not just repeat the stopped one within an interval."""
+    is_scheduled = check.reason == FetchReason.SCHEDULE
+    if is_scheduled and check.limited_by == WaitReason.DAILY_ALLOWANCE:
+        return False  # The check resumes by itself within a day.
+    if check.limited_by and not (is_scheduled or check.is_read_all):
+        return True  # The check has not even had the searches of an ordinary look-up.
+    # `until` is how far back a short check reads, and None for a check of all ads.
+    is_first_check = not watch.has_short_checks and check.until is None
+    is_waiting_read_all = check.limited_by and check.is_read_all
+    if (is_first_check or is_waiting_read_all) and check.pages > 1:
+        # Keep the cursor of these paid pages longer: somebody may agree to the rest the next
+        # morning. Count from when the check stopped, because only then could anybody be asked.
+        return bool(check.stopped_at <= watch.longest_interval_ago)
+    would_repeat = not watch.has_short_checks or (is_scheduled and check.until is not None)
+    return not would_repeat or check.asked_at <= watch.interval_ago

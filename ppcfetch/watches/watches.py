@@ -1,0 +1,352 @@
+"""Store the domains that users watch, and select the due ones for the scheduler to check.
+
+Automatic checks are limited by the archive's rate limit (its *pace*) or by a provider's plan of
+paid searches. Each user gets a *share* of those requests; see `watches.budget`. Throughout,
+`every` is the check interval of watches (None for never), and `pages` is each user's daily
+allowance of archive pages (None for unlimited).
+"""
+
+import json
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from functools import partial
+from math import inf
+
+from sqlalchemy import Connection, Engine, text
+
+from ppcfetch.archive.pace import Pace, read_pace
+from ppcfetch.checks.lifecycle.fetch import WalkScope
+from ppcfetch.checks.lifecycle.postgres.budget import checks_left, pages_used_sql
+from ppcfetch.checks.lifecycle.postgres.spending import read_sizes
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.errors import NotAllowedNow
+from ppcfetch.followed import WANTED_DOMAINS_SQL, WATCHED_SQL
+from ppcfetch.formatting import _, number
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.places import lock_user_limits
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.lists.cancelling import cancel_orphans
+from ppcfetch.lists.losses import require_no_paid_check
+from ppcfetch.lists.roles import SET_WATCH_ROLE, Role
+from ppcfetch.watches.budget.attempts import record_attempts
+from ppcfetch.watches.budget.consent import agree_to_first_checks, record_consent_prompts
+from ppcfetch.watches.budget.debts import Debts, update_stretches
+from ppcfetch.watches.budget.fitting import CheckBudget, fit_check
+from ppcfetch.watches.budget.plan_share import update_plan_shares
+from ppcfetch.watches.budget.share import DueDomain, record_deferred_users, total_daily_share
+from ppcfetch.watches.budget.watch_cost import record_watch_costs
+from ppcfetch.watches.due import DUE_TIMES
+from ppcfetch.watches.lateness.standstills import record_standstill
+from ppcfetch.watches.stopped import read_stopped_due
+
+
+@dataclass(frozen=True, slots=True)
+class WatchedDomain:
+    """A domain on a user's watchlist."""
+
+    domain: DomainName
+    checked_at: datetime | None
+    """The time of the last complete check; None if there was none."""
+    ads: int
+    is_active: bool = False
+    """Whether a check is in progress."""
+
+
+@dataclass(frozen=True, slots=True)
+class WatchFacts:
+    """How many domains are watched, and how many of them are due."""
+
+    watched: int
+    due: int | None
+    """None while nothing is scheduled."""
+
+
+MAX_WATCHES = 10_000
+"""The maximum number of domains on one user's watchlist."""
+
+_INSERT_WATCH = text("""
+INSERT INTO watches (user_id, domain, is_rival)
+SELECT :user, :domain, :is_rival WHERE (SELECT count(*) FROM watches WHERE user_id = :user) < :most
+ON CONFLICT (user_id, domain) DO NOTHING
+""")
+
+_SELECT_WATCH = planned_once("SELECT true FROM watches WHERE user_id = :user AND domain = :domain")
+
+_SELECT_WATCHED_LIST = planned_once(f"""
+SELECT lists.id, lists.name FROM ({WATCHED_SQL}) watched JOIN lists ON lists.id = list_id
+WHERE watched.user_id = :user AND domain = :domain ORDER BY lists.id LIMIT 1
+""")
+
+_DELETE_WATCH = text("DELETE FROM watches WHERE user_id = :user AND domain = :domain")
+
+_SELECT_WATCHES = planned_once("""
+SELECT watches.domain, domains.checked_at, coalesce(domains.ads, 0) AS ads,
+    EXISTS (
+        SELECT FROM fetches WHERE fetches.domain = watches.domain AND fetches.state = 'active'
+    ) AS active
+FROM watches LEFT JOIN domains ON domains.domain = watches.domain
+WHERE watches.user_id = :user
+ORDER BY watches.domain LIMIT :count
+""")
+
+# A domain whose check is queued for another user but has not begun stays due, so that it can move
+# to a shorter queue. It is sorted last, or it would crowd out the user's other domains. Stopped
+# checks are left to `read_stopped_due`.
+_DUE_NOW_SQL = f"""
+SELECT user_id, domain, min(due_at) AS due_at FROM ({DUE_TIMES}) times
+WHERE due_at <= clock_timestamp() AND (is_watch OR NOT :only_watches) AND NOT EXISTS (
+    SELECT FROM fetches WHERE fetches.domain = times.domain AND fetches.state = 'active'
+        AND (pages > 0 OR reason IN ('person', 'command') OR asked_by = times.user_id)
+) AND domain NOT IN (SELECT domain FROM stopped_checks)
+GROUP BY user_id, domain
+"""
+
+# One row per domain to check, with the user to charge and the expected requests. Users are served
+# round-robin, so that nobody can fill the schedule.
+#
+# `due` numbers each user's domains (`turn`), the longest overdue first. `room` is how many checks
+# each user may start: a check's cost is known only at its end, so a user with an allowance has at
+# most `:count` active checks. `charged` gives a shared domain to the user with the earliest turn.
+_SELECT_DUE = text(f"""
+WITH due AS (
+    SELECT *, row_number() OVER (PARTITION BY user_id ORDER BY is_queued, due_at, domain) AS turn
+    FROM ({_DUE_NOW_SQL}) coming, LATERAL (
+        SELECT EXISTS (SELECT FROM fetches WHERE domain = coming.domain AND state = 'active')
+    ) active (is_queued)
+    WHERE is_queued OR (user_id = ANY(CAST(:without AS bigint[]))) IS NOT true
+        AND NOT CAST(:waiting AS jsonb) ? (user_id || ' ' || domain)
+), room AS MATERIALIZED (
+    SELECT user_id, CASE WHEN CAST(:pages AS bigint) IS NULL THEN :count ELSE (
+        SELECT least(:pages - pages, :count - active)
+        FROM ({pages_used_sql("due.user_id", ":pages")}) used
+    ) END AS checks
+    FROM due WHERE turn = 1
+), charged AS (
+    SELECT DISTINCT ON (domain) * FROM due JOIN room USING (user_id) WHERE turn <= checks
+    ORDER BY domain, turn, checks DESC, user_id
+)
+SELECT domain, user_id, CASE WHEN is_queued THEN 0 ELSE coalesce((
+    SELECT previous_requests FROM check_sizes WHERE domain = charged.domain
+), 1) END AS requests
+FROM charged ORDER BY turn, due_at, domain LIMIT :count
+""")
+
+_COUNT_WATCHES = text(f"""
+SELECT (SELECT count(DISTINCT domain) FROM ({WANTED_DOMAINS_SQL}) wanted
+    WHERE every IS NULL) AS watched,
+    (SELECT count(DISTINCT domain) FROM ({_DUE_NOW_SQL}) coming) AS due
+""")
+
+
+class PostgresWatches:
+    """Stores users' watchlists. The `reading` engine may be read-only."""
+
+    def __init__(self, reading: Engine, writing: Engine) -> None:
+        self._reading = reading
+        self._writing = writing
+
+    def add(self, user_id: int, domain: DomainName, role: Role | None = None) -> None:
+        """Add a domain to a user's watchlist. Raises: NotAllowedNow when the list is full.
+
+        Without a role, a new domain is a client, and one that is watched already keeps its role.
+        """
+        parameters = {"user": user_id, "domain": domain.name, "is_rival": role is Role.RIVAL}
+        with translate_db_errors(), self._writing.begin() as connection:
+            lock_user_limits(connection, user_id)
+            added = connection.execute(_INSERT_WATCH, parameters | {"most": MAX_WATCHES}).rowcount
+            if not added and connection.scalar(_SELECT_WATCH, parameters) is None:
+                sentence = _("You already watch {} domains, the maximum.")
+                raise NotAllowedNow(sentence.format(number(MAX_WATCHES)))
+            if role and not added:
+                connection.execute(SET_WATCH_ROLE, parameters)
+
+    def agree(
+        self,
+        user_id: int,
+        shown: Mapping[DomainName, int | None],
+        maximums: Mapping[DomainName, int] | None = None,
+    ) -> Sequence[DomainName]:
+        """Record consent to the `shown` costs of first checks; return domains whose cost rose."""
+        with translate_db_errors(), self._writing.begin() as connection:
+            return agree_to_first_checks(connection, user_id, shown, maximums)
+
+    def note_standstill(self) -> None:
+        """Store whether automatic checks can run now, to explain late watches afterwards."""
+        with translate_db_errors(), self._writing.begin() as connection:
+            record_standstill(connection)
+
+    def remove(self, user_id: int, domain: DomainName, *, accepts_losses: bool = True) -> None:
+        """End a user's watch of a domain, and withdraw that watch from a check in progress.
+
+        Raises: UnacceptedLosses if that check has paid pages, and `accepts_losses` is false.
+        """
+        with translate_db_errors(), self._writing.begin() as connection:
+            if not accepts_losses:
+                require_no_paid_check(connection, user_id, domain)
+            connection.execute(_DELETE_WATCH, {"user": user_id, "domain": domain.name})
+        cancel_orphans(self._writing, user_id, [domain.name])
+
+    def has(self, user_id: int, domain: DomainName) -> bool:
+        """Return whether a domain is on a user's watchlist."""
+        with translate_db_errors(), self._reading.begin() as connection:
+            return bool(connection.scalar(_SELECT_WATCH, {"user": user_id, "domain": domain.name}))
+
+    def list_of(self, user_id: int, domain: DomainName) -> tuple[int, str] | None:
+        """Return the ID and name of a list through which a user watches a domain, if any."""
+        with translate_db_errors(), self._reading.begin() as connection:
+            row = connection.execute(
+                _SELECT_WATCHED_LIST, {"user": user_id, "domain": domain.name}
+            ).first()
+        return None if row is None else (row.id, row.name)
+
+    def of(self, user_id: int, count: int) -> Sequence[WatchedDomain]:
+        """Return the first `count` domains of a user's watchlist, sorted by name."""
+        with translate_db_errors(), self._reading.begin() as connection:
+            rows = connection.execute(_SELECT_WATCHES, {"user": user_id, "count": count}).all()
+        return [
+            WatchedDomain(DomainName(row.domain), row.checked_at, row.ads, is_active=row.active)
+            for row in rows
+        ]
+
+    def due(self, every: timedelta | None, count: int) -> Sequence[DomainName]:
+        """Return up to `count` due domains, each user's longest overdue first.
+
+        Watches are due after the interval `every`; a scheduled list has its own interval.
+        """
+        return list(self.due_for(every, count))
+
+    def due_for(
+        self, every: timedelta | None, count: int, pages: int | None = None
+    ) -> Mapping[DomainName, int]:
+        """Map each due domain to the ID of a user who wants it and has `pages` left today."""
+        with translate_db_errors(), self._reading.begin() as connection:
+            due = _read_due(connection, every, count, pages)
+        return {check.domain: check.user_id for check in due}
+
+    def plan(
+        self,
+        every: timedelta | None,
+        count: int,
+        pages: int | None,
+        *,
+        is_paced: bool,
+        reach: WalkScope | None = None,
+    ) -> tuple[Sequence[DueDomain], Sequence[DueDomain]]:
+        """Return the checks to request now, as (checks outside the share, checks within it).
+
+        An explicitly chosen interval, such as a list's, is not limited by the share. Neither are
+        watches, unless `is_paced`. With a provider, every check is within the share.
+        """
+        with translate_db_errors(), self._writing.begin() as connection:
+            read_due = partial(_read_due, connection, every, count, pages)
+            pace, reach = read_pace(connection, is_automatic=True), reach or WalkScope()
+            # Only a paid provider has a quota.
+            if pace.quota:
+                return (), _plan_billed(
+                    connection, pace, read_due, every=every, reach=reach, pages=pages
+                )
+            stopped = _fit_stopped(
+                connection, every, reach, share=total_daily_share(pace), pages=pages
+            )
+            # An empty `Pace` has no limit, which makes the share infinite.
+            pace = pace if is_paced else Pace()
+            update_stretches(connection, every, total_daily_share(pace))
+            if total_daily_share(pace) == inf:
+                record_deferred_users(connection, (), pages)
+                return [*stopped, *read_due()], ()
+            # Without a watch interval, only lists and alerts are due.
+            unpaced = _read_due(connection, None, count, pages)
+            if pace.continues_at:  # All requests are suspended until that time.
+                return unpaced, ()
+            unpaced_domains = {check.domain for check in unpaced}
+
+            def read_due_watches(without: Sequence[int] = ()) -> list[DueDomain]:
+                due = [*stopped, *read_due(only_watches=True, without=without)]
+                return [check for check in due if check.domain not in unpaced_domains]
+
+            return unpaced, _select_within_share(
+                connection, read_due_watches, total_daily_share(pace), pages
+            )
+
+    def facts(self, every: timedelta | None) -> WatchFacts:
+        """Count the domains that are watched and due."""
+        parameters = {"every": every, "only_watches": False}
+        with translate_db_errors(), self._reading.begin() as connection:
+            row = connection.execute(_COUNT_WATCHES, parameters).one()
+        return WatchFacts(row.watched, row.due if every else None)
+
+
+def _plan_billed(
+    connection: Connection,
+    pace: Pace,
+    read_due: Callable[..., list[DueDomain]],
+    *,
+    every: timedelta | None,
+    reach: WalkScope,
+    pages: int | None,
+) -> Sequence[DueDomain]:
+    """Select the checks that fit a provider's plan, and record shares and watchers' notices."""
+    shares, selected = update_plan_shares(connection, every, pace), list[DueDomain]()
+    if pace.quota and not pace.continues_at:
+        stopped, days = read_stopped_due(connection, every, shares.attempts), pace.quota.days_left
+        selected = shares.choose(connection, read_due, reach, days, stopped=stopped, per_day=pages)
+    # These writes come last, because they may block finishing checks until the commit.
+    record_attempts(connection, shares.attempts, selected)
+    record_watch_costs(connection)
+    record_consent_prompts(connection, every)
+    return selected
+
+
+def _fit_stopped(
+    connection: Connection,
+    every: timedelta | None,
+    reach: WalkScope,
+    *,
+    share: float,
+    pages: int | None,
+) -> list[DueDomain]:
+    """Continue or replace stopped checks without a provider. Each may use a day's `share`."""
+    stopped = read_stopped_due(connection, every)
+    sizes = read_sizes(connection, {check.domain.name for check in stopped}) if stopped else {}
+    selected: dict[DomainName, DueDomain] = {}
+    for check in stopped:
+        budget = CheckBudget(share, allowance=checks_left(connection, check.user_id, pages))
+        if fitted := fit_check(check, sizes[check.domain.name], reach, budget):
+            selected.setdefault(check.domain, fitted)
+    return list(selected.values())
+
+
+def _select_within_share(
+    connection: Connection,
+    read_due: Callable[..., list[DueDomain]],
+    share: float,
+    pages: int | None,
+) -> list[DueDomain]:
+    """Return the checks that may start now without exceeding the share.
+
+    Users far over their share are left out, so that their domains can be charged to other watchers.
+    """
+    if not (due := read_due()):
+        record_deferred_users(connection, (), pages)
+        return due
+    debts = Debts(connection, share)
+    record_deferred_users(connection, debts.debtors, pages)
+    return debts.choose(read_due(without=debts.large_debtors) if debts.large_debtors else due)
+
+
+def _read_due(
+    connection: Connection,
+    every: timedelta | None,
+    count: int,
+    pages: int | None,
+    *,
+    only_watches: bool = False,
+    without: Sequence[int] = (),
+    waiting: Sequence[str] = (),
+) -> list[DueDomain]:
+    """Return due domains, excluding the user IDs in `without` and the `watch_key`s in `waiting`."""
+    parameters = {"every": every, "count": count, "pages": pages, "only_watches": only_watches}
+    exclusions = {"without": list(without), "waiting": json.dumps(dict.fromkeys(waiting))}
+    rows = connection.execute(_SELECT_DUE, {**parameters, **exclusions})
+    return [DueDomain(DomainName(row.domain), row.user_id, row.requests) for row in rows]

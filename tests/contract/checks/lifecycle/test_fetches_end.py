@@ -1,0 +1,139 @@
+"""How fetches end, what the domain remembers of it, and how a retry reopens them."""
+
+from dataclasses import replace
+
+import pytest
+
+from ppcfetch.checks.lifecycle.fetch import FetchReason, FetchState, Freshness
+from ppcfetch.errors import LeaseLost, NotAllowedNow
+from ppcfetch.pool import Pool
+from ppcfetch.queue.job import JobState
+from ppcfetch.queue.outcome import Dead, RetryLater
+from ppcfetch.queue.ports import RetryResult
+from tests.contract.database_rig import LEASE, Rig, an_ad
+from tests.support.builders import NOON
+
+
+def died(database: Rig, domain: str = "shop.example") -> tuple[int, int]:
+    """Return a failed fetch and its dead job, which was tried twice."""
+    asked = database.ask(domain)
+    [(job_id, _)] = asked.jobs
+    database.jobs.settle([(database.lease(job_id), RetryLater(LEASE, "cut body"))])
+    database.passes(LEASE)
+    database.jobs.settle([(database.lease(job_id), Dead("wrong shape"))])
+    return asked.fetch.id, job_id
+
+
+def test_cancelling_ends_the_job_under_a_new_fence_and_then_the_fetch(database: Rig) -> None:
+    asked = database.ask()
+    lease = database.lease(asked.jobs[0][0])
+
+    cancelled = database.fetches.cancel(asked.fetch.id)
+
+    job, fetch = database.row(lease.job.id), database.fetches.get(asked.fetch.id)
+    assert cancelled
+    assert (job.state, job.fence) == (JobState.CANCELLED, lease.fence + 1)
+    assert (fetch.state, fetch.error) == (FetchState.CANCELLED, None)
+    assert fetch.finished_at is not None
+
+
+def test_the_holder_of_a_cancelled_job_can_write_no_more(database: Rig) -> None:
+    asked = database.ask()
+    lease = database.lease(asked.jobs[0][0])
+    database.fetches.cancel(asked.fetch.id)
+
+    with pytest.raises(LeaseLost):
+        database.write(lease, [an_ad(1)])
+
+
+def test_after_a_complete_fetch_the_domain_is_checked(database: Rig) -> None:
+    asked = database.ask()
+    database.write(database.lease(asked.jobs[0][0]), last=True)
+
+    fetch = database.fetches.get(asked.fetch.id)
+    assert fetch.state is FetchState.DONE
+    assert database.freshness("shop.example") == Freshness(fetch.finished_at, fetch.finished_at)
+
+
+def test_failed_and_cancelled_fetches_only_count_as_attempts(database: Rig) -> None:
+    died(database, "failed.example")
+    database.fetches.cancel(database.ask("cancelled.example").fetch.id)
+
+    marks = [database.freshness(f"{how}.example") for how in ("failed", "cancelled")]
+
+    assert [mark.checked_at for mark in marks] == [None, None]
+    assert all(mark.attempted_at is not None for mark in marks)
+
+
+def test_an_attempt_does_not_change_the_time_of_the_last_check(database: Rig) -> None:
+    asked = database.ask()
+    database.write(database.lease(asked.jobs[0][0]), last=True)
+    checked = database.freshness("shop.example").checked_at
+
+    database.fetches.cancel(database.ask().fetch.id)
+
+    now = database.freshness("shop.example")
+    assert now.checked_at == checked
+    assert checked is not None
+    assert now.attempted_at is not None
+    assert now.attempted_at >= checked
+
+
+def test_unseen_counts_stored_ads_that_a_complete_fetch_did_not_find(database: Rig) -> None:
+    first = database.ask()
+    ads = [replace(an_ad(number), last_shown=NOON) for number in range(5)]
+    database.write(database.lease(first.jobs[0][0]), ads, last=True)
+
+    second = database.ask()
+    seen_again = [*ads[:2], an_ad(9), ads[0]]
+    database.write(database.lease(second.jobs[0][0]), seen_again, last=True)
+
+    assert database.fetches.get(first.fetch.id).unseen == 0
+    fetch = database.fetches.get(second.fetch.id)
+    assert (fetch.found, fetch.new, fetch.unseen) == (3, 1, 3)
+
+
+def test_a_retried_job_continues_at_its_checkpoint_and_reopens_its_fetch(database: Rig) -> None:
+    fetch_id, job_id = died(database)
+
+    retried = database.dead.retry(job_id)
+
+    job, fetch = database.row(job_id), database.fetches.get(fetch_id)
+    assert retried == RetryResult(Pool.INTERACTIVE, ((job_id, Pool.INTERACTIVE),))
+    assert (job.state, job.starts, job.attempts) == (JobState.QUEUED, 0, 0)
+    assert (fetch.state, fetch.finished_at, fetch.error) == (FetchState.ACTIVE, None, None)
+    database.write(database.lease(job_id), last=True)
+    assert database.fetches.get(fetch_id).state is FetchState.DONE
+
+
+def test_a_retry_is_refused_when_a_newer_fetch_is_active(database: Rig) -> None:
+    _, job_id = died(database)
+    newer = database.ask(reason=FetchReason.SCHEDULE)
+    before = database.row(job_id)
+
+    with pytest.raises(NotAllowedNow, match=f"superseded by fetch {newer.fetch.id}"):
+        database.dead.retry(job_id)
+
+    assert database.row(job_id) == before
+
+
+def test_a_retry_is_refused_when_a_newer_fetch_has_read_the_domain(database: Rig) -> None:
+    """Otherwise both fetches would count the same ads as new."""
+    _, job_id = died(database)
+    newer = database.ask(reason=FetchReason.SCHEDULE)
+    database.write(database.lease(newer.jobs[0][0], pool=Pool.BULK), last=True)
+
+    with pytest.raises(NotAllowedNow, match=f"superseded by fetch {newer.fetch.id}"):
+        database.dead.retry(job_id)
+
+    assert database.row(job_id).state is JobState.DEAD
+
+
+def test_a_newer_fetch_that_read_nothing_does_not_prevent_a_retry(database: Rig) -> None:
+    fetch_id, job_id = died(database)
+    newer = database.ask(reason=FetchReason.SCHEDULE)
+    database.fetches.cancel(newer.fetch.id)
+
+    database.dead.retry(job_id)
+
+    assert database.fetches.get(fetch_id).state is FetchState.ACTIVE

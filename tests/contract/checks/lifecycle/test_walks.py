@@ -1,0 +1,268 @@
+"""How far a fetch reads, and what is concluded from where it ended."""
+
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from ppcfetch.archive.ad import Ad, ArchivePage
+from ppcfetch.checks.lifecycle.fetch import Fetch, FetchKind, FetchReason, FetchState, WalkScope
+from ppcfetch.checks.lifecycle.request import RefreshRequest
+from ppcfetch.checks.paging.checkpoint import Checkpoint
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.pool import Pool
+from ppcfetch.queue.lease import Lease
+from ppcfetch.queue.outcome import Dead
+from tests.contract.database_rig import Rig, an_ad
+
+DAY = timedelta(days=1)
+NOON = datetime.now(UTC).replace(hour=12, minute=0, second=0, microsecond=0) - 60 * DAY
+"""Not fixed, since a check does not expect ads that may have aged out."""
+HOUR = timedelta(hours=1)
+SHOP = DomainName("shop.example")
+CLOSE = WalkScope(overlap=HOUR)
+MANY = 30
+
+
+def shown(number: int, hours_ago: float, **values: object) -> Ad:
+    """Return an ad that was last shown this long before noon."""
+    return replace(an_ad(number), last_shown=NOON - hours_ago * HOUR, **values)  # type: ignore[arg-type]
+
+
+def page(*ads: Ad, more: bool = False) -> ArchivePage:
+    return ArchivePage(ads, "more" if more else None, None)
+
+
+def begin(database: Rig, *, pool: Pool = Pool.INTERACTIVE, reach: WalkScope | None = None) -> Lease:
+    """Request the shop's domain and lease its job."""
+    request = RefreshRequest(SHOP, FetchReason.COMMAND, force=True, reach=reach or WalkScope())
+    [(job_id, _)] = database.fetches.request(request).jobs
+    return database.lease(job_id, pool=pool)
+
+
+def fetch_of(database: Rig, lease: Lease) -> Fetch:
+    return database.fetches.get(database.fetch_id(lease.job.id))
+
+
+def read_whole(database: Rig, *ads: Ad) -> Fetch:
+    """Read a domain of one page to its end."""
+    return fetch_of(database, database.step(begin(database), page(*ads)))
+
+
+def checkpoint_of(database: Rig, lease: Lease) -> Checkpoint:
+    return Checkpoint.from_json(database.row(lease.job.id).checkpoint)
+
+
+def test_a_complete_domain_is_read_again_down_to_its_mark_minus_an_overlap(database: Rig) -> None:
+    read_whole(database, shown(1, 1), shown(2, 2))
+
+    refresh = begin(database, reach=WalkScope(overlap=2 * HOUR))
+
+    asked = fetch_of(database, refresh)
+    assert (asked.kind, asked.until) == (FetchKind.REFRESH, NOON - 3 * HOUR)
+    assert checkpoint_of(database, refresh) == Checkpoint(until=NOON - 3 * HOUR)
+
+
+def test_a_refresh_ends_at_the_first_ad_older_than_its_mark(database: Rig) -> None:
+    read_whole(database, *(shown(n, n) for n in range(1, MANY)))
+    refresh = begin(database, reach=WalkScope(overlap=2 * HOUR))
+
+    refresh = database.step(refresh, page(shown(90, 0), shown(1, 1), shown(4, 4), more=True))
+
+    done = fetch_of(database, refresh)
+    assert (done.state, done.kind, done.new) == (FetchState.DONE, FetchKind.REFRESH, 1)
+    assert (done.unseen, done.shrunk) == (None, False)
+    assert fetch_of(database, begin(database)).until == NOON - DAY
+
+
+def test_ads_out_of_order_turn_a_refresh_into_a_full_walk(database: Rig) -> None:
+    read_whole(database, shown(1, 1), shown(2, 2))
+    refresh = begin(database)
+
+    refresh = database.step(refresh, page(shown(3, 40), shown(1, 1), more=True))
+
+    walked = fetch_of(database, refresh)
+    assert (walked.state, walked.kind, walked.in_order) == (
+        FetchState.ACTIVE, FetchKind.FULL, False,
+    )  # fmt: skip
+    assert checkpoint_of(database, refresh).until is None
+    database.step(refresh, page(shown(2, 50)))
+    assert fetch_of(database, refresh).state is FetchState.DONE
+    assert fetch_of(database, begin(database)).kind is FetchKind.FULL
+
+
+def test_everything_is_read_again_after_a_while_and_on_request(database: Rig) -> None:
+    read_whole(database, shown(1, 1))
+    database.passes(10 * DAY)
+
+    old = fetch_of(database, begin(database, reach=WalkScope(full_every=10 * DAY)))
+    database.fetches.cancel(old.id)
+    asked = fetch_of(database, begin(database, reach=WalkScope(full=True)))
+    database.fetches.cancel(asked.id)
+    young = fetch_of(database, begin(database, reach=WalkScope(full_every=11 * DAY)))
+
+    assert (old.kind, asked.kind, young.kind) == (
+        FetchKind.FULL, FetchKind.FULL, FetchKind.REFRESH,
+    )  # fmt: skip
+
+
+def refresh(database: Rig, *pages: ArchivePage) -> Fetch:
+    """Refresh the shop's domain."""
+    lease = begin(database, reach=CLOSE)
+    assert fetch_of(database, lease).kind is FetchKind.REFRESH
+    for each in pages:
+        lease = database.step(lease, each)
+    return fetch_of(database, lease)
+
+
+def test_a_refresh_that_reaches_the_end_counts_as_a_full_walk(
+    database: Rig,
+) -> None:
+    read_whole(database, *(shown(n, n) for n in range(1, MANY)))
+    database.passes(10 * DAY)
+
+    done = refresh(database, page(shown(1, 0), shown(2, 0.5)))
+
+    assert (done.state, done.kind, done.unseen) == (FetchState.DONE, FetchKind.FULL, MANY - 3)
+    later = begin(database, reach=WalkScope(full_every=5 * DAY))
+    assert fetch_of(database, later).kind is FetchKind.REFRESH
+
+
+def test_an_empty_answer_to_a_refresh_is_flagged_and_removes_nothing(
+    postgres: Rig,
+) -> None:
+    read_whole(postgres, *(shown(n, n) for n in range(MANY)))
+
+    empty = refresh(postgres, page())
+    found_again = begin(postgres)
+
+    assert (empty.state, empty.shrunk, empty.unseen) == (FetchState.DONE, True, None)
+    assert fetch_of(postgres, found_again).kind is FetchKind.FULL
+    postgres.step(found_again, page(*(shown(n, n) for n in range(MANY))))
+    whole = fetch_of(postgres, found_again)
+    assert (whole.new, whole.found, whole.unseen, whole.shrunk) == (0, MANY, 0, False)
+
+
+def test_after_pages_out_of_order_the_unseen_ads_are_unknown(database: Rig) -> None:
+    read_whole(database, *(shown(n, n) for n in range(1, MANY)))
+
+    done = refresh(database, page(shown(2, 2), shown(1, 1), more=True), page(shown(3, 3)))
+
+    assert (done.state, done.in_order, done.unseen) == (FetchState.DONE, False, None)
+    assert database.due.admit() == []
+
+
+def test_after_several_pages_a_refresh_reads_the_top_again(
+    database: Rig,
+) -> None:
+    read_whole(database, *(shown(n, n) for n in range(1, MANY)))
+    walk = begin(database, reach=CLOSE)
+    walk = database.step(walk, page(shown(4, 0.1), shown(5, 0.2), more=True))
+    walk = database.step(walk, page(shown(1, 1), shown(3, 3), more=True))
+    until = checkpoint_of(database, walk).until
+
+    database.step(walk, page(shown(6, 0), shown(4, 0.1), shown(5, 0.2), more=True))
+
+    done = fetch_of(database, walk)
+    assert until == NOON - 0.1 * HOUR
+    assert (done.state, done.kind, done.pages, done.found) == (
+        FetchState.DONE, FetchKind.REFRESH, 3, 5,
+    )  # fmt: skip
+    assert fetch_of(database, begin(database, reach=CLOSE)).until == NOON - 1.1 * HOUR
+
+
+def test_a_failed_fetch_does_not_move_the_mark(database: Rig) -> None:
+    read_whole(database, *(shown(n, n) for n in range(1, MANY)))
+    walk = begin(database, reach=CLOSE)
+    walk = database.step(walk, page(shown(4, 0.1), more=True))
+
+    database.jobs.settle([(walk, Dead("400"))])
+
+    assert fetch_of(database, begin(database, reach=CLOSE)).until == NOON - 2 * HOUR
+
+
+@pytest.mark.parametrize(
+    ("before", "found", "shrunk", "unseen"),
+    [
+        pytest.param(MANY, 1, True, None, id="almost nothing is left"),
+        pytest.param(MANY, 2, False, MANY - 2, id="a few are left"),
+        pytest.param(2, 0, False, 2, id="few were there"),
+    ],
+)
+def test_nothing_is_concluded_from_an_answer_with_almost_no_ads(
+    postgres: Rig, before: int, found: int, *, shrunk: bool, unseen: int | None
+) -> None:
+    read_whole(postgres, *(shown(n, n) for n in range(before)))
+
+    walk = begin(postgres, reach=WalkScope(full=True))
+    walk = postgres.step(walk, page(*(shown(n, n) for n in range(found))))
+
+    done = fetch_of(postgres, walk)
+    assert (done.state, done.shrunk, done.unseen) == (FetchState.DONE, shrunk, unseen)
+
+
+@pytest.mark.parametrize("old", [2, 200], ids=["two old ads stay", "many old ads stay"])
+def test_a_short_check_that_misses_the_running_ads_begins_a_takedown(postgres: Rig, old) -> None:
+    staying = [shown(100 + n, 500 + n) for n in range(old)]
+    read_whole(postgres, *(shown(n, 1) for n in range(50)), *staying)
+
+    short = refresh(postgres, page(*staying[:40], more=old > 40))
+    full = read_whole(postgres, *staying)
+    later = read_whole(postgres, *staying)
+
+    assert (short.kind, short.shrunk, short.lost) == (FetchKind.REFRESH, True, 0)
+    assert (full.kind, full.shrunk, full.lost) == (FetchKind.FULL, False, 50)
+    assert (later.shrunk, later.lost) == (False, 0)
+
+
+def test_one_running_ad_that_goes_costs_one_full_walk_and_is_no_takedown(postgres: Rig) -> None:
+    staying = [shown(2, 500), shown(3, 900)]
+    read_whole(postgres, shown(1, 1), *staying)
+
+    checks = [read_whole(postgres, *staying) for _ in range(4)]
+
+    assert [one.kind for one in checks] == ["refresh", "full", "refresh", "refresh"]
+    assert {(one.shrunk, one.lost) for one in checks} == {(False, 0)}
+
+
+def test_the_ad_of_a_stranger_does_not_hide_a_takedown(postgres: Rig) -> None:
+    read_whole(postgres, shown(1, 1), shown(2, 1))
+    stranger = shown(3, 0, advertiser_id=f"AR{7:020}")
+
+    assert [read_whole(postgres, stranger).lost for _ in range(3)] == [0, 2, 0]
+
+
+@pytest.mark.proof
+@pytest.mark.parametrize("overlap_hours", [72, 200])
+@pytest.mark.parametrize("is_full_first", [False, True], ids=["short first", "full first"])
+def test_a_takedown_is_confirmed_against_the_ads_that_raised_the_doubt(
+    postgres: Rig, overlap_hours, is_full_first
+) -> None:
+    """Fewer than 20 of the running ads were shown on the last day, and too many old ones stay."""
+    staying = [shown(100 + n, 500 + n) for n in range(5)]
+    apart = 2 if is_full_first else overlap_hours / 36
+    read_whole(postgres, *(shown(n, n * apart) for n in range(30)), *staying)
+
+    def check(*, full=False):
+        reach = WalkScope(full=full, overlap=overlap_hours * HOUR)
+        return fetch_of(postgres, postgres.step(begin(postgres, reach=reach), page(*staying)))
+
+    doubted, confirmed, later = check(full=is_full_first), check(), check(full=True)
+
+    assert [(one.shrunk, one.lost) for one in (doubted, confirmed, later)] == [
+        (True, 0), (False, 30), (False, 0),
+    ]  # fmt: skip
+
+
+def test_a_short_check_lifts_a_doubt_but_confirms_none(postgres: Rig) -> None:
+    running, staying = [shown(n, n) for n in range(30)], [shown(100 + n, 500) for n in range(5)]
+    read_whole(postgres, *running, *staying)
+
+    def check(*ads, reach=WalkScope().without_full_checks):  # noqa: B008 - frozen
+        return fetch_of(postgres, postgres.step(begin(postgres, reach=reach), page(*ads)))
+
+    checks = [check(*staying), check(*staying), check(*running, *staying)]
+    checks.append(check(*running, *staying, reach=WalkScope()))
+
+    assert [one.shrunk for one in checks] == [True, True, False, False]
+    assert {(one.kind, one.lost) for one in checks} == {(FetchKind.REFRESH, 0)}

@@ -1,0 +1,8 @@
+import pytest
+
+from tests.contract.events.events_rig import Shop
+
+
+@pytest.fixture
+def shop(engine):
+    return Shop(engine)

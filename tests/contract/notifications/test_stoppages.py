@@ -1,0 +1,89 @@
+"""A notification says that checks or mail have stopped, also when there is no news."""
+
+import pytest
+
+from ppcfetch.notifications.rhythm import Rhythm
+from ppcfetch.notifications.subscriptions import SubscriptionOptions
+from ppcfetch.operations.alarms import build_alarm_causes
+from ppcfetch.operations.idleness import quiet_alarms
+from tests.contract.notifications.messages_rig import DAY, new_ad
+from tests.contract.notifications.test_messages import SHOP, body
+from tests.support.stoppages import CAUSES, stop_checks
+
+OLD = new_ad(1, "Shop Ltd", 200)
+
+
+def said(mail):
+    return " ".join(body(mail).split())
+
+
+def one_round(reader):
+    return reader.comes_due(), reader.works()
+
+
+@pytest.mark.parametrize("cause", CAUSES)
+def test_a_week_without_checks_is_not_silent(reader, box, cause):
+    reader.checked(SHOP, 20, OLD)
+    reader.subscribed()
+    one_round(reader)
+    assert box.mails == []
+
+    stop_checks(reader.postgres.engine, cause)
+    one_round(reader)
+
+    (mail,) = box.mails
+    assert said(mail).startswith("Checks have stopped.")
+    assert CAUSES[cause] in said(mail)
+    assert "The operator of this site can fix that." in said(mail)
+
+
+def test_news_comes_with_the_stoppage(reader, box):
+    reader.checked(SHOP, 20, OLD)
+    reader.checked(SHOP, 1, OLD, new_ad(2, "Summit Resale", 2))
+    reader.subscribed()
+    stop_checks(reader.postgres.engine, "used up")
+
+    one_round(reader)
+
+    (mail,) = box.mails
+    assert "Summit Resale" in mail["Subject"]
+    assert "Checks have stopped." in said(mail)
+
+
+@pytest.mark.proof
+def test_who_is_notified_after_each_check_is_reminded_once_a_day(reader, box):
+    reader.checked(SHOP, 20, OLD)
+    reader.subscribed(SubscriptionOptions(rhythm=Rhythm.AT_ONCE))
+    stop_checks(reader.postgres.engine, "key")
+
+    queued = [one_round(reader)[0] for _ in range(2)]
+    reader.postgres.run("UPDATE subscriptions SET sent_at = sent_at - interval '25 hours'")
+    queued.append(one_round(reader)[0])
+
+    assert (queued, len(box.mails)) == ([1, 0, 1], 2)
+
+
+@pytest.mark.proof
+@pytest.mark.parametrize(("refusal", "is_ours"), [("451 down", True), ("450 mailbox busy", False)])
+def test_a_dead_mail_server_is_an_alarm_and_the_late_notification_says_so(
+    reader, box, commands, *, refusal, is_ours
+):
+    engine = reader.postgres.engine
+    alarm = build_alarm_causes(engine, commands.redis.rest, lease=DAY, egresses=[])["mail_fails"]
+    reader.checked(SHOP, 20, OLD)
+    reader.subscribed(SubscriptionOptions(even_if_nothing=True))
+    box.refusal = refusal
+    one_round(reader)
+    assert alarm() is None
+    reader.postgres.run(
+        "UPDATE subscriptions SET mail_failing_since = mail_failing_since - interval '11 minutes'"
+    )
+
+    assert (refusal in str(alarm())) is is_ours
+    assert ("mail_fails" not in quiet_alarms(engine)) is is_ours
+
+    box.refusal = ""
+    reader.works()
+    one_round(reader)
+    assert ["could not send you e-mail" in said(one) for one in box.mails] == [is_ours, False]
+    assert alarm() is None

@@ -1,1 +1,0 @@
-"""Notifications and evidence."""

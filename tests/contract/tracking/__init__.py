@@ -1,1 +1,0 @@
-"""Events, lists, watches and brand alerts."""

@@ -1,0 +1,1 @@
+"""Phrases, and changes in the text of ads."""

@@ -1,0 +1,66 @@
+"""How a check has ended, by what its job, its list and its domain say."""
+
+from dataclasses import replace
+
+import pytest
+
+from ppcfetch.checks.lifecycle.ending import EndedCheck, Ending, EventScope, decide_ending
+from ppcfetch.checks.lifecycle.fetch import FetchKind, FetchState, Shrinkage
+from ppcfetch.checks.lifecycle.gaps import Gaps
+from ppcfetch.checks.lifecycle.reading import Knowledge
+from ppcfetch.queue.job import JobState
+from tests.support.builders import NOON
+
+CHECK = EndedCheck(
+    id=1,
+    domain="oak.example",
+    kind=FetchKind.FULL,
+    pages=2,
+    found=200,
+    total_lower=1000,
+    knowledge=Knowledge(NOON),
+    job_state=JobState.DONE,
+)
+DONE, PARTIAL = FetchState.DONE, FetchState.PARTIAL
+KNOWN, PARTLY_READ = {"checked_at": NOON}, {"partly_read_at": NOON}
+DEAD = {"job_state": JobState.DEAD, "error": "why"}
+CANCELLED = {"job_state": JobState.CANCELLED, "error": "why"}
+AT_CEILING = CANCELLED | {"needs_consent": True}
+SHORT, BROKEN = {"kind": FetchKind.REFRESH}, {"knowledge": Knowledge(NOON, NOON, broke_off=True)}
+BROKE_OFF = "the archive’s list broke off after 200 of at least 1,000 ads"
+COMPLETE = Ending(DONE, None, EventScope.EVERYTHING, NOON)
+
+TABLE = {
+    "a first check": ({}, Ending(DONE, None, EventScope.EVERYTHING)),
+    "the rest of a first check": (PARTLY_READ, Ending(DONE, None, EventScope.EVERYTHING)),
+    "a short check": (KNOWN | SHORT, COMPLETE),
+    "a list that stays short": (KNOWN | BROKEN | {"gaps": Gaps(stays_short=True)}, COMPLETE),
+    "broken off again": (KNOWN | BROKEN | {"broke_off_before": True}, COMPLETE),
+    "a confirmed takedown": (KNOWN | {"shrinkage": Shrinkage(lost=9000)}, COMPLETE),
+    "next to no known ad": (KNOWN | {"shrinkage": Shrinkage(shrunk=True)}, Ending(DONE)),
+    "broken off": (KNOWN | BROKEN, Ending(PARTIAL, BROKE_OFF, EventScope.ARRIVALS, NOON)),
+    "broken off, partly read": (
+        PARTLY_READ | BROKEN,
+        Ending(PARTIAL, BROKE_OFF, EventScope.ARRIVALS, NOON),
+    ),
+    "broken off, with nothing to compare": (BROKEN, Ending(PARTIAL, BROKE_OFF)),
+    "at the ceiling": (AT_CEILING, Ending(PARTIAL, "why")),
+    "at the ceiling again": (
+        AT_CEILING | PARTLY_READ,
+        Ending(PARTIAL, "why", EventScope.ARRIVALS, NOON),
+    ),
+    "Read all at its ceiling": (
+        AT_CEILING | PARTLY_READ | {"is_read_all": True},
+        Ending(PARTIAL, "why"),
+    ),
+    "short, partly read": (PARTLY_READ | SHORT, Ending(PARTIAL, None, EventScope.ARRIVALS, NOON)),
+    "dead after a page": (KNOWN | DEAD, Ending(PARTIAL, "why")),
+    "dead before a page": (DEAD | {"pages": 0}, Ending(FetchState.FAILED, "why")),
+    "stopped by a person": (PARTLY_READ | SHORT | CANCELLED, Ending(FetchState.CANCELLED)),
+    "without a job": ({"job_state": None}, Ending(FetchState.FAILED, "its job is gone")),
+}
+
+
+@pytest.mark.parametrize(("facts", "ending"), TABLE.values(), ids=TABLE)
+def test_how_a_check_has_ended(facts, ending):
+    assert decide_ending(replace(CHECK, **facts)) == ending

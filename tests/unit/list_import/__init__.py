@@ -1,0 +1,1 @@
+"""Lists of domains in files."""

@@ -1,1 +1,0 @@
-"""Brand words, phrases, moves and their sentences."""
