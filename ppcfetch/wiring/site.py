@@ -78,6 +78,11 @@ class Services:
     """Exports the personal data of the user with this ID."""
     send_mail: Callable[[Mail], None] | None
     """None if no mail server is set."""
+    can_mail: Callable[[str], bool] | None
+    """Asks the mail server whether it supports an e-mail address; None without a mail server."""
+    account_mail: AccountMail
+    second_factors: SecondFactors
+    address_changes: AddressChanges
     # Requesting and tracking ads.
     fetches: PostgresFetches
     """Requests updates of one domain's ads; `imports` does so in bulk."""
@@ -92,7 +97,20 @@ class Services:
     verdicts: PostgresVerdicts
     """Users' decisions on whether an advertiser is a domain's owner, a partner or somebody else."""
     subscriptions: Subscriptions
-    # Health checks, metrics and rate limits.
+    suggestions: SuggestionRequests
+    alerts: Alerts
+    # Reports, secret links and evidence.
+    reports: ReportLinks
+    report_choices: ReportChoices
+    logos: Logos
+    saved_ads: SavedAds
+    offer_links: OfferLinks
+    list_addresses: ListAddresses
+    write_evidence: Callable[..., Generator[bytes]]
+    # Operating the site.
+    console: Console
+    form_answers: FormAnswers
+    """Cached responses to forms, so that a double click gets the same response."""
     database_facts: Callable[[], DatabaseFacts]
     read_metrics: Callable[[], bytes]
     """Returns the metrics in Prometheus format."""
@@ -100,25 +118,6 @@ class Services:
     """Raises if Redis does not accept writes."""
     limiter_storage: str = field(repr=False)
     """The Redis URL for the site's rate limit counters."""
-    # Further features. Despite the defaults, `open_site` sets all of them, except that `can_mail`
-    # needs a mail server.
-    account_mail: AccountMail | None = None
-    can_mail: Callable[[str], bool] | None = None
-    """Asks the mail server whether it supports an e-mail address."""
-    console: Console | None = None
-    write_evidence: Callable[..., Generator[bytes]] | None = None
-    reports: ReportLinks | None = None
-    suggestions: SuggestionRequests | None = None
-    alerts: Alerts | None = None
-    offer_links: OfferLinks | None = None
-    list_addresses: ListAddresses | None = None
-    saved_ads: SavedAds | None = None
-    report_choices: ReportChoices | None = None
-    second_factors: SecondFactors | None = None
-    address_changes: AddressChanges | None = None
-    form_answers: FormAnswers | None = None
-    """Cached responses to forms, so that a double click gets the same response."""
-    logos: Logos | None = None
 
 
 def _can_mail(database: Engine, server: MailServer, address: str) -> bool:

@@ -8,7 +8,6 @@ from http import HTTPStatus
 from flask import Blueprint, make_response, redirect, render_template, request, url_for
 from werkzeug.wrappers import Response
 
-from ppcfetch.accounts.address_changes import AddressChanges
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _
@@ -27,7 +26,7 @@ def request_change() -> Response:
     if not knows_password(user):
         return account_page(INCORRECT_PASSWORD)
     try:
-        _address_changes().request(user.id, _parse_new_address())
+        services().address_changes.request(user.id, _parse_new_address())
     except NotAllowedNow as error:
         return account_page(str(error))
     send_queued_mail()
@@ -38,7 +37,7 @@ def request_change() -> Response:
 def show_confirmation(token: str) -> Response:
     """Ask whether to change the address. Opening the link changes nothing."""
     try:
-        email = _address_changes().new_address(require_user().id, token)
+        email = services().address_changes.new_address(require_user().id, token)
     except NotAllowedNow as error:
         return account_page(str(error))
     return make_response(render_template("accounts/new_address.html", new=email.text))
@@ -48,18 +47,11 @@ def show_confirmation(token: str) -> Response:
 def confirm(token: str) -> Response:
     """Change the address, and send a notification to the old address."""
     try:
-        _address_changes().confirm(require_user().id, token)
+        services().address_changes.confirm(require_user().id, token)
     except NotAllowedNow as error:
         return account_page(str(error))
     send_queued_mail()
     return redirect(url_for("accounts.show", done="address"), HTTPStatus.SEE_OTHER)
-
-
-def _address_changes() -> AddressChanges:
-    changes = services().address_changes
-    if changes is None:
-        raise NotAllowedNow(_("Only an operator can change your address on this site."))
-    return changes
 
 
 def _parse_new_address() -> EmailAddress:

@@ -20,7 +20,6 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _, duration
 from ppcfetch.infrastructure.mail import parse_address
 from ppcfetch.queue.sweep import try_chore
-from web.accounts.own_password import second_factors
 from web.http.after_restore import require_admission
 from web.http.notes import FlashMessage, set_flash
 from web.http.return_path import return_url
@@ -85,12 +84,14 @@ def set_new(token: str) -> Response:
     try:
         user = _admitted_owner(token)
         # The count is None if the user has no second factor.
-        needs_code = second_factors().recovery_codes_left(user.id) is not None
+        needs_code = services().second_factors.recovery_codes_left(user.id) is not None
         method = "password link"  # how the user signed in, for the audit log
         try:
             passwords.check(password, email=user.email)
             if needs_code:
-                method += " and " + second_factors().use_code(user.id, request.form.get("code", ""))
+                method += " and " + services().second_factors.use_code(
+                    user.id, request.form.get("code", "")
+                )
         except NotAllowedNow as error:
             return _new_password_form(user, str(error))
         revoke = "revoke" in request.form
@@ -137,7 +138,7 @@ def queue_link(
     Raises: NotAllowedNow if the address cannot be mailed.
     """
     queue, send_mail = services().account_mail, services().send_mail
-    if queue is None or send_mail is None:
+    if send_mail is None:
         return False
     require_reachable(email)
     queue.request(email, is_new=is_new, is_invitation=is_invitation, return_path=return_path)
@@ -148,7 +149,7 @@ def queue_link(
 def send_queued_mail() -> None:
     """Try to send the next queued e-mail in a thread. If that fails, a periodic task retries."""
     queue, send_mail = services().account_mail, services().send_mail
-    if queue is not None and send_mail is not None:
+    if send_mail is not None:
         send_next = partial(queue.send_next, send_mail, site().address)
         # `try_chore` runs the function, and logs any failure under the given name.
         Thread(target=try_chore, args=("account mail", send_next), daemon=True).start()

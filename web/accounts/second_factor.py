@@ -22,7 +22,7 @@ from ppcfetch.accounts.second_factor import CodeKind
 from ppcfetch.accounts.users import User
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _
-from web.accounts.own_password import INCORRECT_PASSWORD, knows_password, second_factors
+from web.accounts.own_password import INCORRECT_PASSWORD, knows_password
 from web.accounts.views import finish_sign_in
 from web.http.notes import FlashMessage, set_flash
 from web.http.return_path import return_url
@@ -62,12 +62,12 @@ def send_code() -> Response:
     if session is None or not session.awaits_code:
         return ask_code()
     try:
-        kind = second_factors().use_code(session.user.id, request.form.get("code", ""))
+        kind = services().second_factors.use_code(session.user.id, request.form.get("code", ""))
     except NotAllowedNow as error:
         return _code_form(HTTPStatus.UNPROCESSABLE_ENTITY, str(error))
     response = finish_sign_in(session.user, f"password and {kind}", with_code=True)
     if kind is CodeKind.RECOVERY:
-        codes_left = second_factors().recovery_codes_left(session.user.id)
+        codes_left = services().second_factors.recovery_codes_left(session.user.id)
         message = _("Recovery codes left: {}. You can get new ones under Account.")
         set_flash(response, FlashMessage(message.format(codes_left)))
     return response
@@ -76,8 +76,8 @@ def send_code() -> Response:
 @blueprint.get("/account/second-factor")
 def show(problem: str | None = None) -> Response:
     """Show the second factor's settings, or its setup page. `problem` is an error to display."""
-    user, is_required = _require_setup_user(), second_factors().is_required()
-    codes_left = second_factors().recovery_codes_left(user.id)
+    user, is_required = _require_setup_user(), services().second_factors.is_required()
+    codes_left = services().second_factors.recovery_codes_left(user.id)
     # The count is None if the user has no second factor.
     if codes_left is not None:
         return _render("second_factor", problem, codes_left=codes_left, is_required=is_required)
@@ -95,7 +95,7 @@ def turn_on() -> Response:
     if not knows_password(user):
         return show(INCORRECT_PASSWORD)
     try:
-        codes = second_factors().add(user.id, secret, request.form.get("code", ""))
+        codes = services().second_factors.add(user.id, secret, request.form.get("code", ""))
     except NotAllowedNow as error:
         return show(str(error))
     services().sessions.end_others(user.id, keep=session_token())
@@ -112,12 +112,12 @@ def change() -> Response:
     if not knows_password(user):
         return show(INCORRECT_PASSWORD)
     try:
-        second_factors().use_code(user.id, request.form.get("code", ""))
+        services().second_factors.use_code(user.id, request.form.get("code", ""))
     except NotAllowedNow as error:
         return show(str(error))
     if "turn_off" not in request.form:
-        return _recovery_codes_page(user, second_factors().renew_recovery_codes(user.id))
-    second_factors().remove(user.id)
+        return _recovery_codes_page(user, services().second_factors.renew_recovery_codes(user.id))
+    services().second_factors.remove(user.id)
     return redirect(url_for("accounts.show", done="factor-off"), HTTPStatus.SEE_OTHER)
 
 

@@ -23,7 +23,7 @@ from ppcfetch.accounts.users import (
 )
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _, duration
-from web.accounts.own_password import INCORRECT_PASSWORD, knows_password, second_factors
+from web.accounts.own_password import INCORRECT_PASSWORD, knows_password
 from web.accounts.password_links import LINK_SENT_MESSAGE, report_revoked, send_link
 from web.http.after_restore import require_admission
 from web.http.return_path import return_url
@@ -226,7 +226,7 @@ def account_page(problem: str | None = None) -> Response:
         problem=problem,
         done=ACCOUNT_CONFIRMATIONS.get(request.args.get("done", "")),
         sends_mail=services().send_mail is not None,
-        codes_left=second_factors().recovery_codes_left(require_user().id),
+        codes_left=services().second_factors.recovery_codes_left(require_user().id),
         keys=services().keys.of(require_user().id),
         shortest=MIN_PASSWORD_LENGTH,
         running=services().requesters.active_of(require_user().id, MAX_RUNNING),

@@ -20,7 +20,7 @@ from ppcfetch.brand_alerts.accounts import (
     read_brand_accounts,
 )
 from ppcfetch.brand_alerts.ads import MAX_ADVERTISERS
-from ppcfetch.brand_alerts.alerts import Alert, Alerts, read_alerts
+from ppcfetch.brand_alerts.alerts import Alert, read_alerts
 from ppcfetch.brand_alerts.companies import read_companies
 from ppcfetch.brand_alerts.findings import FINDINGS_PER_PAGE, Review
 from ppcfetch.brand_alerts.matching import DISTINCTIVE_LENGTH, MAX_WORDS
@@ -28,7 +28,7 @@ from ppcfetch.brand_alerts.progress import has_pending_search
 from ppcfetch.brand_alerts.suspects import LARGE_SUSPECT_ADS, MAX_CHECKED_SUSPECTS
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_advertiser, parse_target
-from ppcfetch.errors import InvalidAdvertiser, NotAllowedNow, NotFound
+from ppcfetch.errors import InvalidAdvertiser, NotAllowedNow
 from ppcfetch.formatting import _, plural
 from ppcfetch.inbox.reviews import read_review
 from ppcfetch.name_search.answers import read_cached_suggestions
@@ -104,7 +104,7 @@ def save(domain: str) -> Response:
     brand, user_id = DomainName.parse(domain), require_user().id
     accounts = services().catalogue.read(read_brand_accounts, brand, user_id)
     try:
-        _alert_store().save(
+        services().alerts.save(
             user_id, brand, request.form.get("words", ""), _submitted_verdicts(accounts)
         )
         if "mail" in request.form and _offers_mail(brand):
@@ -122,7 +122,9 @@ def review(domain: str) -> Response:
     selected = set(request.form.getlist("finding"))
     if new_review is None or len(selected) > FINDINGS_PER_PAGE:
         raise BadRequest
-    _alert_store().review(require_user().id, brand, list(map(parse_target, selected)), new_review)
+    services().alerts.review(
+        require_user().id, brand, list(map(parse_target, selected)), new_review
+    )
     review_filter, page = request.args.get("review"), request.args.get("page")
     message = plural(len(selected), "{} finding was marked.", "{} findings were marked.")
     return _redirect_with_note(
@@ -134,7 +136,7 @@ def review(domain: str) -> Response:
 @blueprint.post("/<domain>/delete")
 def delete(domain: str) -> Response:
     """Delete the alert."""
-    _alert_store().delete(require_user().id, DomainName.parse(domain))
+    services().alerts.delete(require_user().id, DomainName.parse(domain))
     return _redirect_with_note(url_for("brands.index"), _("Deleted."))
 
 
@@ -203,12 +205,6 @@ def _offers_mail(domain: DomainName) -> bool:
 
 def _find_alert(domain: DomainName) -> Alert | None:
     return next(iter(services().catalogue.read(read_alerts, require_user().id, domain)), None)
-
-
-def _alert_store() -> Alerts:
-    if (alerts := services().alerts) is None:
-        raise NotFound("this site has no brand alerts")
-    return alerts
 
 
 def _redirect_with_note(url: str, message: str) -> Response:

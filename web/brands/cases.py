@@ -24,7 +24,6 @@ from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
-from ppcfetch.errors import NotFound
 from ppcfetch.evidence.stored import BrandAds
 from ppcfetch.formatting import _
 from web.brands import evidence
@@ -102,7 +101,7 @@ def review(domain: str, suspect: str) -> Response:
     """Store the submitted review for a suspect and its look-alike domains."""
     case, answer = _require_case(domain, suspect), parse_enum(Review, request.form.get("review"))
     alerts, user_id = services().alerts, require_user().id
-    if answer is None or alerts is None:
+    if answer is None:
         raise BadRequest
     alerts.review(user_id, case.brand, case.findings, answer)
     # An advertiser that only pays for a look-alike has no finding, so store its verdict directly.
@@ -115,8 +114,6 @@ def review(domain: str, suspect: str) -> Response:
 
 def _require_case(domain: str, suspect: str) -> Case:
     """Return a case from the signed-in user's alerts. Raises: InvalidDomain, NotFound."""
-    if services().alerts is None:
-        raise NotFound("this site has no brand alerts")
     brand, target = DomainName.parse(domain), parse_target(suspect)
     return services().catalogue.read(read_case, require_user().id, brand, target)
 

@@ -141,15 +141,12 @@ def download(
     advertiser_id: str, creative_id: str | None = None, *, choice: BrandAds | None = None
 ) -> Response:
     """Send the ZIP of an advertiser, of one ad, or of chosen ads. Raises: NotAllowedNow."""
-    write = services().write_evidence
-    if write is None:
-        raise NotAllowedNow(_("This site offers no evidence."))
     if not _download_slots.acquire(blocking=False):
         raise NotAllowedNow(_("Other downloads are running. Please try again in a minute."))
     with ExitStack() as stack:
         stack.callback(_download_slots.release)
         archive = site().archive_site or PUBLIC_ARCHIVE
-        zip_stream = write(
+        zip_stream = services().write_evidence(
             advertiser_id, creative_id, archive=archive, invented=site().invented, choice=choice
         )
         chunks = stack.enter_context(closing(spooled(zip_stream)))

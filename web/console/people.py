@@ -29,7 +29,7 @@ from ppcfetch.accounts.users import EmailAddress, UserAccount
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.audit import AuditAction
-from web.accounts.own_password import INCORRECT_PASSWORD, knows_password, second_factors
+from web.accounts.own_password import INCORRECT_PASSWORD, knows_password
 from web.accounts.password_links import queue_link
 from web.console import blueprint
 from web.console.requests import by_this_operator, field, ops_services, parse_id
@@ -73,7 +73,7 @@ def list_accounts(problem: str | None = None) -> Response:
         after=people[PAGE_SIZE - 1].email if len(people) > PAGE_SIZE else None,
         email=field("email"),
         site_address=site().address,
-        is_required=second_factors().is_required(),
+        is_required=services().second_factors.is_required(),
         # The checkbox is ticked by default, but a rejected invitation keeps the submitted choice.
         as_colleague=request.endpoint != "ops.invite" or "colleague" in request.form,
         sends_mail=services().send_mail is not None,
@@ -149,9 +149,9 @@ def require_second_factor() -> Response:
     if not knows_password(require_user()):
         return list_accounts(INCORRECT_PASSWORD)
     if "undo" in request.form:
-        second_factors().set_required(by_this_operator(AuditAction.WAIVE_SECOND_FACTOR))
+        services().second_factors.set_required(by_this_operator(AuditAction.WAIVE_SECOND_FACTOR))
         return redirect_with_flash("ops.list_accounts", _("A second factor is now optional."))
-    second_factors().set_required(by_this_operator(AuditAction.REQUIRE_SECOND_FACTOR))
+    services().second_factors.set_required(by_this_operator(AuditAction.REQUIRE_SECOND_FACTOR))
     return redirect_with_flash("ops.list_accounts", _("Everybody now needs a second factor."))
 
 
@@ -206,7 +206,7 @@ def _send_password_link(account: UserAccount) -> Response:
     """E-mail a link for a new password while the operator waits. Show it if that fails."""
     email, link, failure = account.user.email, _create_link(account, LINK_TTL), None
     account_mail, send_mail = services().account_mail, services().send_mail
-    if account_mail is not None and send_mail is not None:
+    if send_mail is not None:
         failure = account_mail.send_link_now(account, link, send_mail)
         if failure is None:
             message = _("A link is on its way to {}.").format(email)

@@ -16,11 +16,8 @@ _ID_PATTERN = re.compile("[0-9]{1,18}")
 
 
 def console() -> Console:
-    """Return the console's services. Raises: NotFound if the site was built without them."""
-    console_services = services().console
-    if console_services is None:
-        raise NotFound("this site has no console")
-    return console_services
+    """Return the console's services."""
+    return services().console
 
 
 def ops_services() -> CommandServices:

@@ -63,7 +63,8 @@ def install(app: Flask) -> None:
             return None
         limit_form_size()
         # `form_answers` is the cache in Redis, and `StreamUnavailable` means that Redis is down.
-        if request.form.get(TOKEN_FIELD) and (cache := services().form_answers):
+        if request.form.get(TOKEN_FIELD):
+            cache = services().form_answers
             with suppress(StreamUnavailable):
                 key = _submission_key()
                 # Wait for an earlier submission's response, or reserve the key for this one.

@@ -6,7 +6,7 @@ The work is queued for the workers: a check (an update of a domain's ads) or a s
 from flask import request
 
 from ppcfetch.archive.sources.source import Feature
-from ppcfetch.errors import ConfigurationError, NotAllowedNow
+from ppcfetch.errors import NotAllowedNow
 from ppcfetch.watches.requests import CheckRequests
 from web.http.visitor import services, site
 
@@ -42,7 +42,4 @@ def require_feature(feature: Feature) -> None:
 def queue_name_search(text: str, user_id: int) -> None:
     """Request the archive's suggestions for a name. Raises: InvalidName, NotAllowedNow."""
     require_feature(Feature.NAME_SEARCH)
-    suggestions = services().suggestions
-    if suggestions is None:
-        raise ConfigurationError("the site's services lack `suggestions`")
-    suggestions.request(text, user_id, pages_per_day=site().pages_per_day)
+    services().suggestions.request(text, user_id, pages_per_day=site().pages_per_day)

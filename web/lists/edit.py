@@ -13,12 +13,12 @@ from werkzeug.wrappers import Response
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
-from ppcfetch.errors import NotFound, UnacceptedLosses
+from ppcfetch.errors import UnacceptedLosses
 from ppcfetch.formatting import _, plural
 from ppcfetch.lists.attached_alerts import read_list_alerts
 from ppcfetch.lists.rivalries import MAX_SOUGHT_CLIENTS, read_shows_mentions
 from ppcfetch.lists.roles import Role, read_rivals, read_roles
-from ppcfetch.reports.list_addresses import AddressKind, ListAddresses
+from ppcfetch.reports.list_addresses import AddressKind
 from web.domain_page.selection import parse_enum
 from web.http.confirmation import accepts_losses, ask_to_accept
 from web.http.notes import FlashMessage, set_flash
@@ -47,7 +47,7 @@ def edit(list_id: int) -> str:
         alerts=read(read_list_alerts, list_id, user.id),
         shows_mentions=read(read_shows_mentions, list_id),
         most_sought=MAX_SOUGHT_CLIENTS,
-        addresses=_secret_urls().page(list_id, user.id, requested_page_number()),
+        addresses=services().list_addresses.page(list_id, user.id, requested_page_number()),
     )
 
 
@@ -122,16 +122,9 @@ def revoke_address(list_id: int) -> Response:
     if kind is None or key is None:
         raise BadRequest(_("The form does not name a secret address."))
     note = _("There is no such address. It may have been revoked already.")
-    if _secret_urls().revoke(list_id, require_user().id, kind, key):
+    if services().list_addresses.revoke(list_id, require_user().id, kind, key):
         note = _("The address is revoked. It no longer works.")
     return _redirect_with_note(url_for("lists.edit", list_id=list_id), note)
-
-
-def _secret_urls() -> ListAddresses:
-    addresses = services().list_addresses
-    if addresses is None:
-        raise NotFound("this site has no secret addresses")
-    return addresses
 
 
 def _redirect_with_note(url: str, note: str) -> Response:

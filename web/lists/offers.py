@@ -18,7 +18,6 @@ from ppcfetch.errors import NotFound
 from ppcfetch.formatting import _, number, plural
 from ppcfetch.lists.roles import Role
 from ppcfetch.reports.current_offers import CurrentOffer
-from ppcfetch.reports.offer_links import OfferLinks
 from ppcfetch.reports.overview import ListOffers, read_list_offers
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint
@@ -46,7 +45,7 @@ def download_offers(list_id: int) -> Response:
 @blueprint.get("/reports/<secret>/offers.csv")
 def load_offers(secret: str) -> Response:
     """Send a list's offers to anybody who has the secret URL, without revealing the list's name."""
-    list_and_user_ids = offer_links().find(secret)
+    list_and_user_ids = services().offer_links.find(secret)
     if list_and_user_ids is None:
         raise NotFound("there is no such address")
     return _offers_csv(*list_and_user_ids, "offers")
@@ -55,17 +54,11 @@ def load_offers(secret: str) -> Response:
 @blueprint.post("/lists/<int:list_id>/offers/address")
 def replace_address(list_id: int) -> BaseResponse:
     """Replace the user's secret URL for a list's offers, or with `revoke` only delete it."""
-    offer_links().replace(list_id, require_user().id, is_wanted="revoke" not in request.form)
+    services().offer_links.replace(
+        list_id, require_user().id, is_wanted="revoke" not in request.form
+    )
     list_url = url_for("lists.show", list_id=list_id, address="open", _anchor="address")
     return redirect(list_url, HTTPStatus.SEE_OTHER)
-
-
-def offer_links() -> OfferLinks:
-    """Return the store of secret URLs. Raises: NotFound if the site is set up without it."""
-    links = services().offer_links
-    if links is None:
-        raise NotFound("this site has no secret addresses")
-    return links
 
 
 def offer_export_rows(listed: ListOffers) -> Sequence[Mapping[str, _Cell]]:

@@ -26,7 +26,7 @@ from ppcfetch.reports.offers import Offer, OfferState
 from ppcfetch.reports.overview import ListOverview, read_overview
 from ppcfetch.reports.period import ReportPeriod
 from web.http.visitor import require_user, services, site
-from web.lists.offers import describe_left_out, offer_links
+from web.lists.offers import describe_left_out
 from web.lists.periods import (
     describe_early_end,
     is_over,
@@ -64,7 +64,7 @@ def overview_context(kept: UserDomainList) -> Mapping[str, object]:
     overview = services().catalogue.read(
         read_overview, kept.id, period, user.id, page=page, offers=limit, is_over=is_over(period)
     )
-    secret = offer_links().secret_of(kept.id, user.id) if kept.can_edit else None
+    secret = services().offer_links.secret_of(kept.id, user.id) if kept.can_edit else None
     # The largest domain decides whether to warn that only some ads have had their text read.
     return {
         "overview": overview,

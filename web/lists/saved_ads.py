@@ -7,12 +7,12 @@ from flask import redirect, render_template, request, url_for
 from werkzeug.wrappers import Response
 
 from ppcfetch.catalogue.pages.ad import AdPage
-from ppcfetch.errors import NotAllowedNow, NotFound
+from ppcfetch.errors import NotAllowedNow
 from ppcfetch.evidence.kept import MAX_KEPT_PICTURES, is_over_limit
 from ppcfetch.formatting import _, number
 from ppcfetch.lists.lists import UserDomainList
 from ppcfetch.news.queries.selection import read_ads_by_key
-from ppcfetch.reports.saved_ads import MAX_NOTE, SavedAds
+from ppcfetch.reports.saved_ads import MAX_NOTE
 from web.http.notes import FlashMessage, set_flash
 from web.http.visitor import require_user, services
 from web.lists import blueprint
@@ -35,15 +35,15 @@ def save_ad(advertiser_id: str, creative_id: str) -> Response | tuple[str, int]:
     note, message = request.form.get("note", ""), _("The ad is saved.")
     try:
         if "remove" in request.form:
-            saved_ads().remove(list_id, user.id, ad)
+            services().saved_ads.remove(list_id, user.id, ad)
             message = _("The ad is removed from this list and its reports.")
         elif "change" in request.form:
-            saved_ads().change_note(list_id, user.id, ad, note)
+            services().saved_ads.change_note(list_id, user.id, ad, note)
             message = _(
                 "The note is saved. Links to reports keep the one that they were made with."
             )
         else:
-            saved_ads().save(list_id, user.id, ad, note)
+            services().saved_ads.save(list_id, user.id, ad, note)
     except NotAllowedNow as error:
         return _render_form(ad, str(error)), HTTPStatus.BAD_REQUEST
     if services().catalogue.read(is_over_limit, advertiser_id, creative_id, user.id):
@@ -56,17 +56,9 @@ def save_ad(advertiser_id: str, creative_id: str) -> Response | tuple[str, int]:
     return response
 
 
-def saved_ads() -> SavedAds:
-    """Return the store of saved ads. Raises: NotFound if the site is set up without it."""
-    store = services().saved_ads
-    if store is None:
-        raise NotFound("this site saves no ads")
-    return store
-
-
 def saved_ads_context(kept: UserDomainList) -> Mapping[str, object]:
     """Return the template context of `lists/saved_ads.html`. Only editors see saved ads."""
-    saved = saved_ads().of_list(kept.id, require_user().id) if kept.can_edit else ()
+    saved = services().saved_ads.of_list(kept.id, require_user().id) if kept.can_edit else ()
     entries = saved if request.args.get("saved") == "all" else saved[:_INITIAL_ADS]
     ads = (
         services().catalogue.read(read_ads_by_key, [entry.key for entry in entries])
@@ -83,7 +75,7 @@ def _render_form(ad: AdPage, problem: str | None = None) -> str:
     return render_template(
         "lists/save_ad.html",
         stored=ad.newest,
-        places=saved_ads().places_for(ad, require_user().id),
+        places=services().saved_ads.places_for(ad, require_user().id),
         typed={request.form.get("list", 0, type=int): request.form.get("note", "")},
         problem=problem,
         max_note=MAX_NOTE,

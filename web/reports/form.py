@@ -17,12 +17,12 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.entries import describe_doubt, split_entries
-from ppcfetch.errors import InvalidDomain, NotAllowedNow, NotFound
+from ppcfetch.errors import InvalidDomain, NotAllowedNow
 from ppcfetch.formatting import _, number, plural
 from ppcfetch.lists.roles import Roles
 from ppcfetch.news.queries.selection import read_ads_by_key
 from ppcfetch.reports.brand_use import BrandUse, read_brand_uses
-from ppcfetch.reports.choices import Choices, ReportChoices
+from ppcfetch.reports.choices import Choices
 from ppcfetch.reports.edits import Edits, parse_edits, require_few_pins
 from ppcfetch.reports.hidden_domains import read_revealing
 from ppcfetch.reports.mention_rows import read_mentions_of_client
@@ -37,7 +37,6 @@ from ppcfetch.reports.report import (
 )
 from ppcfetch.reports.saved_ads import SavedAd
 from web.http.visitor import require_user, services
-from web.lists.saved_ads import saved_ads
 from web.pages.ad import title_of
 from web.reports.edit_fields import ROW_KEY, edits_in, presets_in
 
@@ -75,14 +74,6 @@ class CheckboxState:
     """Hashes of the saved ads' notes. The form sends them back, to detect concurrent edits."""
 
 
-def report_choices() -> ReportChoices:
-    """Return the store of saved report forms. Raises: NotFound if the site has no reports."""
-    choices = services().report_choices
-    if choices is None:
-        raise NotFound("this site has no reports")
-    return choices
-
-
 def prefill_form(
     list_id: int, roles: Roles, sent: MultiDict[str, str], *, is_posted: bool
 ) -> tuple[MultiDict[str, str], Collection[str]]:
@@ -104,7 +95,9 @@ def prefill_form(
         form["client_name"] = (previous and previous.client_name) or _suggested_name(
             client, clients
         )
-        form["sender"] = previous.sender if previous else report_choices().latest_sender(user.id)
+        form["sender"] = (
+            previous.sender if previous else services().report_choices.latest_sender(user.id)
+        )
         if "rival" not in sent and "rivals" not in sent:
             rivals = previous.rivals if previous else roles.rivals[: MAX_COMPARED - 1]
             form.setlist("rival", [rival.name for rival in rivals])
@@ -150,7 +143,7 @@ def read_checkboxes(
     """
     # Collect the saved ads and the findings (`uses` of the brand) that get a checkbox.
     read, domains = services().catalogue.read, {brief.client, *(brief.rivals or ())}
-    all_saved = saved_ads().of_list(brief.list_id, brief.user_id)
+    all_saved = services().saved_ads.of_list(brief.list_id, brief.user_id)
     saved = {str(ad.id): ad for ad in all_saved if ad.domain in domains}
     all_uses = read(read_brand_uses, brief)
     if all_uses:  # A rival that only names the client has its box at the top of the form.
@@ -235,23 +228,25 @@ def _parse_edits(list_id: int, form: MultiDict[str, str]) -> Edits:
     """Validate the author's edits, counting pins that colleagues have added in the meantime."""
     edits, old_pins = parse_edits(edits_in(form)), presets_in(form).pins
     if edits.pins - old_pins:
-        concurrent_pins = report_choices().presets(list_id, require_user().id).pins - old_pins
+        concurrent_pins = (
+            services().report_choices.presets(list_id, require_user().id).pins - old_pins
+        )
         refusal = _("With a colleague’s new pins, that is more than {} of {}. Reload the page.")
         require_few_pins(edits.pins | concurrent_pins, refusal)
-    return report_choices().without_hidden_names(list_id, edits)
+    return services().report_choices.without_hidden_names(list_id, edits)
 
 
 def _earlier_choices(list_id: int) -> Sequence[Choices]:
     """Return the user's choices for a list as they were before this request."""
     cache: dict[int, Sequence[Choices]] = g.setdefault("report_choices", {})
     if list_id not in cache:
-        cache[list_id] = report_choices().of_list(list_id, require_user().id)
+        cache[list_id] = services().report_choices.of_list(list_id, require_user().id)
     return cache[list_id]
 
 
 def _suggested_name(client: str, clients: Sequence[DomainName]) -> str:
     match = next((domain for domain in clients if client in {domain.name, domain.unicode}), None)
-    return report_choices().suggest_name(match) if match else ""
+    return services().report_choices.suggest_name(match) if match else ""
 
 
 def _opt_in_key(client: DomainName, kind: str, target: str) -> str:

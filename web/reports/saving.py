@@ -38,9 +38,9 @@ from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.saved_form import FormEdit, FormKey, SavedForm
 from ppcfetch.reports.typed import clean_line, clean_lines
 from web.http.unsent import label_of
-from web.http.visitor import require_user
+from web.http.visitor import require_user, services
 from web.reports.edit_fields import ROW_KEY, edits_in
-from web.reports.form import CheckboxState, report_choices, rivals_in
+from web.reports.form import CheckboxState, rivals_in
 
 Form = MultiDict[str, str]
 """The fields of a submitted form, or of one that is being filled in."""
@@ -64,7 +64,7 @@ def open_form(list_id: int, links: Sequence[ReportLink], form: Form) -> SavedFor
             {key: value for key, value in _parse_fields(form).items() if _is_for_all_periods(key)},
         )
         return None
-    saved = report_choices().read_form(_form_key(list_id, client, period, links))
+    saved = services().report_choices.read_form(_form_key(list_id, client, period, links))
     url_fields = {"rival" if field == "rivals" else field for field in request.args}
     baseline = _with_defaults(saved, form)
     _set_fields(form, baseline, skip=url_fields)
@@ -109,7 +109,7 @@ def save_changes(
         baseline = {key: value for key, value in baseline.items() if _is_for_all_periods(key)}
     key = _form_key(brief.list_id, brief.client, period, links)
     if _DRAFT_OF not in form:  # A script sent the form, so its values overwrite the saved ones.
-        saved = report_choices().read_form(key).fields
+        saved = services().report_choices.read_form(key).fields
         baseline = {
             **baseline,
             **{field: saved[field] for field in {*CLIENT_FIELDS, *current} & saved.keys()},
@@ -117,7 +117,7 @@ def save_changes(
     edit = replace(_changed_ticks(ticks, form, unticked), was=baseline, now=current)
     edit = replace(edit, discard=form.get("discard", ""), submission=_submission_id())
     if always or not edit.is_empty:
-        report_choices().save_form(key, edit)
+        services().report_choices.save_form(key, edit)
     if "copy_draft" in form:
         _copy_draft(key, form["copy_draft"])
 
@@ -132,13 +132,15 @@ def save_ticks(ticks: CheckboxState, form: Form, unticked: Collection[str]) -> N
             if key in CLIENT_FIELDS
         }
         key = _form_key(brief.list_id, brief.client, _shown_period(form) or brief.period, ())
-        report_choices().save_form(key, replace(edit, was=baseline, now=baseline))
+        services().report_choices.save_form(key, replace(edit, was=baseline, now=baseline))
 
 
 def read_saved_form(ticks: CheckboxState, links: Sequence[ReportLink]) -> SavedForm:
     """Return what is saved for the client and the period of a report."""
     brief = ticks.brief
-    return report_choices().read_form(_form_key(brief.list_id, brief.client, brief.period, links))
+    return services().report_choices.read_form(
+        _form_key(brief.list_id, brief.client, brief.period, links)
+    )
 
 
 def reload_form(
@@ -290,6 +292,6 @@ def _submission_id() -> str:
 
 def _copy_draft(key: FormKey, date_range: str) -> None:
     """Copy another period's texts; overwritten texts stay recoverable. Raises: NotAllowedNow."""
-    for saved in report_choices().read_form(key).drafts:
+    for saved in services().report_choices.read_form(key).drafts:
         if date_range == f"{saved.draft.period.first}/{saved.draft.period.last}":
-            report_choices().save_form(key, FormEdit({}, _period_texts(saved.draft)))
+            services().report_choices.save_form(key, FormEdit({}, _period_texts(saved.draft)))

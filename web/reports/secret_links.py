@@ -19,8 +19,6 @@ from ppcfetch.formatting import _, day_in_words
 from ppcfetch.news.queries.history import describe_wording_limit
 from ppcfetch.reports.competitor_report import CompetitorReport, read_competitor_report
 from ppcfetch.reports.corrections import Correction
-from ppcfetch.reports.links import ReportLinks
-from ppcfetch.reports.logos import Logos
 from ppcfetch.reports.report import Brief, read_report
 from ppcfetch.reports.stored_page import show_page, store_page
 from ppcfetch.verdicts.words import VERDICT_LABELS
@@ -40,7 +38,11 @@ _STYLESHEET_PATTERN = re.compile(r'<link rel="stylesheet" href="([^"]+)">')
 @blueprint.get("/reports/styles/<name>.css")
 def show_style(name: str) -> Response:
     """Send the stylesheet of stored reports. Its name is a hash of its content."""
-    css = report_links().find_style(bytes.fromhex(name)) if _HASH_PATTERN.fullmatch(name) else None
+    css = (
+        services().reports.find_style(bytes.fromhex(name))
+        if _HASH_PATTERN.fullmatch(name)
+        else None
+    )
     if css is None:
         raise NotFound("there is no such stylesheet")
     return Response(css, mimetype="text/css", headers={"Cache-Control": CACHE_FOREVER})
@@ -50,10 +52,10 @@ def show_style(name: str) -> Response:
 def show(secret: str) -> tuple[str, int]:
     """Show a report to whoever has its link, without the site's navigation."""
     keep_private()
-    link = report_links().open(secret)
+    link = services().reports.open(secret)
     if link is None:
         return _show_legacy_link(secret)
-    logo_secret = report_logos().secret_of(link.author)
+    logo_secret = services().logos.secret_of(link.author)
     logo = url_for("reports.show_logo", secret=logo_secret) if logo_secret else ""
     # `fallen` names the parts to omit, such as a rival that has since left the author's list.
     body = show_page(
@@ -69,7 +71,7 @@ def show(secret: str) -> tuple[str, int]:
 
 def read_corrections(list_id: int, user_id: int) -> Mapping[int, Sequence[tuple[str, str]]]:
     """Return (heading, text) for each correction in a user's links, by link ID."""
-    by_link = report_links().corrections_in(list_id, user_id)
+    by_link = services().reports.corrections_in(list_id, user_id)
     return {link_id: _with_date_headings(corrections) for link_id, corrections in by_link.items()}
 
 
@@ -80,14 +82,14 @@ def _with_date_headings(corrections: Sequence[Correction]) -> Sequence[tuple[str
 
 def _show_legacy_link(secret: str) -> tuple[str, int]:
     """Rebuild the report of a link that has no stored page, or respond with 404."""
-    brief, read = report_links().find(secret), services().catalogue.read
+    brief, read = services().reports.find(secret), services().catalogue.read
     if brief is None:
         return render_template("reports/shared.html", report=None), HTTPStatus.NOT_FOUND
     if brief.with_changes:  # False in the oldest links, which have no news about rivals.
         context = report_context(read(read_competitor_report, brief))
     else:
         context = {"report": read(read_report, brief), "verdicts": VERDICT_LABELS}
-    logo = report_logos().secret_of(brief.user_id)
+    logo = services().logos.secret_of(brief.user_id)
     return render_template("reports/shared.html", logo=logo, **context), HTTPStatus.OK
 
 
@@ -108,7 +110,9 @@ def create_link(brief: Brief) -> None:
     )
     domains = {domain.name for domain in (brief.client, *(brief.rivals or ()))}
     link_brief = replace(brief, edits=brief.edits.of_domains(domains))
-    report_links().create(link_brief, store_page(document, site().prefix), _read_styles(document))
+    services().reports.create(
+        link_brief, store_page(document, site().prefix), _read_styles(document)
+    )
 
 
 def _read_styles(document: str) -> str:
@@ -128,7 +132,7 @@ def report_context(report: CompetitorReport, *, in_form: bool = False) -> dict[s
     max_ads = max(report.compared.values(), default=0)
     limit_note = describe_wording_limit(site().previews, max_ads)
     # Take the fingerprint for `create_link`, then redact the author's texts and notes on ads.
-    seen, brief = fingerprint(report), report_links().without_hidden_names(report.brief)
+    seen, brief = fingerprint(report), services().reports.without_hidden_names(report.brief)
     notes = {
         original.note: redacted.note
         for original, redacted in zip(report.brief.saved, brief.saved, strict=True)
@@ -137,19 +141,3 @@ def report_context(report: CompetitorReport, *, in_form: bool = False) -> dict[s
     report = replace(report, brief=brief, examples=examples)
     context = content_context(report, in_form=in_form)
     return {"report": report, "wording_limit": limit_note, "seen": seen, **context}
-
-
-def report_links() -> ReportLinks:
-    """Return the store of report links. Raises: NotFound if the site has no reports."""
-    links = services().reports
-    if links is None:
-        raise NotFound("this site has no reports")
-    return links
-
-
-def report_logos() -> Logos:
-    """Return the store of logos. Raises: NotFound if the site has no reports."""
-    logos = services().logos
-    if logos is None:
-        raise NotFound("this site has no reports")
-    return logos

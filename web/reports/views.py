@@ -56,8 +56,6 @@ from web.reports.secret_links import (
     create_link,
     read_corrections,
     report_context,
-    report_links,
-    report_logos,
 )
 
 _SCOPE_FIELDS = {"client", "from", "to", "rival", "rivals", "ticked", "was_ticked", "confirmed"}
@@ -88,7 +86,7 @@ def share(list_id: int) -> BaseResponse | tuple[str, int]:
     try:
         ticks = read_checkboxes(parse_brief(list_id, request.form), form, unticked, suggests=False)
         require_same_notes(ticks.brief, form)
-        links = report_links().of_list(list_id, require_user().id)
+        links = services().reports.of_list(list_id, require_user().id)
         save_changes(ticks, form, unticked, links, always=True)
         create_link(ticks.brief)
     except (InvalidDomain, NotAllowedNow) as error:
@@ -102,7 +100,7 @@ def share(list_id: int) -> BaseResponse | tuple[str, int]:
 def revoke(list_id: int, link_id: int) -> BaseResponse:
     """Permanently delete one of the user's links."""
     _require_list(list_id)
-    if report_links().revoke(list_id, require_user().id, link_id):
+    if services().reports.revoke(list_id, require_user().id, link_id):
         return _redirect_back(_("The link is revoked. It no longer opens the report."))
     return _redirect_back(_("You have no such link. It may have been revoked already."))
 
@@ -114,9 +112,9 @@ def change_logo(list_id: int) -> BaseResponse | tuple[str, int]:
     user, file = require_user(), request.files.get("logo")
     try:
         if "remove" in request.form:
-            report_logos().remove(user.id)
+            services().logos.remove(user.id)
         else:
-            g.logo_advice = report_logos().replace(user.id, file.read() if file else b"")
+            g.logo_advice = services().logos.replace(user.id, file.read() if file else b"")
     except NotAllowedNow as error:
         return _handle_form(list_id, request.form, str(error))
     return _handle_form(list_id, request.form)
@@ -126,7 +124,7 @@ def change_logo(list_id: int) -> BaseResponse | tuple[str, int]:
 def show_logo(secret: UUID) -> Response:
     """Send a logo to whoever has its URL from a report."""
     keep_private()
-    body = report_logos().find(secret)
+    body = services().logos.find(secret)
     if body is None:
         raise NotFound("there is no such logo")
     return Response(body, mimetype="image/webp")
@@ -143,10 +141,10 @@ def _handle_form(
     if request.endpoint == "reports.change_logo" and "client" not in submitted:
         is_posted = False  # A logo came without the form, which must not count as an empty one.
     form, unticked = prefill_form(list_id, roles, submitted, is_posted=is_posted)
-    links = report_links().of_list(list_id, user.id)
+    links = services().reports.of_list(list_id, user.id)
     saved = None if is_posted else open_form(list_id, links, form)
     report, ticks, search_text, is_rejected = None, None, "", False
-    logo = report_logos().secret_of(user.id)
+    logo = services().logos.secret_of(user.id)
     if domain_list.domains:
         try:
             search_text = parse_search(form)

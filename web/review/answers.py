@@ -15,7 +15,6 @@ from werkzeug.wrappers import Response
 from ppcfetch.brand_alerts.findings import Review
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
-from ppcfetch.errors import NotFound
 from ppcfetch.formatting import _, plural
 from ppcfetch.inbox.decisions import MAX_QUESTIONS, REVIEW_PAGE_SIZE
 from web.domain_page.selection import parse_enum
@@ -74,9 +73,7 @@ def _store_reviews(findings: _Keys, answer: Review) -> None:
     for brand, target in findings:
         suspects_by_brand[brand].append(parse_target(target))
     for brand, suspects in suspects_by_brand.items():
-        if (alerts := services().alerts) is None:
-            raise NotFound("this site has no brand alerts")
-        alerts.review(require_user().id, brand, suspects, answer)
+        services().alerts.review(require_user().id, brand, suspects, answer)
 
 
 def _store_verdicts(advertisers: _Keys, answer: Review) -> None:
