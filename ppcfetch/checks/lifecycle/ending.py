@@ -1,4 +1,4 @@
-"""Decide the final state of a check (one update of a domain's ads) once its job has ended.
+"""Decide the final state of a check once its job has ended.
 
 This is pure logic: `postgres.ended_checks` gathers the facts into an `EndedCheck`, and
 `postgres.ending_write` stores the `Ending`.
@@ -45,7 +45,7 @@ class EndedCheck:
     gaps: Gaps = field(default_factory=Gaps)
     broke_off_before: bool = False
     """Whether the listing of the previous check broke off."""
-    walked_in: int | None = None
+    last_full_check_id: int | None = None
     """The ID of the last full check whose result was accepted."""
     was_doubted: bool = False
     """Whether the previous check suspected a takedown of the ads shown since `doubted_from`."""
@@ -89,11 +89,11 @@ class EventScope(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Ending:
-    """A check's final state and error, and the events that it may write (`tells`)."""
+    """A check's final state and error, and the events that it may write."""
 
     state: FetchState
     error: str | None = None
-    tells: EventScope = EventScope.NOTHING
+    events: EventScope = EventScope.NOTHING
     since: datetime | None = None
     """The end of the earlier check that the events compare with."""
 
@@ -104,18 +104,17 @@ def decide_ending(check: EndedCheck) -> Ending:
         return Ending(FetchState.FAILED, "its job is gone")
     partly_read_at = None if check.is_read_all else check.partly_read_at
     if check.at_ceiling:
-        return _incomplete(check.error, since=partly_read_at)
+        return _partial_ending(check.error, since=partly_read_at)
     if check.job_state is not JobState.DONE:
         error = check.error if check.job_state is JobState.DEAD else None
         return Ending(outcome_of(check.job_state, check.pages), error)
     # The next check reads the same pages again. If that does not help, more checks will not either.
     if check.knowledge.broke_off and not (check.broke_off_before or check.gaps.stays_short):
-        return _incomplete(_describe_break(check), since=check.checked_at or partly_read_at)
+        return _partial_ending(_describe_break(check), since=check.checked_at or partly_read_at)
     if check.shrinkage.shrunk:  # Almost all ads have vanished: report nothing until confirmed.
         return Ending(FetchState.DONE)
-    return Ending(
-        FetchState.DONE, tells=EventScope.EVERYTHING, since=check.gaps.gap_after or check.checked_at
-    )
+    since = check.gaps.gap_after or check.checked_at
+    return Ending(FetchState.DONE, events=EventScope.EVERYTHING, since=since)
 
 
 def _describe_break(check: EndedCheck) -> str:
@@ -125,7 +124,6 @@ def _describe_break(check: EndedCheck) -> str:
     return f"the archive’s list had a gap, and gave {check.found:,} ads"
 
 
-def _incomplete(error: str | None, *, since: datetime | None) -> Ending:
-    return Ending(
-        FetchState.PARTIAL, error, EventScope.ARRIVALS if since else EventScope.NOTHING, since
-    )
+def _partial_ending(error: str | None, *, since: datetime | None) -> Ending:
+    events = EventScope.ARRIVALS if since else EventScope.NOTHING
+    return Ending(FetchState.PARTIAL, error, events, since)

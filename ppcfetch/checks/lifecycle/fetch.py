@@ -1,9 +1,9 @@
-"""The data model of a check, which the code calls a fetch: one update of a domain's ads.
+"""The data model of a check, and the rules for when a domain's ads count as fresh or as lost.
 
-The check's job pages through ("walks") the listing of Google's ad archive, which has the most
-recently shown ads first. A full check reads all pages. A short check (`FetchKind.REFRESH`) reads
-back to the high-water mark, the time before which all ads are already stored. Either may stop early
-at its ceiling, a spending limit, until a user agrees to continue.
+The check's job pages through the listing of Google's ad archive, which has the most recently shown
+ads first. A full check reads all pages. A short check reads back to the high-water mark, the time
+before which all ads are already stored. Either may stop early at its ceiling, a spending limit,
+until a user agrees to continue.
 """
 
 from collections.abc import Mapping
@@ -62,18 +62,18 @@ class WalkTask:
 
     In `jobs.task`, the fields below have the keys `fetch`, `domain`, `unconfirmed`, `max_pages` and
     `newest_page`. SQL statements add these further keys, which say who wants the check and who pays
-    for it. `lifecycle.parties` explains parties and accounts.
+    for it. `lifecycle.parties` explains requesters and accounts.
 
-    - `wanted_by` lists the parties other than users that want the check, such as `lists:7`. If the
-      key is absent, the party that queued the check is implied.
+    - `wanted_by` lists the background requesters, such as `lists:7`. If the key is absent, the
+      requester that queued the check is implied.
     - `confirmed_by` lists the accounts that have chosen *Read all* or accepted the check's cost,
       the latest last. The key stays when all of them have withdrawn.
     - `withdrawn_at` maps the ID of each user who has withdrawn to the time of the withdrawal. It is
       written only if the task has `confirmed_by`.
     - `was_newest_page` replaces `newest_page` when a user takes over the cost. The limit of one
       page is restored if that user withdraws and no other account takes over the cost.
-    - `pages_per_day` is the daily allowance of pages of the party that last joined the check. It
-      is not written if a provider bills the requests.
+    - `pages_per_day` is the daily allowance of pages of the requester that joined last. It is not
+      written if a provider bills the requests.
     - `handover` and `resumed` divide the pages between two users; see `postgres.handover`.
     """
 
@@ -89,16 +89,24 @@ class WalkTask:
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> "WalkTask":
         """Return the task that `to_json` made. Raises: KeyError, TypeError, InvalidDomain."""
-        domain, is_unconfirmed = DomainName(stored["domain"]), "unconfirmed" in stored
-        max_pages, is_newest_page = stored.get("max_pages"), "newest_page" in stored
-        return cls(int(stored["fetch"]), domain, is_unconfirmed, max_pages, is_newest_page)
+        return cls(
+            fetch_id=int(stored["fetch"]),
+            domain=DomainName(stored["domain"]),
+            is_unconfirmed="unconfirmed" in stored,
+            max_pages=stored.get("max_pages"),
+            is_newest_page="newest_page" in stored,
+        )
 
     def to_json(self) -> dict[str, Any]:
         """Return the task as JSON for the job queue, omitting default values."""
-        stored = {"fetch": self.fetch_id, "domain": self.domain.name}
-        stored |= {"max_pages": self.max_pages} if self.max_pages else {}
-        stored |= {"newest_page": True} if self.is_newest_page else {}
-        return stored | {"unconfirmed": True} if self.is_unconfirmed else stored
+        stored: dict[str, Any] = {"fetch": self.fetch_id, "domain": self.domain.name}
+        if self.max_pages:
+            stored["max_pages"] = self.max_pages
+        if self.is_newest_page:
+            stored["newest_page"] = True
+        if self.is_unconfirmed:
+            stored["unconfirmed"] = True
+        return stored
 
 
 @dataclass(frozen=True, slots=True)
@@ -219,7 +227,7 @@ TAKEDOWN_FRACTION = 0.05
 
 def choose_fetch_kind(
     mark: datetime | None,
-    walked_at: datetime | None,
+    last_full_at: datetime | None,
     *,
     now: datetime,
     full_every: timedelta,
@@ -227,9 +235,9 @@ def choose_fetch_kind(
 ) -> FetchKind:
     """Decide whether a new check is full or short.
 
-    `mark` is the high-water mark, if any. `walked_at` is the end of the last full check.
+    `mark` is the high-water mark, if any. `last_full_at` is the end of the last full check.
     """
-    if full or mark is None or walked_at is None or now - walked_at >= full_every:
+    if full or mark is None or last_full_at is None or now - last_full_at >= full_every:
         return FetchKind.FULL
     return FetchKind.REFRESH
 
@@ -262,8 +270,8 @@ class Shrinkage:
         known to have ads has succeeded.
         """
         shrunk = has_shrunk(found, before)
-        # Losing every ad counts as a loss, however few ads there were.
-        if not shrunk and (found or not before):
+        lost_all = before > 0 and found == 0  # This counts however few ads there were.
+        if not (shrunk or lost_all):
             return cls()
         return cls(lost=before - found) if was_doubted else cls(is_doubted=True, shrunk=shrunk)
 

@@ -1,10 +1,10 @@
-"""Request checks (updates of a domain's ads) for a whole list of domains, in batches.
+"""Request checks for a whole list of domains, in batches.
 
 Each batch is one transaction. A domain is skipped if it is fresh (checked recently) or active
 (being checked now).
 """
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from itertools import islice
 
@@ -42,7 +42,7 @@ class ImportResult:
 
 def import_domains(
     entries: Iterable[ListEntry],
-    wish: BulkRequest,
+    options: BulkRequest,
     *,
     imports: PostgresImports,
     publisher: Publisher,
@@ -50,7 +50,7 @@ def import_domains(
     keep: Callable[[Sequence[DomainName]], object] = lambda _domains: None,
     dry_run: bool = False,
 ) -> ImportResult:
-    """Request a check, with the options in `wish`, of each domain that is not fresh or active.
+    """Request a check of each domain that is not fresh or active.
 
     `keep` is called with each batch's domains before they are requested. `told` is a progress
     callback, which gets the totals after each batch. An interrupted import can safely be repeated.
@@ -63,7 +63,7 @@ def import_domains(
         if not dry_run:
             keep(domains)
         # `ask` creates the checks, while `look` only counts the domains that would be skipped.
-        result = imports.look(domains, wish) if dry_run else imports.ask(domains, wish)
+        result = imports.look(domains, options) if dry_run else imports.ask(domains, options)
         totals = _add_batch(totals, batch, domains, fresh=result.fresh, active=result.active)
         publish_committed(publisher, result.jobs)
         told(totals)
@@ -72,16 +72,16 @@ def import_domains(
 
 def request_domains(
     domains: Iterable[DomainName],
-    wish: BulkRequest,
+    options: BulkRequest,
     *,
     imports: PostgresImports,
     publisher: Publisher,
 ) -> ImportResult:
     """Call `import_domains` for parsed domains, putting a list's clients before their rivals."""
-    clients_first = sorted(domains, key=lambda domain: domain in wish.rivals)
+    clients_first = sorted(domains, key=lambda domain: domain in options.rivals)
     entries = (ListEntry(number, domain) for number, domain in enumerate(clients_first, 1))
     return import_domains(
-        entries, wish, imports=imports, publisher=publisher, told=lambda _report: None
+        entries, options, imports=imports, publisher=publisher, told=lambda _report: None
     )
 
 
@@ -103,7 +103,7 @@ def _add_batch(
     fresh: int,
     active: int,
 ) -> ImportResult:
-    refused = tuple(_invalid_entries(batch))
+    refused = tuple(entry for entry in batch if entry.domain is None)
     valid = len(batch) - len(refused)
     return ImportResult(
         lines=batch[-1].line,
@@ -114,7 +114,3 @@ def _add_batch(
         refusals=totals.refusals + len(refused),
         refused=(totals.refused + refused)[:MAX_REFUSED],
     )
-
-
-def _invalid_entries(batch: Iterable[ListEntry]) -> Iterator[ListEntry]:
-    return (entry for entry in batch if entry.domain is None)

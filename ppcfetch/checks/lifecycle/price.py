@@ -1,9 +1,9 @@
-"""Estimate what a check (one update of a domain's ads) costs in searches, or billed requests.
+"""Estimate what a check costs in searches, the requests that a provider bills.
 
 One search returns a page of 100 ads, most recently shown first. A full check reads all pages. A
-short check (`FetchKind.REFRESH`) reads back to the high-water mark, before which all ads are
-stored. A check stops at its ceiling, or spending limit, and can be continued later. A domain is
-partly read if a check has stopped and none has completed.
+short check reads back to the high-water mark, before which all ads are stored. A check stops at its
+ceiling, or spending limit, and can be continued later. A domain is partly read if a check has
+stopped and none has completed.
 """
 
 from dataclasses import dataclass
@@ -95,68 +95,86 @@ class CheckCost:
         return max(min(accepted or 0, self.ceiling), self.ordinary)
 
 
-def price_check(size: DomainSize, reach: WalkScope, running: Fetch | None = None) -> CheckCost:
-    """Return the cost of a domain's next check, or the remaining cost of the check `running`."""
-    # Decide how far back the check reads. `reach` holds the settings for that.
-    kind = choose_fetch_kind(
-        size.mark, size.walked_at, now=size.now, full_every=reach.full_every, full=reach.full
-    )
-    until = size.mark - reach.overlap if size.mark and kind is FetchKind.REFRESH else None
-    # An unconfirmed loss of ads calls for a full check. If that is ruled out, repeat the short one.
-    if size.doubted_from and reach == reach.without_full_checks:
-        kind, until = FetchKind.REFRESH, size.doubted_from
+def price_check(size: DomainSize, depth: WalkScope, started: Fetch | None = None) -> CheckCost:
+    """Return the cost of a domain's next check, or the remaining cost of the check `started`."""
+    kind, until = _choose_range(size, depth, started)
+    total_pages, is_known = _estimate_total_pages(size, kind, started)
+    pages_read = started.pages if started else 0
+    estimate = max(total_pages - pages_read, 1)
+    is_stopped = started is not None and started.needs_consent
+    if is_stopped and _may_have_expired_cursor(started, size.now):
+        estimate += pages_read
+
+    ceiling = with_margin(estimate) if estimate > size.ordinary else size.ordinary
+    if is_stopped and is_known:  # Leave room to find out that the cursor has expired.
+        ceiling = max(ceiling, estimate + RETRY_SEARCHES)
+    already_agreed = with_margin(_full_check_cost(size.agreed_ads)) if size.agreed_ads else 0
+    unattended = max(already_agreed, size.ordinary)
+    return CheckCost(kind, until, estimate, ceiling, size.ordinary, unattended, is_known)
+
+
+def _choose_range(
+    size: DomainSize, depth: WalkScope, started: Fetch | None
+) -> tuple[FetchKind, datetime | None]:
+    """Return the kind of the check, and how far back it reads if it is short."""
     # A check keeps its kind, except that continuing a partly read domain always reads everything.
-    if running and not (running.needs_consent and size.partly_read_ads):
-        kind, until = running.kind, running.until
-    # Estimate the pages. The archive's total is a range, ignored if we have found many more ads.
-    found_ads = max(size.partly_read_ads, running.found if running else 0)
-    total = running.total if running else None
-    if total and found_ads > total.upper * _TOTAL_TOLERANCE:
-        total = None
-    is_known = True
-    pages_read = running.pages if running else 0
+    if started and not (started.needs_consent and size.partly_read_ads):
+        return started.kind, started.until
+    # An unconfirmed loss of ads calls for a full check. If that is ruled out, repeat the short one.
+    if size.doubted_from and depth == depth.without_full_checks:
+        return FetchKind.REFRESH, size.doubted_from
+    kind = choose_fetch_kind(
+        size.mark, size.walked_at, now=size.now, full_every=depth.full_every, full=depth.full
+    )
+    until = size.mark - depth.overlap if size.mark and kind is FetchKind.REFRESH else None
+    return kind, until
+
+
+def _estimate_total_pages(
+    size: DomainSize, kind: FetchKind, started: Fetch | None
+) -> tuple[int, bool]:
+    """Return the pages of the whole check, including those read, and `CheckCost.is_known`."""
+    pages_read = started.pages if started else 0
     # `short_requests` grows with the ads found, so a stopped check always seems nearly done. Trust
     # that estimate only if it exceeds the pages read by a margin.
-    end_margin = _CONFIRM_SEARCHES if running and running.needs_consent and pages_read else 0
-    if kind is FetchKind.REFRESH and pages_read + end_margin <= size.short_requests:
-        estimate = size.short_requests
-    elif total:  # A full check, or a short check that has proved longer than expected.
-        estimate = ceil((total.lower + total.upper) / 2 / PAGE_SIZE)
-    else:
-        estimate = _full_check_cost(max(size.ads, found_ads)) if size.ads or size.checked_at else 1
-        is_known = not running or size.ads > found_ads
-    estimate = max(estimate - pages_read, 1)
-    if running and running.finished_at and size.now - running.finished_at > REREAD_TOP_AFTER:
-        estimate += pages_read if running.needs_consent else 0  # Its cursor may have expired.
-    # Derive the ceilings. A stopped check (`needs_consent`) also needs room for an expired cursor.
-    ceiling = with_margin(estimate) if estimate > size.ordinary else size.ordinary
-    if running and running.needs_consent and is_known:
-        ceiling = max(ceiling, estimate + RETRY_SEARCHES)
-    agreed = with_margin(_full_check_cost(size.agreed_ads)) if size.agreed_ads else 0
-    return CheckCost(
-        kind, until, estimate, ceiling, size.ordinary, max(agreed, size.ordinary), is_known
-    )
+    margin = _CONFIRM_SEARCHES if started and started.needs_consent and pages_read else 0
+    if kind is FetchKind.REFRESH and pages_read + margin <= size.short_requests:
+        return size.short_requests, True
+
+    # This is a full check, or a short check that has proved longer than expected. The archive's
+    # total is a range, which is ignored if we have found many more ads.
+    found_ads = max(size.partly_read_ads, started.found if started else 0)
+    total = started.total if started else None
+    if total and found_ads <= total.upper * _TOTAL_TOLERANCE:
+        return ceil((total.lower + total.upper) / 2 / PAGE_SIZE), True
+    pages = 1 if size.is_unknown else _full_check_cost(max(size.ads, found_ads))
+    return pages, started is None or size.ads > found_ads
 
 
-def price_short_check(size: DomainSize, reach: WalkScope) -> CheckCost:
+def _may_have_expired_cursor(check: Fetch | None, now: datetime) -> bool:
+    stopped_at = check.finished_at if check else None
+    return stopped_at is not None and now - stopped_at > REREAD_TOP_AFTER
+
+
+def price_short_check(size: DomainSize, depth: WalkScope) -> CheckCost:
     """Return the cost of the short check that the schedule starts in place of a full check.
 
     For a partly read domain, that check reads the newest ads within the default ceiling.
     """
     if size.checked_at or size.partly_read_mark is None:
-        return price_check(size, reach.without_full_checks)
-    until, limit = size.partly_read_mark - reach.overlap, size.ordinary
+        return price_check(size, depth.without_full_checks)
+    until, limit = size.partly_read_mark - depth.overlap, size.ordinary
     return CheckCost(FetchKind.REFRESH, until, 1, ceiling=limit, ordinary=limit, unattended=limit)
 
 
-def estimate_regular_check(size: DomainSize, reach: WalkScope) -> int:
+def estimate_regular_check(size: DomainSize, depth: WalkScope) -> int:
     """Return the searches of a domain's usual short check, once a full check has completed.
 
     For a partly read domain without an exact count this is an upper bound: all its ads may run.
     """
     if size.early_count is not None:
         return size.early_count // PAGE_SIZE + 1
-    return price_check(size, reach.without_full_checks).estimate
+    return price_check(size, depth.without_full_checks).estimate
 
 
 def estimate_remaining(size: DomainSize, stopped: Fetch) -> int:
@@ -171,11 +189,12 @@ def estimate_remaining(size: DomainSize, stopped: Fetch) -> int:
         total_pages = size.short_requests
         if total := stopped.total:
             listed_ads = total.upper if size.tried_pages else (total.lower + total.upper) / 2
-            added_ads = listed_ads - size.agreed_ads
-            total_pages += ceil(added_ads / PAGE_SIZE) if total.lower > size.agreed_ads else 0
+            if total.lower > size.agreed_ads:  # The domain has certainly gained ads.
+                total_pages += ceil((listed_ads - size.agreed_ads) / PAGE_SIZE)
             total_pages = min(total_pages, _full_check_cost(total.upper))
-        is_outdated = stopped.finished_at and size.now - stopped.finished_at > REREAD_TOP_AFTER
-        remaining = max(total_pages - stopped.pages, 1) + (stopped.pages if is_outdated else 0)
+        remaining = max(total_pages - stopped.pages, 1)
+        if _may_have_expired_cursor(stopped, size.now):
+            remaining += stopped.pages
     # Assume at least a third more pages than any recent attempt that failed to finish.
     tried = max(size.tried_pages, stopped.pages)
     return max(remaining, with_margin(tried) - stopped.pages) if tried > 1 else remaining

@@ -27,8 +27,8 @@ from ppcfetch.days import ARCHIVE_LAG, archive_day, start_of
 
 MAX_READING_TIME = timedelta(minutes=2)
 """Pages that arrive within this time after the first page count as read at the same moment."""
-_MIN_LISTED_SHARE = 0.75
-"""A listing that seems to end normally, but below this share of its total, supports no past."""
+_MIN_LISTED_FRACTION = 0.75
+"""A listing that ends normally but below this fraction of its total may lack ads of any date."""
 
 
 class ListingEnd(StrEnum):
@@ -41,10 +41,10 @@ class ListingEnd(StrEnum):
     LAST_PAGE = "last_page"
     """A page that is not full had no cursor."""
     UNSURE = "unsure"
-    """A full page had no cursor, or a delayed cursor led to an empty reply. Both are normal if no
+    """A full page had no cursor, or a delayed cursor led to an empty page. Both are normal if no
     ads are left, but a listing that breaks off looks the same."""
     EMPTY = "empty"
-    """A prompt cursor led to an empty reply. That is a fault, unless the last ads have moved."""
+    """A prompt cursor led to an empty page. That is a fault, unless the last ads have moved."""
     FAULT = "fault"
     """The cursors went in a circle, or a page had no rows, or mostly unusable ones."""
 
@@ -117,7 +117,8 @@ def assess(
     is_outdated = reading.top_at is not None and now - reading.top_at > MAX_READING_TIME
     as_of = reading.top_at if reading.top_at and is_outdated else now
     expected = total.lower if total else 0
-    lacks_ads, may_have_moved = is_below_total(found, expected), False
+    lacks_ads = is_below_total(found, expected)
+    may_have_moved = False
 
     match reading.end:
         case ListingEnd.NONE:
@@ -128,7 +129,7 @@ def assess(
             # During a delay, the missing ads may have moved to the top. The next check shows that.
             may_have_moved = lacks_ads and reading.delayed_at is not None
             broke_off, ends_early = lacks_ads and not may_have_moved, lacks_ads
-        # If ads were found after an empty reply, the rest of the listing had moved to the top.
+        # If ads were found after an empty page, the rest of the listing had moved to the top.
         case ListingEnd.UNSURE | ListingEnd.EMPTY if found > reading.empty_after:
             broke_off = ends_early = lacks_ads or _may_hide_known_ads(found, total, earlier)
         case _:  # a fault
@@ -136,18 +137,19 @@ def assess(
 
     gap_at = (reading.back_to or as_of) if ends_early else None
     # The check must cover the running ads, and all that was shown since the previous check.
-    needed = min(_running_from(as_of), earlier.mark or as_of)
-    ends_too_soon = gap_at is not None and gap_at >= needed
+    needed_back_to = min(_running_from(as_of), earlier.mark or as_of)
+    ends_too_soon = gap_at is not None and gap_at >= needed_back_to
     has_recent_gap = reading.may_lack_running_ads or may_have_moved or ends_too_soon
-    # Nothing shows where such a listing lacks its ads, and so many of them can fake any change.
-    if reading.end is ListingEnd.LAST_PAGE and lacks_ads and found < _MIN_LISTED_SHARE * expected:
+    # Such a listing may lack its ads at any position, and lacks enough to fake any change.
+    lacks_many_ads = lacks_ads and found < _MIN_LISTED_FRACTION * expected
+    if reading.end is ListingEnd.LAST_PAGE and lacks_many_ads:
         gap_at = as_of
     return Knowledge(as_of, gap_at, broke_off, has_recent_gap, is_outdated)
 
 
 def is_below_total(ads: int, total_lower: int) -> bool:
-    """Return whether some ads fall short of a total's lower bound by more than a few odd rows."""
-    return ads + _odd_rows(total_lower) < total_lower
+    """Return whether some ads fall short of a total's lower bound by more than a few bad rows."""
+    return ads + _tolerated_missing_rows(total_lower) < total_lower
 
 
 def _may_hide_known_ads(found: int, total: TotalRange | None, earlier: EarlierChecks) -> bool:
@@ -155,14 +157,15 @@ def _may_hide_known_ads(found: int, total: TotalRange | None, earlier: EarlierCh
 
     If 200 ads of "200 to 300" are listed, 96 more may be hidden behind the cut, but not 2,300.
     """
-    if earlier.missing_ads <= 1 or (total and found + earlier.missing_ads > total.upper):
+    exceeds_total = total is not None and found + earlier.missing_ads > total.upper
+    if earlier.missing_ads <= 1 or exceeds_total:
         return False
     previous = earlier.broke_off_after
-    return previous is None or abs(previous - found) > _odd_rows(found)
+    return previous is None or abs(previous - found) > _tolerated_missing_rows(found)
 
 
-def _odd_rows(ads: int) -> int:
-    """Return how many of so many rows a sound listing may lack, because they were unusable."""
+def _tolerated_missing_rows(ads: int) -> int:
+    """Return how many rows an intact listing of `ads` ads may lack because they were unusable."""
     return min(ads // ROWS_PER_STRAY + 1, PAGE_SIZE // 2)
 
 

@@ -1,4 +1,4 @@
-"""Let a user agree to pay for a check (one update of a domain's ads) that is running or stopped.
+"""Let a user agree to pay for a check that is running or stopped.
 
 Providers bill each request, or search, so a check stops at its ceiling: a limit on its searches.
 Agreeing sets a new ceiling and makes the user the payer, whose personal allowance of searches is
@@ -33,13 +33,13 @@ FROM jobs JOIN fetches ON fetches.job_id = jobs.id WHERE jobs.id = :job
 
 _LOCK_JOB = text("SELECT FROM jobs WHERE id = :job FOR UPDATE")
 
-# Sets the payer, allows :searches more, and lifts any limit to one page (`newest_page`). A
-# revocable agreement gets `confirmed_by`, a list of consenting users from which the Stop button
-# removes them. `was_newest_page` lets `parties` restore the limit if the payer withdraws.
 _SET_PAYER = text("""
 UPDATE jobs SET payer = :payer, error = NULL, wait_reason = NULL,
     max_searches = coalesce(searches + CAST(:searches AS bigint), max_searches),
-    task = CASE WHEN :is_revocable THEN task || '{"confirmed_by": []}' ELSE task END - 'newest_page'
+    -- A revocable agreement gets a list of consenting users, from which Stop removes them.
+    task = CASE WHEN :is_revocable THEN task || '{"confirmed_by": []}' ELSE task END
+        -- Lift any limit to one page, but remember it in case the payer withdraws.
+        - 'newest_page'
         || jsonb_strip_nulls(jsonb_build_object('was_newest_page', task -> 'newest_page'))
 WHERE id = :job
 """)
@@ -61,13 +61,13 @@ class RemainingCost:
 
 
 def read_remaining_cost(
-    connection: Connection, quota: Quota, fetch: Fetch, *, user_id: int | None, per_day: int | None
+    connection: Connection, quota: Quota, check: Fetch, *, user_id: int | None, per_day: int | None
 ) -> RemainingCost | None:
     """Return a check's remaining cost, with the user's allowance; None if its job was deleted."""
-    job = connection.execute(_SELECT_JOB_SPENDING, {"job": fetch.job_id}).one_or_none()
+    job = connection.execute(_SELECT_JOB_SPENDING, {"job": check.job_id}).one_or_none()
     if job is None:
         return None
-    price = read_price(connection, fetch.domain.name, WalkScope(), fetch)
+    price = read_price(connection, check.domain.name, WalkScope(), check)
     allowance = read_allowance(connection, quota, user_id, per_day)
     return RemainingCost(
         price,
@@ -79,20 +79,20 @@ def read_remaining_cost(
 
 
 def join_billed(
-    connection: Connection, quota: Quota, request: RefreshRequest, fetch: Fetch
+    connection: Connection, quota: Quota, request: RefreshRequest, check: Fetch
 ) -> bool:
     """Return whether a request may join a running check, and transfer the cost if necessary.
 
     Joining makes a check urgent, so a scheduled check would leave the budget for automatic checks.
     Raises: BudgetUsed if the allowance is too small and the user agreed, or a program is calling.
     """
-    connection.execute(_LOCK_JOB, {"job": fetch.job_id})
+    connection.execute(_LOCK_JOB, {"job": check.job_id})
     cost = read_remaining_cost(
-        connection, quota, fetch, user_id=request.asked_by, per_day=request.pages_per_day
+        connection, quota, check, user_id=request.asked_by, per_day=request.pages_per_day
     )
     if cost is None or not cost.is_on_offer:
-        if request.gives_consent and fetch.job_id:
-            add_consent(connection, fetch.job_id, request.asked_by)
+        if request.gives_consent and check.job_id:
+            add_consent(connection, check.job_id, request.asked_by)
         return True
     # Joining means paying. `accepted` is the number of searches that the user agreed to, if any.
     price, accepted = cost.price, request.accepts
@@ -100,7 +100,7 @@ def join_billed(
         accepted = price.ceiling
     if cost.allowance is not None and cost.allowance < price.estimate:
         # The site explains why nothing happens, but a program would take silence for success.
-        has_requested = is_requester(connection, fetch.id, request.asked_by)
+        has_requested = is_requester(connection, check.id, request.asked_by)
         if accepted is None and (has_requested or not request.is_unattended):
             return False
         raise _allowance_error(connection, request, cost.allowance)
@@ -110,7 +110,7 @@ def join_billed(
     keeps_ceiling = accepted is None and request.is_unattended
     searches = None if keeps_ceiling else price.allowed(accepted)
     is_revocable = price.needs_agreement and not keeps_ceiling
-    agree_to_pay(connection, fetch.job_id, request.asked_by, searches, is_revocable=is_revocable)
+    agree_to_pay(connection, check.job_id, request.asked_by, searches, is_revocable=is_revocable)
     return True
 
 
@@ -130,7 +130,7 @@ def agree_to_pay(
 
 
 def continue_for_user(
-    connection: Connection, quota: Quota | None, request: RefreshRequest, fetch: Fetch
+    connection: Connection, quota: Quota | None, request: RefreshRequest, check: Fetch
 ) -> bool:
     """Continue a stopped check at the user's cost; return False if it cannot be continued.
 
@@ -141,18 +141,20 @@ def continue_for_user(
     if quota is None:  # No provider bills us, so only the user's daily pages limit the check.
         require_allowance(connection, user_id, per_day)
         # A check that the user started counts as at most a quarter of their allowance anyway.
-        is_own_check = fetch.reason is FetchReason.PERSON and fetch.asked_by == user_id
+        is_own_check = check.reason is FetchReason.PERSON and check.asked_by == user_id
         pages_left = None if is_own_check else checks_left(connection, user_id, per_day)
         if pages_left is not None:
             pages = max(pages_left, 1)
-    elif cost := read_remaining_cost(connection, quota, fetch, user_id=user_id, per_day=per_day):
+    elif cost := read_remaining_cost(connection, quota, check, user_id=user_id, per_day=per_day):
         if cost.allowance == 0:
             raise _allowance_error(connection, request, 0)
         searches = cost.price.allowed(request.accepts or cost.price.ceiling)
     continuation = Continuation(Pool.INTERACTIVE, request.requester, pages=pages)
-    if (job_id := continue_check(connection, fetch, continuation)) is not None:
-        agree_to_pay(connection, job_id, user_id, searches)
-    return job_id is not None
+    job_id = continue_check(connection, check, continuation)
+    if job_id is None:
+        return False
+    agree_to_pay(connection, job_id, user_id, searches)
+    return True
 
 
 def _allowance_error(connection: Connection, request: RefreshRequest, allowance: int) -> BudgetUsed:

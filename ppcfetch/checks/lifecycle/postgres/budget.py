@@ -1,4 +1,4 @@
-"""Enforce each user's limits on checks (updates of a domain's ads): daily pages and concurrency.
+"""Enforce each user's limits on checks: daily pages and concurrency.
 
 The daily allowance is the number of ad archive pages that a user may have read, such as 200. If a
 provider bills us, a user has used exactly the searches that were billed to them in 24 hours.
@@ -49,10 +49,10 @@ SELECT searched.asked_at, false, 1 FROM suggestion_requests AS searched
 WHERE searched.user_id = {{person}} AND charged AND searched.asked_at > now() - interval '1 day'
 UNION ALL
 -- Searches by country or platform.
-SELECT looked.created_at, false, greatest(looked.pages, 1) FROM jobs AS looked
-WHERE looked.kind = 'countries'
-    AND looked.task ->> 'person' = CAST(CAST({{person}} AS bigint) AS text)
-    AND looked.created_at > now() - interval '1 day'
+SELECT search_job.created_at, false, greatest(search_job.pages, 1) FROM jobs AS search_job
+WHERE search_job.kind = 'countries'
+    AND search_job.task ->> 'person' = CAST(CAST({{person}} AS bigint) AS text)
+    AND search_job.created_at > now() - interval '1 day'
 UNION ALL
 -- The checks of which the user pays a part.
 SELECT promoted_at, false, CASE
@@ -137,10 +137,7 @@ _SELECT_WAITS_FOR_OTHER_PAYER = text(f"""
 SELECT {_WAITS_FOR_OTHER_PAYER} FROM fetches JOIN jobs ON jobs.id = job_id WHERE fetches.id = :fetch
 """)  # noqa: S608 -- our own text
 
-# Counts the active checks that the user started, promoted or pays for. A check from which they have
-# withdrawn (no row in `followers`) is left out, though its pages are still charged. But a promoted
-# check continues for its list or import, so it counts while in the interactive pool. A check
-# blocked by another paying user's limit does not count: this user cannot end that wait.
+# Counts the active checks that the user started, promoted or pays for.
 _COUNT_ACTIVE_CHECKS = text(f"""
 WITH requested AS (
     SELECT fetch_id FROM followers WHERE user_id = :user
@@ -153,7 +150,10 @@ SELECT count(*) FROM candidates JOIN fetches USING (id) JOIN jobs ON jobs.id = j
 WHERE fetches.state = 'active'
     AND (asked_by = :user AND reason = 'person' OR payer = :payer
         OR promoted_by = :user AND promoted_at >= asked_at)  -- else a watcher has taken it over
+    -- After the user has withdrawn, a check does not count, though its pages are still charged.
+    -- But a promoted check continues for its list or import, so it counts while it is interactive.
     AND (fetches.id IN (SELECT fetch_id FROM requested) OR pool = 'interactive')
+    -- The user cannot end a wait for the limit of another payer.
     AND {_WAITS_FOR_OTHER_PAYER} IS NOT true
 """)  # noqa: S608 -- our own text
 
@@ -185,25 +185,26 @@ def pages_used_sql(person: str, per_day: str = "NULL") -> str:
     """  # noqa: S608 -- our own text
 
 
-def checks_left(connection: Connection, user_id: int | None, most: int | None) -> int | None:
-    """Return how many more one-page checks fit the daily allowance `most`; None if unlimited."""
-    if user_id is None or most is None:
+def checks_left(connection: Connection, user_id: int | None, per_day: int | None) -> int | None:
+    """Return how many more one-page checks fit the daily allowance; None if unlimited."""
+    if user_id is None or per_day is None:
         return None
     statement = text(pages_used_sql(":user", ":per_day"))
-    used: int = connection.execute(statement, {"user": user_id, "per_day": most}).one().pages
-    return max(0, most - used)
+    used: int = connection.execute(statement, {"user": user_id, "per_day": per_day}).one().pages
+    return max(0, per_day - used)
 
 
-def require_allowance(connection: Connection, user_id: int | None, most: int | None) -> None:
-    """Raise BudgetUsed if the daily allowance `most` is used up, or reserved by waiting searches.
+def require_allowance(connection: Connection, user_id: int | None, per_day: int | None) -> None:
+    """Raise BudgetUsed if the daily allowance is used up, or reserved by waiting searches.
 
     Running checks may exceed the allowance.
     """
-    if user_id is None or most is None:
+    if user_id is None or per_day is None:
         return
-    parameters = {"user": user_id, "per_day": most}
-    if connection.execute(_SUM_CHARGES_AND_WAITING_SEARCHES, parameters).scalar_one() >= most:
-        raise BudgetUsed(describe_used_allowance(connection, user_id, most) or ALLOWANCE_RESERVED)
+    parameters = {"user": user_id, "per_day": per_day}
+    if connection.execute(_SUM_CHARGES_AND_WAITING_SEARCHES, parameters).scalar_one() >= per_day:
+        message = describe_used_allowance(connection, user_id, per_day)
+        raise BudgetUsed(message or ALLOWANCE_RESERVED)
 
 
 def describe_used_allowance(
@@ -249,9 +250,9 @@ def read_used_up_until(
     return None
 
 
-def waits_for_other_payer(connection: Connection, fetch_id: int, user_id: int) -> bool:
+def waits_for_other_payer(connection: Connection, check_id: int, user_id: int) -> bool:
     """Return whether a check is blocked by the spending limit of a different user."""
-    parameters = {"fetch": fetch_id, "payer": str(user_id), "limits": PAYER_LIMIT_CODES}
+    parameters = {"fetch": check_id, "payer": str(user_id), "limits": PAYER_LIMIT_CODES}
     return bool(connection.scalar(_SELECT_WAITS_FOR_OTHER_PAYER, parameters))
 
 
@@ -269,7 +270,8 @@ def limit_reached(
     if at_once is None or user_id is None:
         return None
     parameters = {"user": user_id, "payer": str(user_id), "limits": PAYER_LIMIT_CODES}
-    if (active := connection.execute(_COUNT_ACTIVE_CHECKS, parameters).scalar_one()) < at_once:
+    active = connection.execute(_COUNT_ACTIVE_CHECKS, parameters).scalar_one()
+    if active < at_once:
         return None
     return TooManyActive(
         plural(

@@ -1,10 +1,7 @@
 """Create checks for many domains in one transaction, for imports, domain lists and the schedule.
 
-A check is one update of a domain's ads: a row of `fetches`, with a job (`walk_job`) that does the
-work. When a user imports 500 domains, those checked recently ("fresh") are skipped, checks that are
-already active are shared, and each other domain gets a new check.
-
-A check stops at its ceiling, the most billed searches that it may use, and can be continued later.
+When a user imports 500 domains, those checked recently ("fresh") are skipped, checks that are
+already active are shared, and each other domain gets a new check with a job.
 """
 
 from collections.abc import Mapping, Sequence
@@ -14,7 +11,7 @@ from datetime import timedelta
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.checks.lifecycle.fetch import IN_THE_FUTURE, Fetch, FetchReason, WalkScope
-from ppcfetch.checks.lifecycle.parties import party_of
+from ppcfetch.checks.lifecycle.parties import background_requester
 from ppcfetch.checks.lifecycle.postgres.budget import BudgetUsed, checks_left, require_allowance
 from ppcfetch.checks.lifecycle.postgres.continuing import (
     RECENTLY_STOPPED_SQL,
@@ -24,7 +21,7 @@ from ppcfetch.checks.lifecycle.postgres.continuing import (
 )
 from ppcfetch.checks.lifecycle.postgres.fetches import POOLS, walk_job
 from ppcfetch.checks.lifecycle.postgres.handover import record_allowance
-from ppcfetch.checks.lifecycle.postgres.parties import add_party, read_parties
+from ppcfetch.checks.lifecycle.postgres.parties import add_background_requester, read_shared_checks
 from ppcfetch.checks.lifecycle.postgres.requesters import lock_requests
 from ppcfetch.checks.lifecycle.postgres.spending import read_sizes
 from ppcfetch.checks.lifecycle.price import price_check, price_short_check
@@ -48,10 +45,10 @@ ON CONFLICT (domain) DO NOTHING
 
 # Waits for any concurrent pruning of domains. A domain deleted meanwhile must be added again.
 _LOCK_DOMAINS = text("""
-SELECT kept.domain FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+SELECT locked.domain FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 CROSS JOIN LATERAL (
     SELECT domain FROM domains WHERE domains.domain = asked.domain OFFSET 0 FOR KEY SHARE
-) kept
+) locked
 """)
 
 # One row per domain: the ID of its active check, and whether it is fresh. A check that recently
@@ -82,31 +79,31 @@ _COUNT_STOPPED = text(
 
 # Each requester has a queue of jobs, in which `turn` is the position. A shared job moves to the end
 # of :requester's queue if fewer jobs are ahead of it there, so that neither can delay the other.
-# - `own`: the next free position in :requester's queue, and that queue's length.
-# - `waiting`: the shared jobs that wait in other queues.
-# - `fronts`: the first position of each such queue, computed once because it may need a full scan.
-# - `theirs`: how many jobs are `ahead` of each shared job, and its `place` among the shared jobs.
-# - `moved`: the jobs that gain by moving, with their new positions.
 _MOVE_JOBS_AHEAD = text("""
-WITH own AS MATERIALIZED (
+WITH own_queue AS MATERIALIZED (
+    -- The next free position in the queue of this requester, and the length of that queue.
     SELECT next_turn('bulk', :requester, 0) AS turn, count(*) AS jobs FROM jobs
     WHERE pool = 'bulk' AND requester = :requester AND state IN ('queued', 'running')
 ), waiting AS MATERIALIZED (
+    -- The shared jobs that wait in other queues.
     SELECT jobs.id, requester, turn FROM fetches JOIN jobs ON jobs.id = job_id
     WHERE fetches.id = ANY(CAST(:ids AS bigint[])) AND pool = 'bulk' AND jobs.state = 'queued'
         AND requester <> :requester
 ), fronts AS MATERIALIZED (
+    -- The first position of each such queue, computed once because it may need a full scan.
     SELECT requester, (
         SELECT min(turn) FROM jobs
         WHERE pool = 'bulk' AND requester = waiting.requester AND state IN ('queued', 'running')
     ) AS first_turn
     FROM waiting GROUP BY requester
-), theirs AS MATERIALIZED (
+), positions AS MATERIALIZED (
+    -- The place of each shared job among the shared jobs, and the jobs ahead of it in its queue.
     SELECT id, row_number() OVER (ORDER BY id) - 1 AS place, turn - first_turn AS ahead
     FROM waiting JOIN fronts USING (requester)
 ), moved AS (
-    SELECT jobs.id, own.turn + place AS turn FROM own, theirs JOIN jobs USING (id)
-    WHERE ahead > own.jobs + place AND state = 'queued' AND pool = 'bulk'
+    -- The jobs that gain by moving, with their new positions.
+    SELECT jobs.id, own_queue.turn + place AS turn FROM own_queue, positions JOIN jobs USING (id)
+    WHERE ahead > own_queue.jobs + place AND state = 'queued' AND pool = 'bulk'
     FOR UPDATE OF jobs SKIP LOCKED
 )
 UPDATE jobs SET requester = :requester, turn = moved.turn FROM moved WHERE jobs.id = moved.id
@@ -114,7 +111,7 @@ UPDATE jobs SET requester = :requester, turn = moved.turn FROM moved WHERE jobs.
 
 # Inserts one check per domain, unless a concurrent request has just done so. Job IDs decide the
 # queue order, so rivals are numbered last; rows are still locked in the order of their domains.
-_ADD_FETCHES = text("""
+_INSERT_CHECKS = text("""
 WITH numbered AS MATERIALIZED (
     SELECT *, nextval('jobs_id_seq') AS job_id
     FROM unnest(CAST(:domains AS text[]), CAST(:kinds AS text[]), CAST(:ends AS timestamptz[]))
@@ -137,7 +134,7 @@ _SET_PAYER = text("UPDATE jobs SET payer = :payer WHERE id = ANY(CAST(:ids AS bi
 
 @dataclass(frozen=True, slots=True)
 class BulkRequest:
-    """The options for all checks of a bulk request, passed to functions as `wish`."""
+    """The options for all checks of a bulk request."""
 
     reason: FetchReason
     window: timedelta
@@ -169,7 +166,7 @@ class BulkRequest:
 
 @dataclass(frozen=True, slots=True)
 class BulkResult:
-    """How many domains were fresh or already being fetched, and the jobs to publish."""
+    """How many domains were fresh or already being checked, and the jobs to publish."""
 
     fresh: int
     active: int
@@ -186,66 +183,62 @@ class PostgresImports:
         self._engine = engine
         self._admission_window = window
 
-    def ask(self, domains: Sequence[DomainName], wish: BulkRequest) -> BulkResult:
+    def ask(self, domains: Sequence[DomainName], options: BulkRequest) -> BulkResult:
         """Create a check and its job for each domain that is neither fresh nor active.
 
         Raises: BudgetUsed, after committing the checks that fit the user's allowance.
         """
         with translate_db_errors(), self._engine.begin() as connection:
-            fresh, active, needed = _classify(connection, domains, wish)
+            fresh, active, needed = _classify(connection, domains, options)
             if active:
-                # Join the active checks as a party, so that they go on if others withdraw.
-                party = party_of(wish.requester)
+                # Join the active checks as a requester, so that they go on if others withdraw.
+                requester = background_requester(options.requester)
                 # A check can be cancelled until it is locked, so classify again after locking.
-                lock_requests(connection, _not_yet_joined(connection, active, party))
-                fresh, active, needed = _classify(connection, domains, wish)
-                joined = _not_yet_joined(connection, active, party)
-                record_allowance(connection, joined, wish.pages_per_day)
-                add_party(connection, joined, party)
-                connection.execute(_MOVE_JOBS_AHEAD, {"ids": active, "requester": wish.requester})
+                lock_requests(connection, _not_yet_joined(connection, active, requester))
+                fresh, active, needed = _classify(connection, domains, options)
+                _join_checks(connection, active, options)
             # Create as many checks as the user's daily allowance covers, at one page each.
             if needed:
-                require_allowance(connection, wish.asked_by, wish.pages_per_day)
-            affordable = needed[: checks_left(connection, wish.asked_by, wish.pages_per_day)]
-            created = _create_checks(connection, affordable, wish) if affordable else 0
+                require_allowance(connection, options.asked_by, options.pages_per_day)
+            affordable = needed[: checks_left(connection, options.asked_by, options.pages_per_day)]
+            created = _create_checks(connection, affordable, options) if affordable else 0
         if len(affordable) < len(needed):
             sentence = _(
                 "Not all domains are being checked: your checks may read {} pages of the archive"
                 " in 24 hours. Please check the rest later."
             )
-            raise BudgetUsed(sentence.format(number(wish.pages_per_day)))
+            raise BudgetUsed(sentence.format(number(options.pages_per_day)))
         jobs = admit_committed(self._engine, self._admission_window)
         return BulkResult(fresh, len(active) + len(needed) - created, jobs)
 
-    def look(self, domains: Sequence[DomainName], wish: BulkRequest) -> BulkResult:
+    def look(self, domains: Sequence[DomainName], options: BulkRequest) -> BulkResult:
         """Count the fresh and active domains as `ask` would, without changing anything."""
         with translate_db_errors(), self._engine.connect() as connection:
-            fresh, active, _needed = _classify(connection, domains, wish)
+            fresh, active, _needed = _classify(connection, domains, options)
             stopped_count = connection.execute(_COUNT_STOPPED, {"ids": active}).scalar_one()
         return BulkResult(fresh, len(active), asking=stopped_count)
 
-    def resume(self, fetch: Fetch, user_id: int, wish: BulkRequest) -> BulkResult:
+    def resume(self, check: Fetch, user_id: int, options: BulkRequest) -> BulkResult:
         """Continue a stopped check for a user who has its domain checked regularly.
 
-        `wish.ceilings` limits how much more it reads. The result's `active` is 1 if the check could
-        not be continued, and 0 if it was.
+        `options.ceilings` limits how much more it reads. The result's `active` is 0 if the check
+        was continued, and otherwise 1.
         """
-        ceiling = wish.ceilings[fetch.domain]
+        ceiling = options.ceilings[check.domain]
         continuation = Continuation(
-            POOLS[wish.reason], wish.requester, searches=ceiling, pages=ceiling
+            POOLS[options.reason], options.requester, searches=ceiling, pages=ceiling
         )
         with translate_db_errors(), self._engine.begin() as connection:
             resumed = continue_for_watcher(
-                connection, fetch, continuation, user_id, is_paced=wish.is_paced
+                connection, check, continuation, user_id, is_paced=options.is_paced
             )
-        return BulkResult(
-            0, int(not resumed), admit_committed(self._engine, self._admission_window)
-        )
+        jobs = admit_committed(self._engine, self._admission_window)
+        return BulkResult(fresh=0, active=0 if resumed else 1, jobs=jobs)
 
-    def give_up(self, fetch: Fetch) -> None:
+    def give_up(self, check: Fetch) -> None:
         """End a check that is blocked by its payer's limit, so that a new check can replace it."""
         with translate_db_errors(), self._engine.begin() as connection:
-            stop_if_waiting(connection, fetch)
+            stop_if_waiting(connection, check)
 
     def stored(self, domains: Sequence[DomainName]) -> set[DomainName]:
         """Return the given domains that are already in the database."""
@@ -267,9 +260,17 @@ def _classify(
     return len(rows) - len(active_ids) - len(needed), active_ids, needed
 
 
-def _not_yet_joined(connection: Connection, fetch_ids: Sequence[int], party: str) -> list[int]:
-    checks = read_parties(connection, fetch_ids, with_ended=True)
-    return [check.fetch_id for check in checks if party not in check]
+def _not_yet_joined(connection: Connection, check_ids: Sequence[int], requester: str) -> list[int]:
+    checks = read_shared_checks(connection, check_ids, with_ended=True)
+    return [check.fetch_id for check in checks if requester not in check]
+
+
+def _join_checks(connection: Connection, check_ids: Sequence[int], options: BulkRequest) -> None:
+    requester = background_requester(options.requester)
+    new_ids = _not_yet_joined(connection, check_ids, requester)
+    record_allowance(connection, new_ids, options.pages_per_day)
+    add_background_requester(connection, new_ids, requester)
+    connection.execute(_MOVE_JOBS_AHEAD, {"ids": check_ids, "requester": options.requester})
 
 
 def _create_checks(connection: Connection, domains: Sequence[str], options: BulkRequest) -> int:
@@ -292,19 +293,19 @@ def _create_checks(connection: Connection, domains: Sequence[str], options: Bulk
         "postpones_full": options.postpones_full,
     }
     jobs, costly_job_ids = [], []
-    for row in connection.execute(_ADD_FETCHES, parameters).all():
-        price, is_first = prices[row.domain], sizes[row.domain].checked_at is None
+    for row in connection.execute(_INSERT_CHECKS, parameters).all():
+        name, price = DomainName(row.domain), prices[row.domain]
         # The schedule's ceiling takes precedence, then an accepted cost, then the default.
         accepted = price.ceiling if options.is_accepted else None
         ceiling = price.allowed(accepted, is_unattended=options.is_unattended)
-        ceiling = options.ceilings.get(DomainName(row.domain), ceiling)
+        ceiling = options.ceilings.get(name, ceiling)
         job = walk_job(
             row,
             POOLS[options.reason],
             options.requester,
-            is_first=is_first,
+            is_first=sizes[row.domain].checked_at is None,
             max_searches=ceiling,
-            is_newest_page=DomainName(row.domain) in options.newest_page_only,
+            is_newest_page=name in options.newest_page_only,
         )
         jobs.append(job)
         if price.needs_agreement and ceiling > price.ordinary:

@@ -1,4 +1,4 @@
-"""Continue a check (one update of a domain's ads) that stopped at its ceiling, or spending limit.
+"""Continue a check that stopped at its ceiling, or spending limit.
 
 A new job resumes from the old job's checkpoint. The check keeps its ID, so the ads found so far
 still count. If the page cursor has expired, the job restarts from the first page. A short check
@@ -33,7 +33,7 @@ SELECT EXISTS (SELECT FROM ({RECENTLY_STOPPED_SQL}) stopped WHERE id = :fetch)
 _LOCK_DOMAIN = text("SELECT FROM domains WHERE domain = :domain FOR UPDATE")
 
 # What the new job inherits. `handover` and `resumed` divide the cost. An empty `wanted_by` is
-# inherited, or the list or schedule that has withdrawn would count as a party again.
+# inherited, or the list or schedule that has withdrawn would count as a requester again.
 _SELECT_STOPPED_JOB = text("""
 SELECT jobs.pages, jobs.searches,
     jsonb_strip_nulls(jsonb_build_object(
@@ -46,7 +46,7 @@ SELECT jobs.pages, jobs.searches,
 FROM stopped_checks stopped JOIN jobs ON jobs.id = stopped.job_id WHERE stopped.id = :fetch
 """)
 
-_REOPEN_FETCH = text("""
+_REOPEN_CHECK = text("""
 UPDATE fetches SET state = 'active', needs_consent = false, finished_at = NULL, error = NULL,
     as_of = NULL, has_recent_gap = false, broke_off = false,
     job_id = nextval('jobs_id_seq'), kind = CASE WHEN :is_widened THEN 'full' ELSE kind END,
@@ -63,11 +63,11 @@ SELECT true FROM jobs
 WHERE id = :job AND state = 'queued' AND wait_reason = ANY(CAST(:limits AS text[])) FOR UPDATE
 """)
 
-# Turns the check into a scheduled check of :user, without other parties.
+# Turns the check into a scheduled check of :user, without other requesters.
 _CHARGE_WATCHER = text("""
-WITH noted AS (
+WITH updated_domain AS (
     UPDATE domains SET continued_at = now() WHERE domain = :domain
-), without_parties AS (
+), updated_job AS (
     UPDATE jobs SET task = task - 'wanted_by'
     WHERE id = (SELECT job_id FROM fetches WHERE id = :fetch)
 ), withdrawn AS (
@@ -91,60 +91,71 @@ class Continuation:
     """The limit that applies if requests are free."""
 
 
-def is_recently_stopped(connection: Connection, fetch_id: int, window: timedelta) -> bool:
+def is_recently_stopped(connection: Connection, check_id: int, window: timedelta) -> bool:
     """Return whether a check stopped within `window`, and is reused instead of a new one."""
-    parameters = {"fetch": fetch_id, "window": window}
+    parameters = {"fetch": check_id, "window": window}
     return bool(connection.scalar(_SELECT_IS_RECENTLY_STOPPED, parameters))
 
 
-def continue_check(connection: Connection, fetch: Fetch, rest: Continuation) -> int | None:
+def continue_check(connection: Connection, check: Fetch, continuation: Continuation) -> int | None:
     """Reactivate a stopped check; return its new job's ID, or None if it cannot be continued."""
-    connection.execute(_LOCK_DOMAIN, {"domain": fetch.domain.name})
-    parameters: dict[str, Any] = {"fetch": fetch.id}
-    if (old := connection.execute(_SELECT_STOPPED_JOB, parameters).one_or_none()) is None:
+    connection.execute(_LOCK_DOMAIN, {"domain": check.domain.name})
+    old_job = connection.execute(_SELECT_STOPPED_JOB, {"fetch": check.id}).one_or_none()
+    if old_job is None:
         return None
-    is_widened = old.is_first and fetch.until is not None
-    parameters |= {"is_first": old.is_first, "is_widened": is_widened}
-    checkpoint = _widen_checkpoint(old.checkpoint) if is_widened else old.checkpoint
-    job_id: int = connection.execute(_REOPEN_FETCH, parameters).scalar_one()
-    task = WalkTask(fetch.id, fetch.domain, max_pages=rest.pages and old.pages + rest.pages)
-    # `rest` holds the extra pages and searches allowed. `is_old` says the cursor may have expired.
+    is_widened = old_job.is_first and check.until is not None
+    parameters = {"fetch": check.id, "is_first": old_job.is_first, "is_widened": is_widened}
+    job_id: int = connection.execute(_REOPEN_CHECK, parameters).scalar_one()
+
+    checkpoint = _widen_checkpoint(old_job.checkpoint) if is_widened else old_job.checkpoint
+    if "cursor" in checkpoint:
+        checkpoint = checkpoint | {"is_old": True}  # The cursor may have expired.
+    # The new job inherits the old job's counts, so its limits include them.
+    max_pages = continuation.pages and old_job.pages + continuation.pages
+    max_searches = continuation.searches and old_job.searches + continuation.searches
+    task = WalkTask(check.id, check.domain, max_pages=max_pages)
     job = NewJob(
         kind=WALK,
-        task={**task.to_json(), **old.inherited_task},
-        subject=fetch.domain.name,
-        requester=rest.requester,
-        pool=rest.pool,
-        checkpoint=checkpoint | {"is_old": True} if "cursor" in checkpoint else checkpoint,
+        task={**task.to_json(), **old_job.inherited_task},
+        subject=check.domain.name,
+        requester=continuation.requester,
+        pool=continuation.pool,
+        checkpoint=checkpoint,
         id=job_id,
-        max_searches=rest.searches and old.searches + rest.searches,
+        max_searches=max_searches,
     )
     enqueue_jobs(connection, [job])
-    connection.execute(_COPY_COUNTS, {"job": job_id, "pages": old.pages, "searches": old.searches})
+    counts = {"pages": old_job.pages, "searches": old_job.searches}
+    connection.execute(_COPY_COUNTS, {"job": job_id, **counts})
     return job_id
 
 
 def continue_for_watcher(
-    connection: Connection, fetch: Fetch, rest: Continuation, user_id: int, *, is_paced: bool
+    connection: Connection,
+    check: Fetch,
+    continuation: Continuation,
+    user_id: int,
+    *,
+    is_paced: bool,
 ) -> bool:
     """Continue a check as a scheduled check of a user who watches the domain, and pays the rest.
 
     Return False unless the check is stopped, or is blocked by the paying user's limit.
     """
-    stop_if_waiting(connection, fetch)
-    if continue_check(connection, fetch, rest) is None:
+    stop_if_waiting(connection, check)
+    if continue_check(connection, check, continuation) is None:
         return False
-    values = {"fetch": fetch.id, "domain": fetch.domain.name, "user": user_id, "is_paced": is_paced}
-    close_charge(connection, fetch.id, user_id)
+    values = {"fetch": check.id, "domain": check.domain.name, "user": user_id, "is_paced": is_paced}
+    close_charge(connection, check.id, user_id)
     connection.execute(_CHARGE_WATCHER, values)
     return True
 
 
-def stop_if_waiting(connection: Connection, fetch: Fetch) -> None:
+def stop_if_waiting(connection: Connection, check: Fetch) -> None:
     """Stop a check as if at its ceiling, if it is blocked by the paying user's limit."""
-    parameters = {"job": fetch.job_id, "limits": PAYER_LIMIT_CODES}
-    if fetch.job_id and connection.scalar(_LOCK_JOB_AT_LIMIT, parameters):
-        stop_check(connection, fetch.job_id, "its payer has no searches left")
+    parameters = {"job": check.job_id, "limits": PAYER_LIMIT_CODES}
+    if check.job_id and connection.scalar(_LOCK_JOB_AT_LIMIT, parameters):
+        stop_check(connection, check.job_id, "its payer has no searches left")
 
 
 def _widen_checkpoint(checkpoint: dict[str, Any]) -> dict[str, Any]:

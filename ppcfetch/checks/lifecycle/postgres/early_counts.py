@@ -1,7 +1,7 @@
 """Store and read early counts: a domain's running ads as known before its first complete check.
 
-The count is stored when a check (one update of the domain's ads) ends incomplete, and the site
-displays it. `lifecycle.early_count` has the rules.
+The count is stored when a check ends incomplete, and the site displays it. `lifecycle.early_count`
+has the rules.
 """
 
 from collections.abc import Collection, Mapping
@@ -57,14 +57,13 @@ ORDER BY domain
 _CALENDAR = {"zone": PACIFIC.key, "lag": ARCHIVE_LAG.days}
 
 
-def store_early_count(raw: RawConnection, fetch_id: int, knowledge: Knowledge) -> None:
+def store_early_count(raw: RawConnection, check_id: int, knowledge: Knowledge) -> None:
     """Count the running ads of a check that has just ended. The caller has locked its domain."""
     day = archive_day(knowledge.as_of)
-    values = {"fetch": fetch_id, "day": day, "formats": sorted(FORMATS_BY_CODE), **_CALENDAR}
+    values = {"fetch": check_id, "day": day, "formats": sorted(FORMATS_BY_CODE), **_CALENDAR}
     [check] = run_prepared(raw, _COUNT_RUNNING_ADS, values).fetchall()
-    counted = EarlyCount(
-        check.found if knowledge.is_exact else check.stored, day, knowledge.is_exact
-    )
+    running_ads = check.found if knowledge.is_exact else check.stored
+    counted = EarlyCount(running_ads, day, knowledge.is_exact)
     chosen = choose_count(_stored_count(check), counted, check.pages)
     run_prepared(raw, _STORE_COUNT, {"domain": check.domain, **asdict(chosen)})
 

@@ -1,7 +1,6 @@
 """Lock the checks whose jobs have ended, and gather the facts that decide their final states.
 
-A check is one update of a domain's ads. `ends` calls this module, and passes the facts to the pure
-function `lifecycle.ending.decide_ending`.
+`ends` calls this module, and passes the facts to `lifecycle.ending.decide_ending`.
 """
 
 from collections.abc import Collection
@@ -14,16 +13,13 @@ from ppcfetch.archive.ad import TotalRange
 from ppcfetch.checks.lifecycle.ending import EndedCheck
 from ppcfetch.checks.lifecycle.fetch import FetchKind, FetchState
 from ppcfetch.checks.lifecycle.gaps import Gaps
-from ppcfetch.checks.lifecycle.postgres.missing_ads import (
-    count_missing_ads,
-    detect_takedown,
-)
+from ppcfetch.checks.lifecycle.postgres.missing_ads import count_missing_ads, detect_takedown
 from ppcfetch.checks.lifecycle.reading import EarlierChecks, Knowledge, ListingEnd, Reading, assess
 from ppcfetch.infrastructure.database.driver import RawConnection, run_prepared
 from ppcfetch.queue.job import ACTIVE_JOB_STATES, JobState
 
 # One row per check of the given jobs, with its state and the facts for `EndedCheck`. The join with
-# `locked` ensures that the domains are locked before the first fetch.
+# `locked` ensures that the domains are locked before the first check.
 _LOCK_CHECKS = b"""
 WITH locked AS MATERIALIZED (
     SELECT domain, ads, walked_in, complete_fetch_id, checked_at, doubted_from, partly_read_at,
@@ -94,7 +90,7 @@ def _read_ended_check(raw: RawConnection, row: Any) -> EndedCheck:
         mark=row.mark,
         gaps=Gaps(row.stays_short, row.gap_before, row.gap_after),
         broke_off_before=row.broke_off_after is not None,
-        walked_in=row.walked_in,
+        last_full_check_id=row.walked_in,
         was_doubted=row.was_doubted,
         doubted_from=row.doubted_from,
     )

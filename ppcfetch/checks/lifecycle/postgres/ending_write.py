@@ -1,6 +1,6 @@
 """Store how checks have ended: their final states, the changes to their domains, and their events.
 
-A check is one update of a domain's ads. `ends` calls this module once it has locked the checks.
+`ends` calls this module once it has locked the checks.
 """
 
 import json
@@ -12,15 +12,13 @@ from typing import Any
 from ppcfetch.checks.lifecycle.ending import EndedCheck, Ending, EventScope
 from ppcfetch.checks.lifecycle.fetch import FetchState
 from ppcfetch.checks.lifecycle.postgres.early_counts import store_early_count
-from ppcfetch.checks.lifecycle.postgres.missing_ads import (
-    running_from,
-)
+from ppcfetch.checks.lifecycle.postgres.missing_ads import running_from
 from ppcfetch.events.checks import CompleteCheck, write_events
 from ppcfetch.infrastructure.database.driver import RawConnection, run_prepared
 
 # Stores the endings. One row per check, with its ID, its end, and the time of its result.
-_END_FETCHES = b"""
-WITH over AS (
+_END_CHECKS = b"""
+WITH saved AS (
     UPDATE fetches SET
         state = ended.state,
         finished_at = clock_timestamp(),
@@ -55,39 +53,39 @@ WITH over AS (
             WHEN ended.keeps_mark AND domains.mark IS NOT NULL THEN domains.mark
             WHEN fetches.in_order AND NOT ended.is_doubted THEN fetches.start_mark
         END AS mark,
-        fetches.kind = 'full' AND NOT ended.shrunk AS walked, ended.doubted_from,
+        fetches.kind = 'full' AND NOT ended.shrunk AS is_full, ended.doubted_from,
         NOT (ended.is_doubted OR ended.keeps_mark) AS is_trusted,
         -- A retried job may end an older check after a newer one.
-        ended.state = 'done' AND fetches.id >= coalesce(domains.complete_fetch_id, 0) AS newest
+        ended.state = 'done' AND fetches.id >= coalesce(domains.complete_fetch_id, 0) AS is_newest
 )
 UPDATE domains SET
     -- The time of any check. It equals `checked_at` if that check was complete.
-    attempted_at = CASE WHEN over.state = 'done' THEN over.checked_at ELSE over.finished_at END,
-    checked_at = CASE WHEN over.state = 'done' THEN over.checked_at ELSE domains.checked_at END,
+    attempted_at = CASE WHEN saved.state = 'done' THEN saved.checked_at ELSE saved.finished_at END,
+    checked_at = CASE WHEN saved.state = 'done' THEN saved.checked_at ELSE domains.checked_at END,
     -- Until there is a complete check: when a check last stopped at its spending limit (ceiling).
-    partly_read_at = CASE WHEN over.state = 'done' OR domains.checked_at IS NOT NULL THEN NULL
-        WHEN over.at_ceiling AND over.found > 0 THEN over.finished_at
+    partly_read_at = CASE WHEN saved.state = 'done' OR domains.checked_at IS NOT NULL THEN NULL
+        WHEN saved.at_ceiling AND saved.found > 0 THEN saved.finished_at
         ELSE domains.partly_read_at END,
-    complete_fetch_id = CASE WHEN over.state = 'done'
-        THEN greatest(domains.complete_fetch_id, over.id) ELSE domains.complete_fetch_id END,
-    mark = CASE WHEN over.newest THEN over.mark ELSE domains.mark END,
-    stays_short = CASE WHEN over.newest THEN over.stays_short ELSE domains.stays_short END,
-    gap_before = CASE WHEN over.newest THEN over.gap_before ELSE domains.gap_before END,
-    gap_after = CASE WHEN over.newest THEN over.gap_after ELSE domains.gap_after END,
-    doubted_from = CASE WHEN over.newest THEN over.doubted_from ELSE domains.doubted_from END,
+    complete_fetch_id = CASE WHEN saved.state = 'done'
+        THEN greatest(domains.complete_fetch_id, saved.id) ELSE domains.complete_fetch_id END,
+    mark = CASE WHEN saved.is_newest THEN saved.mark ELSE domains.mark END,
+    stays_short = CASE WHEN saved.is_newest THEN saved.stays_short ELSE domains.stays_short END,
+    gap_before = CASE WHEN saved.is_newest THEN saved.gap_before ELSE domains.gap_before END,
+    gap_after = CASE WHEN saved.is_newest THEN saved.gap_after ELSE domains.gap_after END,
+    doubted_from = CASE WHEN saved.is_newest THEN saved.doubted_from ELSE domains.doubted_from END,
     -- The most ads of any complete check. Reading as many again needs no consent.
-    agreed_ads = greatest(domains.agreed_ads, CASE WHEN over.state = 'done' THEN over.found END),
+    agreed_ads = greatest(domains.agreed_ads, CASE WHEN saved.state = 'done' THEN saved.found END),
     -- The end of the last full check, and the ad count and ID of the last one that is trusted.
-    walked_at = CASE WHEN over.newest AND over.walked
-        THEN over.finished_at ELSE domains.walked_at END,
-    walked_ads = CASE WHEN over.newest AND over.walked AND over.is_trusted
-        THEN over.found ELSE domains.walked_ads END,
-    walked_in = CASE WHEN over.newest AND over.walked AND over.is_trusted
-        THEN over.id ELSE domains.walked_in END,
-    total_lower = coalesce(over.total_lower, domains.total_lower),
-    total_upper = coalesce(over.total_upper, domains.total_upper)
-FROM over WHERE domains.domain = over.domain
-RETURNING over.id, over.finished_at, over.checked_at
+    walked_at = CASE WHEN saved.is_newest AND saved.is_full
+        THEN saved.finished_at ELSE domains.walked_at END,
+    walked_ads = CASE WHEN saved.is_newest AND saved.is_full AND saved.is_trusted
+        THEN saved.found ELSE domains.walked_ads END,
+    walked_in = CASE WHEN saved.is_newest AND saved.is_full AND saved.is_trusted
+        THEN saved.id ELSE domains.walked_in END,
+    total_lower = coalesce(saved.total_lower, domains.total_lower),
+    total_upper = coalesce(saved.total_upper, domains.total_upper)
+FROM saved WHERE domains.domain = saved.domain
+RETURNING saved.id, saved.finished_at, saved.checked_at
 """
 
 
@@ -101,17 +99,17 @@ def store_endings(
         "ids": [check.id for check in endings],
         "saw_all": saw_all,
     }
-    times = {row.id: row for row in run_prepared(raw, _END_FETCHES, parameters).fetchall()}
+    times = {row.id: row for row in run_prepared(raw, _END_CHECKS, parameters).fetchall()}
     for check, ending in endings.items():
         # A domain without any complete check gets a provisional count of its running ads.
         if ending.state is not FetchState.DONE and check.checked_at is None and check.found:
             store_early_count(raw, check.id, check.knowledge)
-        if with_events and ending.tells is not EventScope.NOTHING:
+        if with_events and ending.events is not EventScope.NOTHING:
             _write_events(raw, check, ending, times[check.id])
 
 
 def _ending_row(raw: RawConnection, check: EndedCheck, ending: Ending) -> dict[str, object]:
-    """Return a check's row for the parameter `endings` of `_END_FETCHES`."""
+    """Return a check's row for the parameter `endings` of `_END_CHECKS`."""
     knowledge, gaps = check.knowledge, check.gaps_afterwards
     return {
         "id": check.id,
@@ -131,8 +129,10 @@ def _ending_row(raw: RawConnection, check: EndedCheck, ending: Ending) -> dict[s
 
 
 def _write_events(raw: RawConnection, check: EndedCheck, ending: Ending, times: Any) -> None:
-    """Write the events that the ending allows. `times` is the check's row of `_END_FETCHES`."""
-    is_partial = ending.tells is EventScope.ARRIVALS
+    """Write the events that the ending allows. `times` is the check's row of `_END_CHECKS`."""
+    is_partial = ending.events is EventScope.ARRIVALS
+    had_recent_gap = check.gaps.gap_after is not None
+    fills_gap = not is_partial and check.gaps.is_filled_in(check.gaps_afterwards)
     summary = CompleteCheck(
         domain=check.domain,
         fetch_id=check.id,
@@ -142,7 +142,6 @@ def _write_events(raw: RawConnection, check: EndedCheck, ending: Ending, times: 
         lost=check.shrinkage.lost,
         as_of=times.checked_at,
         has_recent_gap=check.knowledge.has_recent_gap,
-        may_fill_gap=check.gaps.gap_after is not None
-        or (not is_partial and check.gaps.is_filled_in(check.gaps_afterwards)),
+        may_fill_gap=had_recent_gap or fills_gap,
     )
     write_events(raw, summary, is_partial=is_partial)

@@ -1,8 +1,8 @@
-"""Finish, cancel or reopen a check (a fetch: one update of a domain's ads) together with its job.
+"""Finish, cancel or reopen a check together with its job.
 
 The transaction that ends the job also stores the check's final state, updates the domain, and
 writes the resulting events, such as new advertisers. `lifecycle.ending` decides the state. To avoid
-deadlocks, every transaction locks jobs by ID, then domains by name, then fetches by ID.
+deadlocks, every transaction locks jobs by ID, then domains by name, then checks by ID.
 """
 
 from collections.abc import Collection, Sequence
@@ -25,13 +25,13 @@ UPDATE jobs SET needs_consent = true, error = :error, wait_reason = NULL
 WHERE id = :job AND state IN ('queued', 'running')
 """)
 
-_SELECT_NEWER_FETCH = text("""
+_SELECT_NEWER_CHECK = text("""
 SELECT max(newer.id) FROM fetches AS newer JOIN fetches AS reopened
     ON reopened.domain = newer.domain AND reopened.job_id = :job AND reopened.id <> newer.id
 WHERE newer.state = 'active' OR newer.id > reopened.id AND newer.pages > 0
 """)
 
-_REOPEN_FETCH = text("""
+_REOPEN_CHECK = text("""
 UPDATE fetches SET state = 'active', finished_at = NULL, error = NULL, unseen = NULL,
     as_of = NULL, has_recent_gap = false, broke_off = false
 WHERE job_id = :job AND state <> 'active'
@@ -67,35 +67,35 @@ class FetchJobs:
     with_events: bool = True
 
     def ended(self, connection: Connection, job_ids: Sequence[int]) -> None:
-        """End the fetches of these jobs."""
+        """End the checks of these jobs."""
         close_fetches(connection, job_ids, with_events=self.with_events)
 
     def reopened(self, connection: Connection, job_id: int) -> None:
-        """Reopen the job's fetch, unless a newer one has read the domain or is about to."""
+        """Reopen the job's check, unless a newer one has read the domain or is about to."""
         with driver(connection) as raw:
             lock_checks(raw, [job_id])
-        newer_id = connection.scalar(_SELECT_NEWER_FETCH, {"job": job_id})
+        newer_id = connection.scalar(_SELECT_NEWER_CHECK, {"job": job_id})
         if newer_id is not None:
             raise NotAllowedNow(f"superseded by fetch {newer_id}")
-        connection.execute(_REOPEN_FETCH, {"job": job_id})
+        connection.execute(_REOPEN_CHECK, {"job": job_id})
 
 
 JOB_HOOKS: HooksByKind = {WALK: FetchJobs()}
 """The hooks that the queue calls when a job ends or is reopened, by job kind."""
 
 
-def cancel_fetch(connection: Connection, fetch_id: int) -> bool:
-    """End an active fetch and keep what was read; return False if it was not active."""
-    job_id = connection.scalar(_SELECT_ACTIVE_JOB, {"fetch": fetch_id})
+def cancel_fetch(connection: Connection, check_id: int) -> bool:
+    """End an active check and keep what was read; return False if it was not active."""
+    job_id = connection.scalar(_SELECT_ACTIVE_JOB, {"fetch": check_id})
     if job_id is None:
         return False
     return cancel(connection, [job_id], JOB_HOOKS) or bool(close_fetches(connection, [job_id]))
 
 
-def stop_check(connection: Connection, job_id: int, why: str) -> None:
+def stop_check(connection: Connection, job_id: int, error: str) -> None:
     """End a job's check as if it had reached its spending limit, so that it can be continued.
 
     No events are written, because the site's login may not do that. The next check reports the ads.
     """
-    connection.execute(_MARK_STOPPED, {"job": job_id, "error": why})
+    connection.execute(_MARK_STOPPED, {"job": job_id, "error": error})
     cancel(connection, [job_id], {WALK: FetchJobs(with_events=False)})

@@ -1,4 +1,4 @@
-"""Request, read and cancel checks in PostgreSQL. A check (fetch) is one update of a domain's ads.
+"""Request, read and cancel checks in PostgreSQL.
 
 A request joins the domain's active check, continues a check that stopped at its spending limit,
 creates a new check with its job, or is refused. A visit is a request triggered merely by opening
@@ -29,7 +29,7 @@ from ppcfetch.checks.lifecycle.postgres.agreement import (
 from ppcfetch.checks.lifecycle.postgres.budget import limit_reached
 from ppcfetch.checks.lifecycle.postgres.continuing import is_recently_stopped
 from ppcfetch.checks.lifecycle.postgres.ends import cancel_fetch
-from ppcfetch.checks.lifecycle.postgres.handover import charge_rest_to, record_allowance
+from ppcfetch.checks.lifecycle.postgres.handover import charge_remaining_pages, record_allowance
 from ppcfetch.checks.lifecycle.postgres.promotion import (
     promote_on_request,
     promote_on_visit,
@@ -64,7 +64,7 @@ coalesce(started_at, (SELECT taken_at FROM jobs WHERE jobs.id = fetches.job_id))
 
 
 def fetch_of(row: Row[Any]) -> Fetch:
-    """Return the fetch of a row that has `FETCH_COLUMNS`."""
+    """Return the check of a row that has `FETCH_COLUMNS`."""
     return Fetch(
         id=row.id,
         job_id=row.job_id,
@@ -96,7 +96,7 @@ def fetch_of(row: Row[Any]) -> Fetch:
 
 
 def total_of(row: Row[Any]) -> TotalRange | None:
-    """Return how many ads the archive lists, for the row of a fetch or a domain."""
+    """Return how many ads the archive lists, for the row of a check or a domain."""
     is_known = row.total_lower is not None and row.total_upper is not None
     return TotalRange(row.total_lower, row.total_upper) if is_known else None
 
@@ -135,7 +135,7 @@ SELECT {FETCH_COLUMNS} FROM fetches
 WHERE id = (SELECT id FROM stopped_checks WHERE domain = :domain)
 """)  # noqa: S608 -- our own names
 
-_ADD_FETCH = text(f"""
+_INSERT_CHECK = text(f"""
 INSERT INTO fetches (domain, reason, asked_by, asked_at, kind, until, job_id)
 VALUES (:domain, :reason, :user, clock_timestamp(), :kind, :until, nextval('jobs_id_seq'))
 ON CONFLICT (domain) WHERE state = 'active' DO NOTHING
@@ -182,7 +182,7 @@ def walk_job(
     max_searches: int | None = None,
     is_newest_page: bool = False,
 ) -> NewJob:
-    """Return the job of a new fetch, from a row with its id, job_id, domain and until."""
+    """Return the job of a new check, from a row with its id, job_id, domain and until."""
     until: datetime | None = row.until
     task = WalkTask(row.id, DomainName(row.domain), is_first, is_newest_page=is_newest_page)
     return NewJob(
@@ -199,20 +199,20 @@ def walk_job(
 
 def _join_check(connection: Connection, request: RefreshRequest, active: Row[Any]) -> None:
     """Add the requester to an active check. A visit changes at most its pool and queue position."""
-    fetch = fetch_of(active)
-    if request.is_visit and POOLS[fetch.reason] is Pool.BULK:
-        promote_on_visit(connection, request, fetch)
+    check = fetch_of(active)
+    if request.is_visit and POOLS[check.reason] is Pool.BULK:
+        promote_on_visit(connection, request, check)
         return
     if POOLS[request.reason] is Pool.INTERACTIVE and not request.is_visit:
         # An explicit request promotes the check. If a provider bills us (there is a `quota`), the
         # user may have to take over its cost, and does not join if they cannot or have not agreed.
-        require_room_to_promote(connection, request, fetch)
+        require_room_to_promote(connection, request, check)
         quota = read_quota(connection)
-        if quota and not join_billed(connection, quota, request, fetch):
+        if quota and not join_billed(connection, quota, request, check):
             return
         if not quota and request.gives_consent is not False:
             add_consent(connection, active.job_id, request.asked_by)
-        promote_on_request(connection, request, fetch)
+        promote_on_request(connection, request, check)
     record_allowance(connection, [active.id], request.pages_per_day)
     add_requester(connection, active.id, request.asked_by)
 
@@ -224,7 +224,8 @@ def _reuse_stopped_check(connection: Connection, request: RefreshRequest) -> Row
     is no stopped check, or it is outdated or cannot be continued.
     """
     parameters = {"domain": request.domain.name}
-    if (stopped := connection.execute(_SELECT_STOPPED, parameters).one_or_none()) is None:
+    stopped = connection.execute(_SELECT_STOPPED, parameters).one_or_none()
+    if stopped is None:
         return None
     quota = read_quota(connection)
     # Unless the request says otherwise, continue only if no provider bills the searches.
@@ -233,13 +234,13 @@ def _reuse_stopped_check(connection: Connection, request: RefreshRequest) -> Row
         return stopped if is_recently_stopped(connection, stopped.id, request.window) else None
     if refusal := limit_reached(connection, request.asked_by, request.limit, None):
         raise refusal
-    fetch = fetch_of(stopped)
-    if not continue_for_user(connection, quota, request, fetch):
+    check = fetch_of(stopped)
+    if not continue_for_user(connection, quota, request, check):
         return None
-    add_requester(connection, fetch.id, request.asked_by)
-    promote_on_request(connection, request, fetch)
-    record_allowance(connection, [fetch.id], request.pages_per_day)
-    charge_rest_to(connection, fetch.id, request.asked_by)
+    add_requester(connection, check.id, request.asked_by)
+    promote_on_request(connection, request, check)
+    record_allowance(connection, [check.id], request.pages_per_day)
+    charge_remaining_pages(connection, check.id, request.asked_by)
     return connection.execute(_SELECT_ACTIVE, parameters).one()
 
 
@@ -265,7 +266,7 @@ def _refuse_if_fresh_or_at_limit(connection: Connection, request: RefreshRequest
 
 
 def _create_check(connection: Connection, request: RefreshRequest) -> Row[Any] | None:
-    """Return the new fetch, None if someone else made one or deleted the domain meanwhile."""
+    """Return the new check; None if somebody else has made one or deleted the domain meanwhile."""
     domain = connection.execute(_LOCK_DOMAIN, {"domain": request.domain.name}).one_or_none()
     if domain is None:
         return None
@@ -278,50 +279,47 @@ def _create_check(connection: Connection, request: RefreshRequest) -> Row[Any] |
         "kind": str(price.kind),
         "until": price.until,
     }
-    row = connection.execute(_ADD_FETCH, parameters).one_or_none()
-    if row is not None:
-        pool, is_first = POOLS[request.reason], domain.checked_at is None
-        # The job's spending limit depends on the cost that the user was shown (`accepts`).
-        ceiling = price.allowed(request.accepts, is_unattended=request.is_unattended)
-        job = walk_job(row, pool, request.requester, is_first=is_first, max_searches=ceiling)
-        enqueue_jobs(connection, [job])
-        if request.accepts and price.needs_agreement and read_quota(connection):
-            agree_to_pay(connection, row.job_id, request.asked_by, ceiling)
-        if request.asked_by is not None:
-            add_requester(connection, row.id, request.asked_by)
+    row = connection.execute(_INSERT_CHECK, parameters).one_or_none()
+    if row is None:
+        return None
+    pool, is_first = POOLS[request.reason], domain.checked_at is None
+    # The job's spending limit depends on the cost that the user was shown (`accepts`).
+    ceiling = price.allowed(request.accepts, is_unattended=request.is_unattended)
+    job = walk_job(row, pool, request.requester, is_first=is_first, max_searches=ceiling)
+    enqueue_jobs(connection, [job])
+    if request.accepts and price.needs_agreement and read_quota(connection):
+        agree_to_pay(connection, row.job_id, request.asked_by, ceiling)
+    if request.asked_by is not None:
+        add_requester(connection, row.id, request.asked_by)
     return row
 
 
-_SELECT_FETCH = text(f"SELECT {FETCH_COLUMNS} FROM fetches WHERE id = :id")  # noqa: S608 -- our own names
+_SELECT_CHECK = text(f"SELECT {FETCH_COLUMNS} FROM fetches WHERE id = :id")  # noqa: S608 -- our own names
 
 
 class PostgresFetches:
     """The port `ppcfetch.checks.lifecycle.request.Fetches` on PostgreSQL."""
 
-    def __init__(
-        self,
-        engine: Engine,
-        window: int = ADMISSION_WINDOW,
-    ) -> None:
+    def __init__(self, engine: Engine, window: int = ADMISSION_WINDOW) -> None:
         self._engine = engine
         self._admission_window = window
 
     def request(self, request: RefreshRequest) -> RefreshResult:
-        """Join the domain's active fetch, or make one with its job."""
+        """Join the domain's active check, or create one with its job."""
         with translate_db_errors(), self._engine.begin() as connection:
             row, joined = store_request(connection, request)
         jobs = admit_committed(self._engine, self._admission_window, [row.job_id])
         return RefreshResult(fetch_of(row), jobs, joined)
 
-    def get(self, fetch_id: int) -> Fetch:
-        """Return a fetch as it is now."""
+    def get(self, check_id: int) -> Fetch:
+        """Return a check as it is now."""
         with translate_db_errors(), self._engine.begin() as connection:
-            row = connection.execute(_SELECT_FETCH, {"id": fetch_id}).one_or_none()
+            row = connection.execute(_SELECT_CHECK, {"id": check_id}).one_or_none()
         if row is None:
-            raise NotFound(f"there is no fetch {fetch_id}")
+            raise NotFound(f"there is no fetch {check_id}")
         return fetch_of(row)
 
-    def cancel(self, fetch_id: int) -> bool:
-        """Cancel the fetch's job, which ends the fetch."""
+    def cancel(self, check_id: int) -> bool:
+        """Cancel the check's job, which ends the check."""
         with translate_db_errors(), self._engine.begin() as connection:
-            return cancel_fetch(connection, fetch_id)
+            return cancel_fetch(connection, check_id)

@@ -1,6 +1,5 @@
 """Divide a shared check between the daily page allowances of two users.
 
-A check is one update of a domain's ads, and its parties are those who want it, such as `user:7`.
 With a provider, the allowances count billed searches instead of these pages.
 
 `budget.py` finds a user's charges through the indexes of `fetches.asked_by` and `promoted_by`. Two
@@ -20,7 +19,7 @@ from collections.abc import Collection, Sequence
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.checks.lifecycle.parties import COMMAND, Parties, account_of
+from ppcfetch.checks.lifecycle.parties import COMMAND, SharedCheck, account_of
 from ppcfetch.checks.lifecycle.postgres.budget import checks_left
 
 # Does nothing with a provider (a row in `quota`), where `permits.meter` enforces allowances.
@@ -83,7 +82,7 @@ WITH stopped AS (
     UNION ALL
     SELECT asked_by, asked_at, least(pages, handover_page) - earlier_pages, reason = 'person'
     FROM stopped WHERE NOT has_successor AND pages > 0 AND asked_by IS NOT NULL
-), noted AS (
+), updated_job AS (
     UPDATE jobs SET task = (task - 'handover') || jsonb_build_object('resumed', jsonb_build_object(
         'pages', stopped.pages, 'charge', charge, 'was_look_up', was_look_up
     ))
@@ -106,28 +105,28 @@ FROM users WHERE fetches.id = :fetch AND users.id = :user
 """)
 
 
-def record_allowance(connection: Connection, fetch_ids: Sequence[int], per_day: int | None) -> None:
-    """Store the joining party's daily allowance on the checks' jobs, for a later handover."""
+def record_allowance(connection: Connection, check_ids: Sequence[int], per_day: int | None) -> None:
+    """Store a new requester's daily allowance on the checks' jobs, for a later handover."""
     if per_day is not None:
-        connection.execute(_RECORD_ALLOWANCE, {"ids": fetch_ids, "per_day": per_day})
+        connection.execute(_RECORD_ALLOWANCE, {"ids": check_ids, "per_day": per_day})
 
 
 def unable_to_take_over(
-    connection: Connection, check: Parties, leaving: Collection[str]
+    connection: Connection, check: SharedCheck, leaving: Collection[str]
 ) -> list[str]:
-    """Return the remaining parties that could be charged for the rest, but have no pages left."""
+    """Return the remaining requesters that could be charged next, but have no pages left."""
     if check.charged == COMMAND:  # `hand_over` charges nobody for an import or a command.
         return []
     return [
-        party
-        for party in check.without(leaving).successors()
-        if account_of(party) != COMMAND
-        and checks_left(connection, int(account_of(party)), check.pages_per_day) == 0
+        requester
+        for requester in check.without(leaving).successors()
+        if account_of(requester) != COMMAND
+        and checks_left(connection, int(account_of(requester)), check.pages_per_day) == 0
     ]
 
 
-def hand_over(connection: Connection, check: Parties) -> None:
-    """Charge another party for the rest of a locked check, if the charged user has withdrawn."""
+def hand_over(connection: Connection, check: SharedCheck) -> None:
+    """Charge a successor for the rest of a locked check, if the charged user has withdrawn."""
     successors = check.successors()
     if not successors or check.charged == COMMAND:
         return
@@ -135,12 +134,12 @@ def hand_over(connection: Connection, check: Parties) -> None:
     user_id = None if account == COMMAND else int(account)
     if successors[0].startswith("lists:"):
         connection.execute(_REASSIGN_UNSTARTED_CHECK, {"fetch": check.fetch_id, "user": user_id})
-    charge_rest_to(connection, check.fetch_id, user_id)
+    charge_remaining_pages(connection, check.fetch_id, user_id)
 
 
-def charge_rest_to(connection: Connection, fetch_id: int, user_id: int | None) -> None:
+def charge_remaining_pages(connection: Connection, check_id: int, user_id: int | None) -> None:
     """Charge a user for the pages that a locked check reads from now on; None charges nobody."""
-    parameters = {"fetch": fetch_id, "account": str(user_id or COMMAND), "user": user_id}
+    parameters = {"fetch": check_id, "account": str(user_id or COMMAND), "user": user_id}
     if user_id is not None:
         connection.execute(_RELEASE_LAST_SUCCESSOR, parameters)
     is_split = connection.scalar(_RECORD_HANDOVER, parameters)
@@ -148,6 +147,6 @@ def charge_rest_to(connection: Connection, fetch_id: int, user_id: int | None) -
         connection.execute(_REPLACE_PROMOTER, parameters)
 
 
-def close_charge(connection: Connection, fetch_id: int, watcher_id: int) -> None:
+def close_charge(connection: Connection, check_id: int, watcher_id: int) -> None:
     """Leave a check's pages so far with the user who paid, before a watcher replaces `asked_by`."""
-    connection.execute(_RECORD_RESUMPTION, {"fetch": fetch_id, "watcher": watcher_id})
+    connection.execute(_RECORD_RESUMPTION, {"fetch": check_id, "watcher": watcher_id})

@@ -1,11 +1,11 @@
-"""Automatic pauses ("holds") for workers that must not run jobs against this database.
+"""Automatic pauses for workers that must not run jobs against this database.
 
-A worker is on hold if its source of ads or its country does not match the database's `DataOrigin`,
-if its release is too old for the schema, or during a drill (a rehearsal on a restored backup).
+A worker pauses if its source of ads or its country does not match the database's `DataOrigin`, if
+its release is too old for the schema, or during a drill (a rehearsal on a restored backup).
 
 The worker keeps running, so that the site and alarms can show the reason. Each worker tests only
-its own source, so one misconfigured worker cannot halt the others. A hold is not stored like an
-operator's pause, which `ppcfetch resume` could delete.
+its own source, so one misconfigured worker cannot halt the others. An automatic pause is not stored
+like an operator's pause, which `ppcfetch resume` could delete.
 """
 
 from collections.abc import Callable
@@ -24,57 +24,57 @@ from ppcfetch.queue.pause import Pause
 from ppcfetch.queue.postgres.pauses import PostgresPauses, read_pause
 
 HELD_BY = "ppcfetch itself"
-"""Shown instead of an operator's name as the author of a hold."""
+"""Shown instead of an operator's name as the author of an automatic pause."""
 _RECHECK_SECONDS = 3.0
 _STALE_PROBLEM_AGE = timedelta(seconds=30)
-"""A worker on hold that has not reported for this long is assumed to have stopped."""
+"""A paused worker that has not reported for this long is assumed to have stopped."""
 
 
 def read_any_pause(connection: Connection, pool: Pool) -> Pause | None:
     """Return why a pool starts nothing: a drill, the wrong kind of source, or a pause."""
-    return _hold_for_origin(read_origin(connection), pool) or read_pause(connection, pool)
+    return _pause_for_origin(read_origin(connection), pool) or read_pause(connection, pool)
 
 
 class ReleasePauses(PostgresPauses):
-    """The pauses and holds for a worker that has no source of ads."""
+    """The stored and automatic pauses for a worker that has no source of ads."""
 
     def pause_of(self, pool: Pool) -> Pause | None:
-        """Return the hold of an outdated release or of a drill, or else the pool's pause."""
+        """Return the pause for an outdated release or a drill, or else the stored pause."""
         with translate_db_errors(), self._engine.begin() as connection:
             return (
-                _hold_if_outdated(connection, pool)
-                or _hold_if_drill(read_origin(connection), pool)
+                _pause_if_outdated(connection, pool)
+                or _pause_if_drill(read_origin(connection), pool)
                 or read_pause(connection, pool)
             )
 
 
 class GuardedPauses(PostgresPauses):
-    """The pauses and holds for a worker with a source of ads, ignoring other workers' sources."""
+    """The stored and automatic pauses for a worker with a source of ads, judged by that source."""
 
     def __init__(
         self, engine: Engine, source: Source, on_release: Callable[[], None] = lambda: None
     ) -> None:
-        """`on_release` is called when a hold ends, before the worker resumes its jobs."""
+        """`on_release` is called when a drill or a mismatch ends, before the jobs resume."""
         super().__init__(engine)
         self._source = source
         self._on_release = on_release
-        self._held_origin = DataOrigin()
+        self._blocking_origin = DataOrigin()
         self._recheck_at = 0.0
 
     def pause_of(self, pool: Pool) -> Pause | None:
-        """Return the hold or the pool's pause. Raises: DatabaseUnavailable."""
+        """Return an automatic pause, or else the stored pause. Raises: DatabaseUnavailable."""
         with translate_db_errors(), self._engine.begin() as connection:
-            if outdated := _hold_if_outdated(connection, pool):
+            if outdated := _pause_if_outdated(connection, pool):
                 return outdated
             origin = self._check_origin(connection) if monotonic() >= self._recheck_at else None
             pause = read_pause(connection, pool)
         if origin is not None:
             may_work = origin.accepts(self._source) and not origin.drill
-            if may_work and self._held_origin.problem:
+            if may_work and self._blocking_origin.problem:
                 self._on_release()
-            self._held_origin = DataOrigin() if may_work else origin
+            self._blocking_origin = DataOrigin() if may_work else origin
             self._recheck_at = monotonic() + _RECHECK_SECONDS
-        return _hold_for_origin(self._held_origin, pool) or pause
+        return _pause_for_origin(self._blocking_origin, pool) or pause
 
     def _check_origin(self, connection: Connection) -> DataOrigin:
         """Return the origin, after recording for the site that a mismatch has begun or ended."""
@@ -85,17 +85,17 @@ class GuardedPauses(PostgresPauses):
         return origin
 
 
-def _hold_if_outdated(connection: Connection, pool: Pool) -> Pause | None:
+def _pause_if_outdated(connection: Connection, pool: Pool) -> Pause | None:
     reason = why_outdated(connection)
     return Pause(pool, database_time(connection), HELD_BY, reason) if reason else None
 
 
-def _hold_if_drill(origin: DataOrigin, pool: Pool) -> Pause | None:
+def _pause_if_drill(origin: DataOrigin, pool: Pool) -> Pause | None:
     return Pause(pool, origin.drill.restored_at, HELD_BY, origin.problem) if origin.drill else None
 
 
-def _hold_for_origin(origin: DataOrigin, pool: Pool) -> Pause | None:
-    if drill := _hold_if_drill(origin, pool):
+def _pause_for_origin(origin: DataOrigin, pool: Pool) -> Pause | None:
+    if drill := _pause_if_drill(origin, pool):
         return drill
     if origin.source is None or not origin.problem:
         return None

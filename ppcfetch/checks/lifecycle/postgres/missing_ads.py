@@ -1,8 +1,7 @@
 """Count the ads that a check expected but did not find, to detect a takedown.
 
-A check is one update of a domain's ads: a full check reads all of them, and a short check only the
-running ads. In a takedown, almost all ads vanish from Google's ad archive. A check that first
-sees this is "doubted" until another confirms it. `ended_checks` calls this module as a check
+In a takedown, almost all ads vanish from Google's ad archive. The loss is unconfirmed
+(`is_doubted`) until a second check sees it too. `ended_checks` calls this module as a check
 finishes, and `lifecycle.missing_ads` has the rules.
 """
 
@@ -16,7 +15,7 @@ from ppcfetch.checks.lifecycle.fetch import TAKEDOWN_FRACTION, FetchKind, Shrink
 from ppcfetch.checks.lifecycle.missing_ads import (
     LISTED_FOR,
     RUNNING_FOR,
-    Tally,
+    AdCounts,
     evaluate_missing_ads,
 )
 from ppcfetch.days import archive_day
@@ -34,7 +33,7 @@ SELECT coalesce(sum(ended), 0) AS ads FROM ad_days
 WHERE domain = %(domain)s AND advertiser_id = '' AND day >= %(day)s
 """
 
-# The baseline is the latest earlier check that is complete, not doubted and without a recent gap.
+# The baseline is the last earlier check that is complete, with no unconfirmed loss or recent gap.
 # Its `start_mark` is the newest last-shown time on its first page.
 _SELECT_BASELINE = b"""
 SELECT id, start_mark FROM complete_checks
@@ -42,17 +41,20 @@ WHERE domain = %(domain)s AND id < %(fetch)s AND NOT is_doubted AND NOT has_rece
 ORDER BY id DESC LIMIT 1
 """
 
-# One row per advertiser, with its numbers of expected, missing and found ads. An ad is expected if
-# it was known at the baseline check (ID `believed`), was seen in or since the last full check (ID
-# `walked_in`), and has not simply aged out of the archive (`listed_for`). Ads first found after the
-# baseline may belong to a third party. OFFSET 0 keeps the planner from merging the subquery.
+# One row per advertiser, with its numbers of expected, missing and found ads. OFFSET 0 keeps the
+# planner from merging the subquery.
 _TALLY_SQL = """
 SELECT advertiser_id, count(*) FILTER (WHERE is_expected) AS expected,
     count(*) FILTER (WHERE is_expected AND NOT is_found) AS missing,
     count(*) FILTER (WHERE is_found) AS found
 FROM fetches, {formats} LATERAL (
     SELECT advertiser_id, last_fetch_id >= fetches.id AS is_found,
-        first_fetch_id <= %(believed)s AND last_fetch_id >= %(walked_in)s AND (
+        -- An ad is expected if the baseline check knew it. Later ads may belong to a third party.
+        first_fetch_id <= %(believed)s
+        -- It must have been seen in or since the last full check,
+        AND last_fetch_id >= %(walked_in)s
+        -- and must not simply have aged out of the archive.
+        AND (
             last_fetch_id >= fetches.id OR coalesce(last_shown >= asked_at - %(listed_for)s, true)
         ) AS is_expected
     FROM ads WHERE domain = %(domain)s {within}
@@ -86,12 +88,14 @@ WHERE domain = %(domain)s
 """
 
 
-def count_missing_ads(raw: RawConnection, domain: str, fetch_id: int, walked_in: int | None) -> int:
+def count_missing_ads(
+    raw: RawConnection, domain: str, check_id: int, last_full_check_id: int | None
+) -> int:
     """Return how many known ads a check did not find, although they cannot have expired."""
     parameters = {
         "domain": domain,
-        "fetch": fetch_id,
-        "walked_in": walked_in or 0,
+        "fetch": check_id,
+        "walked_in": last_full_check_id or 0,
         "listed_for": LISTED_FOR,
     }
     return int(run_prepared(raw, _COUNT_MISSING_ADS, parameters).fetchall()[0].ads)
@@ -102,42 +106,31 @@ def detect_takedown(raw: RawConnection, check: EndedCheck) -> Shrinkage:
 
     The caller must have locked the domain.
     """
-    found_again = check.found - check.new
-    # Skip the per-ad queries if the counters already show that enough ads remain.
-    if check.found >= check.ads or found_again >= max(
-        _SHORTCUT_MIN_ADS, check.ads * TAKEDOWN_FRACTION
-    ):
+    if _counters_rule_out_takedown(raw, check):  # This saves the queries that read every ad.
         return Shrinkage()
-    if found_again >= _SHORTCUT_MIN_RUNNING and _has_most_running(raw, check, found_again):
-        return Shrinkage()
-    parameters = {"domain": check.domain, "fetch": check.id}
+    parameters: dict[str, Any] = {"domain": check.domain, "fetch": check.id}
     baseline = run_prepared(raw, _SELECT_BASELINE, parameters).fetchone()
-    is_short = check.kind == FetchKind.REFRESH
     parameters |= {
         "formats": sorted(FORMATS_BY_CODE),
         "believed": baseline.id if baseline else check.id - 1,
-        "walked_in": check.walked_in or 0,
+        "walked_in": check.last_full_check_id or 0,
         "listed_for": LISTED_FOR,
         "running_from": running_from(raw, check),
     }
-    running_rows = run_prepared(raw, _TALLY_RUNNING, parameters).fetchall()
-    all_rows = None if is_short else run_prepared(raw, _TALLY_ALL, parameters).fetchall()
-    shrinkage = evaluate_missing_ads(
-        _sum_rows(running_rows),
-        None if all_rows is None else _sum_rows(all_rows),
-        was_doubted=check.was_doubted,
-    )
+    running = _sum_rows(run_prepared(raw, _TALLY_RUNNING, parameters).fetchall())
+    is_short = check.kind == FetchKind.REFRESH
+    rows = [] if is_short else run_prepared(raw, _TALLY_ALL, parameters).fetchall()
+    all_ads = None if is_short else _sum_rows(rows)
+    shrinkage = evaluate_missing_ads(running, all_ads, was_doubted=check.was_doubted)
     if shrinkage.lost:  # The takedown is confirmed.
-        advertisers = [row.advertiser_id for row in all_rows or () if row.missing]
-        found_json = json.dumps({row.advertiser_id: row.found for row in all_rows or ()})
-        run_prepared(
-            raw, _RECORD_ADS_LEFT, {**parameters, "advertisers": advertisers, "found": found_json}
-        )
+        parameters["advertisers"] = [row.advertiser_id for row in rows if row.missing]
+        parameters["found"] = json.dumps({row.advertiser_id: row.found for row in rows})
+        run_prepared(raw, _RECORD_ADS_LEFT, parameters)
     return shrinkage
 
 
 def running_from(raw: RawConnection, check: EndedCheck) -> datetime | None:
-    """Return the last-shown time from which an ad counts as running; fixed while a doubt lasts."""
+    """Return the last-shown time from which ads count as running. An unconfirmed loss pins it."""
     since = check.doubted_from or check.until
     if since is not None:
         return since
@@ -147,19 +140,24 @@ def running_from(raw: RawConnection, check: EndedCheck) -> datetime | None:
     return baseline.start_mark - RUNNING_FOR if baseline and baseline.start_mark else None
 
 
-def _has_most_running(raw: RawConnection, check: EndedCheck, found_again: int) -> bool:
-    """Return whether the counters show that a short check has found most of the running ads."""
-    if check.kind != FetchKind.REFRESH or check.until is None or check.was_doubted:
+def _counters_rule_out_takedown(raw: RawConnection, check: EndedCheck) -> bool:
+    found_again = check.found - check.new
+    enough_ads = max(_SHORTCUT_MIN_ADS, check.ads * TAKEDOWN_FRACTION)
+    if check.found >= check.ads or found_again >= enough_ads:
+        return True
+    # For a short check, it is also enough to have found most of the running ads.
+    if check.kind != FetchKind.REFRESH or check.until is None:
+        return False
+    if check.was_doubted or found_again < _SHORTCUT_MIN_RUNNING:
         return False
     parameters = {"domain": check.domain, "day": archive_day(check.until)}
-    return bool(
-        2 * found_again > run_prepared(raw, _COUNT_SHOWN_SINCE, parameters).fetchall()[0].ads
-    )
+    running_ads: int = run_prepared(raw, _COUNT_SHOWN_SINCE, parameters).fetchall()[0].ads
+    return 2 * found_again > running_ads
 
 
-def _sum_rows(rows: list[Any]) -> Tally:
-    return Tally(
+def _sum_rows(rows: list[Any]) -> AdCounts:
+    return AdCounts(
         expected=sum(row.expected for row in rows),
         missing=sum(row.missing for row in rows),
-        left=sum(row.found for row in rows if row.expected),
+        remaining=sum(row.found for row in rows if row.expected),
     )

@@ -1,9 +1,8 @@
 """Promote a check that a user waits for: move it from the bulk to the interactive worker pool.
 
-A check is one update of a domain's ads. It is promoted by an explicit request, or sometimes by a
-mere visit to the domain's page. It then counts towards that user's concurrent checks, even if
-another user (the payer) is charged for its billed searches. Without a provider, it also counts
-towards the promoter's daily allowance.
+A check is promoted by an explicit request, or sometimes by a mere visit to the domain's page. It
+then counts towards that user's concurrent checks, even if another user (the payer) is charged for
+its billed searches. Without a provider, it also counts towards the promoter's daily allowance.
 """
 
 from enum import Enum, auto
@@ -52,9 +51,9 @@ class _Promotable(Enum):
     ON_VISIT_OR_REQUEST = auto()
 
 
-def _read_promotable(connection: Connection, fetch_id: int) -> _Promotable:
+def _read_promotable(connection: Connection, check_id: int) -> _Promotable:
     """Decide whether a check may be promoted. Both the site's pages and requests use this rule."""
-    check = connection.execute(_READ_WAITING_CHECK, {"fetch": fetch_id}).one_or_none()
+    check = connection.execute(_READ_WAITING_CHECK, {"fetch": check_id}).one_or_none()
     # Only a background check that is in the bulk pool and has read no page needs promotion.
     if check is None or check.pool != Pool.BULK or check.pages or check.reason not in _BULK_REASONS:
         return _Promotable.NO
@@ -67,19 +66,19 @@ def _read_promotable(connection: Connection, fetch_id: int) -> _Promotable:
     return _Promotable.ON_VISIT_OR_REQUEST
 
 
-def is_unbegun_background_work(fetch: Fetch) -> bool:
+def is_unbegun_background_work(check: Fetch) -> bool:
     """Return whether a check of a list, an import or the schedule has yet to read a page."""
-    return not fetch.pages and fetch.reason in _BULK_REASONS
+    return not check.pages and check.reason in _BULK_REASONS
 
 
-def awaits_visit(connection: Connection, fetch_id: int) -> bool:
+def awaits_visit(connection: Connection, check_id: int) -> bool:
     """Return whether opening the domain's page may promote this check."""
-    return _read_promotable(connection, fetch_id) is _Promotable.ON_VISIT_OR_REQUEST
+    return _read_promotable(connection, check_id) is _Promotable.ON_VISIT_OR_REQUEST
 
 
 def promotion_refusal(
     connection: Connection,
-    fetch_id: int,
+    check_id: int,
     user_id: int | None,
     *,
     at_once: int | None,
@@ -91,48 +90,48 @@ def promotion_refusal(
     needs no promotion or the user has already requested it. However, taking over a check that is
     blocked by another payer's limit is always subject to `at_once`.
     """
-    needs_promotion = _read_promotable(connection, fetch_id) is not _Promotable.NO
-    if needs_promotion and not is_requester(connection, fetch_id, user_id):
+    needs_promotion = _read_promotable(connection, check_id) is not _Promotable.NO
+    if needs_promotion and not is_requester(connection, check_id, user_id):
         return limit_reached(connection, user_id, at_once, per_day)
-    if user_id is not None and waits_for_other_payer(connection, fetch_id, user_id):
+    if user_id is not None and waits_for_other_payer(connection, check_id, user_id):
         return limit_reached(connection, user_id, at_once, None)
     return None
 
 
-def require_room_to_promote(connection: Connection, request: RefreshRequest, fetch: Fetch) -> None:
+def require_room_to_promote(connection: Connection, request: RefreshRequest, check: Fetch) -> None:
     """Lock a check's job, and raise NotAllowedNow if promoting it would exceed a user's limit."""
-    connection.execute(_LOCK_JOB, {"job": fetch.job_id})
-    if refusal := _limit_error(connection, request, fetch):
+    connection.execute(_LOCK_JOB, {"job": check.job_id})
+    if refusal := _limit_error(connection, request, check):
         raise refusal
 
 
-def promote_on_visit(connection: Connection, request: RefreshRequest, fetch: Fetch) -> None:
+def promote_on_visit(connection: Connection, request: RefreshRequest, check: Fetch) -> None:
     """Promote a check for a visitor if allowed, changing only its job's pool and queue position."""
-    job = connection.execute(_LOCK_JOB, {"job": fetch.job_id}).one_or_none()
-    if job and awaits_visit(connection, fetch.id) and not _limit_error(connection, request, fetch):
+    job = connection.execute(_LOCK_JOB, {"job": check.job_id}).one_or_none()
+    if job and awaits_visit(connection, check.id) and not _limit_error(connection, request, check):
         promote(connection, job.id, request.requester, keeps_backoff=True)
-        parameters = {"fetch": fetch.id, "user": request.asked_by, "earlier": job.requester}
+        parameters = {"fetch": check.id, "user": request.asked_by, "earlier": job.requester}
         connection.execute(_RECORD_PROMOTION, parameters)
-        add_requester(connection, fetch.id, request.asked_by)
+        add_requester(connection, check.id, request.asked_by)
 
 
-def promote_on_request(connection: Connection, request: RefreshRequest, fetch: Fetch) -> None:
+def promote_on_request(connection: Connection, request: RefreshRequest, check: Fetch) -> None:
     """Make a check interactive and due now, for a button, the API or a command.
 
     A check that has already begun uses none of this user's pages until the charged user withdraws.
     """
-    parameters = {"fetch": fetch.id, "user": request.asked_by, "earlier": None}
-    is_by_command = request.asked_by is None and fetch.reason in _BULK_REASONS
-    is_promotion = is_by_command or _read_promotable(connection, fetch.id) is not _Promotable.NO
-    if fetch.job_id:
-        promote(connection, fetch.job_id, request.requester)
+    parameters = {"fetch": check.id, "user": request.asked_by, "earlier": None}
+    is_by_command = request.asked_by is None and check.reason in _BULK_REASONS
+    is_promotion = is_by_command or _read_promotable(connection, check.id) is not _Promotable.NO
+    if check.job_id:
+        promote(connection, check.job_id, request.requester)
     if is_promotion:
         connection.execute(_RECORD_PROMOTION, parameters)
     connection.execute(_CLEAR_VISITOR, parameters)
 
 
 def _limit_error(
-    connection: Connection, request: RefreshRequest, fetch: Fetch
+    connection: Connection, request: RefreshRequest, check: Fetch
 ) -> NotAllowedNow | None:
     limits = {"at_once": request.limit, "per_day": request.pages_per_day}
-    return promotion_refusal(connection, fetch.id, request.asked_by, **limits)
+    return promotion_refusal(connection, check.id, request.asked_by, **limits)

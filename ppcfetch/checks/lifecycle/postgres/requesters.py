@@ -1,4 +1,4 @@
-"""Track the users who have requested a check (a fetch: one update of a domain's ads).
+"""Track the users who have requested a check, and let them withdraw.
 
 Several users can share one check. Each has a row in `followers` until they withdraw. A large check
 also needs somebody's consent to its cost (*Read all*), which is recorded in its job's task.
@@ -12,7 +12,7 @@ from ppcfetch.checks.lifecycle.parties import COMMAND
 from ppcfetch.checks.lifecycle.postgres.ends import cancel_fetch, stop_check
 from ppcfetch.checks.lifecycle.postgres.parties import (
     STOPPED_BY_USER,
-    add_party,
+    add_background_requester,
     leave_checks,
     lock_parties,
 )
@@ -75,31 +75,31 @@ WHERE domain = (SELECT domain FROM fetches WHERE id = :fetch)
 """)
 
 
-def lock_for_joining(connection: Connection, fetch_id: int) -> bool:
+def lock_for_joining(connection: Connection, check_id: int) -> bool:
     """Block withdrawals until the transaction ends; return False if the check has already ended."""
-    connection.execute(_LOCK_REQUESTS, {"fetch": fetch_id})
-    return connection.scalar(_IS_ACTIVE, {"fetch": fetch_id}) is not None
+    connection.execute(_LOCK_REQUESTS, {"fetch": check_id})
+    return connection.scalar(_IS_ACTIVE, {"fetch": check_id}) is not None
 
 
-def lock_requests(connection: Connection, fetch_ids: Sequence[int]) -> None:
+def lock_requests(connection: Connection, check_ids: Sequence[int]) -> None:
     """Block requests for these checks until the transaction ends. Pass IDs in ascending order."""
-    connection.execute(_LOCK_REQUESTS_OF_MANY, {"ids": fetch_ids})
+    connection.execute(_LOCK_REQUESTS_OF_MANY, {"ids": check_ids})
 
 
-def add_requester(connection: Connection, fetch_id: int, user_id: int | None) -> None:
+def add_requester(connection: Connection, check_id: int, user_id: int | None) -> None:
     """Record that a user, or a command if `user_id` is None, has requested a check.
 
     This locks the check's row, so the lock order requires the caller to lock its job first.
     """
     if user_id is None:
-        add_party(connection, [fetch_id], COMMAND)
+        add_background_requester(connection, [check_id], COMMAND)
     else:
-        connection.execute(_ADD_FOLLOWER, {"fetch": fetch_id, "user": user_id})
+        connection.execute(_ADD_FOLLOWER, {"fetch": check_id, "user": user_id})
 
 
-def is_requester(connection: Connection, fetch_id: int, user_id: int | None) -> bool:
+def is_requester(connection: Connection, check_id: int, user_id: int | None) -> bool:
     """Return whether a user has requested a check, and has not withdrawn."""
-    return bool(connection.scalar(_IS_FOLLOWER, {"fetch": fetch_id, "user": user_id}))
+    return bool(connection.scalar(_IS_FOLLOWER, {"fetch": check_id, "user": user_id}))
 
 
 def add_consent(connection: Connection, job_id: int, user_id: int | None) -> None:
@@ -108,23 +108,24 @@ def add_consent(connection: Connection, job_id: int, user_id: int | None) -> Non
     connection.execute(_ADD_CONSENT, {"job": job_id, "who": account})
 
 
-def _withdraw(connection: Connection, fetch_id: int, user_id: int) -> bool:
-    connection.execute(_LOCK_REQUESTS, {"fetch": fetch_id})
-    party = f"user:{user_id}"
-    check = next(iter(lock_parties(connection, [fetch_id])), None)
-    if check is None or party not in check:
+def _withdraw(connection: Connection, check_id: int, user_id: int) -> bool:
+    connection.execute(_LOCK_REQUESTS, {"fetch": check_id})
+    requester = f"user:{user_id}"
+    active_checks = lock_parties(connection, [check_id])
+    if not active_checks or requester not in active_checks[0]:
         return False
-    if not check.is_wanted_by_others([party]):
-        cancel_fetch(connection, fetch_id)
+    [check] = active_checks
+    if not check.is_wanted_by_others([requester]):
+        cancel_fetch(connection, check_id)
         return False
     connection.execute(_REMOVE_CONSENT, {"job": check.job_id, "who": str(user_id)})
     if check.agreed == (str(user_id),):  # None of the others has agreed to pay for the rest.
         stop_check(connection, check.job_id, STOPPED_BY_USER)
-        connection.execute(_DEFER_CONTINUATION, {"fetch": fetch_id})
-    elif leave_checks(connection, [check], [party]):  # The others cannot take it over.
-        cancel_fetch(connection, fetch_id)
+        connection.execute(_DEFER_CONTINUATION, {"fetch": check_id})
+    elif leave_checks(connection, [check], [requester]):  # The others cannot take it over.
+        cancel_fetch(connection, check_id)
         return False
-    connection.execute(_REMOVE_FOLLOWER, {"fetch": fetch_id, "user": user_id})
+    connection.execute(_REMOVE_FOLLOWER, {"fetch": check_id, "user": user_id})
     return True
 
 
@@ -140,25 +141,25 @@ class PostgresRequesters:
     """Reads and withdraws users' requests. The `reading` engine may be read-only."""
 
     def __init__(self, reading: Engine, writing: Engine) -> None:
-        self._reading = reading
-        self._writing = writing
+        self._read_engine = reading
+        self._write_engine = writing
 
-    def include(self, fetch_id: int, user_id: int) -> bool:
+    def include(self, check_id: int, user_id: int) -> bool:
         """Return whether a user is among a check's requesters."""
-        with translate_db_errors(), self._reading.begin() as connection:
-            return is_requester(connection, fetch_id, user_id)
+        with translate_db_errors(), self._read_engine.begin() as connection:
+            return is_requester(connection, check_id, user_id)
 
     def active_of(self, user_id: int, count: int) -> Sequence[DomainName]:
         """Return the domains of a user's active checks, oldest first and at most `count`."""
-        with translate_db_errors(), self._reading.begin() as connection:
+        with translate_db_errors(), self._read_engine.begin() as connection:
             checks = connection.execute(_SELECT_ACTIVE_CHECKS, {"user": user_id, "count": count})
             return [DomainName(check.domain) for check in checks]
 
-    def withdraw(self, fetch_id: int, user_id: int) -> bool:
+    def withdraw(self, check_id: int, user_id: int) -> bool:
         """Withdraw a user's request and consent; return whether the check is kept for others.
 
         The check is cancelled if nobody else can take it over. If only this user had consented, it
-        stops and can be continued later. Otherwise `leave_checks` passes the rest to another party.
+        stops and can be continued later. Otherwise `leave_checks` passes the rest to the others.
         """
-        with translate_db_errors(), self._writing.begin() as connection:
-            return _withdraw(connection, fetch_id, user_id)
+        with translate_db_errors(), self._write_engine.begin() as connection:
+            return _withdraw(connection, check_id, user_id)

@@ -1,4 +1,4 @@
-"""Read the cost of a check (one update of a domain's ads), and what a user may still spend.
+"""Read the cost of a check, and what a user may still spend.
 
 Both are measured in searches: the requests that a provider such as SerpApi bills against our
 monthly plan. The table `spending` records each search with a purpose: "ordinary" within a check's
@@ -43,28 +43,28 @@ PAYER_LIMIT_CODES = [str(limit) for limit in PAYER_LIMITS]
 """Those limits as stored in `jobs.wait_reason`."""
 
 # One row per domain, with the fields of `DomainSize`. OFFSET 0 forces one index lookup per domain.
-# - `sizes`: what complete checks have shown, such as the number of ads.
-# - `partly`: what is known if checks have only stopped at their spending limit (`needs_consent`).
-# - `tried`: the most pages of a recent check that stopped so, after the last complete check. It
-#   predicts nothing, and is ignored, if its listing was out of order or the archive reports fewer
-#   ads now. `IS NOT true` keeps the check if a total is unknown.
 _SELECT_SIZES = text("""
 SELECT asked.domain, clock_timestamp() AS now, mark, walked_at, checked_at, ads, agreed_ads,
     short_requests, doubted_from, partly_read_ads, partly_read_mark, tried_pages, early_count
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+-- What complete checks have shown, such as the number of ads.
 LEFT JOIN LATERAL (SELECT * FROM check_sizes WHERE domain = asked.domain OFFSET 0) sizes ON true
+-- What is known if all checks have stopped at their ceiling (needs_consent).
 LEFT JOIN LATERAL (
     SELECT ads AS partly_read_ads, (
         SELECT max(start_mark) FROM fetches WHERE domain = asked.domain AND needs_consent
     ) AS partly_read_mark, CASE WHEN is_early_count_exact THEN early_count END AS early_count
     FROM domains WHERE domain = asked.domain AND partly_read_at IS NOT NULL OFFSET 0
-) partly ON true
+) partly_read ON true
+-- The most pages of a recent check that stopped at its ceiling after the last complete check.
 LEFT JOIN LATERAL (
     SELECT max(pages) AS tried_pages FROM domains JOIN fetches USING (domain)
     WHERE domain = asked.domain AND attempted_at IS DISTINCT FROM domains.checked_at
         AND needs_consent AND id > coalesce(complete_fetch_id, 0) AND pages > 1
+        -- The check predicts nothing if its listing was out of order.
         AND (until IS NOT NULL AND in_order OR domains.mark IS NULL)
         AND finished_at > clock_timestamp() - CAST(:tried_again_after AS interval)
+        -- Nor does it if the archive has since reported fewer ads. An unknown total passes.
         AND (fetches.total_lower >= domains.total_upper
             AND fetches.total_upper > domains.total_upper) IS NOT true
 ) tried ON true
@@ -107,14 +107,10 @@ class Allowance:
             (self.agreed if purpose == "agreed" else None, WaitReason.MONTHLY_ALLOWANCE),
             (self.automatic if purpose == "automatic" else None, WaitReason.SHARE),
         )
-        return next(
-            (
-                reason
-                for remaining, reason in limits
-                if remaining is not None and remaining < searches
-            ),
-            None,
-        )
+        for remaining, reason in limits:
+            if remaining is not None and remaining < searches:
+                return reason
+        return None
 
 
 def read_allowance(
@@ -130,10 +126,11 @@ def read_allowance(
     times = {"now": now, "yesterday": now - timedelta(days=1), "began": quota.began_at or now}
     used = connection.execute(_SUM_SPENDING, {"user": user_id, "name": str(user_id), **times}).one()
     max_agreed = (quota.per_month or quota.left_at_start) // _AGREED_PLAN_DIVISOR
+    has_agreed_limit = not per_day and not used.is_operator
     return Allowance(
-        today=per_day and max(per_day - used.today, 0),
-        agreed=None if per_day or used.is_operator else max(max_agreed - used.agreed, 0),
-        automatic=used.share and max(int(used.share) - used.automatic, 0),
+        today=None if per_day is None else max(per_day - used.today, 0),
+        agreed=max(max_agreed - used.agreed, 0) if has_agreed_limit else None,
+        automatic=None if used.share is None else max(int(used.share) - used.automatic, 0),
     )
 
 
@@ -151,7 +148,7 @@ def read_sizes(connection: Connection, domains: Collection[str]) -> Mapping[str,
 
 
 def read_price(
-    connection: Connection, domain: str, reach: WalkScope, running: Fetch | None = None
+    connection: Connection, domain: str, depth: WalkScope, started: Fetch | None = None
 ) -> CheckCost:
-    """Return the cost of a domain's next check, or the remaining cost of the check `running`."""
-    return price_check(read_sizes(connection, [domain])[domain], reach, running)
+    """Return the cost of a domain's next check, or the remaining cost of the check `started`."""
+    return price_check(read_sizes(connection, [domain])[domain], depth, started)
