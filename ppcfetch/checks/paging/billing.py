@@ -1,4 +1,4 @@
-"""Adapt a check (one update of a domain's ads) to a provider that bills and caches each search.
+"""Adapt a check's paging to a provider that bills and caches each search.
 
 Ads that are shown during a check move to the top of the archive's listing, so a check normally ends
 by rereading the top. That would add a tenth to the bill, so it may be skipped. The next check finds
@@ -18,7 +18,7 @@ from ppcfetch.archive.ad import ArchivePage, Query
 from ppcfetch.archive.order import listed_back_to
 from ppcfetch.checks.lifecycle.fetch import WalkTask
 from ppcfetch.checks.paging.checkpoint import Checkpoint
-from ppcfetch.checks.paging.doubts import has_doubted_reply
+from ppcfetch.checks.paging.doubts import is_retrying
 from ppcfetch.queue.job import Job
 
 
@@ -40,7 +40,7 @@ class CheckHistory:
 
     def query_for(self, query: Query, job: Job, before: Checkpoint) -> Query:
         """Return the query for the next page, bypassing the provider's cache if it is a repeat."""
-        is_repeat = before.lap > 0 or before.restarted or before.is_repeat or has_doubted_reply(job)
+        is_repeat = before.lap > 0 or before.restarted or before.is_repeat or is_retrying(job)
         return replace(
             query,
             expects_ads=query.expects_ads or self.had_ads or job.pages > 0,
@@ -58,8 +58,9 @@ class CheckHistory:
         if before.lap or before.lap_pages:
             return before
         oldest = listed_back_to(page.ads)
-        has_all_missed = bool(before.until and self.mark and oldest and oldest < self.mark)
-        return replace(before, leaves_top=not self.was_checked or has_all_missed)
+        is_short = before.until is not None
+        reaches_mark = self.mark is not None and oldest is not None and oldest < self.mark
+        return replace(before, leaves_top=not self.was_checked or (is_short and reaches_mark))
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,7 +1,7 @@
-"""The saved state of a walk: a job that pages through the archive's listing of a domain's ads.
+"""The saved state of a check's job, which pages through the archive's listing of a domain's ads.
 
-A walk reads the listing in one or more passes (`lap`). The module `passes` explains why, and
-computes the checkpoint after each page.
+A check reads the listing in one or more passes (`lap`). The module `passes` explains why, and
+computes the checkpoint after each page. The top is the listing's first page.
 """
 
 from collections.abc import Mapping
@@ -15,7 +15,7 @@ from msgspec.structs import replace as replace_struct
 from ppcfetch.checks.lifecycle.reading import ListingEnd, Reading
 
 MAX_RESTARTS = 5
-"""The most restarts after rejected cursors in one walk. Each repeats the requests of its pass."""
+"""The most restarts after rejected cursors in one check. Each repeats the requests of its pass."""
 
 _TIME_FIELDS = frozenset({"oldest", "newest", "until", "read_at"})
 _READING_FIELDS = frozenset({"reading", "rereading"})
@@ -23,7 +23,7 @@ _READING_FIELDS = frozenset({"reading", "rereading"})
 
 @dataclass(frozen=True, slots=True)
 class Checkpoint:
-    """Where a walk resumes. Each field is a key of `jobs.checkpoint`, unless it has its default."""
+    """Where a job resumes. Each field is a key of `jobs.checkpoint`, unless it has its default."""
 
     # The position in the current pass.
     cursor: str | None = None
@@ -55,11 +55,12 @@ class Checkpoint:
     restarted: bool = False
     """Whether a pass had to restart because its cursor was unusable."""
     ended: bool = False
-    """Whether the walk has finished."""
+    """Whether the last pass has finished."""
     restarts: int = 0
-    """How often the walk has restarted a pass because its cursor was rejected."""
+    """How often the check has restarted a pass because its cursor was rejected."""
     rejected_after: int = 0
     """How many pages this pass had when its cursor was last rejected."""
+
     # How to send the next requests.
     is_repeat: bool = False
     """Whether the next page is requested a second time, because it came without a cursor."""
@@ -70,33 +71,34 @@ class Checkpoint:
     leaves_top: bool = False
     """Whether to save billed requests by not rereading the top after a short pass."""
     is_held_up: bool = False
-    """Whether the walk was interrupted, so that it reads only one page of any further pass."""
+    """Whether the check was interrupted, so that it reads only one page of any further pass."""
     is_old: bool = False
-    """Whether the cursor may have expired, because the walk was interrupted for a while."""
+    """Whether the cursor may have expired, because the check was interrupted for a while."""
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> "Checkpoint":
         """Return the checkpoint that `to_json` made."""
-        times = {
-            name: datetime.fromisoformat(stored[name]) for name in _TIME_FIELDS & stored.keys()
-        }
-        readings = {
-            name: msgspec.convert(stored[name], Reading) for name in _READING_FIELDS & stored.keys()
-        }
-        return cls(**{**stored, **times, **readings})
+        values = dict(stored)
+        for name in _TIME_FIELDS & stored.keys():
+            values[name] = datetime.fromisoformat(stored[name])
+        for name in _READING_FIELDS & stored.keys():
+            values[name] = msgspec.convert(stored[name], Reading)
+        return cls(**values)
 
     def to_json(self) -> dict[str, Any]:
         """Return the fields that differ from their defaults, with times in ISO 8601."""
-        values = {field.name: getattr(self, field.name) for field in fields(self)}
-        return {
-            name: value.isoformat() if isinstance(value, datetime) else msgspec.to_builtins(value)
-            for name, value in values.items()
-            if value not in {None, False, Reading()}
-        }
+        stored: dict[str, Any] = {}
+        for field in fields(self):
+            value = getattr(self, field.name)
+            if isinstance(value, datetime):
+                stored[field.name] = value.isoformat()
+            elif value not in {None, False, Reading()}:  # 0 equals False, so it is omitted too.
+                stored[field.name] = msgspec.to_builtins(value)
+        return stored
 
     @property
     def saw_all(self) -> bool:
-        """Whether this finished walk is certain to have found every ad in the listing."""
+        """Whether this finished check is certain to have found every ad in the listing."""
         has_caught_up = not self.lap or self.reading.top_at == self.rereading.top_at
         return self.whole and not self.dirty and self.lap_pages == 1 and has_caught_up
 
@@ -128,7 +130,7 @@ class Checkpoint:
         return replace(self.restart(), restarts=self.restarts, rejected_after=0)
 
     def finish(self, *, has_fault: bool = False) -> "Checkpoint":
-        """Return the end of a walk that does not go on. A fault in pass 0 leaves a gap."""
+        """Return the checkpoint that ends the check here. A fault in pass 0 leaves a gap."""
         has_gap = has_fault and not self.lap
         reading = replace_struct(self.reading, end=ListingEnd.FAULT) if has_gap else self.reading
         return replace(self, cursor=None, ended=True, reading=reading)

@@ -1,4 +1,4 @@
-"""Recognise the responses that a walk requests again before it believes them, for `next_step`."""
+"""Recognise the responses that a check requests again before it accepts them, for `next_step`."""
 
 from dataclasses import replace
 
@@ -22,7 +22,9 @@ def is_suspicious_end(job: Job, before: Checkpoint, page: ArchivePage) -> bool:
     """
     if before.cursor is None or page.ads or page.next_cursor is not None:
         return False
-    return job.attempts + 1 < EMPTY_PAGE_TRIES or job.wait_reason is not WaitReason.EMPTY_PAGE
+    has_tries_left = job.attempts + 1 < EMPTY_PAGE_TRIES
+    was_empty_before = job.wait_reason is WaitReason.EMPTY_PAGE
+    return has_tries_left or not was_empty_before
 
 
 def lacks_cursor(before: Checkpoint, page: ArchivePage) -> bool:
@@ -36,7 +38,7 @@ def lacks_cursor(before: Checkpoint, page: ArchivePage) -> bool:
     return with_cursor.lap == before.lap and not with_cursor.ended
 
 
-def has_doubted_reply(job: Job) -> bool:
+def is_retrying(job: Job) -> bool:
     """Return whether the job is retrying this request after a suspicious response.
 
     After a failed attempt any `wait_reason` counts, since waiting for a limit overwrites it.

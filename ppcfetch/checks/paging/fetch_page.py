@@ -33,8 +33,8 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job
 from ppcfetch.queue.worker_ports import JobRun
 
-MIN_NAP_SECONDS = 0.001
-MAX_NAP_SECONDS = 0.25
+MIN_SLEEP_SECONDS = 0.001
+MAX_SLEEP_SECONDS = 0.25
 
 T = TypeVar("T")
 
@@ -159,7 +159,8 @@ def _call_with_metrics(request: Callable[[], T], clock: Clock) -> T:
 
 
 def _outcome_label(error: PpcFetchError) -> str:
-    match error.__cause__ if isinstance(error.__cause__, ArchiveChanged) else error:
+    cause = error.__cause__ if isinstance(error.__cause__, ArchiveChanged) else error
+    match cause:
         case ProxyFailed():
             return "proxy_failed"
         case ArchiveBlocked():
@@ -185,7 +186,7 @@ def _wait_for_permit(run: JobRun, *, access: ArchiveAccess) -> Generator[None, N
         if _elapsed(started_at, access) + permit > access.patience:
             message = f"{RATE_LIMITED_PREFIX} {permit.total_seconds():.0f} s"
             raise ArchiveThrottled(message, retry_after=permit, reason=WaitReason.RATE_LIMIT)
-        clock.sleep(min(max(permit.total_seconds(), MIN_NAP_SECONDS), MAX_NAP_SECONDS))
+        clock.sleep(min(max(permit.total_seconds(), MIN_SLEEP_SECONDS), MAX_SLEEP_SECONDS))
         yield None
     run.check()
     return permit

@@ -1,7 +1,7 @@
 """Decide what a job does with a response of the ad archive: store it, retry, restart or fail.
 
-`run_job` calls the pure function `decide_next_step` as it pages through ("walks") a domain's ads.
-The top is the listing's first page. A provider is a paid service that reads the archive for us.
+`run_job` calls the pure function `decide_next_step` as it pages through a domain's ads. The top is
+the listing's first page. A provider is a paid service that reads the archive for us.
 
 A response that would lose pages is accepted only when it comes a second time. A run may send just
 one request, so the first time is recorded in the job's row: in its checkpoint if the response had
@@ -17,7 +17,7 @@ from ppcfetch.checks.paging.billing import CheckHistory
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.checks.paging.doubts import (
     EMPTY_PAGE_ERROR,
-    has_doubted_reply,
+    is_retrying,
     is_suspicious_end,
     lacks_cursor,
 )
@@ -36,12 +36,12 @@ from ppcfetch.errors import (
 from ppcfetch.queue.job import Job
 
 Failure = Permanent | ArchiveUnavailable | ArchiveThrottled
-Reply = ArchivePage | Failure
+Response = ArchivePage | Failure
 
 
 @dataclass(frozen=True, slots=True)
 class WalkState:
-    """The state of a walk at the time of a request."""
+    """The state of a check's paging at the time of a request."""
 
     job: Job
     checkpoint: Checkpoint
@@ -57,11 +57,14 @@ class WalkState:
     times: RequestTimes = RequestTimes()  # noqa: RUF009 - it is frozen
 
     @property
-    def is_held_up(self) -> bool:
-        """Whether the walk has been interrupted. Billed pages are worth a shorter limit."""
-        since, now = self.checkpoint.read_at or self.times.sent_at, self.times.received_at
+    def was_interrupted(self) -> bool:
+        """Whether the check has paused for long. With billed pages, a shorter pause counts."""
+        if self.checkpoint.is_held_up:
+            return True
+        since = self.checkpoint.read_at or self.times.sent_at
+        now = self.times.received_at
         max_pause = MAX_READING_TIME if self.provider else REREAD_TOP_AFTER
-        return self.checkpoint.is_held_up or bool(since and now and now - since > max_pause)
+        return since is not None and now is not None and now - since > max_pause
 
     @property
     def has_foreign_cursor(self) -> bool:
@@ -70,7 +73,7 @@ class WalkState:
 
     @property
     def may_have_expired(self) -> bool:
-        """Whether the cursor is old, and the walk is still allowed to restart without it."""
+        """Whether the cursor is old, and the check is still allowed to restart without it."""
         return self.checkpoint.is_old and self.checkpoint.may_restart
 
     @property
@@ -111,64 +114,66 @@ class Fail:
 _Step = Store | AskAgain | StartFromTop | Fail
 
 
-def decide_next_step(at: WalkState, reply: Reply) -> _Step:
-    """Return the walk's next step, given its state `at` and the page or error that it received."""
-    if not isinstance(reply, ArchivePage):
-        return _after_failure(at, reply)
-    if at.probes_top:
+def decide_next_step(state: WalkState, response: Response) -> _Step:
+    """Return the check's next step, given the page or error that it has received."""
+    if not isinstance(response, ArchivePage):
+        return _after_failure(state, response)
+    if state.probes_top:
         message = "the archive answers, so the check tries once more to go on where it stopped"
         return AskAgain(NotYet(message, reason=WaitReason.TOP_ANSWERS))
     # Some sources accept each other's cursors, but only ads that continue the listing prove it.
-    if at.has_foreign_cursor and not (reply.ads and keeps_order(at.checkpoint, reply)):
-        return StartFromTop(at.checkpoint.from_the_top())
-    if is_empty(reply):
-        return _after_empty_page(at, reply)
+    if state.has_foreign_cursor and not (response.ads and keeps_order(state.checkpoint, response)):
+        return StartFromTop(state.checkpoint.from_the_top())
+    if is_empty(response):
+        return _after_empty_page(state, response)
     # A full page that should have a cursor, but has none, is requested once more.
-    if lacks_cursor(at.checkpoint, reply) and not at.checkpoint.is_repeat:
-        return _store_and_repeat(at, reply)
-    return _accept_page(at, reply)
+    if lacks_cursor(state.checkpoint, response) and not state.checkpoint.is_repeat:
+        return _store_and_repeat(state, response)
+    return _accept_page(state, response)
 
 
-def is_empty(reply: Reply) -> bool:
+def is_empty(response: Response) -> bool:
     """Return whether a response is a page with neither ads nor a cursor."""
-    return isinstance(reply, ArchivePage) and not reply.ads and reply.next_cursor is None
+    return isinstance(response, ArchivePage) and not response.ads and response.next_cursor is None
 
 
-def _accept_page(walk: WalkState, page: ArchivePage) -> Store:
+def _accept_page(state: WalkState, page: ArchivePage) -> Store:
     """Store a page and advance the checkpoint. A page that is out of order gets a warning."""
-    before = walk.history.decide_on_top(walk.checkpoint, page) if walk.history else walk.checkpoint
+    before = state.checkpoint
+    if state.history:
+        before = state.history.decide_on_top(before, page)
     if not keeps_order(before, page):
-        warning = f"page {walk.job.pages + 1} is not ordered by when its ads were last shown"
+        warning = f"page {state.job.pages + 1} is not ordered by when its ads were last shown"
         page = replace(page, warnings=(*page.warnings, warning))
-    before = replace(before, is_held_up=walk.is_held_up)
+    before = replace(before, is_held_up=state.was_interrupted)
     after = checkpoint_after(
-        before, page, walk_pages=walk.job.pages + 1, found=walk.found, times=walk.times
+        before, page, total_pages=state.job.pages + 1, found=state.found, times=state.times
     )
-    return Store(page, replace(after, provider=walk.provider) if after.cursor else after)
+    return Store(page, replace(after, provider=state.provider) if after.cursor else after)
 
 
-def _store_and_repeat(walk: WalkState, page: ArchivePage) -> Store:
+def _store_and_repeat(state: WalkState, page: ArchivePage) -> Store:
     """Store a page's ads, but request the page again. Its warnings are left to the repeat."""
     # The newest time on the first stored page decides how far back the next check must read.
-    newest = walk.checkpoint.newest if walk.checkpoint.lap_pages else newest_on(page)
-    issuer = walk.provider if walk.checkpoint.cursor else None
+    newest = state.checkpoint.newest if state.checkpoint.lap_pages else newest_on(page)
+    issuer = state.provider if state.checkpoint.cursor else None
     checkpoint = replace(
-        walk.checkpoint, is_repeat=True, newest=newest, is_old=False, provider=issuer
+        state.checkpoint, is_repeat=True, newest=newest, is_old=False, provider=issuer
     )
     return Store(replace(page, warnings=()), checkpoint)
 
 
-def _after_empty_page(walk: WalkState, page: ArchivePage) -> _Step:
+def _after_empty_page(state: WalkState, page: ArchivePage) -> _Step:
     """Handle an empty page, which may mean the listing's end, a glitch or an expired cursor."""
-    job, before = walk.job, walk.checkpoint
-    # Retry once first. `has_doubted_reply` means that this request already was the retry.
-    if before.cursor is not None and not has_doubted_reply(job):
+    job, before = state.job, state.checkpoint
+    # Retry once first.
+    if before.cursor is not None and not is_retrying(job):
         return AskAgain(ArchiveUnavailable(EMPTY_PAGE_ERROR, reason=WaitReason.EMPTY_PAGE))
-    if before.cursor is None and _should_retry_empty_top(walk):
+    if before.cursor is None and _should_retry_empty_top(state):
         message = "the archive lists none of the known ads"
         return AskAgain(ArchiveUnavailable(message, reason=WaitReason.EMPTY_TOP))
     # An old cursor has probably expired: restart if that is still allowed, and otherwise fail.
-    if walk.may_have_expired:
+    if state.may_have_expired:
         return StartFromTop(before.restart())
     if before.is_old and before.cursor is not None:
         return Fail(ArchiveRejected(EMPTY_PAGE_ERROR))
@@ -176,35 +181,35 @@ def _after_empty_page(walk: WalkState, page: ArchivePage) -> _Step:
     if is_suspicious_end(job, before, page):
         return AskAgain(ArchiveUnavailable(EMPTY_PAGE_ERROR, reason=WaitReason.EMPTY_PAGE))
     # An advertiser without ads may not exist. `identifies` makes the next request find out.
-    if walk.is_advertiser and not job.pages:
+    if state.is_advertiser and not job.pages:
         return Store(page, replace(before, identifies=True))
-    return _accept_page(walk, page)
+    return _accept_page(state, page)
 
 
-def _should_retry_empty_top(walk: WalkState) -> bool:
+def _should_retry_empty_top(state: WalkState) -> bool:
     """Return whether an empty first page contradicts the known ads for the first time."""
-    if walk.provider or walk.checkpoint.identifies:
+    if state.provider or state.checkpoint.identifies:
         return False  # A provider's client has already retried the first page.
-    if walk.checkpoint.restarted:  # Any other wait reason refers to the discarded cursor.
-        return walk.job.wait_reason is not WaitReason.EMPTY_TOP
-    return (walk.had_ads or walk.job.pages > 0) and not has_doubted_reply(walk.job)
+    if state.checkpoint.restarted:  # Any other wait reason refers to the discarded cursor.
+        return state.job.wait_reason is not WaitReason.EMPTY_TOP
+    return (state.had_ads or state.job.pages > 0) and not is_retrying(state.job)
 
 
-def _after_failure(walk: WalkState, error: Failure) -> _Step:
+def _after_failure(state: WalkState, error: Failure) -> _Step:
     # While the circuit breaker is open, a failure arrives as the cause of ArchiveThrottled.
     cause = error.__cause__ if isinstance(error, ArchiveThrottled) else error
-    if walk.has_foreign_cursor and isinstance(cause, Permanent | ArchiveUnavailable):
-        return StartFromTop(walk.checkpoint.from_the_top())
-    if isinstance(error, ArchiveRejected) and walk.checkpoint.may_restart:
-        return StartFromTop(walk.checkpoint.restart())
-    may_blame_cursor = walk.may_have_expired and not walk.probes_top
+    if state.has_foreign_cursor and isinstance(cause, Permanent | ArchiveUnavailable):
+        return StartFromTop(state.checkpoint.from_the_top())
+    if isinstance(error, ArchiveRejected) and state.checkpoint.may_restart:
+        return StartFromTop(state.checkpoint.restart())
+    may_blame_cursor = state.may_have_expired and not state.probes_top
     if may_blame_cursor and isinstance(cause, ArchiveUnavailable | ArchiveChanged):
-        return _after_old_cursor_failed(walk, error)
+        return _after_old_cursor_failed(state, error)
     return Fail(error) if isinstance(error, Permanent) else AskAgain(error)
 
 
-def _after_old_cursor_failed(walk: WalkState, error: Failure) -> _Step:
-    """Distinguish an expired cursor from an outage, which must not discard the walk's progress.
+def _after_old_cursor_failed(state: WalkState, error: Failure) -> _Step:
+    """Distinguish an expired cursor from an outage, which must not discard the check's progress.
 
     1. The cursor fails, and is tried again.
     2. The cursor fails again: CURSOR_FAILS, so the next request probes the top of the list.
@@ -213,13 +218,13 @@ def _after_old_cursor_failed(walk: WalkState, error: Failure) -> _Step:
 
     Unreadable responses are billed, so the cursor is given up at the second, without a probe.
     """
-    if isinstance(error, Permanent) and not has_doubted_reply(walk.job):
+    if isinstance(error, Permanent) and not is_retrying(state.job):
         # The same message twice in a row fails a job. Vary it, so that the top gets a retry too.
         message = f"{error}, at the page where the check had stopped"
         return AskAgain(ArchiveUnavailable(message, reason=WaitReason.UNREADABLE))
-    if isinstance(error, Permanent) or walk.job.wait_reason is WaitReason.TOP_ANSWERS:
-        return StartFromTop(walk.checkpoint.restart())
-    is_first_failure = not walk.job.error  # An open breaker counts no attempts.
+    if isinstance(error, Permanent) or state.job.wait_reason is WaitReason.TOP_ANSWERS:
+        return StartFromTop(state.checkpoint.restart())
+    is_first_failure = not state.job.error  # An open breaker counts no attempts.
     if is_first_failure:
         return AskAgain(error)
     error_type = ArchiveThrottled if isinstance(error, ArchiveThrottled) else ArchiveUnavailable

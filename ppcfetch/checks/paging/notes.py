@@ -1,8 +1,8 @@
-"""Note how the passes of a walk are going, for `lifecycle.reading` to decide what its check knows.
+"""Record how a check's passes are going, for `lifecycle.reading` to decide what the check knows.
 
-A walk is the job that pages through a domain's ads; `passes` explains its passes, and calls this
-module for each page. Pass 0 shows how far back the check has read. A later pass that catches up
-with the top of the listing moves the time of the result forward.
+`passes` explains the passes, and calls this module for each page. Pass 0 shows how far back the
+check has read. A later pass that catches up with the top of the listing moves the time of the
+result forward.
 """
 
 from dataclasses import dataclass, replace
@@ -44,13 +44,15 @@ def _reading_of_pass(
         top_at, delayed_at = earlier.top_at, earlier.delayed_at
         is_late = top_at and times.received_at and times.received_at - top_at > MAX_READING_TIME
         if is_late and delayed_at is None:
-            delayed_at = top_at if before.dirty else before.oldest or top_at
+            position = None if before.dirty else before.oldest  # An unsorted listing has none.
+            delayed_at = position or top_at
 
     end = _end_of_pass(before, after, page, is_delayed=delayed_at is not None)
     if before.lap_pages and earlier.end is ListingEnd.FAULT:
         end = ListingEnd.FAULT
-    is_sound = end is not ListingEnd.FAULT and not after.dirty
-    return Reading(top_at, after.oldest if is_sound else earlier.back_to, delayed_at, end)
+    is_intact = end is not ListingEnd.FAULT and not after.dirty
+    back_to = after.oldest if is_intact else earlier.back_to
+    return Reading(top_at, back_to, delayed_at, end)
 
 
 def _end_of_pass(
@@ -60,10 +62,10 @@ def _end_of_pass(
     if page.is_mostly_unusable:
         return ListingEnd.FAULT
     has_rows = bool(page.ads or page.dropped_rows)
-    # Only the first pass of a check may find an empty listing.
-    if not has_rows and (before.cursor or before.lap or page.next_cursor):
-        if before.lap or page.next_cursor:
-            return ListingEnd.FAULT
+    # Only pass 0 may find an empty page, and only at the end of the listing.
+    if not has_rows and (before.lap or page.next_cursor):
+        return ListingEnd.FAULT
+    if not has_rows and before.cursor:
         # During a delay, all remaining ads may well have moved to the top.
         return ListingEnd.UNSURE if is_delayed else ListingEnd.EMPTY
     if after.until and after.oldest and after.oldest < after.until:
@@ -78,7 +80,7 @@ def _end_of_pass(
 
 
 def _with_reading(before: Checkpoint, after: Checkpoint, current: Reading) -> Checkpoint:
-    """Store the reading of the `current` pass. A later pass that catches up redates the walk."""
+    """Store the reading of the `current` pass. A later pass that catches up redates the check."""
     if not after.lap:
         return replace(after, reading=current)
     reading = before.reading

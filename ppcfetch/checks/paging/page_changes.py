@@ -1,8 +1,7 @@
 """Compute how one page from the ad archive changes a domain's stored ads and their counters.
 
-`postgres.page_write` calls `compute_changes` and writes the result. A fetch is one update of the
-domain's ads, and may have many pages. One large SQL statement would use less CPU than this module,
-but could not be tested without a database.
+`postgres.page_write` calls `compute_changes` and writes the result. One large SQL statement would
+use less CPU than this module, but could not be tested without a database.
 """
 
 from collections import defaultdict
@@ -25,7 +24,7 @@ _Value = TypeVar("_Value", int, datetime)
 
 @dataclass(frozen=True, slots=True)
 class AdRow:
-    """A row of `ads`, with the fetches that first saw, last saw and last changed the ad.
+    """A row of `ads`, with the checks that first saw, last saw and last changed the ad.
 
     `ad.advertiser_name` may be None, because names are stored with the advertisers.
     """
@@ -79,11 +78,11 @@ class PageChanges:
 
     ads: list[AdRow] = field(default_factory=list)
     found: int = 0
-    """Ads that this fetch has not seen before."""
+    """Ads that this check has not seen before."""
     new: int = 0
     """Ads that were not stored before."""
     changed: int = 0
-    """Stored ads whose `_compared_fields` have changed, each counted once per fetch."""
+    """Stored ads whose `_compared_fields` have changed, each counted once per check."""
     formats: dict[AdFormat, int] = field(default_factory=lambda: defaultdict(int))
     days: dict[tuple[str, AdFormat, date | None], DayChange] = field(
         default_factory=lambda: defaultdict(DayChange)
@@ -97,12 +96,16 @@ class PageChanges:
 
     def add(self, before: AdRow | None, after: AdRow) -> None:
         """Add an ad, given its stored row (None if the ad is new) and its updated row."""
-        ad, fetch_id = after.ad, after.last_fetch_id
+        ad = after.ad
         self.ads.append(after)
-        self.found += before is None or before.last_fetch_id != fetch_id
-        self.new += before is None
-        if before is not None:
-            self.changed += after.changed_fetch_id != before.changed_fetch_id
+        if before is None:
+            self.found += 1
+            self.new += 1
+        else:
+            if before.last_fetch_id != after.last_fetch_id:
+                self.found += 1
+            if before.changed_fetch_id != after.changed_fetch_id:
+                self.changed += 1
             self._adjust_counters(before.ad, -1)
         self._adjust_counters(ad, 1)
         advertiser = self.advertisers.setdefault(ad.advertiser_id, AdvertiserChange())
@@ -116,12 +119,12 @@ class PageChanges:
             self.days[advertiser, ad.format, last].ended += delta
 
 
-def compute_changes(ads: Iterable[Ad], known: StoredPageData, fetch_id: int) -> PageChanges:
+def compute_changes(ads: Iterable[Ad], known: StoredPageData, check_id: int) -> PageChanges:
     """Compare a page's ads with the stored data, and return the rows and counter changes."""
     changes = PageChanges()
     for ad in deduplicate_ads(ads):
         before = known.ads.get((ad.advertiser_id, ad.creative_id))
-        changes.add(before, _updated_row(before, ad, fetch_id))
+        changes.add(before, _updated_row(before, ad, check_id))
     changes.new_advertisers = len(changes.advertisers.keys() - set(known.in_domain))
     changes.names = {
         advertiser: change.name
@@ -146,6 +149,7 @@ def merge_ad(earlier: Ad, later: Ad) -> Ad:
     The date range only widens. Otherwise the later record wins, except where it omits something, as
     providers do with fractions of a second and with the sizes of some pictures.
     """
+    keeps_preview = _has_less_detail(later.preview, earlier.preview)
     return replace(
         later,
         advertiser_name=later.advertiser_name or earlier.advertiser_name,
@@ -153,9 +157,7 @@ def merge_ad(earlier: Ad, later: Ad) -> Ad:
         first_shown=_pick(_earlier_second, earlier.first_shown, later.first_shown),
         last_shown=_pick(max, earlier.last_shown, later.last_shown),
         days_shown=_pick(max, earlier.days_shown, later.days_shown),
-        preview=earlier.preview
-        if _has_less_detail(later.preview, earlier.preview)
-        else later.preview,
+        preview=earlier.preview if keeps_preview else later.preview,
     )
 
 
@@ -169,21 +171,21 @@ def _has_less_detail(preview: Preview, stored: Preview) -> bool:
     return preview.kind is PreviewKind.NONE or preview == Preview(stored.kind, stored.url)
 
 
-def _updated_row(before: AdRow | None, ad: Ad, fetch_id: int) -> AdRow:
-    """Return the row of an ad once a fetch has seen it."""
+def _updated_row(before: AdRow | None, ad: Ad, check_id: int) -> AdRow:
+    """Return the row of an ad once a check has seen it."""
     if before is None:
-        return AdRow(ad, first_fetch_id=fetch_id, last_fetch_id=fetch_id)
+        return AdRow(ad, first_fetch_id=check_id, last_fetch_id=check_id)
     new = merge_ad(before.ad, ad)
     old = before.ad
     if old.preview == Preview(new.preview.kind, new.preview.url):  # Learning its size is no change.
         old = replace(old, preview=new.preview)
-    # An ad that is new in this fetch does not count as changed as well.
-    changed = before.first_fetch_id != fetch_id and _compared_fields(new) != _compared_fields(old)
+    # An ad that is new in this check does not count as changed as well.
+    changed = before.first_fetch_id != check_id and _compared_fields(new) != _compared_fields(old)
     return AdRow(
         new,
         first_fetch_id=before.first_fetch_id,
-        last_fetch_id=fetch_id,
-        changed_fetch_id=fetch_id if changed else before.changed_fetch_id,
+        last_fetch_id=check_id,
+        changed_fetch_id=check_id if changed else before.changed_fetch_id,
     )
 
 

@@ -1,4 +1,4 @@
-"""The main loop of a check's job: page through ("walk") a domain's ads in Google's ad archive.
+"""The main loop of a check's job: page through a domain's ads in Google's ad archive.
 
 Workers call `run_job`. It requests a page, lets `decide_next_step` evaluate the response, and
 stores the page with a checkpoint before requesting the next. Prefetching would hide the write time,
@@ -26,7 +26,7 @@ from ppcfetch.checks.paging.fetch_page import (
 from ppcfetch.checks.paging.next_step import (
     AskAgain,
     Fail,
-    Reply,
+    Response,
     StartFromTop,
     Store,
     WalkState,
@@ -51,7 +51,7 @@ from ppcfetch.queue.worker_ports import JobRun, retry_while_leased
 MAX_BARREN_PAGES = 2
 """How many consecutive pages may bring no new ad, beyond those explained by rereading."""
 _NO_PAGE = ArchivePage((), None, None)
-"""Stored in place of a response, to end a walk."""
+"""Stored in place of a response, to end a check."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,7 +64,7 @@ class Progress:
     """Ads of this page that were not stored before."""
     changed: int
     found: int
-    """Ads that the fetch has found so far, each counted once."""
+    """Ads that the check has found so far, each counted once."""
     barren: int
     """The number of consecutive pages on which this check has found no further ad."""
 
@@ -88,7 +88,7 @@ class Pages(Protocol):
         ...
 
 
-def run_job(  # noqa: PLR0913 - all but one are named
+def run_job(  # noqa: PLR0913 - all but one are keyword-only
     run: JobRun,
     *,
     archive: Archive,
@@ -117,28 +117,27 @@ def run_job(  # noqa: PLR0913 - all but one are named
     """
     access = ArchiveAccess(archive, rate_limiter, clock, patience, gate, meter)
     task, before = _parse_job(run.lease.job)
-    # Unless billed, a first check without consent stops at `ask_above`, others at their own limit.
-    max_pages = None if meter else ask_above if task.is_unconfirmed else task.max_pages
-    max_pages = 1 if task.is_newest_page else max_pages
+    max_pages = _page_limit(task, ask_above, is_billed=meter is not None)
     _enforce_page_limit(run.lease.job, before, max_pages)  # The last run may have been killed.
     provider_name = provider.name if provider else None
-    read_history = provider.read_history if provider else read_history
-    latest_history = partial(retry_while_leased, run, clock, partial(read_history, task))
+    history_of = provider.read_history if provider else read_history
+
+    def latest_history() -> CheckHistory:
+        return retry_while_leased(run, clock, partial(history_of, task))
+
     history = latest_history()
     query = Query(task.domain, expects_ads=before.until is not None)
 
-    # `before` is the checkpoint before each request. After a long wait, its cursor may be expired.
-    before = replace(before, is_old=True) if provider and history.has_waited else before
-    # `billing` says when the top may be skipped. After a change to a free source, it saves nothing.
-    before = before if provider else replace(before, leaves_top=False)
+    # `before` is the checkpoint before each request.
+    before = _adapt_checkpoint(before, provider, history)
     while True:
         job, sent_at = run.lease.job, history.now
         state = WalkState(
             job,
             before,
-            provider_name,
-            history if provider else None,
-            bool(task.domain.advertiser_id),
+            provider=provider_name,
+            history=history if provider else None,
+            is_advertiser=bool(task.domain.advertiser_id),
         )
         is_first_request = not (history.was_checked or history.had_ads or job.pages)
         request = replace(query, repeats_if_empty=is_first_request)
@@ -170,12 +169,31 @@ def run_job(  # noqa: PLR0913 - all but one are named
                 yield progress
 
 
+def _page_limit(task: WalkTask, first_check_limit: int | None, *, is_billed: bool) -> int | None:
+    """Return after how many pages a check stops for consent; None for no limit."""
+    if task.is_newest_page:
+        return 1
+    if is_billed:  # The meter enforces the ceiling instead.
+        return None
+    return first_check_limit if task.is_unconfirmed else task.max_pages
+
+
+def _adapt_checkpoint(
+    stored: Checkpoint, provider: Provider | None, history: CheckHistory
+) -> Checkpoint:
+    if provider is None:  # After a change to a free source, skipping the top saves nothing.
+        return replace(stored, leaves_top=False)
+    if history.has_waited:  # The cursor may have expired.
+        return replace(stored, is_old=True)
+    return stored
+
+
 def _send_request(
     run: JobRun, query: Query, state: WalkState, access: ArchiveAccess
-) -> Generator[None, None, Reply | None]:
-    """Send the walk's next request with a permit; return the page, or how the request failed.
+) -> Generator[None, None, Response | None]:
+    """Send the check's next request with a permit; return the page, or how the request failed.
 
-    Return None if a held-up walk cannot afford to read the top again, which it can do without.
+    Return None if an interrupted check cannot afford to reread the top, which is optional.
     """
     if state.history:
         query = state.history.query_for(query, state.job, state.checkpoint)
@@ -217,9 +235,9 @@ def _store_page(
 
 
 def _is_endless(before: Checkpoint, after: Checkpoint, progress: Progress) -> bool:
-    """Return whether the walk would never end. Raises: ArchiveChanged if it has found no ad.
+    """Return whether the paging would never end. Raises: ArchiveChanged if it has found no ad.
 
-    A walk may reread its first pages in a later pass, so pages without a new ad are normal. But if
+    A check may reread its first pages in a later pass, so pages without a new ad are normal. But if
     the last new ad came on page 10, a pass that is still going after 12 pages (`lap_pages`) is
     endless. The counts come from the database, because a run may end after any page.
     """
@@ -233,7 +251,8 @@ def _is_endless(before: Checkpoint, after: Checkpoint, progress: Progress) -> bo
 
 def _enforce_page_limit(job: Job, checkpoint: Checkpoint, max_pages: int | None) -> None:
     """Raise NeedsConsent if the job has read `max_pages` and its first pass is unfinished."""
-    has_more = checkpoint.cursor is not None and not checkpoint.lap and not checkpoint.is_repeat
+    is_first_pass = checkpoint.lap == 0
+    has_more = is_first_pass and checkpoint.cursor is not None and not checkpoint.is_repeat
     if has_more and max_pages is not None and job.pages >= max_pages:
         message = "there are many more ads: the rest is read when somebody asks for it"
         raise NeedsConsent(message)

@@ -1,4 +1,4 @@
-"""Read what earlier checks (updates of a domain's ads) have found, for `run_job`."""
+"""Read what earlier checks of a domain have found, for `run_job`."""
 
 from sqlalchemy import Engine, text
 
@@ -21,7 +21,7 @@ WHERE fetches.id = :fetch
 
 
 def read_history(engine: Engine, task: WalkTask) -> CheckHistory:
-    """Return the history of a domain before this fetch. Raises: DatabaseUnavailable."""
+    """Return the history of a domain before this check. Raises: DatabaseUnavailable."""
     with translate_db_errors(), engine.connect() as connection:
         row = connection.execute(_SELECT_HISTORY, {"fetch": task.fetch_id}).one_or_none()
     return CheckHistory(*row) if row else CheckHistory()

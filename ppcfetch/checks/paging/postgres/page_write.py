@@ -1,9 +1,9 @@
 """Store one page from the ad archive atomically: its ads, the counters and the job's checkpoint.
 
-`run_job` calls this for each page of a check (a fetch: one update of a domain's ads). The write is
-rejected if the worker has lost the job's lease.
+`run_job` calls this for each page of a check. The write is rejected if the worker has lost the
+job's lease.
 
-The lock order is: jobs by ID, the domain, advertisers by ID, the fetch. The domain's lock protects
+The lock order is: jobs by ID, the domain, advertisers by ID, the check. The domain's lock protects
 its ads and counters between our read and our write. Advertisers are shared between domains, so they
 are written only if new or renamed.
 
@@ -45,17 +45,19 @@ from ppcfetch.verdicts.store import MARKED_OTHER
 
 _PLAN_AT_EACH_RUN = b"SET LOCAL plan_cache_mode = force_custom_plan"
 
-# Locks the domain, and returns the thresholds for `_pending_ads`. No ad first shown before
-# `new_from` can be new. It is counted back from the earlier of the last complete check
-# (`checked_at`) and the last full check (`walked_at`), plus a day for rounding. Ads shown since
-# `running_from` are running. `others` are the advertisers marked as neither owner nor partner.
+# Locks the domain, and returns the thresholds for `_pending_ads`.
 _LOCK_DOMAIN = f"""
-SELECT least(checked_at, walked_at, now(), (SELECT asked_at FROM fetches WHERE id = %(fetch)s))
+SELECT
+    -- No ad first shown before this time can be new. It is counted back from the earlier of the
+    -- last complete check (checked_at) and the last full one (walked_at), plus a day for rounding.
+    least(checked_at, walked_at, now(), (SELECT asked_at FROM fetches WHERE id = %(fetch)s))
         - CASE WHEN checked_at IS NULL THEN {RECENT_PERIOD.days + 1}
             ELSE {MAX_LISTING_DELAY.days + 1} END
             * interval '1 day' AS new_from,
+    -- Ads shown since this time are running.
     {start_of_sql(f"{archive_day_sql('least(checked_at, now())')} - {ARCHIVE_LAG.days}")}
         AS running_from,
+    -- The advertisers that are marked as neither owner nor partner.
     ARRAY(SELECT advertiser_id FROM ({MARKED_OTHER}) marked WHERE domain = %(domain)s) AS others
 FROM domains WHERE domain = %(domain)s FOR NO KEY UPDATE
 """.encode()  # noqa: S608 -- our own text
@@ -175,7 +177,7 @@ UPDATE domains SET
     image_ads = image_ads + %(image_ads)s,
     video_ads = video_ads + %(video_ads)s,
     advertisers = advertisers + %(new_advertisers)s,
-    -- The check's total, which `_UPDATE_FETCH_COUNTS` has just stored.
+    -- The check's total, which `_UPDATE_CHECK_COUNTS` has just stored.
     total_lower = coalesce((SELECT total_lower FROM fetches WHERE id = %(fetch)s), total_lower),
     total_upper = coalesce((SELECT total_upper FROM fetches WHERE id = %(fetch)s), total_upper)
 WHERE domain = %(domain)s
@@ -189,7 +191,7 @@ VALUES (%(job)s, %(pages)s + 1, %(fence)s, %(holder)s, %(cursor_in)s, %(cursor)s
 
 # Adds the page to the check's counters. `barren` counts consecutive pages without a further ad.
 # `start_mark`, set by the first page, is the time back to which the next check must read.
-_UPDATE_FETCH_COUNTS = b"""
+_UPDATE_CHECK_COUNTS = b"""
 UPDATE fetches SET
     pages = pages + 1,
     found = found + %(found)s,
@@ -206,7 +208,7 @@ UPDATE fetches SET
     END,
     in_order = in_order AND %(in_order)s,
     kind = CASE WHEN %(to_end)s THEN 'full' ELSE kind END,
-    -- An empty or smaller later reply must not hide that the listing has broken off.
+    -- An empty or smaller later total must not hide that the listing has broken off.
     total_lower = greatest(%(lower)s, total_lower),
     total_upper = greatest(%(upper)s, total_upper)
 WHERE id = %(fetch)s
@@ -223,11 +225,11 @@ class PostgresPages:
     def __init__(
         self,
         engine: Engine,
-        after_walk: Callable[[Connection, str], object] = lambda _connection, _domain: None,
+        after_last_page: Callable[[Connection, str], object] = lambda _connection, _domain: None,
     ) -> None:
-        """`after_walk` is called with the domain, in the transaction that stores the last page."""
+        """`after_last_page` is called with the domain, in the transaction of that page."""
         self._engine = engine
-        self._after_walk = after_walk
+        self._after_last_page = after_last_page
 
     def write_page(self, lease: Lease, page: ArchivePage, checkpoint: Checkpoint) -> Progress:
         """Store a page and its checkpoint, in one transaction of three round trips."""
@@ -242,14 +244,14 @@ class PostgresPages:
                 changes = compute_changes(page.ads, known, task.fetch_id)
                 if page.advertiser:
                     store_profile(connection, page.advertiser)
-                if resumed := list(_possibly_resumed(changes, known)):
-                    _send_rows(raw, _INSERT_RESUMED_ADS, parameters, resumed)
-                counts = _write_changes(
-                    raw, changes, parameters, list(_pending_ads(changes, known, thresholds))
-                )
+                resumed_ads = list(_possibly_resumed(changes, known))
+                if resumed_ads:
+                    _send_rows(raw, _INSERT_RESUMED_ADS, parameters, resumed_ads)
+                pending_ads = list(_pending_ads(changes, known, thresholds))
+                counts = _write_changes(raw, changes, parameters, pending_ads)
                 if checkpoint.ended:
                     close_fetches(connection, [lease.job.id], saw_all=checkpoint.saw_all)
-                    self._after_walk(connection, task.domain.name)
+                    self._after_last_page(connection, task.domain.name)
             return _progress(lease, checkpoint, counts)
 
 
@@ -284,7 +286,8 @@ def _lock_and_read(
     Return None if the job's row no longer matches the lease.
     """
     ad_keys = [{"advertiser_id": ad.advertiser_id, "creative_id": ad.creative_id} for ad in page]
-    advertiser_keys = [{"advertiser_id": id_} for id_ in {ad.advertiser_id for ad in page}]
+    advertiser_ids = {ad.advertiser_id for ad in page}
+    advertiser_keys = [{"advertiser_id": advertiser_id} for advertiser_id in advertiser_ids]
     with raw.pipeline():
         raw.execute(_PLAN_AT_EACH_RUN)
         job_update = run_prepared(raw, SAVE_STEP, parameters)
@@ -355,15 +358,15 @@ def _write_changes(
         "video_ads": changes.formats[AdFormat.VIDEO],
         "new_advertisers": changes.new_advertisers,
     }
-    names = [{"advertiser_id": id_, "name": name} for id_, name in changes.names.items()]
+    names = [{"advertiser_id": key, "name": name} for key, name in changes.names.items()]
     advertisers = [
         {
-            "advertiser_id": id_,
+            "advertiser_id": advertiser_id,
             "ads": change.ads,
             "first_shown": change.first_shown,
             "last_shown": change.last_shown,
         }
-        for id_, change in changes.advertisers.items()
+        for advertiser_id, change in changes.advertisers.items()
     ]
     days = (
         {
@@ -387,10 +390,10 @@ def _write_changes(
         _send_rows(raw, _UPDATE_ADVERTISER_COUNTS, parameters, advertisers)
         _send_rows(raw, _UPDATE_DAY_COUNTS, parameters, days)
         run_prepared(raw, _LOG_PAGE, counts)
-        fetch_update = run_prepared(raw, _UPDATE_FETCH_COUNTS, counts)
+        check_update = run_prepared(raw, _UPDATE_CHECK_COUNTS, counts)
         run_prepared(raw, _UPDATE_DOMAIN_COUNTS, counts)
-    fetch = fetch_update.fetchall()[0]
-    return changes.new, changes.changed, fetch.found, fetch.barren
+    check = check_update.fetchall()[0]
+    return changes.new, changes.changed, check.found, check.barren
 
 
 def _send_rows(

@@ -8,7 +8,7 @@ import pytest
 
 from ppcfetch.checks.lifecycle.fetch import FetchState
 from ppcfetch.checks.paging.checkpoint import Checkpoint
-from ppcfetch.checks.paging.passes import MAX_LAPS, checkpoint_after
+from ppcfetch.checks.paging.passes import MAX_EXTRA_PASSES, checkpoint_after
 from tests.support.builders import NOON, a_page, an_ad
 from tests.support.stage import Stage
 
@@ -86,7 +86,7 @@ def end_of_walk(ads, lap_lengths):
         until = top - timedelta(days=1) if lap else None
         before = Checkpoint(lap=lap, lap_pages=length - 1, newest=top, until=until, whole=True)
         pages = sum(lap_lengths[: lap + 1])
-        after = checkpoint_after(before, a_page(an_ad()), walk_pages=pages, found=ads)
+        after = checkpoint_after(before, a_page(an_ad()), total_pages=pages, found=ads)
         if after.ended:
             break
     return after
@@ -96,7 +96,7 @@ def end_of_walk(ads, lap_lengths):
 def test_every_steady_walk_that_catches_up_within_the_laps_sees_all_ads(ads):
     """Each lap is a fixed share of the lap before: 42 % if 1.5 % of two million move an hour."""
     for percent in range(1, 81):
-        lengths = [ceil(ads / 100 * (percent / 100) ** lap) for lap in range(MAX_LAPS + 1)]
+        lengths = [ceil(ads / 100 * (percent / 100) ** lap) for lap in range(MAX_EXTRA_PASSES + 1)]
 
         assert end_of_walk(ads, lengths).saw_all is (lengths[-1] == 1), percent
 

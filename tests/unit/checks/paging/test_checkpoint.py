@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from ppcfetch.archive.ad import ArchivePage
 from ppcfetch.archive.order import MIN_ROWS
 from ppcfetch.checks.paging.checkpoint import Checkpoint
-from ppcfetch.checks.paging.passes import MAX_LAPS, checkpoint_after, keeps_order
+from ppcfetch.checks.paging.passes import MAX_EXTRA_PASSES, checkpoint_after, keeps_order
 from tests.support.builders import NOON, a_page, an_ad
 
 HOUR = timedelta(hours=1)
@@ -206,7 +206,7 @@ def test_an_archive_that_never_rests_is_left_to_the_next_fetch() -> None:
         age -= 1
         checkpoint = after(page([age]), page([2000]), start=checkpoint)
 
-    assert checkpoint.lap == MAX_LAPS
+    assert checkpoint.lap == MAX_EXTRA_PASSES
     assert not checkpoint.saw_all
 
 
