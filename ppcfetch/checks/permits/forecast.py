@@ -3,13 +3,10 @@
 Every request to Google's ad archive needs a permit. We replay the permit queue, assuming that no
 new jobs arrive. Look-ups, which users wait for, go before background work. Users take turns, and so
 do each user's requesters, such as their lists and their schedule.
-
-A `claim` is a job's application for its next permit (a `PermitRequest`). A `fetch` is the row of a
-check, the download of one domain's ads, whose job has the kind "walk".
 """
 
-from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Callable, Collection, Mapping, Sequence
 from copy import deepcopy
 from dataclasses import dataclass, replace
 from datetime import timedelta
@@ -27,7 +24,7 @@ from ppcfetch.checks.permits.rule import (
     PermitRequest,
     PermitTurns,
     Urgency,
-    person_of,
+    user_of,
 )
 from ppcfetch.pool import Pool
 
@@ -47,15 +44,16 @@ SELECT id FROM jobs
 WHERE state IN ('queued', 'running') AND admitted AND kind = 'walk' ORDER BY pool DESC, id LIMIT 32
 """)
 
-# `lower` and `upper` bound the domain's number of ads. `rereads` means that the check is only
-# rereading its first pages. `last_refresh` is the pages of the last complete check, unless full.
-_READ_SIZES = text("""
-SELECT job_id, fetches.kind = 'full' AS is_full, fetches.pages, jobs.checkpoint ? 'lap' AS rereads,
+# One row per check, with the facts for `_estimate_requests`.
+_SELECT_CHECK_SIZES = text("""
+SELECT job_id, fetches.kind = 'full' AS is_full, fetches.pages,
+    jobs.checkpoint ? 'lap' AS rereads,  -- the check is only rereading its first pages
+    -- The bounds of the number of ads.
     coalesce(fetches.total_lower, domains.total_lower) AS lower,
     coalesce(fetches.total_upper, domains.total_upper) AS upper,
-    (
+    (  -- The pages of the last complete check, if it was short.
         SELECT pages FROM fetches earlier WHERE id = complete_fetch_id AND kind = 'refresh'
-    ) AS last_refresh
+    ) AS last_short_pages
 FROM fetches JOIN domains USING (domain) JOIN jobs ON jobs.id = job_id
 WHERE job_id = ANY(CAST(:ids AS bigint[]))
 """)
@@ -120,7 +118,7 @@ class _Work:
     `left` counts the requests to go, and `pages` those done. Unless `is_known`, `left` is a guess.
     """
 
-    claims: Sequence[PermitRequest]
+    requests: Sequence[PermitRequest]
     left: int
     pages: int = 0
     jobs: int = 1
@@ -132,16 +130,14 @@ def read_forecast(connection: Connection, job_id: int) -> Forecast | None:
     limits = read_pace_limits(connection)
     if limits is None or not (rate := limits.rates.get(Lane.SEARCHES)):
         return None
-    queue = read_permit_queue(
-        connection, limits, [job_id, *connection.scalars(_SELECT_ADMITTED_JOBS)]
-    )
-    if not any(claim.job == job_id for claim in queue.claims):
+    admitted_ids = connection.scalars(_SELECT_ADMITTED_JOBS)
+    queue = read_permit_queue(connection, limits, [job_id, *admitted_ids])
+    if not any(request.job == job_id for request in queue.requests):
         return None
     job = queue.jobs[job_id]
     # At a paid provider or a high rate, only a job already in the permit queue waits for the limit.
-    if (
-        limits.is_billed or rate * len(limits.egresses) > MAX_FORECAST_RATE
-    ) and not job.needs_permit:
+    is_fast = rate * len(limits.egresses) > MAX_FORECAST_RATE
+    if (limits.is_billed or is_fast) and not job.needs_permit:
         return None
     pace = read_pace(connection, pool=Pool(job.pool))
     if pace.outage:
@@ -152,22 +148,21 @@ def read_forecast(connection: Connection, job_id: int) -> Forecast | None:
     queued_since = min(row.due_at.timestamp() for row in queue.jobs.values())
     elapsed = max(queue.now - max(queue.turns.last, queued_since), 0)
     # Background work resumes only after the bucket has refilled its reserve for look-ups.
-    is_drained = queue.turns.used_reserve or any(map(_is_urgent, queue.claims))
+    is_drained = queue.turns.used_reserve or any(map(_is_urgent, queue.requests))
     refill = round(limits.reserve * len(limits.egresses)) if is_drained else 0
 
-    def simulate(requests: int) -> tuple[int, timedelta]:
-        """Return the permits granted, and the time taken, until the job has sent `requests`."""
-        target = replace(work[job_id], left=requests)
-        permits, needs_refill = _Simulation(
-            {**work, job_id: target}, queue, limits, interval
-        ).until(job_id)
+    def simulate(request_count: int) -> tuple[int, timedelta]:
+        """Return the permits granted, and the time taken, until the job has sent this many."""
+        target = replace(work[job_id], left=request_count)
+        simulation = _Simulation({**work, job_id: target}, queue, limits, interval)
+        permits, needs_refill = simulation.run_until_done(job_id)
         extra = refill if needs_refill else 0
         waited = timedelta(seconds=min(elapsed, interval * (1 + extra)))
         return permits, max(pace.time_for(permits + extra) - waited, pace.wait)
 
-    permits, next_wait = simulate(1)
-    requests, end_wait = simulate(work[job_id].left)
-    return Forecast(permits - 1, next_wait, end_wait, work[job_id].is_known, requests)
+    permits_to_next, next_wait = simulate(1)
+    permits_to_end, end_wait = simulate(work[job_id].left)
+    return Forecast(permits_to_next - 1, next_wait, end_wait, work[job_id].is_known, permits_to_end)
 
 
 def read_upcoming(connection: Connection, count: int = 10) -> Sequence[Upcoming]:
@@ -178,45 +173,40 @@ def read_upcoming(connection: Connection, count: int = 10) -> Sequence[Upcoming]
     queue = read_permit_queue(connection, limits, connection.scalars(_SELECT_ADMITTED_JOBS).all())
     if not any(job.needs_permit for job in queue.jobs.values()):
         return []
-    simulation = _Simulation(
-        _read_front_work(connection, queue, limits)[0],
-        queue,
-        limits,
-        1 / rate / len(limits.egresses),
-    )
+    work, _average_pages = _read_front_work(connection, queue, limits)
+    simulation = _Simulation(work, queue, limits, interval=1 / rate / len(limits.egresses))
     served = [simulation.step() for _ in range(count) if simulation.work]
-    user_ids = [int(claim.person) for claim, _ in served if claim.person != OPERATOR]
+    user_ids = [int(request.user) for request, _ in served if request.user != OPERATOR]
     emails = {row.id: row.email for row in connection.execute(_SELECT_EMAILS, {"ids": user_ids})}
-    return [
-        Upcoming(urgency, emails.get(claim.person, claim.person), job.id, job.kind, job.subject)
-        for claim, urgency in served
-        for job in [queue.jobs[claim.job]]
-    ]
+    upcoming = []
+    for request, urgency in served:
+        job, person = queue.jobs[request.job], emails.get(request.user, request.user)
+        upcoming.append(Upcoming(urgency, person, job.id, job.kind, job.subject))
+    return upcoming
 
 
 def _read_front_work(
     connection: Connection, queue: PermitQueue, limits: PaceLimits
 ) -> tuple[dict[int, _Work], float]:
     """Return the work of the queue's jobs by job ID, and the average pages of recent checks."""
-    fetches = {
-        row.job_id: row for row in connection.execute(_READ_SIZES, {"ids": list(queue.jobs)})
-    }
+    rows = connection.execute(_SELECT_CHECK_SIZES, {"ids": list(queue.jobs)})
+    checks = {row.job_id: row for row in rows}
     average_pages = float(
         connection.execute(_SELECT_AVERAGE_PAGES, {"most": limits.bulk_pages}).scalar_one()
     )
-    work: dict[int, _Work] = {}
-    for claim in queue.claims:
-        if claim.job not in work:
-            fetch, pages = fetches.get(claim.job), queue.jobs[claim.job].pages
-            size = _estimate_requests(fetch) if fetch else pages + 1
-            remaining = max((size or round(average_pages)) - pages, 1)
-            if limits.is_billed:  # The job stops at its spending limit.
-                job = queue.jobs[claim.job]
-                remaining = min(
-                    remaining, max((job.max_searches or limits.ordinary_searches) - job.searches, 1)
-                )
-            work[claim.job] = _Work((), remaining, pages, is_known=size is not None)
-        work[claim.job].claims = [*work[claim.job].claims, claim]
+    requests_by_job = defaultdict[int, list[PermitRequest]](list)
+    for request in queue.requests:
+        requests_by_job[request.job].append(request)
+    work = {}
+    for job_id, requests in requests_by_job.items():
+        job, check = queue.jobs[job_id], checks.get(job_id)
+        total_pages = _estimate_requests(check) if check else job.pages + 1
+        pages_left = (total_pages or round(average_pages)) - job.pages
+        if limits.is_billed:  # The job stops at its ceiling.
+            ceiling = job.max_searches or limits.ordinary_searches
+            pages_left = min(pages_left, ceiling - job.searches)
+        is_known = total_pages is not None
+        work[job_id] = _Work(requests, max(pages_left, 1), job.pages, is_known=is_known)
     return work, average_pages
 
 
@@ -224,9 +214,10 @@ def _read_all_work(
     connection: Connection, queue: PermitQueue, limits: PaceLimits, job: Row[Any]
 ) -> dict[int, _Work]:
     """Return all waiting work by job ID. Groups of jobs further back get negative IDs."""
-    work, average = _read_front_work(connection, queue, limits)
+    work, average_pages = _read_front_work(connection, queue, limits)
+    requesters = {request.requester for request in queue.requests if not _is_urgent(request)}
     parameters = {
-        "requesters": list({claim.requester for claim in queue.claims if not _is_urgent(claim)}),
+        "requesters": list(requesters),
         "known": list(queue.jobs),
         "turn": job.turn,
         "job": job.id,
@@ -236,23 +227,24 @@ def _read_all_work(
         ahead_turn = job.turn if row.requester == job.requester else _LAST_TURN
         for job_count, turn in ((row.ahead, ahead_turn), (row.behind, _LAST_TURN)):
             if job_count:
-                group_id, person = -len(work), person_of(row.requester)
-                claim = PermitRequest(group_id, person, row.requester, Urgency.BACKGROUND, turn)
-                work[group_id] = _Work([claim], max(round(job_count * average), 1), jobs=job_count)
+                group_id, user = -len(work), user_of(row.requester)
+                request = PermitRequest(group_id, user, row.requester, Urgency.BACKGROUND, turn)
+                pages_left = max(round(job_count * average_pages), 1)
+                work[group_id] = _Work([request], pages_left, jobs=job_count)
     return work
 
 
-def _estimate_requests(fetch: Row[Any]) -> int | None:
+def _estimate_requests(check: Row[Any]) -> int | None:
     """Return the total number of requests that a check will take, or None if unknown."""
-    pages: int = fetch.pages
-    if fetch.rereads:
+    pages: int = check.pages
+    if check.rereads:
         return pages + 1
-    if not fetch.is_full:
-        return fetch.last_refresh if (fetch.last_refresh or 0) > pages else None
-    if fetch.lower is None or fetch.upper is None:
+    if not check.is_full:
+        return check.last_short_pages if (check.last_short_pages or 0) > pages else None
+    if check.lower is None or check.upper is None:
         return None
-    total_pages: int = max(ceil((fetch.lower + fetch.upper) / 2 / ADS_PER_PAGE), pages + 1)
-    return total_pages + (total_pages > 1)  # it ends by reading the first page again
+    total_pages: int = max(ceil((check.lower + check.upper) / 2 / ADS_PER_PAGE), pages + 1)
+    return total_pages + 1 if total_pages > 1 else total_pages  # It ends by rereading page 1.
 
 
 class _Simulation:
@@ -269,19 +261,21 @@ class _Simulation:
     def step(self) -> tuple[PermitRequest, Urgency]:
         """Grant one permit; return the request that got it, and that request's urgency."""
         now = self._queue.now + self._granted * self._interval
-        claim = self._turns.next(
-            [claim for item in self.work.values() for claim in item.claims], now
-        )
-        urgency, item = self._turns.urgency_of(claim, now), self.work[claim.job]
-        self._turns.note(claim, now)
-        self._granted, item.left, item.pages = self._granted + 1, item.left - 1, item.pages + 1
+        waiting = [request for item in self.work.values() for request in item.requests]
+        request = self._turns.next(waiting, now)
+        urgency = self._turns.urgency_of(request, now)
+        self._turns.record_grant(request, now)
+        self._granted += 1
+        item = self.work[request.job]
+        item.left -= 1
+        item.pages += 1
         if not item.left:
-            del self.work[claim.job]
-        elif _is_urgent(claim) or claim.first_check_pages is not None:
-            item.claims = permit_requests(self._queue.jobs[claim.job], self._limits, item.pages)
-        return claim, urgency
+            del self.work[request.job]
+        elif _is_urgent(request) or request.first_check_pages is not None:
+            item.requests = permit_requests(self._queue.jobs[request.job], self._limits, item.pages)
+        return request, urgency
 
-    def until(self, job: int) -> tuple[int, bool]:
+    def run_until_done(self, job: int) -> tuple[int, bool]:
         """Return the permits granted until a job is done, and whether it outlasts all look-ups.
 
         Only look-ups are simulated. Background work can last days, so it is estimated by formula.
@@ -290,11 +284,11 @@ class _Simulation:
             urgent = sum(
                 min(item.left, self._limits.interactive_pages - item.pages)
                 for item in self.work.values()
-                if _is_urgent(item.claims[0])
+                if _is_urgent(item.requests[0])
             )
             if urgent and self._granted * len(self.work) < MAX_SIMULATION_COST:
                 self.step()
-            elif _is_urgent(self.work[job].claims[0]):
+            elif _is_urgent(self.work[job].requests[0]):
                 return self._granted + urgent + urgent // (BACKGROUND_EVERY - 1), False
             else:
                 background = _count_background_permits(job, self.work, self._turns, self._limits)
@@ -306,44 +300,57 @@ def _count_background_permits(
     job: int, work: Mapping[int, _Work], turns: PermitTurns, limits: PaceLimits
 ) -> int:
     """Return how many permits all background work uses until the given background job is done."""
-    target, [job_claim] = work[job], work[job].claims
-    # The jobs of one requester alternate in rounds of `bulk_pages` pages.
-    rounds = ceil((target.pages % limits.bulk_pages + target.left) / limits.bulk_pages)
-    needed = target.left
-    # After one page, a domain's first check lets the next few first checks read a page each. So a
-    # one-page target can overtake longer jobs, and a longer target can be overtaken.
-    giving_way = [peer.claims[0] for peer in work.values() if peer.pages + peer.left > 1]
-    overtaken = [
-        claim.turn for claim in giving_way if target.left == 1 and job_claim.may_pass(claim)
-    ]
+    [target_request] = work[job].requests
     by_requester: Counter[str] = Counter()
     by_user: Counter[str] = Counter()
     for other in work.values():
-        claim = other.claims[0]
-        if other is target or _is_urgent(claim):
+        request = other.requests[0]
+        if _is_urgent(request) or request.requester == target_request.requester:
             continue
-        if claim.requester == job_claim.requester:
-            # `cap` is the most pages that the other job reads before the target job finishes: it
-            # gets as many rounds as the target, or one fewer if it is queued behind it.
-            is_behind = (claim.turn, claim.job) > (job_claim.turn, job_claim.job)
-            cap = (
-                rounds - is_behind
-            ) * limits.bulk_pages * other.jobs - other.pages % limits.bulk_pages
-            if overtaken and claim.turn >= min(overtaken):
-                cap = min(cap, int(claim.first_check_pages == 0))
-            elif job_claim in giving_way and claim.may_pass(job_claim):
-                cap = max(cap, 1)
-            needed += min(other.left, max(cap, 0))
-        elif claim.person == job_claim.person:
-            by_requester[claim.requester] += other.left
+        if request.user == target_request.user:
+            by_requester[request.requester] += other.left
         else:
-            by_user[claim.person] += other.left
+            by_user[request.user] += other.left
     # Add the permits of the user's other requesters, and then those of the other users.
     served_at = partial(turns.served_at, Urgency.BACKGROUND)
-    needed = _round_robin_total(
-        needed, by_requester, job_claim.requester, partial(served_at, job_claim.person)
+    user, requester = target_request.user, target_request.requester
+    requester_permits = _count_requester_permits(work[job], work.values(), limits.bulk_pages)
+    user_permits = _round_robin_total(
+        requester_permits, by_requester, requester, partial(served_at, user)
     )
-    return _round_robin_total(needed, by_user, job_claim.person, served_at)
+    return _round_robin_total(user_permits, by_user, user, served_at)
+
+
+def _count_requester_permits(target: _Work, work: Collection[_Work], round_pages: int) -> int:
+    """Return how many permits the background jobs of `target`'s requester use until it is done.
+
+    Those jobs alternate in rounds of `round_pages` pages.
+    """
+    [target_request] = target.requests
+    target_rounds = ceil((target.pages % round_pages + target.left) / round_pages)
+    # After one page, a domain's first check lets the next few first checks read a page each. So a
+    # one-page target can overtake longer jobs, and a longer target can be overtaken.
+    giving_way = [peer.requests[0] for peer in work if peer.pages + peer.left > 1]
+    overtaken_turns = [
+        request.turn
+        for request in giving_way
+        if target.left == 1 and target_request.may_pass(request)
+    ]
+    permits = target.left
+    for other in work:
+        request = other.requests[0]
+        if other is target or _is_urgent(request) or request.requester != target_request.requester:
+            continue
+        # The other job gets as many rounds as the target, or one fewer if it is queued behind it.
+        is_behind = (request.turn, request.job) > (target_request.turn, target_request.job)
+        rounds = target_rounds - 1 if is_behind else target_rounds
+        max_pages = rounds * round_pages * other.jobs - other.pages % round_pages
+        if overtaken_turns and request.turn >= min(overtaken_turns):
+            max_pages = min(max_pages, 1 if request.first_check_pages == 0 else 0)
+        elif target_request in giving_way and request.may_pass(target_request):
+            max_pages = max(max_pages, 1)
+        permits += min(other.left, max(max_pages, 0))
+    return permits
 
 
 def _round_robin_total(
@@ -353,11 +360,12 @@ def _round_robin_total(
 
     `demands` gives the permits that each other member wants. The least recently served goes first.
     """
-    return needed + sum(
-        min(demand, needed - (served_at(other) > served_at(member)))
-        for other, demand in demands.items()
-    )
+    total = needed
+    for other, demand in demands.items():
+        goes_later = served_at(other) > served_at(member)
+        total += min(demand, needed - 1 if goes_later else needed)
+    return total
 
 
-def _is_urgent(claim: PermitRequest) -> bool:
-    return claim.urgency is not Urgency.BACKGROUND
+def _is_urgent(request: PermitRequest) -> bool:
+    return request.urgency is not Urgency.BACKGROUND

@@ -8,8 +8,7 @@ Jobs keep their positions while the archive blocks us. A priority class whose da
 is used up is skipped. Without Redis no job can be woken, so jobs wait in their threads.
 
 `buckets.free()` gives the permits available to each pool, or None without Redis. The interactive
-pool may use them all, while the bulk pool must leave a reserve. `queue.claims` holds the waiting
-jobs' requests for permits.
+pool may use them all, while the bulk pool must leave a reserve.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -26,7 +25,7 @@ from ppcfetch.archive.rate_limit.polite import DATABASE_DOWN_DELAY
 from ppcfetch.archive.rate_limit.shared import FreePermits, RedisRateLimiter
 from ppcfetch.checks.permits.line import (
     PermitQueue,
-    anybody_waits,
+    has_waiting_jobs,
     read_permit_queue,
     record_permit,
     wake_waiting_jobs,
@@ -55,10 +54,10 @@ _VERIFICATION = PermitRequest(0, OPERATOR, "verification", Urgency.BACKGROUND)
 class Gate:
     """Grants permits from the token buckets in Redis. The threads of a process can share it."""
 
-    def __init__(self, database: Engine, buckets: RedisRateLimiter, plan: PaceLimits) -> None:
+    def __init__(self, database: Engine, buckets: RedisRateLimiter, limits: PaceLimits) -> None:
         self._database = database
         self.buckets = buckets
-        self._limits = plan
+        self._limits = limits
 
     def acquire(self, job: Job, acquire: Acquire) -> Permit | timedelta:
         """Return the job's permit, or how long to wait in its thread during a server outage.
@@ -68,7 +67,7 @@ class Gate:
         try:
             with translate_db_errors():
                 # Billed searches always use the queue, which applies the provider's quota.
-                uses_queue = self._limits.is_billed or anybody_waits(self._database)
+                uses_queue = self._limits.is_billed or has_waiting_jobs(self._database)
                 if uses_queue and (free := self.buckets.free()):
                     if not free[Pool.INTERACTIVE].permits:
                         raise NoPermit
@@ -85,15 +84,17 @@ class Gate:
 
     def acquire_without_job(self, acquire: Acquire) -> Permit | timedelta:
         """Return a permit for a probe of the archive, in the operator's turn, or a retry delay."""
-        if (free := self.buckets.free()) is None:
+        free = self.buckets.free()
+        if free is None:
             return acquire(Pool.BULK)
         with translate_db_errors():
             queue = self._read_queue()
-        queue = replace(queue, claims=[*queue.claims, _VERIFICATION])
+        queue = replace(queue, requests=[*queue.requests, _VERIFICATION])
         try:
             return self._acquire_in_turn(queue, _VERIFICATION.job, free, acquire)
         except NoPermit:
-            return max(free[next(queue.order())[1]].wait, POLL_DELAY_AFTER_WAKE)
+            _first_request, bucket = next(queue.order())
+            return max(free[bucket].wait, POLL_DELAY_AFTER_WAKE)
 
     def call_next(self, publisher: Publisher) -> timedelta | None:
         """Wake the jobs for which permits are free, and return the delay until the next poll.
@@ -101,18 +102,20 @@ class Gate:
         Return None if the queue is empty. Raises: DatabaseUnavailable, StreamUnavailable.
         """
         with translate_db_errors():
-            if not anybody_waits(self._database):
+            if not has_waiting_jobs(self._database):
                 return None
-            if (free := self.buckets.free()) is None:
+            free = self.buckets.free()
+            if free is None:
                 return MAX_POLL_DELAY
             if not free[Pool.INTERACTIVE].permits:
-                self.buckets.note_waiting(Pool)
+                self.buckets.note_waiting(Pool)  # All pools.
                 return min(free[Pool.INTERACTIVE].wait, MAX_POLL_DELAY)
             queue = self._read_queue()
-        self.buckets.note_waiting({Pool(queue.jobs[claim.job].pool) for claim in queue.claims})
-        due_jobs = [claim.job for claim, _ in _grantable_now(queue, free)]
+        waiting_pools = {Pool(queue.jobs[request.job].pool) for request in queue.requests}
+        self.buckets.note_waiting(waiting_pools)
+        due_jobs = [request.job for request, _ in _grantable_now(queue, free)]
         if not due_jobs:
-            return min(free[Pool.BULK].wait, MAX_POLL_DELAY) if queue.claims else MAX_POLL_DELAY
+            return min(free[Pool.BULK].wait, MAX_POLL_DELAY) if queue.requests else MAX_POLL_DELAY
         if sleeping := [job for job in due_jobs if not queue.jobs[job].admitted]:
             with translate_db_errors(), self._database.begin() as connection:
                 woken = wake_waiting_jobs(connection, sleeping)
@@ -120,23 +123,26 @@ class Gate:
         return POLL_DELAY_AFTER_WAKE
 
     def _acquire_in_turn(
-        self, queue: PermitQueue, job: int, free: Mapping[Pool, FreePermits], acquire: Acquire
+        self, queue: PermitQueue, job_id: int, free: Mapping[Pool, FreePermits], acquire: Acquire
     ) -> Permit | timedelta:
         """Call `acquire` if the job is far enough ahead in the queue; else raise NoPermit."""
         contenders = queue
         # With plenty of free permits, ignore the jobs ahead of this one.
         if free[Pool.BULK].permits >= WAKE_BATCH_SIZE:
-            contenders = replace(
-                queue, claims=[claim for claim in queue.claims if claim.job == job]
-            )
-        grants = (grant for grant in _grantable_now(contenders, free) if grant[0].job == job)
-        if (job_grant := next(grants, None)) is None:
-            raise NoPermit
-        claim, bucket = job_grant
+            own_requests = [request for request in queue.requests if request.job == job_id]
+            contenders = replace(queue, requests=own_requests)
+        for request, bucket in _grantable_now(contenders, free):
+            if request.job == job_id:
+                return self._take_permit(queue, request, bucket, acquire)
+        raise NoPermit
+
+    def _take_permit(
+        self, queue: PermitQueue, request: PermitRequest, bucket: Pool, acquire: Acquire
+    ) -> Permit | timedelta:
         permit = acquire(bucket)
         if isinstance(permit, Permit):
             with suppress(DatabaseUnavailable), translate_db_errors():
-                record_permit(self._database, queue, claim)
+                record_permit(self._database, queue, request)
         elif (free_now := self.buckets.free()) and not free_now[bucket].permits:
             # Queue only if the bucket is empty. Otherwise the job would be woken again immediately.
             raise NoPermit
@@ -151,9 +157,9 @@ def _grantable_now(
     queue: PermitQueue, free: Mapping[Pool, FreePermits]
 ) -> Iterator[tuple[PermitRequest, Pool]]:
     """Yield the permit requests at the queue's front, with their buckets, while permits last."""
-    for ahead, (claim, bucket) in enumerate(islice(queue.order(), WAKE_BATCH_SIZE)):
+    for ahead, (request, bucket) in enumerate(islice(queue.order(), WAKE_BATCH_SIZE)):
         if ahead >= free[bucket].permits:
             return
-        yield claim, bucket
-        if claim.urgency is Urgency.BACKGROUND and bucket is Pool.INTERACTIVE:
+        yield request, bucket
+        if request.urgency is Urgency.BACKGROUND and bucket is Pool.INTERACTIVE:
             return  # No job may overtake background work's guaranteed turn, even with permits free.

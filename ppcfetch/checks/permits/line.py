@@ -1,14 +1,13 @@
 """Read and update the permit queue: the jobs that wait, without a thread, for the rate limit.
 
 A permit allows one call to Google's ad archive. The queue consists of the rows of `jobs` with
-`needs_permit`, grouped by requester (such as `user:7` or `schedule:7`) and ordered by `turn`. Among
-the parameters, `claim` is a job's request for a permit, and `plan` holds the rate limits.
+`needs_permit`, grouped by requester (such as `user:7` or `schedule:7`) and ordered by `turn`.
 """
 
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Any
 
 import msgspec
@@ -17,7 +16,7 @@ from sqlalchemy import Connection, Engine, Row, text
 from ppcfetch.archive.pace import Lane, PaceLimits
 from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.archive.postgres.request_count import requests_today
-from ppcfetch.checks.permits.rule import PermitRequest, PermitTurns, Urgency, person_of
+from ppcfetch.checks.permits.rule import PermitRequest, PermitTurns, Urgency, user_of
 from ppcfetch.infrastructure.database.driver import borrow_raw, run_prepared
 from ppcfetch.pool import Pool
 
@@ -42,11 +41,9 @@ SELECT clock_timestamp() AS now, (SELECT value FROM facts WHERE name = 'permits'
 """)
 
 # One row for each of the first waiting jobs of every requester, and for each active job in :also.
-# `requesters` jumps through the index from one requester to the next, so that a long backlog costs
-# nothing, and `chosen` takes the first jobs of each. `followers` are the users who wait for the
-# job. `begins_first_check` means that it has read at most one page of a domain that is new to us.
 _SELECT_FRONT_JOBS = text("""
 WITH RECURSIVE requesters AS (
+    -- Jump through the index from one requester to the next, so that a long backlog costs nothing.
     (
         SELECT pool, requester FROM jobs WHERE needs_permit AND state IN ('queued', 'running')
         ORDER BY pool, requester LIMIT 1
@@ -59,6 +56,7 @@ WITH RECURSIVE requesters AS (
         ORDER BY pool, requester LIMIT 1
     ) following
 ), chosen AS (
+    -- The first jobs of each requester.
     SELECT first.id FROM requesters CROSS JOIN LATERAL (
         SELECT id FROM jobs
         WHERE needs_permit AND state IN ('queued', 'running')
@@ -71,10 +69,12 @@ WITH RECURSIVE requesters AS (
 )
 SELECT id, kind, subject, pool, requester, turn, pages, state, admitted, needs_permit, due_at,
     searches, max_searches, payer, (SELECT reason FROM fetches WHERE job_id = jobs.id) AS reason,
+    -- The users who wait for the job.
     ARRAY(
         SELECT user_id FROM followers
         WHERE fetch_id = (SELECT id FROM fetches WHERE job_id = jobs.id)
     ) AS followers,
+    -- Whether it has read at most one page of a domain that is new to us.
     CASE WHEN kind = 'walk' AND pages <= 1 THEN (
         SELECT coalesce(checked_at, partly_read_at) IS NULL FROM domains WHERE domain = jobs.subject
     ) END AS begins_first_check
@@ -111,59 +111,56 @@ class PermitQueue:
 
     now: float
     turns: PermitTurns
-    claims: Sequence[PermitRequest]
+    requests: Sequence[PermitRequest]
     """The eligible requests: excludes those of stalled pools, and those without daily budget."""
     jobs: Mapping[int, Row[Any]]
 
     def order(self) -> Iterator[tuple[PermitRequest, Pool]]:
         """Yield each job's next request with its token bucket, in the order of service."""
-        return self.turns.order(self.claims, self.now)
+        return self.turns.order(self.requests, self.now)
 
 
-def anybody_waits(database: Engine) -> bool:
+def has_waiting_jobs(database: Engine) -> bool:
     """Return whether any job waits for a permit. This is cheap enough to run for every request."""
     with borrow_raw(database) as raw:
         return run_prepared(raw, _SELECT_FIRST_WAITING, {}).fetchone() is not None
 
 
 def read_permit_queue(
-    connection: Connection, plan: PaceLimits, also: Collection[int] = ()
+    connection: Connection, limits: PaceLimits, also: Collection[int] = ()
 ) -> PermitQueue:
     """Read the permit queue, plus the jobs with IDs in `also`, which want a permit or soon will."""
     now, turns_json = connection.execute(_SELECT_TURNS).one()
-    limits = {pool.value: count for pool, count in JOBS_PER_REQUESTER.items()}
-    rows = connection.execute(_SELECT_FRONT_JOBS, {**limits, "also": list(also)}).all()
-    # Waking a job sets `admitted` and `due_at`, so these jobs were woken but took no permit.
-    late = [
-        row for row in rows if row.needs_permit and row.admitted and row.due_at < now - WAKE_TIMEOUT
-    ]
-    unstarted = Counter(row.pool for row in late if row.state == "queued")
+    job_counts = {pool.value: count for pool, count in JOBS_PER_REQUESTER.items()}
+    rows = connection.execute(_SELECT_FRONT_JOBS, {**job_counts, "also": list(also)}).all()
+    unstarted = Counter(row.pool for row in rows if _is_late(row, now) and row.state == "queued")
     stalled_pools = {pool for pool, count in unstarted.items() if count >= LATE_JOBS}
-    waiting = [
-        row
-        for row in rows
-        if row.id in also or not (row.pool in stalled_pools or row in late or row.due_at > now)
-    ]
-    sent_today = requests_today(connection, now) if plan.per_day else 0
+    waiting = []
+    for row in rows:
+        is_ready = row.due_at <= now and not _is_late(row, now) and row.pool not in stalled_pools
+        if is_ready or row.id in also:
+            waiting.append(row)
+    sent_today = requests_today(connection, now) if limits.per_day else 0
     # Skip jobs for which the paid provider allows no search now; `quota.hold` returns the reason.
-    if plan.is_billed and (quota := read_quota(connection)):
+    if limits.is_billed and (quota := read_quota(connection)):
         waiting = [row for row in waiting if not quota.hold(is_automatic=is_automatic(row))]
-    claims = [
-        claim
+    requests = [
+        request
         for row in waiting
-        for claim in permit_requests(row, plan)
-        if _has_budget(claim, Pool(row.pool), plan, sent_today)
+        for request in permit_requests(row, limits)
+        if _has_budget(request, Pool(row.pool), limits, sent_today)
     ]
-    return PermitQueue(
-        now.timestamp(),
-        msgspec.json.decode(turns_json, type=PermitTurns) if turns_json else PermitTurns(),
-        claims,
-        {row.id: row for row in rows},
-    )
+    turns = msgspec.json.decode(turns_json, type=PermitTurns) if turns_json else PermitTurns()
+    return PermitQueue(now.timestamp(), turns, requests, jobs={row.id: row for row in rows})
+
+
+def _is_late(job: Row[Any], now: datetime) -> bool:
+    """Return whether a job was woken, which sets `admitted` and `due_at`, but took no permit."""
+    return bool(job.needs_permit and job.admitted and job.due_at < now - WAKE_TIMEOUT)
 
 
 def permit_requests(
-    job: Row[Any], plan: PaceLimits, pages: int | None = None
+    job: Row[Any], limits: PaceLimits, pages: int | None = None
 ) -> Sequence[PermitRequest]:
     """Return a job's permit requests, now or after it has read `pages` pages.
 
@@ -173,23 +170,16 @@ def permit_requests(
     pages = job.pages if pages is None else pages
     waiters = {str(user): f"user:{user}" for user in job.followers}
     if job.pool == Pool.INTERACTIVE:
-        waiters[person_of(job.requester)] = job.requester
-    urgency = Urgency.LOOK_UP if pages else Urgency.FIRST
-    if not waiters or pages >= plan.interactive_pages:
-        first_check_pages = pages if job.begins_first_check and pages <= 1 else None
+        waiters[user_of(job.requester)] = job.requester
+    if waiters and pages < limits.interactive_pages:
+        urgency = Urgency.LOOK_UP if pages else Urgency.FIRST
         return [
-            PermitRequest(
-                job.id,
-                person_of(job.requester),
-                job.requester,
-                Urgency.BACKGROUND,
-                job.turn,
-                first_check_pages,
-            )
+            PermitRequest(job.id, user, requester, urgency, job.turn)
+            for user, requester in waiters.items()
         ]
-    return [
-        PermitRequest(job.id, person, name, urgency, job.turn) for person, name in waiters.items()
-    ]
+    user = user_of(job.requester)
+    first_pages = pages if job.begins_first_check and pages <= 1 else None
+    return [PermitRequest(job.id, user, job.requester, Urgency.BACKGROUND, job.turn, first_pages)]
 
 
 def wake_waiting_jobs(
@@ -202,13 +192,13 @@ def wake_waiting_jobs(
     return [(job, woken[job]) for job in job_ids if job in woken]
 
 
-def record_permit(database: Engine, line: PermitQueue, claim: PermitRequest) -> None:
+def record_permit(database: Engine, queue: PermitQueue, request: PermitRequest) -> None:
     """Record that a request got its permit, and take its job out of the queue."""
-    line.turns.note(claim, line.now)
-    line.turns.forget_idle(line.claims)
-    turns = msgspec.json.encode(line.turns).decode()
+    queue.turns.record_grant(request, queue.now)
+    queue.turns.forget_idle(queue.requests)
+    turns = msgspec.json.encode(queue.turns).decode()
     with borrow_raw(database) as raw:
-        run_prepared(raw, _RECORD_PERMIT, {"job": claim.job, "turns": turns})
+        run_prepared(raw, _RECORD_PERMIT, {"job": request.job, "turns": turns})
 
 
 def is_automatic(job: Row[Any]) -> bool:
@@ -218,12 +208,12 @@ def is_automatic(job: Row[Any]) -> bool:
     return job.pool == Pool.BULK and job.requester.partition(":")[0] in _AUTOMATIC_PREFIXES
 
 
-def _has_budget(claim: PermitRequest, pool: Pool, limits: PaceLimits, sent_today: int) -> bool:
+def _has_budget(request: PermitRequest, pool: Pool, limits: PaceLimits, sent_today: int) -> bool:
     """Return whether the daily request budget allows waking a job.
 
     The site and alarms can only explain why a whole pool waits. So background work in the
     interactive pool is woken anyway, and is postponed if the rate limiter refuses it.
     """
-    is_background = claim.urgency is Urgency.BACKGROUND
+    is_background = request.urgency is Urgency.BACKGROUND
     allowance = limits.allowance(Lane.SEARCHES, pool if is_background else Pool.INTERACTIVE)
     return allowance is None or sent_today < allowance

@@ -22,7 +22,7 @@ from ppcfetch.archive.postgres.quota import count_searches, read_quota
 from ppcfetch.checks.lifecycle.fetch import WALK, FetchReason
 from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMITS, read_allowance
 from ppcfetch.checks.permits.line import is_automatic
-from ppcfetch.checks.permits.rule import person_of
+from ppcfetch.checks.permits.rule import user_of
 from ppcfetch.errors import (
     AllowanceUsed,
     CeilingReached,
@@ -70,10 +70,10 @@ _DELETE_SPENDING = text("DELETE FROM spending WHERE id = :id")
 class Meter:
     """Counts searches against the job, its payer and the plan; threads can share it."""
 
-    def __init__(self, database: Engine, ordinary: int, per_day: int | None) -> None:
-        """`ordinary` is a job's default ceiling, and `per_day` each user's daily allowance."""
+    def __init__(self, database: Engine, default_ceiling: int, per_day: int | None) -> None:
+        """`per_day` is each user's daily allowance."""
         self._database = database
-        self._default_ceiling = ordinary
+        self._default_ceiling = default_ceiling
         self._daily_allowance = per_day
 
     def require(self, job: Job) -> None:
@@ -111,13 +111,8 @@ class Meter:
         row = connection.execute(_LOCK_JOB, {"job": job.id, "fence": job.fence}).one_or_none()
         if row is None:
             raise LeaseLost(f"job {job.id} has been leased again or cancelled")
-        # Searches beyond the default ceiling are "agreed": somebody has accepted their cost.
-        purpose = "agreed" if row.searches + searches > self._default_ceiling else "ordinary"
-        purpose = "automatic" if is_automatic(row) else purpose
-        # Without an explicit payer, charge whoever requested the check (only checks have a
-        # `reason`), or else queued the job. Commands and deleted users have no user ID.
-        payer = row.payer or (str(row.asked_by) if row.reason else person_of(row.requester))
-        user_id = int(payer) if payer.isdigit() else None
+        purpose = self._purpose(row, searches)
+        user_id = _paying_user_id(row)
         ceiling = max(row.max_searches or 0, self._default_ceiling)
         if purpose == "agreed" and _is_payer_gone(connection, row, user_id):
             ceiling = row.searches  # Allow nothing more.
@@ -138,6 +133,12 @@ class Meter:
                 raise AllowanceUsed(PAYER_LIMITS[limit], retry_after=_RETRY_DELAY, reason=limit)
         return {"user": user_id, "domain": row.domain, "purpose": purpose, "searches": searches}
 
+    def _purpose(self, job: Row[Any], searches: int) -> str:
+        if is_automatic(job):
+            return "automatic"
+        # Searches beyond the default ceiling are "agreed": somebody has accepted their cost.
+        return "agreed" if job.searches + searches > self._default_ceiling else "ordinary"
+
     def _refund(self, job_id: int, spending_id: int, searches: int, *, automatic: bool) -> None:
         with (
             suppress(DatabaseUnavailable),
@@ -147,6 +148,14 @@ class Meter:
             connection.execute(_ADD_JOB_SEARCHES, {"job": job_id, "searches": -searches})
             connection.execute(_DELETE_SPENDING, {"id": spending_id})
             count_searches(connection, -searches, is_automatic=automatic)
+
+
+def _paying_user_id(job: Row[Any]) -> int | None:
+    """Return the explicit payer, or else the requester; None for a command or a deleted user."""
+    is_check = job.reason is not None
+    requester = str(job.asked_by) if is_check else user_of(job.requester)
+    payer = job.payer or requester
+    return int(payer) if payer.isdigit() else None
 
 
 def _is_payer_gone(connection: Connection, job: Row[Any], user_id: int | None) -> bool:

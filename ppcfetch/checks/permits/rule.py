@@ -1,7 +1,7 @@
 """The fair scheduling rule that decides which job may send the next request to the ad archive.
 
-It is pure logic, used by `gate` and `forecast`. A permit allows one request. A check downloads a
-domain's ads, one page per request; a look-up is a check that a user waits for.
+It is pure logic, used by `gate` and `forecast`. A permit allows one request, such as that for one
+page of a check. A look-up is a check that a user waits for.
 
 - Within a priority class (`Urgency`), users take turns; all commands count as one user. Within a
   user's turn, their requesters, such as `lists:7` and `schedule:7`, alternate. One requester's jobs
@@ -27,13 +27,14 @@ OPERATOR = "operator"
 """The pseudo-user for requests that belong to no user, such as those of commands."""
 BACKGROUND_EVERY = 10
 """At least one request in this many is background work, if any waits."""
-FIRSTS_A_MINUTE = 3
+FIRST_PAGES_PER_MINUTE = 3
 """A user gets this many `Urgency.FIRST` requests a minute; further ones count as `LOOK_UP`."""
 MINUTE = 60.0
 
 _MAX_OVERTAKE = 7
 """A first check may overtake another from at most this many positions behind."""
 _USER_ID_PATTERN = re.compile(r"(?!import:)\w+:([0-9]{1,18})")
+"""Matches `lists:7`. The suffix of `import:3049` identifies an import, not a user."""
 _NEVER = 0.0
 _TICK_SECONDS = 1e-6
 
@@ -48,7 +49,7 @@ class Urgency(IntEnum):
     BACKGROUND = 3
 
 
-def person_of(requester: str) -> str:
+def user_of(requester: str) -> str:
     """Return the user ID in a requester's name ("7" for `lists:7`), or else `OPERATOR`."""
     match = _USER_ID_PATTERN.fullmatch(requester)
     return match[1] if match else OPERATOR
@@ -56,13 +57,13 @@ def person_of(requester: str) -> str:
 
 @dataclass(frozen=True, slots=True)
 class PermitRequest:
-    """A job's request for its next permit, called `claim` in parameters.
+    """A job's request for its next permit.
 
-    `person` is a user ID or `OPERATOR`. A shared look-up has a request for each waiting user.
+    `user` is a user ID or `OPERATOR`. A shared look-up has a request for each waiting user.
     """
 
     job: int
-    person: str
+    user: str
     requester: str
     """What queued the job, such as `lists:7`. The requesters of one user take turns."""
     urgency: Urgency
@@ -98,80 +99,81 @@ class PermitTurns:
     used_reserve: bool = False
     """Whether the last permit was allowed to use the tokens reserved for look-ups."""
 
-    def next(self, claims: Collection[PermitRequest], now: float) -> PermitRequest:
+    def next(self, requests: Collection[PermitRequest], now: float) -> PermitRequest:
         """Return the request that gets the next permit."""
-        best = min(claims, key=lambda claim: self.rank(claim, now))
+        best = min(requests, key=lambda request: self.rank(request, now))
         if best.first_check_pages != 1:
             return best
         # `best` is the second page of a first check, which gives way to other first pages.
-        overtaking = (claim for claim in claims if claim.may_pass(best))
-        return min(overtaking, key=lambda claim: (claim.turn, claim.job), default=best)
+        overtaking = (request for request in requests if request.may_pass(best))
+        return min(overtaking, key=lambda request: (request.turn, request.job), default=best)
 
-    def rank(self, claim: PermitRequest, now: float) -> tuple[float, ...]:
+    def rank(self, request: PermitRequest, now: float) -> tuple[float, ...]:
         """Return a request's sort key: its priority class, then who was served longest ago."""
-        urgency = self.urgency_of(claim, now)
+        urgency = self.urgency_of(request, now)
+        has_guaranteed_turn = urgency is Urgency.BACKGROUND and self.is_background_due
         return (
-            0 if urgency is Urgency.BACKGROUND and self.is_background_due else urgency,
-            self.served_at(urgency, claim.person),
-            claim.urgency,
-            self.served_at(urgency, claim.person, claim.requester),
-            claim.turn,
-            claim.job,
+            0 if has_guaranteed_turn else urgency,
+            self.served_at(urgency, request.user),
+            request.urgency,
+            self.served_at(urgency, request.user, request.requester),
+            request.turn,
+            request.job,
         )
 
-    def served_at(self, urgency: Urgency, person: str, requester: str = "") -> float:
+    def served_at(self, urgency: Urgency, user: str, requester: str = "") -> float:
         """Return when a user, or one of their requesters, last had a permit of this urgency."""
-        return self.served.get(person, {}).get(f"{urgency} {requester}", _NEVER)
+        return self.served.get(user, {}).get(f"{urgency} {requester}", _NEVER)
 
-    def urgency_of(self, claim: PermitRequest, now: float) -> Urgency:
+    def urgency_of(self, request: PermitRequest, now: float) -> Urgency:
         """Return a request's effective urgency, after applying the limit on `FIRST` requests."""
-        first_times = self.firsts.get(claim.person, [])
-        at_limit = len(first_times) >= FIRSTS_A_MINUTE and first_times[0] > now - MINUTE
-        return Urgency.LOOK_UP if claim.urgency is Urgency.FIRST and at_limit else claim.urgency
+        first_times = self.firsts.get(request.user, [])
+        at_limit = len(first_times) >= FIRST_PAGES_PER_MINUTE and first_times[0] > now - MINUTE
+        return Urgency.LOOK_UP if request.urgency is Urgency.FIRST and at_limit else request.urgency
 
     @property
     def is_background_due(self) -> bool:
         """Whether the next permit is the one that is guaranteed to background work."""
         return self.since_background >= BACKGROUND_EVERY - 1
 
-    def bucket_for(self, claim: PermitRequest) -> Pool:
+    def bucket_for(self, request: PermitRequest) -> Pool:
         """Return the pool to pass to the rate limiter. `BULK` cannot use the look-ups' reserve."""
-        can_wait = claim.urgency is Urgency.BACKGROUND and not self.is_background_due
+        can_wait = request.urgency is Urgency.BACKGROUND and not self.is_background_due
         return Pool.BULK if can_wait else Pool.INTERACTIVE
 
-    def note(self, claim: PermitRequest, now: float) -> None:
+    def record_grant(self, request: PermitRequest, now: float) -> None:
         """Record that a request got a permit."""
-        urgency = self.urgency_of(claim, now)
+        urgency = self.urgency_of(request, now)
         self.last = max(now, self.last + _TICK_SECONDS)  # no ties, even if the clock is set back
-        served = self.served.setdefault(claim.person, {})
-        served[f"{urgency} "] = served[f"{urgency} {claim.requester}"] = self.last
+        served = self.served.setdefault(request.user, {})
+        served[f"{urgency} "] = served[f"{urgency} {request.requester}"] = self.last
         if urgency is Urgency.FIRST:
-            first_times = [*self.firsts.get(claim.person, ()), now]
-            self.firsts[claim.person] = first_times[-FIRSTS_A_MINUTE:]
-        self.used_reserve = self.bucket_for(claim) is Pool.INTERACTIVE
+            first_times = [*self.firsts.get(request.user, ()), now]
+            self.firsts[request.user] = first_times[-FIRST_PAGES_PER_MINUTE:]
+        self.used_reserve = self.bucket_for(request) is Pool.INTERACTIVE
         self.since_background = 0 if urgency is Urgency.BACKGROUND else self.since_background + 1
 
-    def forget_idle(self, claims: Collection[PermitRequest]) -> None:
+    def forget_idle(self, requests: Collection[PermitRequest]) -> None:
         """Drop the users and requesters that are not waiting and had no permit for a minute."""
-        waiting = {(claim.person, claim.requester) for claim in claims}
-        users = {person for person, _ in waiting}
-        for person, served in list(self.served.items()):
+        waiting = {(request.user, request.requester) for request in requests}
+        users = {user for user, _ in waiting}
+        for user, served in list(self.served.items()):
             for key, served_at in list(served.items()):
                 requester = key.partition(" ")[2]
-                is_waiting = (person, requester) in waiting if requester else person in users
+                is_waiting = (user, requester) in waiting if requester else user in users
                 if not is_waiting and served_at < self.last - MINUTE:
                     del served[key]
             if not served:
-                del self.served[person]
-                self.firsts.pop(person, None)
+                del self.served[user]
+                self.firsts.pop(user, None)
 
     def order(
-        self, claims: Collection[PermitRequest], now: float
+        self, requests: Collection[PermitRequest], now: float
     ) -> Iterator[tuple[PermitRequest, Pool]]:
         """Yield one request of each job with its `bucket_for`, in the order of service."""
-        turns, remaining = deepcopy(self), list(claims)
+        turns, remaining = deepcopy(self), list(requests)
         while remaining:
-            claim = turns.next(remaining, now)
-            yield claim, turns.bucket_for(claim)
-            turns.note(claim, now)
-            remaining = [other for other in remaining if other.job != claim.job]
+            request = turns.next(remaining, now)
+            yield request, turns.bucket_for(request)
+            turns.record_grant(request, now)
+            remaining = [other for other in remaining if other.job != request.job]
