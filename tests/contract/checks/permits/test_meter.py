@@ -15,7 +15,7 @@ def test_two_checks_cannot_both_take_a_person_s_last_search(postgres, threads):
     postgres.run(
         "INSERT INTO quota (source, searches_left, ends_at) VALUES ('serpapi', 9, now() + '1 day')"
     )
-    meter = Meter(postgres.engine, ordinary=20, per_day=1)
+    meter = Meter(postgres.engine, default_ceiling=20, per_day=1)
 
     def pay(job):
         with meter.charging(job):
