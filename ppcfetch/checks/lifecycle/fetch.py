@@ -90,8 +90,8 @@ class WalkTask:
     def from_json(cls, stored: Mapping[str, Any]) -> "WalkTask":
         """Return the task that `to_json` made. Raises: KeyError, TypeError, InvalidDomain."""
         return cls(
-            fetch_id=int(stored["fetch"]),
             domain=DomainName(stored["domain"]),
+            fetch_id=int(stored["fetch"]),
             is_unconfirmed="unconfirmed" in stored,
             max_pages=stored.get("max_pages"),
             is_newest_page="newest_page" in stored,

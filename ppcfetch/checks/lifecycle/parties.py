@@ -1,7 +1,7 @@
 """Rules for a shared check: whether it continues when a requester withdraws, and who pays then.
 
-`user:7` names a user as a requester. The background requesters are their domain lists (`lists:7`),
-their scheduled checks (`schedule:7`), `ppcfetch fetch` (`command`), and all imports (`import`).
+A requester is a user (`user:7`) or a background requester: a user's domain lists (`lists:7`), a
+user's scheduled checks (`schedule:7`), `ppcfetch fetch` (`command`), or all imports (`import`).
 
 The payer is the account charged for the check's billed searches, such as the user who accepted its
 cost. An account is a user ID or "command". `postgres.parties` stores all this.

@@ -55,7 +55,7 @@ class Checkpoint:
     restarted: bool = False
     """Whether a pass had to restart because its cursor was unusable."""
     ended: bool = False
-    """Whether the last pass has finished."""
+    """Whether the check reads no more pages."""
     restarts: int = 0
     """How often the check has restarted a pass because its cursor was rejected."""
     rejected_after: int = 0

@@ -58,7 +58,7 @@ class WalkState:
 
     @property
     def was_interrupted(self) -> bool:
-        """Whether the check has paused for long. With billed pages, a shorter pause counts."""
+        """Whether the check has waited long between pages. Billed pages justify a lower limit."""
         if self.checkpoint.is_held_up:
             return True
         since = self.checkpoint.read_at or self.times.sent_at

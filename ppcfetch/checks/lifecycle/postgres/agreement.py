@@ -33,12 +33,13 @@ FROM jobs JOIN fetches ON fetches.job_id = jobs.id WHERE jobs.id = :job
 
 _LOCK_JOB = text("SELECT FROM jobs WHERE id = :job FOR UPDATE")
 
+# Sets the payer, and allows :searches more.
 _SET_PAYER = text("""
 UPDATE jobs SET payer = :payer, error = NULL, wait_reason = NULL,
     max_searches = coalesce(searches + CAST(:searches AS bigint), max_searches),
     -- A revocable agreement gets a list of consenting users, from which Stop removes them.
     task = CASE WHEN :is_revocable THEN task || '{"confirmed_by": []}' ELSE task END
-        -- Lift any limit to one page, but remember it in case the payer withdraws.
+        -- Lift any limit to one page, but remember it, to be restored if the payer withdraws.
         - 'newest_page'
         || jsonb_strip_nulls(jsonb_build_object('was_newest_page', task -> 'newest_page'))
 WHERE id = :job

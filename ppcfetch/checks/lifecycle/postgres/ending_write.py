@@ -53,7 +53,7 @@ WITH saved AS (
             WHEN ended.keeps_mark AND domains.mark IS NOT NULL THEN domains.mark
             WHEN fetches.in_order AND NOT ended.is_doubted THEN fetches.start_mark
         END AS mark,
-        fetches.kind = 'full' AND NOT ended.shrunk AS is_full, ended.doubted_from,
+        fetches.kind = 'full' AND NOT ended.shrunk AS counts_as_full, ended.doubted_from,
         NOT (ended.is_doubted OR ended.keeps_mark) AS is_trusted,
         -- A retried job may end an older check after a newer one.
         ended.state = 'done' AND fetches.id >= coalesce(domains.complete_fetch_id, 0) AS is_newest
@@ -76,11 +76,11 @@ UPDATE domains SET
     -- The most ads of any complete check. Reading as many again needs no consent.
     agreed_ads = greatest(domains.agreed_ads, CASE WHEN saved.state = 'done' THEN saved.found END),
     -- The end of the last full check, and the ad count and ID of the last one that is trusted.
-    walked_at = CASE WHEN saved.is_newest AND saved.is_full
+    walked_at = CASE WHEN saved.is_newest AND saved.counts_as_full
         THEN saved.finished_at ELSE domains.walked_at END,
-    walked_ads = CASE WHEN saved.is_newest AND saved.is_full AND saved.is_trusted
+    walked_ads = CASE WHEN saved.is_newest AND saved.counts_as_full AND saved.is_trusted
         THEN saved.found ELSE domains.walked_ads END,
-    walked_in = CASE WHEN saved.is_newest AND saved.is_full AND saved.is_trusted
+    walked_in = CASE WHEN saved.is_newest AND saved.counts_as_full AND saved.is_trusted
         THEN saved.id ELSE domains.walked_in END,
     total_lower = coalesce(saved.total_lower, domains.total_lower),
     total_upper = coalesce(saved.total_upper, domains.total_upper)

@@ -311,15 +311,15 @@ class PostgresFetches:
         jobs = admit_committed(self._engine, self._admission_window, [row.job_id])
         return RefreshResult(fetch_of(row), jobs, joined)
 
-    def get(self, check_id: int) -> Fetch:
+    def get(self, fetch_id: int) -> Fetch:
         """Return a check as it is now."""
         with translate_db_errors(), self._engine.begin() as connection:
-            row = connection.execute(_SELECT_CHECK, {"id": check_id}).one_or_none()
+            row = connection.execute(_SELECT_CHECK, {"id": fetch_id}).one_or_none()
         if row is None:
-            raise NotFound(f"there is no fetch {check_id}")
+            raise NotFound(f"there is no fetch {fetch_id}")
         return fetch_of(row)
 
-    def cancel(self, check_id: int) -> bool:
+    def cancel(self, fetch_id: int) -> bool:
         """Cancel the check's job, which ends the check."""
         with translate_db_errors(), self._engine.begin() as connection:
-            return cancel_fetch(connection, check_id)
+            return cancel_fetch(connection, fetch_id)

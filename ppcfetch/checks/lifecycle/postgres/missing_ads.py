@@ -1,7 +1,7 @@
 """Count the ads that a check expected but did not find, to detect a takedown.
 
 In a takedown, almost all ads vanish from Google's ad archive. The loss is unconfirmed
-(`is_doubted`) until a second check sees it too. `ended_checks` calls this module as a check
+(`is_doubted`) until a full check sees it again. `ended_checks` calls this module as a check
 finishes, and `lifecycle.missing_ads` has the rules.
 """
 
