@@ -1,14 +1,13 @@
 """A worker's in-memory record of the jobs that it is running, shared by all of its threads.
 
-A lease is the worker's expiring right to run a job, and a delivery is the job's Redis message. The
-job's handler reports each step that it saves; the heartbeat thread renews or revokes the lease. A
-*suspect* is a job that may have crashed earlier workers, and a worker runs only one at a time.
-Times are monotonic seconds of this process, unless stated otherwise.
+A job's handler reports each step that it saves, and the heartbeat thread renews or revokes its
+lease. Times are monotonic seconds of this process, unless stated otherwise.
 """
 
 import threading
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 from ppcfetch.errors import LeaseLost
 from ppcfetch.queue.job import Job, JobState
@@ -56,7 +55,7 @@ class ActiveLease:
         return self._lease.job.starts > 1 or self._lease.crashes_often
 
     @property
-    def has_had_its_turn(self) -> bool:
+    def should_yield_to_suspects(self) -> bool:
         """Whether a job that often crashes workers should now let the next suspect run."""
         ran_long_enough = self._now() - self.began >= self._limits.renew.total_seconds()
         return self._lease.crashes_often and self.pages > 0 and ran_long_enough
@@ -76,9 +75,9 @@ class ActiveLease:
         self.pages += 1
         self._last_progress_at = self._now()
 
-    def beaten(self, sent: float) -> None:
-        """Record that the database accepted the heartbeat sent at the time `sent`."""
-        self._last_heartbeat_at = max(self._last_heartbeat_at, sent)
+    def record_heartbeat(self, sent_at: float) -> None:
+        """Record that the database accepted the heartbeat that was sent at `sent_at`."""
+        self._last_heartbeat_at = max(self._last_heartbeat_at, sent_at)
 
     def revoke(self, reason: str) -> None:
         """Make the handler stop at its next step."""
@@ -92,43 +91,51 @@ class ActiveLease:
 
     def is_unresponsive(self) -> bool:
         """Return whether the handler still runs a full lease period after the revocation."""
-        revoked = self.revoked_at
-        return revoked is not None and self._now() - revoked > self._limits.lease.total_seconds()
+        if self.revoked_at is None:
+            return False
+        return self._now() - self.revoked_at > self._limits.lease.total_seconds()
+
+
+class WaitingSuspect(NamedTuple):
+    """A job that may have crashed earlier workers. A worker runs only one such job at a time."""
+
+    last_leased_at: float  # Unix time
+    delivery: Delivery
 
 
 class ActiveLeases:
     """All leases of a worker, from when they are granted until their outcome is recorded."""
 
     def __init__(self) -> None:
-        self.suspects: dict[int, tuple[float, Delivery]] = {}
-        """Suspects waiting to be leased, by job ID: (Unix time of the last lease, delivery)."""
+        self.suspects: dict[int, WaitingSuspect] = {}
+        """The suspects that this worker has received but not yet leased, by job ID."""
         self.needs_repair = False
         """Set after a lost lease or a server failure, so that stranded jobs are looked for."""
         self._lock = threading.Lock()
         self._by_job_id: dict[int, ActiveLease] = {}
         self._superseded: list[ActiveLease] = []
 
-    def add(self, held: ActiveLease) -> None:
+    def add(self, active: ActiveLease) -> None:
         """Add a lease; an older one of the same job is revoked, and stays until it is dropped."""
-        job_id = held.lease.job.id
+        job_id = active.lease.job.id
         with self._lock:
             previous = self._by_job_id.get(job_id)
             if previous is not None:
                 # Keep tracking the old lease, or a hang of its handler would go unnoticed.
                 previous.revoke(f"job {job_id} was leased again by this process")
                 self._superseded.append(previous)
-            self._by_job_id[job_id] = held
+            self._by_job_id[job_id] = active
 
-    def drop(self, held: ActiveLease) -> None:
+    def drop(self, active: ActiveLease) -> None:
         """Remove a lease; a newer lease of the same job stays."""
         with self._lock:
-            if self._by_job_id.get(held.lease.job.id) is held:
-                del self._by_job_id[held.lease.job.id]
-            elif held in self._superseded:
-                self._superseded.remove(held)
+            if self._by_job_id.get(active.lease.job.id) is active:
+                del self._by_job_id[active.lease.job.id]
+            elif active in self._superseded:
+                self._superseded.remove(active)
 
     def all(self) -> Sequence[ActiveLease]:
-        """Return the leases held now."""
+        """Return all leases, including superseded ones that have not been dropped yet."""
         with self._lock:
             return (*self._superseded, *self._by_job_id.values())
 
@@ -142,6 +149,6 @@ class ActiveLeases:
 
         The messages of waiting suspects are not renewed, so other workers can take them over.
         """
-        waiting = [delivery for _, delivery in self.suspects.values()]
+        waiting = [suspect.delivery for suspect in self.suspects.values()]
         deliveries = [*waiting, *(active.delivery for active in self.all())]
         return frozenset(delivery.token.message_id for delivery in deliveries)

@@ -13,7 +13,7 @@ from ppcfetch.queue.sweep import admit_and_publish
 from ppcfetch.queue.worker_ports import WorkerPorts
 from workers.threads import Signal
 
-PAUSE_SECONDS = 0.05
+IDLE_DELAY_SECONDS = 0.05
 """The delay after a poll that admitted nothing, so that many short jobs share the next poll."""
 
 
@@ -21,7 +21,7 @@ class Admitter:
     """Admits waiting jobs after others were leased or ended. Wake-ups are merged into one poll."""
 
     def __init__(self, ports: WorkerPorts, *, woken: Signal) -> None:
-        self._due = ports.due
+        self._store = ports.due
         self._publisher = ports.publisher
         self._clock = ports.clock
         self._woken = woken
@@ -38,13 +38,14 @@ class Admitter:
             self._woken.wait()
             self._woken.clear()
             if not self.look():
-                self._clock.sleep(PAUSE_SECONDS)
+                self._clock.sleep(IDLE_DELAY_SECONDS)
 
     def look(self) -> int:
         """Admit and publish jobs; return how many. After a failure, the next sweep catches up."""
+        # Pop the IDs singly, because other threads may be appending more.
         requeued = [self._requeued.popleft() for _ in range(len(self._requeued))]
         try:
-            return admit_and_publish(due=self._due, publisher=self._publisher, again=requeued)
+            return admit_and_publish(due=self._store, publisher=self._publisher, again=requeued)
         except Unavailable as error:
             structlog.get_logger().warning("admission.failed", error=str(error))
             return 0

@@ -32,26 +32,27 @@ class JobRunner:
     max_attempts: int
     has_waiting_suspects: Callable[[], bool] = lambda: False
 
-    def run(self, held: ActiveLease) -> Outcome:
+    def run(self, active: ActiveLease) -> Outcome:
         """Run a leased job until it finishes, fails or must be requeued; return the outcome."""
-        job = held.lease.job
+        job = active.lease.job
         try:
-            for _ in self.handlers[job.kind](held):
-                if held.ended:
+            # The handler yields wherever it may be stopped without losing work.
+            for _ in self.handlers[job.kind](active):
+                if active.ended:  # The job is done, so only let the handler finish.
                     continue
                 if self.stopping.is_set() or self.paused.is_set():
                     return HandBack()
-                if self._is_over_budget(held):
+                if self._is_over_budget(active):
                     return Spill()
                 # Jobs suspected of crashing workers run one at a time, so they take turns.
-                if self.has_waiting_suspects() and held.has_had_its_turn:
+                if self.has_waiting_suspects() and active.should_yield_to_suspects:
                     return HandBack()
         except Exception as error:  # noqa: BLE001 - whatever a handler raises ends its run only
             if not isinstance(error, PpcFetchError):
                 structlog.get_logger().exception("handler.failed", job=job.id)
             return outcome_for_error(
                 error,
-                held.lease.job,
+                active.lease.job,
                 max_attempts=self.max_attempts,
                 jitter=self.clock.random(),
             )

@@ -10,7 +10,7 @@ import structlog
 
 from workers.threads import Signal
 
-EVERY_SECONDS = 0.5
+POLL_SECONDS = 0.5
 
 
 class AliveFile:
@@ -65,7 +65,7 @@ def report_problems(finished: Signal, problem: Callable[[], str], alive_file: Pa
     with suppress(OSError):
         file.unlink()
     previous = ""
-    while not finished.wait(EVERY_SECONDS):
+    while not finished.wait(POLL_SECONDS):
         current = problem()
         if current and not previous:
             structlog.get_logger().error("worker.unhealthy", problem=current)

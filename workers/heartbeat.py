@@ -1,7 +1,7 @@
 """The heartbeat thread, which renews the leases of a worker's jobs while they make progress.
 
-A lease is the worker's expiring right to run a job. Each round first renews the leases in
-PostgreSQL, the source of truth, and then the jobs' pending Redis messages (deliveries).
+Each round first renews the leases in PostgreSQL, the source of truth, and then the jobs' pending
+Redis messages (deliveries).
 
 This is a daemon thread with its own connections, so it dies with the process, no job handler can
 starve it, and it is the last thing to stop.
@@ -31,9 +31,9 @@ class Heartbeat:
         self._name_lock = ports.name
         self._limits = limits
         self._clock = ports.clock
-        self._refunded: set[str] = set()
+        self._refunded: set[tuple[int, str]] = set()
         self._may_refund = True
-        self._round_began: float | None = None
+        self._round_started_at: float | None = None
 
     def round(self, *, stopping: bool) -> None:
         """Renew the leases, the deliveries and the lock on the consumer name, in that order.
@@ -41,20 +41,20 @@ class Heartbeat:
         An unavailable server is only logged; jobs continue until their leases nearly expire.
         Raises: NameLost if another process has taken the consumer name.
         """
-        self._round_began = monotonic()
+        self._round_started_at = monotonic()
         try:
             self._renew_all(stopping=stopping)
         finally:
-            self._round_began = None
+            self._round_started_at = None
 
     def is_blocked(self) -> bool:
         """Return whether the current round has taken over half a lease period. Thread-safe."""
-        began = self._round_began
-        return began is not None and monotonic() - began > self._limits.lease.total_seconds() / 2
+        started_at = self._round_started_at  # Read once: the heartbeat thread may reset it.
+        max_seconds = self._limits.lease.total_seconds() / 2
+        return started_at is not None and monotonic() - started_at > max_seconds
 
     def _renew_all(self, *, stopping: bool) -> None:
-        runs = self._leases.all()
-        live_runs = self._revoke_stalled(runs)
+        live_runs = self._revoke_stalled(self._leases.all())
         if stopping and self._may_refund:
             # Revoked leases get no refund, so that a hang counts against its job.
             self._refund_starts(live_runs)
@@ -69,7 +69,7 @@ class Heartbeat:
         """Return the leases whose handler still runs a full lease period after revocation."""
         return [run for run in self._leases.all() if run.is_unresponsive()]
 
-    def keep_starts(self) -> None:
+    def disable_refunds(self) -> None:
         """Let the shutdown count as a crash of the running jobs, which may have caused it."""
         self._may_refund = False
 
@@ -91,7 +91,7 @@ class Heartbeat:
             return
         for run in live_runs:
             if run.lease.job.id in renewed_ids:
-                run.beaten(sent_at)
+                run.record_heartbeat(sent_at)
             elif not run.ended:
                 run.revoke(f"job {run.lease.job.id} was leased again or cancelled")
 
@@ -123,13 +123,13 @@ def beat_until(
     heartbeat: Heartbeat,
     stopping: Signal,
     limits: LeaseLimits,
-    leave: Callable[[int], None],
+    shut_down: Callable[[int], None],
 ) -> None:
     """Send heartbeats until `finished` is set.
 
     Setting `stopping` triggers an immediate round; losing the consumer name sets `stopping`. If a
-    handler is stuck, `leave` is called with an exit code to shut the worker down. Heartbeats
-    continue while the other jobs are requeued.
+    handler is stuck, `shut_down` is called with an exit code. Heartbeats continue while the other
+    jobs are requeued.
     """
     is_exiting = False
     while not finished.is_set():
@@ -140,13 +140,16 @@ def beat_until(
                 structlog.get_logger().error("name.lost", error=str(error))
                 stopping.set()
                 continue  # the next round refunds the starts, which must not wait
-        if not is_exiting and (stuck := heartbeat.stuck()):
+        stuck = [] if is_exiting else heartbeat.stuck()
+        if stuck:
             is_exiting = True
             structlog.get_logger().error("handler.stuck", jobs=[run.lease.job.id for run in stuck])
-            leave(EXIT_STUCK)
+            shut_down(EXIT_STUCK)
         # Sleep until the next round, but wake early when the shutdown begins or finishes.
-        (finished if stopping.is_set() else stopping).wait(limits.renew.total_seconds())
+        next_change = finished if stopping.is_set() else stopping
+        next_change.wait(limits.renew.total_seconds())
 
 
-def _refund_key(run: ActiveLease) -> str:
-    return f"{run.lease.job.id} {run.lease.request}"
+def _refund_key(run: ActiveLease) -> tuple[int, str]:
+    """Identify a lease by job ID and lease ID. Jobs that are leased together share the lease ID."""
+    return run.lease.job.id, run.lease.request

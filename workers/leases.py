@@ -1,8 +1,7 @@
 """Lease the jobs named by the Redis messages (deliveries) that a worker has received.
 
-A lease is the expiring right to run a job, granted by PostgreSQL. A *suspect* is a job that may
-have crashed earlier workers. When a job is not leased, the reason decides what happens to its
-message:
+A *suspect* is a job that may have crashed earlier workers. When PostgreSQL refuses a lease, the
+reason decides what happens to the job's message:
 
 - Another worker has the job: leave the message pending.
 - The job is in the other pool: move the stray message there, even if the job is running.
@@ -28,13 +27,13 @@ from ppcfetch.queue.lease import Delivery, Lease, LeaseLimits, LeaseRefusal, Ref
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.settle import handle_refusals
 from ppcfetch.queue.worker_ports import WorkerPorts
-from workers.active_leases import ActiveLease, ActiveLeases
+from workers.active_leases import ActiveLease, ActiveLeases, WaitingSuspect
 from workers.admitter import Admitter
 
 MAX_DELIVERIES_OF_UNKNOWN_VERSION = 20
 """Deliveries after which a message of a version that no worker knows is dead-lettered."""
 
-REPEAT_SECONDS = 0.1
+RETRY_SECONDS = 0.1
 
 
 class Leasing:
@@ -48,9 +47,9 @@ class Leasing:
         pool: Pool,
         limits: LeaseLimits,
         admitter: Admitter,
-        showing_life: Callable[[], AbstractContextManager[None]] = nullcontext,
+        keep_alive: Callable[[], AbstractContextManager[None]] = nullcontext,
     ) -> None:
-        """`showing_life` keeps the worker marked as alive in Redis during a lease request."""
+        """`keep_alive` keeps the worker marked as alive in Redis during a lease request."""
         self._jobs = ports.jobs
         self._acks = ports.acks
         self._leases = leases
@@ -59,7 +58,7 @@ class Leasing:
         self._limits = limits
         self._clock = ports.clock
         self._admitter = admitter
-        self._showing_life = showing_life
+        self._keep_alive = keep_alive
         self._next_offer_at = -math.inf
 
     def lease(self, deliveries: Sequence[Delivery]) -> Sequence[ActiveLease]:
@@ -74,7 +73,7 @@ class Leasing:
                 by_job.setdefault(delivery.job_id, delivery)
         if not by_job:
             return ()
-        with self._showing_life():
+        with self._keep_alive():
             return self._lease_jobs(by_job, suspects=False)
 
     def lease_suspect(self) -> Sequence[ActiveLease]:
@@ -87,10 +86,9 @@ class Leasing:
         suspects = self._leases.suspects
         if not suspects or self._is_running_suspect():
             return ()
-        # Each entry is (time of the job's last lease, delivery).
-        job_id = min(suspects, key=lambda job_id: suspects[job_id][0])
-        _, delivery = suspects.pop(job_id)
-        with self._showing_life():
+        job_id = min(suspects, key=lambda job_id: suspects[job_id].last_leased_at)
+        delivery = suspects.pop(job_id).delivery
+        with self._keep_alive():
             return self._lease_jobs({job_id: delivery}, suspects=True)
 
     def offer_suspects(self) -> None:
@@ -99,12 +97,13 @@ class Leasing:
         Call this only when the stream is empty, so that the jobs lose no queue position. If no
         other worker is free, this worker receives them again immediately.
         """
-        suspects, now = self._leases.suspects, self._clock.monotonic()
+        suspects = self._leases.suspects
+        now = self._clock.monotonic()
         if suspects and now >= self._next_offer_at and self._is_running_suspect():
             self._next_offer_at = now + self._limits.renew.total_seconds()
-            oldest_first = sorted(suspects.values(), key=lambda waiting: waiting[0])
+            oldest_first = sorted(suspects.values(), key=lambda suspect: suspect.last_leased_at)
             with suppress(StreamUnavailable):  # The suspects then keep waiting here.
-                self._acks.move([delivery for _, delivery in oldest_first], self._pool)
+                self._acks.move([suspect.delivery for suspect in oldest_first], self._pool)
                 suspects.clear()
 
     def _is_running_suspect(self) -> bool:
@@ -154,17 +153,18 @@ class Leasing:
             except DatabaseUnavailable:
                 if self._clock.monotonic() > deadline:
                     raise
-                self._clock.sleep(REPEAT_SECONDS)
+                self._clock.sleep(RETRY_SECONDS)
 
     def _handle_refusals(self, refused: Sequence[tuple[Delivery, LeaseRefusal]]) -> None:
         for delivery, refusal in refused:
             if refusal.why is RefusalReason.SUSPECT:
-                self._leases.suspects[refusal.job_id] = refusal.leased_at, delivery
-            running = self._leases.of(refusal.job_id) if refusal.why is RefusalReason.HELD else None
-            if running is not None:
-                # Redis lost the first message of a job that we are running: from now on this
-                # delivery is the one to renew and to acknowledge.
-                running.delivery = delivery
+                self._leases.suspects[refusal.job_id] = WaitingSuspect(refusal.leased_at, delivery)
+            elif refusal.why is RefusalReason.HELD:
+                running = self._leases.of(refusal.job_id)
+                if running is not None:
+                    # Redis lost the first message of a job that we are running, so this delivery
+                    # becomes the one to renew and to acknowledge.
+                    running.delivery = delivery
         try:
             handle_refusals(refused, acks=self._acks)
         except StreamUnavailable as error:

@@ -15,7 +15,7 @@ from ppcfetch.queue.liveness import FirstLook
 from ppcfetch.queue.worker_ports import WorkerPorts
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.worker import open_worker
-from workers.pool import WorkerConfig, WorkerPool
+from workers.pool import EXIT_OK, WorkerConfig, WorkerPool
 from workers.signals import on_signals
 from workers.threads import SystemThreads
 
@@ -62,6 +62,7 @@ def run_worker(
     ):
         worker = WorkerPool(replace(ports, first_look=first_look), config, system_threads, stopping)
         gc.freeze()  # Otherwise every full collection stops all jobs to look through the libraries.
-        if exit_code := worker.run():
+        exit_code = worker.run()
+        if exit_code != EXIT_OK:
             ports.note_failure()
         return exit_code

@@ -31,9 +31,9 @@ class PauseWatcher:
         self._error = ""
         self._skipped_polls = 0
 
-    def database_problem(self, patience: timedelta) -> str:
-        """Return the error if no poll has succeeded within `patience`, else "". Thread-safe."""
-        if monotonic() - self._last_success_at <= patience.total_seconds():
+    def database_problem(self, timeout: timedelta) -> str:
+        """Return the error if no poll has succeeded within `timeout`, else "". Thread-safe."""
+        if monotonic() - self._last_success_at <= timeout.total_seconds():
             return ""
         return self._error or "the database gave no answer"
 
@@ -48,16 +48,20 @@ class PauseWatcher:
         except Unavailable as error:
             self._error = str(error)
             return
-        self._last_success_at, self._error = monotonic(), ""
+        self._last_success_at = monotonic()
+        self._error = ""
         log = structlog.get_logger().bind(pool=str(self._pool))
+        # Before the first poll, `paused` is set only as a precaution.
+        was_paused = self._has_polled and self.paused.is_set()
         if pause is None:
-            if self._has_polled and self.paused.is_set():
+            if was_paused:
                 log.info("pool.resumed")
             self.paused.clear()
-        elif not (self._has_polled and self.paused.is_set()):
+        elif not was_paused:
             log.info("pool.paused", by=pause.by, reason=pause.reason)
             self.paused.set()
-        self._has_polled, self._skipped_polls = True, 0
+        self._has_polled = True
+        self._skipped_polls = 0
 
     def is_paused(self) -> bool:
         """Return whether the pool is paused, polling first if any polls were skipped."""
@@ -77,7 +81,8 @@ class PauseWatcher:
         self.poll()
         while not stopping.wait(every.total_seconds()):
             may_skip = is_idle() and not (self.paused.is_set() or self._error)
-            if may_skip and (self._skipped_polls + 1) * every < while_idle:
+            since_last_poll = (self._skipped_polls + 1) * every
+            if may_skip and since_last_poll < while_idle:
                 self._skipped_polls += 1
             else:
                 self.poll()

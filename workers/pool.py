@@ -2,13 +2,12 @@
 
 A worker serves one pool of jobs, interactive or bulk. The main loop receives job messages
 (deliveries) from Redis, leases the jobs in PostgreSQL, and runs each in a free thread (a slot).
-Helper threads renew the leases (heartbeat), record outcomes (settler), publish waiting jobs
-(admitter), wake rate-limited jobs (caller) and do periodic maintenance (sweeper).
+`WorkerPool._start_threads` lists the helper threads and what they do.
 """
 
 import os
 import traceback
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import timedelta
@@ -21,7 +20,7 @@ from ppcfetch.errors import Unavailable
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import LeaseLimits, RunBudget
 from ppcfetch.queue.worker_ports import WorkerPorts
-from workers.active_leases import ActiveLeases
+from workers.active_leases import ActiveLease, ActiveLeases
 from workers.admitter import Admitter
 from workers.caller import run_wake_loop
 from workers.consumer import JobRunner
@@ -41,8 +40,8 @@ from workers.threads import Signal, Threads
 WAIT_FOR_SLOT_SECONDS = 0.5
 WAIT_FOR_SETTLING_SECONDS = 0.02
 WAIT_WHILE_PAUSED_SECONDS = 0.1
-FIRST_PAUSE_SECONDS = 0.1
-MAX_PAUSE_SECONDS = 2.0
+FIRST_BACKOFF_SECONDS = 0.1
+MAX_BACKOFF_SECONDS = 2.0
 EXIT_OK = 0
 EXIT_THREAD_DIED = 71
 
@@ -70,7 +69,7 @@ class WorkerPool:
     def __init__(
         self,
         ports: WorkerPorts,
-        work: WorkerConfig,
+        config: WorkerConfig,
         threads: Threads,
         stopping: Signal | None = None,
     ) -> None:
@@ -79,34 +78,34 @@ class WorkerPool:
         self.leases = ActiveLeases()
         self._finished = threads.signal()
         self._ports = ports
-        self._config = work
+        self._config = config
         self._threads = threads
         self._exit_code = EXIT_OK
-        self._alive_file = AliveFile(work.alive_file) if work.alive_file else None
+        self._alive_file = AliveFile(config.alive_file) if config.alive_file else None
         # Watch for operators' pauses and refused logins. A `Signal` is a `threading.Event`.
         paused = threads.signal()
-        self._pause_watcher = PauseWatcher(ports.pauses, pool=work.pool, paused=paused)
+        self._pause_watcher = PauseWatcher(ports.pauses, pool=config.pool, paused=paused)
         self._login_watcher = LoginWatcher(
-            ports.log_in, lease=work.limits.lease, now=ports.clock.monotonic
+            ports.log_in, lease=config.limits.lease, now=ports.clock.monotonic
         )
         # Obtain jobs, and keep their leases.
         self._admitter = Admitter(ports, woken=threads.signal())
-        self._heartbeat = Heartbeat(ports, leases=self.leases, limits=work.limits)
-        self._receiver = Receiver(ports, leases=self.leases, limits=work.limits)
+        self._heartbeat = Heartbeat(ports, leases=self.leases, limits=config.limits)
+        self._receiver = Receiver(ports, leases=self.leases, limits=config.limits)
         self._sign_of_life = SignOfLife(
             ports,
             leases=self.leases,
-            limits=work.limits,
+            limits=config.limits,
             woken=threads.signal(),
-            is_cut_off=self._pause_watcher.has_failed,
+            is_database_down=self._pause_watcher.has_failed,
         )
         self._leasing = Leasing(
             ports,
             leases=self.leases,
-            pool=work.pool,
-            limits=work.limits,
+            pool=config.pool,
+            limits=config.limits,
             admitter=self._admitter,
-            showing_life=self._sign_of_life.leasing,
+            keep_alive=self._sign_of_life.leasing,
         )
         # Run the jobs, and record their outcomes.
         self._permit_wakeup = threads.signal()
@@ -115,22 +114,23 @@ class WorkerPool:
             leases=self.leases,
             admitter=self._admitter,
             ended=threads.mailbox(),
-            caller=self._permit_wakeup,
+            permit_wakeup=self._permit_wakeup,
         )
         runner = JobRunner(
             handlers=ports.handlers,
             clock=ports.clock,
             stopping=self.stopping,
             paused=paused,
-            budget=work.budget,
-            max_attempts=work.limits.max_attempts,
+            budget=config.budget,
+            max_attempts=config.limits.max_attempts,
             has_waiting_suspects=lambda: bool(self.leases.suspects),
         )
-        self.slots = Slots(work.threads, consumer=runner, settler=self._settler, threads=threads)
+        self.slots = Slots(config.threads, runner=runner, settler=self._settler, threads=threads)
 
     def run(self) -> int:
         """Run jobs until `stopping` is set, requeue the running jobs, and return the exit code."""
-        holder, config = self._ports.holder, self._config
+        holder = self._ports.holder
+        config = self._config
         log = structlog.get_logger().bind(consumer=holder.consumer, pool=str(config.pool))
         self._start_threads()
         log.info("worker.started", threads=config.threads, pid=os.getpid(), process=holder.process)
@@ -143,44 +143,54 @@ class WorkerPool:
         return self._exit_code
 
     def _start_threads(self) -> None:
-        send_heartbeats = partial(
-            beat_until,
+        config = self._config
+        # Run the jobs, publish waiting jobs, wake rate-limited jobs, and record outcomes.
+        self.slots.open(self._start_thread)
+        self._start_thread("admitter", self._admitter.run)
+        if self._ports.call_next:
+            wake_jobs = partial(
+                run_wake_loop, self._ports.call_next, woken=self._permit_wakeup, idle=config.sweep
+            )
+            self._start_thread("caller", wake_jobs)
+        self._start_thread("settler", self._settler.run)
+        # Do the periodic maintenance.
+        sweeper = Sweeper(self._ports, every=config.sweep)
+        self._start_thread("sweeper", partial(sweeper.run, self.stopping))
+        # Renew the leases, and show other workers that this one is alive.
+        self._start_thread("heartbeat", self._send_heartbeats)
+        self._start_thread("sign-of-life", self._sign_of_life.run)
+        # Notice operators' pauses, and a shutdown that hangs.
+        self._start_thread("pause-watcher", self._watch_pauses)
+        self._start_thread("end", self._enforce_shutdown_timeout)
+        # Report problems to `ppcfetch worker --check`.
+        if config.alive_file:
+            self._start_thread("login-watcher", partial(self._login_watcher.watch, self.stopping))
+            report = partial(
+                report_problems, self.stopping, self._health_problem, config.alive_file
+            )
+            self._start_thread("health", report)
+        self._admitter.wake(())  # There may be jobs that nothing has admitted yet.
+
+    def _send_heartbeats(self) -> None:
+        beat_until(
             self._finished,
             heartbeat=self._heartbeat,
             stopping=self.stopping,
             limits=self._config.limits,
-            leave=self._shut_down,
+            shut_down=self._shut_down,
         )
-        sweeper = Sweeper(self._ports, every=self._config.sweep)
-        self.slots.open(self._start_thread)
-        self._start_thread("admitter", self._admitter.run)
-        if call_next := self._ports.call_next:
-            wake_jobs = partial(
-                run_wake_loop, call_next, woken=self._permit_wakeup, idle=self._config.sweep
-            )
-            self._start_thread("caller", wake_jobs)
-        self._start_thread("settler", self._settler.run)
-        self._start_thread("sweeper", partial(sweeper.run, self.stopping))
-        self._start_thread("heartbeat", send_heartbeats)
-        self._start_thread("sign-of-life", self._sign_of_life.run)
-        watch_pauses = partial(
-            self._pause_watcher.watch,
+
+    def _watch_pauses(self) -> None:
+        self._pause_watcher.watch(
             self.stopping,
             self._config.poll,
             is_idle=lambda: not (self.leases.all() or self.leases.suspects),
             while_idle=self._config.limits.renew,
         )
-        self._start_thread("pause-watcher", watch_pauses)
-        self._start_thread("end", self._enforce_shutdown_timeout)
-        if file := self._config.alive_file:
-            self._start_thread("login-watcher", partial(self._login_watcher.watch, self.stopping))
-            self._start_thread(
-                "health", partial(report_problems, self.stopping, self._health_problem, file)
-            )
-        self._admitter.wake(())  # there may be jobs that nothing has admitted yet
 
     def _main_loop(self) -> None:
-        delay, max_delay = 0.0, min(MAX_PAUSE_SECONDS, self._config.limits.renew.total_seconds())
+        delay = 0.0
+        max_delay = min(MAX_BACKOFF_SECONDS, self._config.limits.renew.total_seconds())
         while not self.stopping.wait(delay):
             self._report_alive()
             if self._pause_watcher.paused.is_set():
@@ -190,10 +200,10 @@ class WorkerPool:
                 self._fill_slots()
             except Unavailable as error:
                 self.leases.needs_repair = True  # A failed lease request leaves messages pending.
-                delay = min(max(delay * 2, FIRST_PAUSE_SECONDS), max_delay)
+                delay = min(max(delay * 2, FIRST_BACKOFF_SECONDS), max_delay)
                 structlog.get_logger().warning("receiver.paused", error=str(error), seconds=delay)
             except Exception:  # noqa: BLE001 - one odd delivery must not stop the whole pool
-                delay = MAX_PAUSE_SECONDS
+                delay = MAX_BACKOFF_SECONDS
                 structlog.get_logger().exception("receiver.failed", seconds=delay)
             else:
                 delay = 0.0
@@ -220,18 +230,20 @@ class WorkerPool:
         free_slots = self.slots.wait(WAIT_FOR_SLOT_SECONDS)
         if not free_slots:
             return
-        leased = self._leasing.lease_suspect()
-        if not leased:
-            deliveries = self._receiver.receive(free_slots)
-            if not deliveries:
-                self._leasing.offer_suspects()  # Let other workers take the suspected jobs.
-            elif self.stopping.is_set() or self._pause_watcher.is_paused():
-                # The jobs are not leased yet, so republishing is enough to hand them to others.
-                self._ports.acks.move(deliveries, self._config.pool)
-                return
-            leased = self._leasing.lease(deliveries)
+        leased = self._leasing.lease_suspect() or self._receive_and_lease(free_slots)
         for active in leased:
             self.slots.start(active)
+
+    def _receive_and_lease(self, limit: int) -> Sequence[ActiveLease]:
+        deliveries = self._receiver.receive(limit)
+        if not deliveries:
+            self._leasing.offer_suspects()  # Let other workers take the suspected jobs.
+            return ()
+        if self.stopping.is_set() or self._pause_watcher.is_paused():
+            # The jobs are not leased yet, so republishing is enough to hand them to others.
+            self._ports.acks.move(deliveries, self._config.pool)
+            return ()
+        return self._leasing.lease(deliveries)
 
     def _drain(self) -> None:
         """Wait until every running job has ended or been requeued, except unresponsive jobs."""
@@ -273,7 +285,7 @@ class WorkerPool:
                 traceback.print_exception(error)
                 # Count this as a crash of the running jobs. Otherwise a job that kills a thread
                 # would do so in every worker, and never be given up.
-                self._heartbeat.keep_starts()
+                self._heartbeat.disable_refunds()
                 self._shut_down(EXIT_THREAD_DIED)
 
         self._threads.start(name, guarded)

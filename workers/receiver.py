@@ -1,170 +1,191 @@
-"""Find work for a worker's free threads: first abandoned Redis messages, then new messages.
+"""Find jobs for a worker's free threads: first those that were abandoned, then new ones.
 
-A delivery is a stream message that a consumer has received but not acknowledged. About once a
-second, the receiver scans the deliveries of all consumers, and takes over those whose worker has
-died or let the lease on the job expire. The main loop in `workers.pool` then leases the jobs.
+A Redis message that a worker has received but not acknowledged is a *delivery*, and stays in the
+stream's pending list. About once a second, the receiver *scans* that list, and claims the
+deliveries whose worker has died or has let its lease expire. `workers.pool` then leases the jobs.
 """
 
 import math
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from datetime import timedelta
 
 from ppcfetch.errors import Unavailable
+from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.queue.lease import Delivery, DeliveryToken, LeaseLimits, PendingDelivery
 from ppcfetch.queue.worker_ports import WorkerPorts
 from workers.active_leases import ActiveLeases
-from workers.deaths import GRACE_SECONDS, DeathWatch
+from workers.deaths import GRACE_SECONDS, DeadWorkerDetector
 from workers.repair import Repair
 
 PENDING_BATCH_SIZE = 100
-MAX_BLOCK = timedelta(seconds=2)
-_MIN_BLOCK = timedelta(milliseconds=10)
-_QUICK_POLL_FRACTION = 0.25
-"""The fraction of the scan interval to wait when a change is expected soon."""
+_MAX_READ_TIMEOUT = timedelta(seconds=2)
+_MIN_READ_TIMEOUT = timedelta(milliseconds=10)
 _MAX_STARTUP_WAIT_SECONDS = 2.0
-_MAX_FIRST_LOOK_AGE_SECONDS = 3.0
+_MAX_STARTUP_SCAN_AGE_SECONDS = 3.0
 """A slower start may have waited out an outage, and an absence before an outage does not count."""
 
 
 class Receiver:
-    """Receives and recovers deliveries for one worker. Not thread-safe."""
+    """Receives new deliveries and recovers abandoned ones for one worker. Not thread-safe."""
 
     def __init__(self, ports: WorkerPorts, *, leases: ActiveLeases, limits: LeaseLimits) -> None:
-        self._deliveries = ports.deliveries
+        self._stream = ports.deliveries
         self._jobs = ports.jobs
-        self._consumer = ports.holder.consumer
-        self._leases = leases
-        self._limits = limits
         self._clock = ports.clock
-        self._is_starting = True
-        self._startup_deadline: float | None = None
-        self._next_scan_at = self._clock.monotonic()
-        self._first_seen: dict[DeliveryToken, float] = {}
-        self._scan_interval = min(limits.renew.total_seconds(), GRACE_SECONDS)
-        self._deaths = DeathWatch(ports)
+        self._leases = leases
+        self._ages = _DeliveryAges(ports.clock, ports.holder.consumer, limits.lease)
+        self._dead_workers = DeadWorkerDetector(ports)
         self._repair = Repair(ports, leases=leases, limits=limits)
-        look = ports.first_look
-        if look and self._clock.monotonic() - look.ended_at <= _MAX_FIRST_LOOK_AGE_SECONDS:
-            self._deaths.continue_from(look)
-            self._next_scan_at = look.ended_at + self._scan_interval
 
-    def receive(self, free: int) -> Sequence[Delivery]:
-        """Return at most `free` deliveries, waiting a moment if there are none.
+        self._scan_interval = min(limits.renew.total_seconds(), GRACE_SECONDS)
+        self._short_interval = self._scan_interval / 4  # For when a change is expected soon.
+        self._next_scan_at = self._clock.monotonic()
+        self._startup_deadline: float | None = None
+
+        # Confirming a death takes two scans, so the process may have run one while it was starting.
+        scan = ports.first_look
+        if scan and self._clock.monotonic() - scan.ended_at <= _MAX_STARTUP_SCAN_AGE_SECONDS:
+            self._dead_workers.continue_from(scan)
+            self._next_scan_at = scan.ended_at + self._scan_interval
+
+    def receive(self, limit: int) -> Sequence[Delivery]:
+        """Return at most `limit` deliveries, waiting a moment if there are none.
 
         Raises: StreamUnavailable, DatabaseUnavailable.
         """
         try:
-            recovered = self._recover(free) or self._recover_at_startup(free)
-            return recovered or self._deliveries.receive(free, self._read_timeout())
+            recovered = self._recover(limit) or self._recover_at_startup(limit)
+            return recovered or self._stream.receive(limit, self._read_timeout())
         except Unavailable:
             # An outage can strand jobs, and make live workers look dead. So request a repair,
             # restart the detection of deaths, and scan again as soon as possible.
             self._leases.needs_repair = True
-            self._deaths.begin_look()
+            self._dead_workers.begin_scan()
             self._next_scan_at = -math.inf
             raise
 
-    def _recover_at_startup(self, free: int) -> Sequence[Delivery]:
+    def _recover(self, limit: int) -> Sequence[Delivery]:
+        """If a scan is due, claim up to `limit` abandoned deliveries. All recovery happens here."""
+        now = self._clock.monotonic()
+        if now < self._next_scan_at:
+            return ()
+        self._dead_workers.begin_scan()
+        self._repair.run_if_needed()
+
+        claimed: list[Delivery] = []
+        still_pending: set[DeliveryToken] = set()
+        last_id = "0"
+        # Any number of running jobs can precede an abandoned job, so we may read the whole list.
+        while len(claimed) < limit:
+            batch = self._stream.pending(last_id, PENDING_BATCH_SIZE)
+            if not batch:
+                break
+            tokens = [entry.delivery.token for entry in batch]
+            last_id = tokens[-1].message_id
+            still_pending.update(tokens)
+            self._ages.record_seen(tokens)  # First, because the database query may fail.
+            abandoned = self._find_abandoned(batch, now)
+            if abandoned:
+                claimed += self._stream.claim(abandoned[: limit - len(claimed)])
+
+        if claimed:  # There may be more, so the next call scans again.
+            self._repair.record_claimed(claimed)
+            self._ages.record_claimed(claimed)
+        else:
+            self._ages.end_scan(still_pending)
+            self._schedule_next_scan()
+        return claimed
+
+    def _find_abandoned(self, batch: Sequence[PendingDelivery], now: float) -> list[Delivery]:
+        """Return the deliveries that are stranded or overdue, and whose job has no valid lease."""
+        active_ids = self._leases.message_ids()
+        entries = [entry for entry in batch if entry.delivery.token.message_id not in active_ids]
+        deliveries = [entry.delivery for entry in entries]
+        # Age does not matter for a dead worker's deliveries, or for our own after a server failure.
+        of_dead_workers = self._dead_workers.expire_dead_leases(deliveries)
+        our_own = self._repair.stranded_deliveries(deliveries)
+        stranded = {delivery.token for delivery in of_dead_workers + our_own}
+        candidates = [
+            entry.delivery
+            for entry in entries
+            if entry.delivery.token in stranded or self._ages.is_overdue(entry, now)
+        ]
+        if not candidates:
+            return []
+        job_ids = [delivery.job_id for delivery in candidates if delivery.job_id is not None]
+        leased_ids = self._jobs.actively_held(job_ids)
+        return [delivery for delivery in candidates if delivery.job_id not in leased_ids]
+
+    def _schedule_next_scan(self) -> None:
+        may_be_dying = self._dead_workers.has_disconnected_worker
+        interval = self._short_interval if may_be_dying else self._scan_interval
+        self._next_scan_at = self._clock.monotonic() + interval
+
+    def _recover_at_startup(self, limit: int) -> Sequence[Delivery]:
         """At start-up, wait briefly to confirm another worker's death, and recover its jobs.
 
         Otherwise new jobs would fill every thread, and a worker without a free thread never scans.
         """
         if self._startup_deadline is None:
             self._startup_deadline = self._clock.monotonic() + _MAX_STARTUP_WAIT_SECONDS
-        while (remaining := self._startup_deadline - self._clock.monotonic()) > 0:
-            # Wait only while a worker seems dead but is unconfirmed (`needs_second_look`), or has
-            # lost its database sessions and its Redis key may yet expire (`is_in_doubt`).
-            may_expire_in_time = self._deaths.is_in_doubt and remaining > GRACE_SECONDS
-            if not (self._deaths.needs_second_look or may_expire_in_time):
-                break
-            self._clock.sleep(min(self._read_timeout().total_seconds(), remaining))
-            if claimed := self._recover(free):
+        while True:
+            seconds_left = self._startup_deadline - self._clock.monotonic()
+            if seconds_left <= 0 or not self._may_confirm_death_within(seconds_left):
+                self._startup_deadline = -math.inf  # Never wait again.
+                return ()
+            self._clock.sleep(min(self._read_timeout().total_seconds(), seconds_left))
+            claimed = self._recover(limit)
+            if claimed:
                 return claimed
-        self._startup_deadline = -math.inf  # Never wait again.
-        return ()
+
+    def _may_confirm_death_within(self, seconds: float) -> bool:
+        if self._dead_workers.has_unconfirmed_death:
+            return True
+        # The grace period of a worker without a session begins only once its Redis key expires.
+        return self._dead_workers.has_disconnected_worker and seconds > GRACE_SECONDS
 
     def _read_timeout(self) -> timedelta:
         """Return how long a read may block: until the next scan is due, within fixed bounds."""
-        remaining = timedelta(seconds=self._next_scan_at - self._clock.monotonic())
+        seconds = self._next_scan_at - self._clock.monotonic()
         # Jobs suspected of crashing workers wait in memory, so no message will wake us for them.
         if self._leases.suspects:
-            remaining = min(
-                remaining, timedelta(seconds=self._scan_interval * _QUICK_POLL_FRACTION)
-            )
-        return min(max(remaining, _MIN_BLOCK), MAX_BLOCK)
+            seconds = min(seconds, self._short_interval)
+        return min(max(timedelta(seconds=seconds), _MIN_READ_TIMEOUT), _MAX_READ_TIMEOUT)
 
-    def _recover(self, free: int) -> Sequence[Delivery]:
-        """Take over up to `free` abandoned deliveries, if a scan is due.
 
-        All recovery goes through here. The scan may have to read the whole pending list, because
-        any number of running jobs can precede an abandoned job.
-        """
+class _DeliveryAges:
+    """Our own record of each delivery's age, in case the Redis clock is set back.
+
+    A delivery that is taken over gets a new token, so its age starts again.
+    """
+
+    def __init__(self, clock: Clock, our_consumer: str, lease: timedelta) -> None:
+        self._clock = clock
+        self._our_consumer = our_consumer
+        self._lease_seconds = lease.total_seconds()
+        self._first_seen_at: dict[DeliveryToken, float] = {}
+        self._is_starting = True
+
+    def record_seen(self, tokens: Sequence[DeliveryToken]) -> None:
         now = self._clock.monotonic()
-        if now < self._next_scan_at:
-            return ()
-        claimed: list[Delivery] = []
-        pending_tokens: set[DeliveryToken] = set()
-        after = "0"
-        self._deaths.begin_look()
-        self._repair.run_if_needed()
-        while len(claimed) < free and (
-            batch := self._deliveries.pending(after, PENDING_BATCH_SIZE)
-        ):
-            after = batch[-1].delivery.token.message_id
-            pending_tokens |= {entry.delivery.token for entry in batch}
-            self._record_first_seen(batch)  # First, because the database query may fail.
-            abandoned = self._find_abandoned(batch, now)[: free - len(claimed)]
-            claimed += self._deliveries.claim(abandoned) if abandoned else ()
-        if claimed:
-            self._repair.note_claimed(claimed)
-            self._first_seen |= dict.fromkeys(
-                (delivery.token for delivery in claimed), self._clock.monotonic()
-            )
-        else:
-            # Nothing is left to recover. Forget the deliveries that are gone, and plan the next
-            # scan.
-            self._is_starting = False
-            self._first_seen = {
-                token: seen_at
-                for token, seen_at in self._first_seen.items()
-                if token in pending_tokens
-            }
-            fraction = _QUICK_POLL_FRACTION if self._deaths.is_in_doubt else 1
-            self._next_scan_at = self._clock.monotonic() + self._scan_interval * fraction
-        return claimed
+        for token in tokens:
+            # Consumer names are reused. At start-up, whatever is pending under ours was left by an
+            # earlier process, and counts as infinitely old.
+            is_inherited = self._is_starting and token.consumer == self._our_consumer
+            self._first_seen_at.setdefault(token, -math.inf if is_inherited else now)
 
-    def _record_first_seen(self, batch: Sequence[PendingDelivery]) -> None:
-        """Record when each delivery was first seen under its current owner and count.
-
-        At start-up, deliveries under our consumer name were left by an earlier process, so they
-        count as infinitely old.
-        """
+    def record_claimed(self, deliveries: Sequence[Delivery]) -> None:
         now = self._clock.monotonic()
-        for token in (entry.delivery.token for entry in batch):
-            is_inherited = self._is_starting and token.consumer == self._consumer
-            self._first_seen.setdefault(token, -math.inf if is_inherited else now)
+        for delivery in deliveries:
+            self._first_seen_at[delivery.token] = now
 
-    def _find_abandoned(self, batch: Sequence[PendingDelivery], now: float) -> list[Delivery]:
-        """Return the deliveries that are a lease period old and whose job has no valid lease.
+    def end_scan(self, still_pending: Collection[DeliveryToken]) -> None:
+        """After a scan that claimed nothing, end the start-up and forget finished deliveries."""
+        self._is_starting = False
+        for token in self._first_seen_at.keys() - still_pending:
+            del self._first_seen_at[token]
 
-        Redis reports the age; `_first_seen` is the fallback in case its clock was set back. Age is
-        ignored for a dead worker's deliveries, and for our own after a server failure.
-        """
-        active_ids = self._leases.message_ids()
-        batch = [entry for entry in batch if entry.delivery.token.message_id not in active_ids]
-        deliveries = [entry.delivery for entry in batch]
-        abandoned_early = self._deaths.abandoned(deliveries) + self._repair.left_behind(deliveries)
-        early_tokens = {delivery.token for delivery in abandoned_early}
-        cutoff = now - self._limits.lease.total_seconds()
-        candidates = [
-            entry.delivery
-            for entry in batch
-            if entry.delivery.token in early_tokens
-            or (entry.is_idle or self._first_seen[entry.delivery.token] <= cutoff)
-        ]
-        if not candidates:
-            return []
-        leased_ids = self._jobs.actively_held(
-            [delivery.job_id for delivery in candidates if delivery.job_id is not None]
-        )
-        return [delivery for delivery in candidates if delivery.job_id not in leased_ids]
+    def is_overdue(self, entry: PendingDelivery, now: float) -> bool:
+        """Return whether a lease period has passed, by the Redis clock or by our own."""
+        cutoff = now - self._lease_seconds
+        return entry.is_idle or self._first_seen_at[entry.delivery.token] <= cutoff

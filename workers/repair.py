@@ -24,21 +24,23 @@ class Repair:
         self._leases = leases
         self._repair_seconds = limits.renew.total_seconds()
         self._repair_until = -math.inf
-        self._has_run = False
+        self._has_repaired_in_this_scan = False
         self._claimed_ids: set[str] = set()
 
     def run_if_needed(self) -> None:
         """After a recent failure, expire this worker's stray leases and republish due jobs.
 
-        Call this only from the thread that takes leases, so that no lease request is in progress.
+        `Receiver` calls this at the start of each scan. No other thread may call it, because no
+        lease request must be in progress.
         Raises: DatabaseUnavailable, so that a worker takes no messages while it cannot lease jobs.
         """
-        ports, now = self._ports, self._ports.clock.monotonic()
+        ports = self._ports
+        now = ports.clock.monotonic()
         if self._leases.needs_repair:
             self._leases.needs_repair = False
             self._repair_until = now + self._repair_seconds
             self._claimed_ids.clear()
-        self._has_run = False
+        self._has_repaired_in_this_scan = False
         if now >= self._repair_until:
             return
         if ports.presence is not None:
@@ -50,22 +52,24 @@ class Repair:
         except Unavailable as error:  # A full Redis takes no message, and must still be drained.
             structlog.get_logger().warning("repair.failed", error=str(error))
         else:
-            self._has_run = True
+            self._has_repaired_in_this_scan = True
 
-    def left_behind(self, deliveries: Sequence[Delivery]) -> list[Delivery]:
+    def stranded_deliveries(self, deliveries: Sequence[Delivery]) -> list[Delivery]:
         """Return the deliveries to recover now: this worker's own, while a repair is active.
 
         The caller must exclude the deliveries of running jobs.
         """
+        if not self._has_repaired_in_this_scan:
+            return []
         return [
             delivery
-            for delivery in (deliveries if self._has_run else ())
+            for delivery in deliveries
             if delivery.token.consumer == self._ports.holder.consumer
             and delivery.job_id is not None
             and delivery.token.message_id not in self._claimed_ids
         ]
 
-    def note_claimed(self, deliveries: Sequence[Delivery]) -> None:
+    def record_claimed(self, deliveries: Sequence[Delivery]) -> None:
         """Record recovered messages, so that one that stays pending is not recovered in a loop."""
-        if self._has_run:
+        if self._has_repaired_in_this_scan:
             self._claimed_ids |= {delivery.token.message_id for delivery in deliveries}

@@ -13,7 +13,9 @@ from workers.active_leases import ActiveLease, ActiveLeases
 from workers.admitter import Admitter
 from workers.threads import Mailbox, Signal
 
-REPEAT_SECONDS = 0.1
+RETRY_SECONDS = 0.1
+
+_Batch = Sequence[tuple[ActiveLease, EndedRun]]
 
 
 class Settler:
@@ -26,51 +28,55 @@ class Settler:
         leases: ActiveLeases,
         admitter: Admitter,
         ended: Mailbox,
-        caller: Signal | None = None,
+        permit_wakeup: Signal | None = None,
     ) -> None:
-        """`caller` wakes the thread that serves the jobs waiting for the rate limit."""
+        """`permit_wakeup` wakes the thread that serves the jobs waiting for the rate limit."""
         self._jobs = ports.jobs
         self._acks = ports.acks
         self._leases = leases
         self._admitter = admitter
         self._clock = ports.clock
         self._ended_runs = ended
-        self._permit_wakeup = caller
+        self._permit_wakeup = permit_wakeup
 
-    def put(self, held: ActiveLease, ended: EndedRun) -> None:
+    def put(self, active: ActiveLease, ended: EndedRun) -> None:
         """Queue a finished run. Its lease stays active until the run is settled."""
-        observe("job_run_seconds", self._clock.monotonic() - held.began)
-        self._ended_runs.put((held, ended))
+        observe("job_run_seconds", self._clock.monotonic() - active.began)
+        self._ended_runs.put((active, ended))
 
     def run(self) -> None:
         """Settle batches as they arrive, forever."""
         while True:
             self.settle(self._next_batch())
 
-    def settle(self, batch: Sequence[tuple[ActiveLease, EndedRun]]) -> None:
-        """Settle a batch, retrying while the database is down and the leases may be valid."""
-        remaining, is_complete = list(batch), False
-        while remaining:
-            try:
-                is_complete = settle(
-                    [ended for _, ended in remaining], jobs=self._jobs, acks=self._acks
-                )
-            except DatabaseUnavailable as error:
-                remaining = self._drop_lost_leases(remaining, str(error))
-                self._clock.sleep(REPEAT_SECONDS)
-            else:
-                break
+    def settle(self, batch: _Batch) -> None:
+        """Settle a batch, drop its leases, and wake the threads that publish requeued jobs."""
+        is_complete = self._settle_with_retries(batch)
         for active, _ in batch:
             self._leases.drop(active)
-        if not is_complete or len(remaining) < len(batch):
+        if not is_complete:
             self._leases.needs_repair = True
         # These jobs were requeued without a delay, so they may already need a new message.
         yielded = [run for _, run in batch if isinstance(run.outcome, Spill | WaitForPermit)]
         self._admitter.wake(run.lease.job.id for run in yielded)
-        if self._permit_wakeup and any(isinstance(run.outcome, WaitForPermit) for _, run in batch):
+        if self._permit_wakeup and any(isinstance(run.outcome, WaitForPermit) for run in yielded):
             self._permit_wakeup.set()
 
-    def _next_batch(self) -> list[tuple[ActiveLease, EndedRun]]:
+    def _settle_with_retries(self, batch: _Batch) -> bool:
+        """Retry while the database is down and a lease may be valid; return whether all settled."""
+        remaining = batch
+        while remaining:
+            runs = [ended for _, ended in remaining]
+            try:
+                is_settled = settle(runs, jobs=self._jobs, acks=self._acks)
+            except DatabaseUnavailable as error:
+                remaining = self._drop_lost_leases(remaining, str(error))
+                self._clock.sleep(RETRY_SECONDS)
+            else:
+                return is_settled and len(remaining) == len(batch)
+        return False
+
+    def _next_batch(self) -> _Batch:
         batch = [self._ended_runs.get()]
         # Yield to other threads once, so that runs that are just finishing can join the batch.
         self._clock.sleep(0)
@@ -78,9 +84,7 @@ class Settler:
             batch.append(self._ended_runs.get())
         return batch
 
-    def _drop_lost_leases(
-        self, batch: Sequence[tuple[ActiveLease, EndedRun]], database_error: str
-    ) -> list[tuple[ActiveLease, EndedRun]]:
+    def _drop_lost_leases(self, batch: _Batch, database_error: str) -> _Batch:
         """Drop and log the runs whose lease is lost, and return the others."""
         remaining = []
         for active, ended in batch:

@@ -28,13 +28,13 @@ class SignOfLife:
         leases: ActiveLeases,
         limits: LeaseLimits,
         woken: Signal,
-        is_cut_off: Callable[[], bool],
+        is_database_down: Callable[[], bool],
     ) -> None:
         self._ports = ports
         self._leases = leases
-        self._lease = limits.lease
+        self._lease_period = limits.lease
         self._woken = woken
-        self._is_cut_off = is_cut_off
+        self._is_database_down = is_database_down
         self._is_leasing = False
 
     @contextmanager
@@ -65,5 +65,6 @@ class SignOfLife:
         if signs is None or not (self._is_leasing or self._leases.all()):
             return False
         with suppress(StreamUnavailable):  # The heartbeat logs it.
-            signs.leave(self._ports.holder.key, self._lease if self._is_cut_off() else _KEY_TTL)
+            ttl = self._lease_period if self._is_database_down() else _KEY_TTL
+            signs.leave(self._ports.holder.key, ttl)
         return True

@@ -13,14 +13,14 @@ from collections.abc import Callable, Collection
 from queue import SimpleQueue
 
 
-def on_signals(numbers: Collection[signal.Signals], do: Callable[[], object]) -> None:
-    """Run `do` in a background thread on each of these signals. Call from the main thread."""
+def on_signals(numbers: Collection[signal.Signals], callback: Callable[[], object]) -> None:
+    """Run `callback` in a background thread on each of these signals. Call from the main thread."""
     received: SimpleQueue[int] = SimpleQueue()
 
     def dispatch() -> None:
         while True:
             received.get()
-            do()
+            callback()
 
     threading.Thread(target=dispatch, name="signals", daemon=True).start()
     for number in numbers:

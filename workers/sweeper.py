@@ -1,8 +1,7 @@
 """The worker thread that runs the sweep, the queue's periodic maintenance round.
 
 Every worker has this thread, but a lock in the database lets only one of them sweep. The others
-just check whether Redis has lost its data. The sweep's tasks, called chores, are listed in
-`ppcfetch.queue.sweep`. `try_chore` runs a task, and returns its result or its error message.
+just check whether Redis has lost its data. `ppcfetch.queue.sweep` lists the sweep's tasks.
 """
 
 import threading
@@ -24,19 +23,20 @@ from ppcfetch.queue.worker_ports import WorkerPorts
 from workers.threads import Signal
 
 
-class _BackgroundChore:
-    """Runs a slow chore in a separate thread, so that the sweep does not wait for it."""
+class _BackgroundTask:
+    """Runs a slow task in a separate thread, so that the sweep does not wait for it."""
 
-    def __init__(self, name: str, chore: Callable[[], int]) -> None:
-        self._name, self._chore = name, chore
+    def __init__(self, name: str, task: Callable[[], int]) -> None:
+        self._name = name
+        self._task = task
         self._thread: threading.Thread | None = None
-        self._last_result: int | str = 0
+        self._last_result: int | str = 0  # A count, or an error message.
 
     def __call__(self) -> int:
-        """Start the chore unless it is running; return its last count, or raise its last error."""
+        """Start the task unless it is running; return its last count, or raise its last error."""
         result = self._last_result
-        if self._thread is None or not self._thread.is_alive():
-            # A count is reset once reported, but an error (a string) stays until a run succeeds.
+        if not _is_running(self._thread):
+            # A count is reset once reported, but an error stays until a run succeeds.
             self._last_result = result if isinstance(result, str) else 0
             self._thread = threading.Thread(target=self._run, name=self._name, daemon=True)
             self._thread.start()
@@ -45,27 +45,17 @@ class _BackgroundChore:
         return result
 
     def _run(self) -> None:
-        self._last_result = try_chore(self._name, self._chore)
+        self._last_result = try_chore(self._name, self._task)
 
 
 class Sweeper:
     """Tries to sweep at about the interval `every`. Errors are logged and never stop it."""
 
     def __init__(self, ports: WorkerPorts, *, every: timedelta) -> None:
-        self._holder = ports.holder
-        self._store = ports.due
-        self._publisher = ports.publisher
-        self._maintenance = ports.maintenance
-        self._schedule = ports.schedule
-        self._queue_messages = ports.queue_messages
-        self._update_alerts = ports.update_alerts
-        self._judge_wordings = _BackgroundChore("wordings", ports.judge_wordings)
-        self._idle_chores = ports.idle_chores
-        self._check_alarms = ports.watch
-        self._report_database_status = ports.note_database
+        self._ports = ports
+        self._judge_wordings = _BackgroundTask("wordings", ports.judge_wordings)
         self._expects_empty_redis = ports.is_first_start
         self._interval = every
-        self._clock = ports.clock
         self._alarm_thread: threading.Thread | None = None
 
     def run(self, stopping: Signal) -> None:
@@ -74,7 +64,8 @@ class Sweeper:
         while not stopping.wait(self._jittered_interval()):
             # The result is True after a sweep, 0 without the lock, or an error message.
             result = try_chore("round", self._try_sweep)
-            self._report_database_status(result if isinstance(result, str) else None)
+            error = result if isinstance(result, str) else None
+            self._ports.note_database(error)
             if result is True:  # The sweep has already checked Redis for data loss.
                 self._expects_empty_redis = False
                 # Start after the sweep, so that the alarm thread needs no second connection.
@@ -83,49 +74,55 @@ class Sweeper:
                 try_chore("look for loss", self._rebuild_if_lost)
 
     def _jittered_interval(self) -> float:
-        return self._interval.total_seconds() * (
-            1 - SWEEP_JITTER + 2 * SWEEP_JITTER * self._clock.random()
-        )
+        factor = 1 - SWEEP_JITTER + 2 * SWEEP_JITTER * self._ports.clock.random()
+        return self._interval.total_seconds() * factor
 
     def _try_sweep(self) -> bool:
         """Sweep if this worker gets the lock, and return whether it did."""
+        ports = self._ports
         report = sweep(
-            self._holder,
-            due=self._store,
-            publisher=self._publisher,
-            maintenance=self._maintenance,
+            ports.holder,
+            due=ports.due,
+            publisher=ports.publisher,
+            maintenance=ports.maintenance,
             turn=self._interval * SWEEP_LOCK_ROUNDS,
-            schedule=self._schedule,
-            queue_messages=self._queue_messages,
-            update_alerts=self._update_alerts,
+            schedule=ports.schedule,
+            queue_messages=ports.queue_messages,
+            update_alerts=ports.update_alerts,
             judge_wordings=self._judge_wordings,
-            idle_chores=self._idle_chores,
+            idle_chores=ports.idle_chores,
         )
         if report is None:
             return False
-        if counts := {name: count for name, count in asdict(report).items() if count}:
+        counts = {name: count for name, count in asdict(report).items() if count}
+        if counts:
             structlog.get_logger().info("sweep.done", **counts)
         return True
 
     def _start_alarm_check(self) -> None:
         """Check for alarms in another thread, so that a slow recipient cannot delay a sweep."""
-        if self._check_alarms is None or (
-            self._alarm_thread is not None and self._alarm_thread.is_alive()
-        ):
+        check_alarms = self._ports.watch
+        if check_alarms is None or _is_running(self._alarm_thread):
             return
         self._alarm_thread = threading.Thread(
-            target=try_chore, args=["alarms", self._check_alarms], name="alarms", daemon=True
+            target=try_chore, args=["alarms", check_alarms], name="alarms", daemon=True
         )
         self._alarm_thread.start()
 
     def _rebuild_if_lost(self) -> None:
         """Republish the due jobs if Redis has lost its data. This needs no lock."""
-        if rebuild_after_loss(
-            due=self._store, publisher=self._publisher, maintenance=self._maintenance
-        ):
-            log = structlog.get_logger().bind(consumer=self._holder.consumer)
+        ports = self._ports
+        was_lost = rebuild_after_loss(
+            due=ports.due, publisher=ports.publisher, maintenance=ports.maintenance
+        )
+        if was_lost:
+            log = structlog.get_logger().bind(consumer=ports.holder.consumer)
             if self._expects_empty_redis:
                 log.info("stream.created")
             else:
                 log.warning("stream.rebuilt")
         self._expects_empty_redis = False
+
+
+def _is_running(thread: threading.Thread | None) -> bool:
+    return thread is not None and thread.is_alive()

@@ -49,13 +49,13 @@ def one_job_and_a_rescuer():
     return stage, holder, held, running_worker(stage)
 
 
-def sign_of(worker, *, is_cut_off=False):
+def sign_of(worker, *, is_database_down=False):
     return SignOfLife(
         worker.ports,
         leases=worker.leases,
         limits=worker.limits,
         woken=Event(),
-        is_cut_off=lambda: is_cut_off,
+        is_database_down=lambda: is_database_down,
     )
 
 
@@ -105,11 +105,13 @@ def test_a_successor_looks_twice_and_takes_the_interrupted_jobs_before_new_ones(
 
 
 @pytest.mark.parametrize(
-    ("is_cut_off", "expected"), [(False, (1.75, [1, 2, 3, 4])), (True, (1, [5, 6, 7, 8]))]
+    ("is_database_down", "expected"), [(False, (1.75, [1, 2, 3, 4])), (True, (1, [5, 6, 7, 8]))]
 )
-def test_a_quick_successor_gives_the_last_sign_of_life_a_second_to_expire(is_cut_off, expected):
+def test_a_quick_successor_gives_the_last_sign_of_life_a_second_to_expire(
+    is_database_down, expected
+):
     stage, holder = four_jobs_run_and_four_wait()
-    sign_of(holder, is_cut_off=is_cut_off).renew()
+    sign_of(holder, is_database_down=is_database_down).renew()
     die(stage, holder)
 
     assert wait_and_jobs(stage, stage.worker()) == expected
@@ -196,7 +198,7 @@ def test_a_process_that_knows_that_it_is_cut_off_may_also_be_slow():
     stage, holder, _, rescuer = one_job_and_a_rescuer()
     die(stage, holder)
 
-    sign_of(holder, is_cut_off=True).renew()
+    sign_of(holder, is_database_down=True).renew()
 
     assert seconds_until_lease(stage, rescuer)[0] == a_lease(stage)
 

@@ -87,7 +87,7 @@ def test_a_job_that_makes_a_thread_die_in_every_process_uses_its_starts_up() -> 
     for _ in range(4):
         worker = stage.worker()
         worker.lease()
-        worker.heartbeat.keep_starts()
+        worker.heartbeat.disable_refunds()
         worker.heartbeat.round(stopping=True)
         stage.pass_lease()
 

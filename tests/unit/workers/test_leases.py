@@ -252,7 +252,7 @@ def test_a_process_whose_name_another_has_stops_as_if_asked_to() -> None:
         heartbeat=sleeper.heartbeat,
         stopping=sleeper.stopping,
         limits=stage.limits,
-        leave=codes.append,
+        shut_down=codes.append,
     )
     heart = threading.Thread(target=beat, daemon=True)
 
