@@ -9,4 +9,7 @@ Start at `job`, then read `lease`. docs/protocol.md describes the whole protocol
   step resets both counts.
 - A *message* is a stream entry that names a job. A *delivery* is a message held by a *consumer*,
   the name under which a worker reads the stream, such as `bulk.1`.
+- A *lease* is a worker's expiring right to run a job. A *suspect* is a job that may have crashed
+  its workers; see `postgres.crash_loops`.
+- The *sweep* is the workers' periodic maintenance round.
 """

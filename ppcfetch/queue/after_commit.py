@@ -1,8 +1,7 @@
 """Announce newly committed jobs to the workers, without failing if a server is unavailable.
 
 Once a job's row is committed, the user's request has succeeded. If admitting or publishing the job
-then fails, the next sweep (the workers' periodic maintenance) does it. The job is only delayed, so
-the user must not see an error.
+then fails, the next sweep does it. The job is only delayed, so the user must not see an error.
 """
 
 from collections.abc import Iterator, Sequence

@@ -38,7 +38,9 @@ class SignsOfLife(Protocol):
 
 def find_dead(without_session: Collection[int], signs: SignsOfLife) -> frozenset[int]:
     """Return the keys of the dead processes, given those with jobs but no database session."""
+    if not without_session:
+        return frozenset()
     try:
-        return signs.missing(without_session) if without_session else frozenset()
+        return signs.missing(without_session)
     except StreamUnavailable:
         return frozenset()

@@ -151,31 +151,32 @@ def outcome_for_error(error: Exception, job: Job, *, max_attempts: int, jitter: 
         case Permanent() if not error.is_doubtful or (job.attempts and job.error == message):
             return Dead(message)
     # Any other error counts as an attempt, and is retried until the attempts are used up.
-    retry_after, reason = (
-        (error.retry_after, error.reason) if isinstance(error, Retryable) else (None, None)
-    )
+    retry_after = None
+    reason = None
+    if isinstance(error, Retryable):
+        retry_after, reason = error.retry_after, error.reason
+        if error.lasts_hours:
+            max_attempts = max(max_attempts, ATTEMPTS_IN_OUTAGE)
     if isinstance(error, Permanent):
         reason = WaitReason.UNREADABLE
-    if isinstance(error, Retryable) and error.lasts_hours:
-        max_attempts = max(max_attempts, ATTEMPTS_IN_OUTAGE)
-    if job.attempts + 1 >= max_attempts:
-        return Dead(f"gave up after {job.attempts + 1} attempts: {message}")
+    attempts = job.attempts + 1
+    if attempts >= max_attempts:
+        return Dead(f"gave up after {attempts} attempts: {message}")
     return RetryLater(_retry_delay(job, jitter, retry_after), message, reason)
 
 
 def backoff(attempts: int, jitter: float) -> timedelta:
     """Return the delay after this many errors in a row: doubling, capped, with full jitter."""
-    max_delay = min(FIRST_DELAY * (1 << min(attempts, 16)), MAX_DELAY)
+    doublings = min(attempts, 16)  # The limit keeps the `timedelta` from overflowing.
+    max_delay = min(FIRST_DELAY * (1 << doublings), MAX_DELAY)
     return max_delay * jitter
 
 
 def _retry_delay(job: Job, jitter: float, retry_after: timedelta | None) -> timedelta:
     """Return the backoff or the error's requested delay plus jitter, whichever is longer."""
-    retry_after = retry_after or timedelta(0)
-    return max(
-        backoff(job.attempts, jitter),
-        retry_after + min(retry_after * DELAY_JITTER_FRACTION, MAX_DELAY_JITTER) * jitter,
-    )
+    requested = retry_after or timedelta(0)
+    max_extra = min(requested * DELAY_JITTER_FRACTION, MAX_DELAY_JITTER)
+    return max(backoff(job.attempts, jitter), requested + max_extra * jitter)
 
 
 def _error_message(error: Exception) -> str:

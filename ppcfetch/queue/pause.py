@@ -13,7 +13,11 @@ from ppcfetch.formatting import _
 from ppcfetch.infrastructure.audit import OperatorAction
 from ppcfetch.pool import Pool
 
-_DURATION_PATTERN = re.compile("".join(rf"(?:([0-9]{{1,7}}) *{unit} *)?" for unit in "dhms"))
+_AMOUNT = "([0-9]{1,7}) *"
+_DURATION_PATTERN = re.compile(
+    f"(?:{_AMOUNT}d *)?(?:{_AMOUNT}h *)?(?:{_AMOUNT}m *)?(?:{_AMOUNT}s *)?"
+)
+"""Matches days, hours, minutes and seconds in that order, each optional: `2d`, or `1h 30m`."""
 _MAX_DURATION = timedelta(days=7)
 """A timed pause raises no alarm, so a typing error must not stop a pool for months."""
 

@@ -132,7 +132,7 @@ class DeadJobs(Protocol):
 
 
 class SweepStore(Protocol):
-    """The database operations of a sweep, the workers' periodic maintenance round."""
+    """The database operations of a sweep; see `ppcfetch.queue.sweep`."""
 
     def take_turn(self, holder: LeaseHolder, length: timedelta) -> bool:
         """Acquire or renew the exclusive right to sweep for `length`; return whether granted."""

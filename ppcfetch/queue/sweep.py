@@ -1,7 +1,7 @@
 """The sweep: a periodic maintenance round, run by one worker at a time.
 
-A sweep consists of independent tasks called *chores*, such as publishing due jobs to Redis or
-pruning old rows. If a chore fails, the others still run, and its error is stored until it succeeds.
+A sweep consists of independent maintenance tasks, such as publishing due jobs to Redis or pruning
+old rows. If a task fails, the others still run, and its error is stored until it succeeds.
 
 Lost messages are found by comparing the due jobs in PostgreSQL with the messages in Redis. A long
 wait alone never causes a job to be published again.
@@ -19,7 +19,7 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import LeaseHolder
 from ppcfetch.queue.ports import Publisher, StreamMaintenance, SweepStore
 
-BATCH = 200
+PUBLISH_BATCH_SIZE = 200
 POOL_RANKS = {Pool.INTERACTIVE: 0, Pool.BULK: 1}
 SWEEP_LOCK_ROUNDS = 2
 """The right to sweep expires after this many sweep intervals without renewal."""
@@ -27,12 +27,12 @@ SWEEP_JITTER = 0.1
 """The sweep interval varies by this fraction, so that workers do not sweep in lockstep."""
 
 SweepChore = Callable[[], int]
-"""A chore that handles work that has become due, such as checks, and returns a count."""
+"""A task that handles work that has become due, such as checks, and returns a count."""
 
 
 @dataclass(frozen=True, slots=True)
 class SweepReport:
-    """How many items each chore handled. On a healthy system, the repair chores report 0."""
+    """How many items each task handled. On a healthy system, the repair tasks report 0."""
 
     rebuilt: int = 0
     admitted: int = 0
@@ -50,7 +50,7 @@ class SweepReport:
 
 
 def nothing_scheduled() -> int:
-    """Do nothing; the default for optional chores."""
+    """Do nothing; the default for optional tasks."""
     return 0
 
 
@@ -63,7 +63,7 @@ def max_sweep_gap(every: timedelta) -> timedelta:
     return every * (SWEEP_LOCK_ROUNDS + 1 + SWEEP_JITTER)
 
 
-def sweep(  # noqa: PLR0913 - one for each chore
+def sweep(  # noqa: PLR0913 - one for each task
     holder: LeaseHolder,
     *,
     due: SweepStore,
@@ -76,22 +76,22 @@ def sweep(  # noqa: PLR0913 - one for each chore
     judge_wordings: SweepChore = nothing_scheduled,
     idle_chores: Callable[[], Collection[str]] = tuple,
 ) -> SweepReport | None:
-    """Run all chores, or return None if another worker has the right to sweep.
+    """Run all tasks, or return None if another worker has the right to sweep.
 
     `holder`, the calling worker, acquires or renews that right for the duration `turn`. `due` is
     the queue's PostgreSQL side, and `maintenance` its Redis side.
 
-    The application supplies four chores: `schedule` starts due checks of domains, `queue_messages`
+    The application supplies four tasks: `schedule` starts due checks of domains, `queue_messages`
     queues notifications, `update_alerts` updates brand alerts, and `judge_wordings` finds changes
-    in saved ads. `idle_chores` names the chores to skip for lack of work; it must name none while
-    any chore's error is stored.
+    in saved ads. `idle_chores` names the tasks to skip for lack of work; it must name none while
+    any task's error is stored.
 
     Raises: DatabaseUnavailable if the right to sweep cannot be determined.
     """
     if not due.take_turn(holder, turn):
         return None
     # The keys are the fields of `SweepReport`. Pruning may take a quarter of `turn`.
-    chores: dict[str, Callable[[], int]] = {
+    tasks: dict[str, Callable[[], int]] = {
         "rebuilt": partial(
             rebuild_after_loss, due=due, publisher=publisher, maintenance=maintenance
         ),
@@ -106,27 +106,31 @@ def sweep(  # noqa: PLR0913 - one for each chore
         "pruned": partial(due.prune, turn / 4),
     }
     skipped = idle_chores()
-    results = {
-        name: try_chore(name, chore) for name, chore in chores.items() if name not in skipped
-    }
-    errors = {name: result for name, result in results.items() if isinstance(result, str)}
-    # If any chore was skipped, there are no stored errors to clear.
+    counts: dict[str, int] = {}
+    errors: dict[str, str] = {}
+    for name, task in tasks.items():
+        if name in skipped:
+            continue
+        result = try_chore(name, task)
+        if isinstance(result, str):
+            errors[name] = result
+        else:
+            counts[name] = result
+    # If any task was skipped, there are no stored errors to clear.
     if errors or not skipped:
         due.note_errors(errors)
-    return SweepReport(
-        **{name: result for name, result in results.items() if isinstance(result, int)}
-    )
+    return SweepReport(**counts)
 
 
-def try_chore(chore: str, do: Callable[[], int | None]) -> int | str:
-    """Run a chore and return its count. If it fails, log and return the error message."""
+def try_chore(name: str, task: Callable[[], int | None]) -> int | str:
+    """Run a maintenance task and return its count. If it fails, log and return the error's text."""
     try:
-        return do() or 0
+        return task() or 0
     except PpcFetchError as error:
-        structlog.get_logger().warning("sweep.failed", chore=chore, error=str(error))
+        structlog.get_logger().warning("sweep.failed", chore=name, error=str(error))
         return str(error)
-    except Exception as error:  # noqa: BLE001 - a fault in one chore must stop nothing else
-        structlog.get_logger().exception("sweep.failed", chore=chore)
+    except Exception as error:  # noqa: BLE001 - a fault in one task must stop nothing else
+        structlog.get_logger().exception("sweep.failed", chore=name)
         return f"unexpected {type(error).__name__}; a worker's log has the details"
 
 
@@ -166,7 +170,7 @@ def publish_due(due: SweepStore, publisher: Publisher) -> int:
 
 def _due_job_batches(due: SweepStore) -> Iterator[Sequence[tuple[int, Pool]]]:
     after: tuple[int, int] | None = None
-    while batch := due.due_without_message(after, BATCH):
+    while batch := due.due_without_message(after, PUBLISH_BATCH_SIZE):
         yield batch
         last_job, last_pool = batch[-1]
         after = (POOL_RANKS[last_pool], last_job)

@@ -1,8 +1,7 @@
 """The dependencies ("ports") of a worker process, and its interface to job handlers.
 
 `ppcfetch.wiring.worker` builds `WorkerPorts` from real connections; tests use in-memory fakes. A
-handler runs one job under a lease, the worker's expiring right to that job, and saves its progress
-in steps. A sweep is the workers' periodic maintenance round, and a chore is one task in it.
+handler runs one leased job, and saves its progress in steps.
 """
 
 from collections.abc import Callable, Collection, Iterator, Mapping
@@ -27,8 +26,8 @@ from ppcfetch.queue.ports import (
 )
 from ppcfetch.queue.sweep import SweepChore, nothing_scheduled
 
-FIRST_REPEAT_SECONDS = 0.05
-MAX_REPEAT_SECONDS = 1.0
+FIRST_RETRY_SECONDS = 0.05
+MAX_RETRY_SECONDS = 1.0
 WAIT_FOR_SPACE = timedelta(minutes=1)
 
 T = TypeVar("T")
@@ -61,7 +60,7 @@ def retry_while_leased(run: JobRun, clock: Clock, write: Callable[[], T]) -> T:
     `write` must itself verify the lease in the database.
     Raises: LeaseLost; NotYet if the database needs an operator; any other error of `write`.
     """
-    delay = FIRST_REPEAT_SECONDS
+    delay = FIRST_RETRY_SECONDS
     while True:
         run.check()
         try:
@@ -71,7 +70,7 @@ def retry_while_leased(run: JobRun, clock: Clock, write: Callable[[], T]) -> T:
             raise NotYet(str(error), retry_after=WAIT_FOR_SPACE, reason=reason) from error
         except DatabaseUnavailable:
             clock.sleep(delay)
-            delay = min(delay * 2, MAX_REPEAT_SECONDS)
+            delay = min(delay * 2, MAX_RETRY_SECONDS)
 
 
 class ConsumerNamePort(Protocol):
@@ -107,32 +106,39 @@ class WorkerPorts:
     handlers: Mapping[str, Handler]
     """The handler for each kind of job."""
     clock: Clock
-    # Optional chores and callbacks.
+
+    # The application's tasks in the sweep; see `ppcfetch.queue.sweep`.
     schedule: SweepChore = nothing_scheduled
+    """Starts the checks of domains that are due."""
     queue_messages: SweepChore = nothing_scheduled
-    """The chore that queues due notifications."""
-    watch: Callable[[], None] | None = None
-    """Looks for alarms after each sweep, in a thread of its own."""
-    note_database: Callable[[str | None], None] = lambda _problem: None
-    """Called after each try to sweep, with the database's error message, or None on success."""
+    """Queues the notifications that are due."""
     update_alerts: SweepChore = nothing_scheduled
-    call_next: Callable[[], timedelta | None] | None = None
-    """Wakes rate-limited jobs. Returns the delay until the next call, or None if no job waits."""
+    """Updates the brand alerts."""
     judge_wordings: SweepChore = nothing_scheduled
-    """The chore that derives events from saved ads, such as changed offers."""
-    hurry: Callable[[], object] = lambda: None
-    """Tells handlers that the worker is stopping, so that they end long waits in time."""
+    """Derives events from saved ads, such as changed offers."""
     idle_chores: Callable[[], Collection[str]] = tuple
-    """Names the chores that a sweep can skip."""
+    """Names the tasks that a sweep can skip."""
     is_first_start: bool = False
     """No worker has swept this database yet, so an empty Redis has lost nothing."""
+
+    # The early detection of dead workers.
     presence: Presence | None = None
     """Expires abandoned leases early. If None, leases expire only by timeout."""
     signs_of_life: SignsOfLife | None = None
     """The workers' liveness keys in Redis. If None, this worker never declares another dead."""
+    first_look: FirstLook | None = None
+    """What this process saw of dead workers before it imported its handlers."""
+
+    # Other callbacks.
+    watch: Callable[[], None] | None = None
+    """Looks for alarms after each sweep, in a thread of its own."""
+    note_database: Callable[[str | None], None] = lambda _problem: None
+    """Called after each try to sweep, with the database's error message, or None on success."""
+    call_next: Callable[[], timedelta | None] | None = None
+    """Wakes rate-limited jobs. Returns the delay until the next call, or None if no job waits."""
+    hurry: Callable[[], object] = lambda: None
+    """Tells handlers that the worker is stopping, so that they end long waits in time."""
     note_failure: Callable[[], None] = lambda: None
     """Records this process's exit as a crash, even though its connections are closed cleanly."""
     log_in: Callable[[], None] = lambda: None
     """Tries a new connection to each server, and raises Unavailable if a server refuses it."""
-    first_look: FirstLook | None = None
-    """What this process saw of dead workers before it imported its handlers."""

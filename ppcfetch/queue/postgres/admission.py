@@ -41,14 +41,13 @@ WHERE id = ANY(CAST(%(ids)s AS bigint[])) AND state = 'queued' AND admitted
 """
 
 # Fills each pool's window with the next due jobs, and returns a row for each admitted job.
-# - `room` counts each pool's free places. A job that lost two workers within an hour takes no
-#   place, since such jobs may wait for each other while threads are free. That takes at least three
-#   leases, so `fence < 3` spares most jobs the lookup.
-# - `next` picks that many waiting jobs. Their IDs are passed on as an array, because the planner
-#   expects an unknown LIMIT to return a tenth of all rows, and would scan the whole table.
 ADMIT = f"""
 WITH room AS MATERIALIZED (
+    -- Count the free places in the window of each pool.
     SELECT pools.pool, greatest(%(window)s - count(jobs.id) FILTER (
+        -- A job that lost two workers within an hour takes no place, since such jobs may wait for
+        -- each other while threads are free. Losing two takes at least three leases, so the test of
+        -- the fence spares most jobs the lookup.
         WHERE jobs.fence < 3 OR (SELECT count(*) < 2 FROM {RECENT_RECOVERIES})
     ), 0) AS free
     FROM (VALUES ('interactive'), ('bulk')) AS pools (pool)
@@ -64,6 +63,8 @@ WITH room AS MATERIALIZED (
         FOR UPDATE SKIP LOCKED
     ) waiting
 )
+-- Pass the IDs as an array, because the planner expects an unknown LIMIT to return a tenth of all
+-- rows, and would scan the whole table.
 UPDATE jobs SET admitted = true WHERE id = ANY(ARRAY(SELECT id FROM next))
 RETURNING id, pool
 """.encode()  # noqa: S608 -- our own text
@@ -75,9 +76,9 @@ def admit(engine: Engine, window: int, again: Collection[int] = ()) -> Sequence[
     The result also includes the jobs in `again` that are already admitted, queued and due.
     """
     with translate_db_errors(), borrow_raw(engine) as raw:
-        rows = (
-            run_prepared(raw, _SELECT_READY_JOBS, {"ids": list(again)}).fetchall() if again else []
-        )
+        rows = []
+        if again:
+            rows = run_prepared(raw, _SELECT_READY_JOBS, {"ids": list(again)}).fetchall()
         if any(row.any for row in run_prepared(raw, HAS_WAITING_JOBS, {})):
             # Lock, update and commit in one round trip, so a frozen client cannot keep the lock.
             cursor = ClientCursor(raw, row_factory=namedtuple_row)

@@ -9,10 +9,11 @@ RECENT_RECOVERIES = """
 recoveries WHERE job_id = jobs.id AND recovered_at > statement_timestamp() - interval '1 hour'
 """
 
-# Leasing a running job is itself a recovery. The test of the fence only spares new jobs the lookup.
 CRASHES_OFTEN = f"""
-jobs.fence > 1 AND (
-    SELECT CASE WHEN jobs.state = 'running' AND jobs.request <> asked.request THEN count(*) > 0
+jobs.fence > 1 AND (  -- This only spares new jobs the lookup.
+    SELECT CASE
+        -- A new lease on a running job is itself a recovery, so one earlier recovery is enough.
+        WHEN jobs.state = 'running' AND jobs.request <> requested.request THEN count(*) > 0
         ELSE count(*) > 1
             AND max(recovered_at) > statement_timestamp() - 10 * CAST(%(lease)s AS interval)
     END FROM {RECENT_RECOVERIES}
@@ -20,6 +21,6 @@ jobs.fence > 1 AND (
 """  # noqa: S608 -- our own text
 """True for ten lease periods after a job's second recovery within an hour.
 
-The query must provide the requested lease as `asked`. A worker runs suspect jobs one at a time, so
-harmless jobs must be cleared soon. A job that crashes less often than this leaves the worker's
-other jobs time to save a step."""
+The query must provide the new lease's ID as `requested.request`. A worker runs suspect jobs one at
+a time, so harmless jobs must be cleared soon. A job that crashes less often than this leaves the
+worker's other jobs time to save a step."""

@@ -1,8 +1,8 @@
 """Take, renew and end workers' leases on job rows, timed by the database clock.
 
-A lease is a worker's expiring right to run a job. Its random ID is stored in `jobs.request`, and
-every write must match that ID. Each lease also counts a *start*, which is refunded when the worker
-requeues the job, so a job that keeps crashing workers runs out of starts and becomes dead.
+A lease's random ID is stored in `jobs.request`, and every write must match that ID. `jobs.beat_at`
+is its last heartbeat. Each lease also counts a *start*, which is refunded when the worker requeues
+the job, so a job that keeps crashing workers runs out of starts and becomes dead.
 
 To avoid deadlocks, every transaction locks job rows in ID order, and related rows after them.
 """
@@ -41,30 +41,24 @@ _QUALIFIED_COLUMNS = ", ".join(f"jobs.{name}" for name in JOB_COLUMNS.split(", "
 
 # Leases each requested job that is due or whose lease has expired. Returns a row for each job that
 # exists, with the result in `verdict`: one of `_GRANTED_RESULTS`, or a key of `_REFUSALS`.
-# - `found` locks the jobs and decides. 'free' grants the lease, and 'dies' means no starts are
-#   left. 'leased' and 'used up' repeat those two results if the same request is sent again.
-# - `put_aside` postpones a job of an unknown kind, perhaps from a newer release, for a minute. It
-#   is no longer `admitted` to the Redis stream, where it would displace a job that can run.
-# - `recovered` logs each takeover of an expired lease.
-# - `taken` stores the verdicts listed in `written`. `fence` counts the job's leases, and `beat_at`
-#   is its last heartbeat. The process and server columns let others detect this worker's death.
 _TAKE_LEASES = f"""
-WITH asked AS (
+WITH requested AS (
     SELECT id, request
-    FROM unnest(CAST(%(ids)s AS bigint[]), CAST(%(requests)s AS text[])) AS asked (id, request)
-), found AS (
-    SELECT {_QUALIFIED_COLUMNS}, asked.request AS asked_request, jobs.taken_at,
+    FROM unnest(CAST(%(ids)s AS bigint[]), CAST(%(requests)s AS text[])) AS requested (id, request)
+), decided AS (
+    -- Lock the jobs, and decide the result for each. The first matching rule applies.
+    SELECT {_QUALIFIED_COLUMNS}, requested.request AS new_request, jobs.taken_at,
         {CRASHES_OFTEN} AS crashes_often,
-        CASE
-            WHEN jobs.request = asked.request THEN (
+        CASE  -- The consumer whose lease is taken over. A repeated request finds it in the log.
+            WHEN jobs.request = requested.request THEN (
                 SELECT last_holder FROM recoveries
-                WHERE job_id = jobs.id AND request = asked.request
+                WHERE job_id = jobs.id AND request = requested.request
             )
             WHEN jobs.state = 'running' THEN jobs.holder
         END AS recovered_from,
         CASE
-            -- This very request was granted, and its answer lost: the same answer again.
-            WHEN jobs.request = asked.request AND jobs.holder = %(consumer)s
+            -- The response to this very request was lost, so repeat its result.
+            WHEN jobs.request = requested.request AND jobs.holder = %(consumer)s
                 AND jobs.state IN ('running', 'dead')
             THEN CASE jobs.state WHEN 'running' THEN 'leased' ELSE 'used up' END
             WHEN jobs.state NOT IN ('queued', 'running') THEN 'settled'
@@ -75,52 +69,56 @@ WITH asked AS (
                 AND jobs.beat_at > clock_timestamp() - CAST(%(lease)s AS interval)
             THEN 'held'
             WHEN jobs.kind <> ALL(CAST(%(runs)s AS text[])) THEN 'unknown kind'
-            WHEN jobs.starts >= %(max_starts)s THEN 'dies'
+            WHEN jobs.starts >= %(max_starts)s THEN 'dies'  -- It has no starts left.
             WHEN jobs.starts > 0 AND NOT %(suspects)s THEN 'suspect'
             WHEN NOT %(suspects)s AND {CRASHES_OFTEN} THEN 'suspect'
-            ELSE 'free'
+            ELSE 'free'  -- The lease is granted.
         END AS verdict
-    FROM jobs JOIN asked ON asked.id = jobs.id
+    FROM jobs JOIN requested ON requested.id = jobs.id
     ORDER BY jobs.id
     FOR UPDATE OF jobs
-), put_aside AS (
+), postponed AS (
+    -- A job of an unknown kind, perhaps from a newer release, waits for a minute. It is no longer
+    -- admitted to the Redis stream, where it would displace a job that can run.
     UPDATE jobs SET state = 'queued', admitted = false,
         due_at = clock_timestamp() + interval '1 minute', wait_reason = NULL,
         error = format(
             'a worker did not know the kind %%s; a newer release or a custom worker may run it',
             jobs.kind)
-    FROM found WHERE jobs.id = found.id AND found.verdict = 'unknown kind'
+    FROM decided WHERE jobs.id = decided.id AND decided.verdict = 'unknown kind'
 ), recovered AS (
-    -- Recorded with the lease: a job that kills its workers leaves them no time to count it.
+    -- Log each takeover with its lease: a job that kills workers leaves no time to do it later.
     INSERT INTO recoveries (job_id, request, pool, last_holder)
-    SELECT id, asked_request, pool, recovered_from FROM found
+    SELECT id, new_request, pool, recovered_from FROM decided
     WHERE verdict = 'free' AND recovered_from IS NOT NULL
     ON CONFLICT DO NOTHING
-), taken AS (
+), updated AS (
+    -- Store the verdicts that the caller lists as written: granted leases, and perhaps deaths.
     UPDATE jobs SET
-        state = CASE found.verdict WHEN 'free' THEN 'running' ELSE 'dead' END,
-        fence = jobs.fence + 1,
-        starts = jobs.starts + CASE found.verdict WHEN 'free' THEN 1 ELSE 0 END,
+        state = CASE decided.verdict WHEN 'free' THEN 'running' ELSE 'dead' END,
+        fence = jobs.fence + 1,  -- The number of leases that the job has had.
+        starts = jobs.starts + CASE decided.verdict WHEN 'free' THEN 1 ELSE 0 END,
         start_given_back = false,
         holder = %(consumer)s,
-        request = found.asked_request,
+        request = decided.new_request,
+        -- These three columns let other workers detect the death of this one.
         process_key = %(process_key)s,
         process_fence = jobs.fence + 1,
         server_started_at = {SERVER_START_SQL},
         beat_at = clock_timestamp(),
-        taken_at = CASE found.verdict WHEN 'free' THEN clock_timestamp() ELSE jobs.taken_at END,
-        finished_at = CASE found.verdict WHEN 'dies' THEN clock_timestamp() END,
-        error = CASE found.verdict
+        taken_at = CASE decided.verdict WHEN 'free' THEN clock_timestamp() ELSE jobs.taken_at END,
+        finished_at = CASE decided.verdict WHEN 'dies' THEN clock_timestamp() END,
+        error = CASE decided.verdict
             WHEN 'dies' THEN format('started %%s times without storing anything', jobs.starts)
             ELSE jobs.error
         END
-    FROM found
-    WHERE jobs.id = found.id AND found.verdict = ANY(CAST(%(written)s AS text[]))
-    RETURNING {_QUALIFIED_COLUMNS}, found.verdict, found.recovered_from, found.crashes_often
+    FROM decided
+    WHERE jobs.id = decided.id AND decided.verdict = ANY(CAST(%(written)s AS text[]))
+    RETURNING {_QUALIFIED_COLUMNS}, decided.verdict, decided.recovered_from, decided.crashes_often
 )
-SELECT {JOB_COLUMNS}, verdict, recovered_from, crashes_often, NULL AS taken_at FROM taken
+SELECT {JOB_COLUMNS}, verdict, recovered_from, crashes_often, NULL AS taken_at FROM updated
 UNION ALL
-SELECT {JOB_COLUMNS}, verdict, recovered_from, crashes_often, taken_at FROM found
+SELECT {JOB_COLUMNS}, verdict, recovered_from, crashes_often, taken_at FROM decided
 WHERE verdict <> ALL(CAST(%(written)s AS text[]))
 """.encode()  # noqa: S608 -- column names of our own
 
@@ -138,15 +136,14 @@ _REFUSALS = {
 
 
 @dataclass(frozen=True, slots=True)
-class LeaseTaker:
+class LeasingWorker:
     """The worker that requests leases, and its limits."""
 
     holder: LeaseHolder
     pool: Pool
     limits: LeaseLimits
-    runs: Collection[str]
-    """The kinds of jobs that the worker can run."""
-    suspects: bool
+    runnable_kinds: Collection[str]
+    accepts_suspects: bool
     """Whether the worker accepts jobs that are suspected of crashing workers."""
 
 
@@ -159,33 +156,37 @@ class LeaseResults:
 
 
 def take_leases(
-    raw: RawConnection, takings: Sequence[LeaseRequest], taker: LeaseTaker, *, kills: bool = False
+    raw: RawConnection,
+    takings: Sequence[LeaseRequest],
+    worker: LeasingWorker,
+    *,
+    marks_dead: bool = False,
 ) -> LeaseResults:
     """Grant or refuse each lease request in one statement; see `Jobs.take_lease`.
 
-    A job without starts left is always refused, but is marked dead only if `kills` is true. The
+    A job without starts left is always refused, but becomes dead only if `marks_dead` is true. The
     caller then needs a transaction, in which to run the `ended` hook of the job's kind.
     """
-    requests = {taking.job_id: taking.request for taking in takings}
+    lease_ids = {request.job_id: request.request for request in takings}
     parameters = {
-        "ids": array(requests),
-        "requests": array(requests.values()),
-        "consumer": taker.holder.consumer,
-        "process_key": process_lock_key(taker.holder.process),
-        "pool": taker.pool.value,
-        "lease": taker.limits.lease,
-        "max_starts": taker.limits.max_starts,
-        "runs": array(taker.runs),
-        "suspects": taker.suspects,
-        "written": "{free,dies}" if kills else "{free}",
+        "ids": array(lease_ids),
+        "requests": array(lease_ids.values()),
+        "consumer": worker.holder.consumer,
+        "process_key": process_lock_key(worker.holder.process),
+        "pool": worker.pool.value,
+        "lease": worker.limits.lease,
+        "max_starts": worker.limits.max_starts,
+        "runs": array(worker.runnable_kinds),
+        "suspects": worker.accepts_suspects,
+        "written": "{free,dies}" if marks_dead else "{free}",
     }
     rows = run_prepared(raw, _TAKE_LEASES, parameters).fetchall()
-    by_job = {row.id: _lease_or_refusal(row, taker.holder, requests[row.id]) for row in rows}
-    results = {
-        job_id: by_job.get(job_id) or LeaseRefusal(job_id, RefusalReason.UNKNOWN)
-        for job_id in requests
+    results: dict[int, Lease | LeaseRefusal] = {
+        job_id: LeaseRefusal(job_id, RefusalReason.UNKNOWN) for job_id in lease_ids
     }
-    died = [(row.kind, row.id) for row in rows if kills and row.verdict == "dies"]
+    for row in rows:  # A job that does not exist has no row.
+        results[row.id] = _lease_or_refusal(row, worker.holder, lease_ids[row.id])
+    died = [(row.kind, row.id) for row in rows if marks_dead and row.verdict == "dies"]
     return LeaseResults(results, died)
 
 
@@ -216,40 +217,41 @@ def job_of(row: Any) -> Job:
     )
 
 
-# Records a heartbeat, and returns the IDs of the jobs still held. A locked row is skipped and
-# counts as held, so that one stuck transaction cannot block all leases of a worker. Either the lock
-# is our own page write, which counts as a heartbeat, or the next heartbeat detects the loss. Until
-# then, writes under a lost lease are rejected anyway.
+# Records a heartbeat, and returns the IDs of the jobs that are still leased.
 _RENEW_LEASES = text(f"""
-WITH asked AS (
-    SELECT * FROM unnest(CAST(:ids AS bigint[]), CAST(:requests AS text[])) AS asked (id, request)
-), held AS (
-    SELECT jobs.id FROM jobs JOIN asked USING (id, request) WHERE jobs.state = 'running'
-), free AS (
-    SELECT jobs.id FROM jobs JOIN asked USING (id, request)
+WITH requested AS (
+    SELECT *
+    FROM unnest(CAST(:ids AS bigint[]), CAST(:requests AS text[])) AS requested (id, request)
+), leased AS (
+    -- A locked row counts as leased. Either the lock is our own page write, which counts as a
+    -- heartbeat, or the next heartbeat detects the loss. Until then, the lost lease cannot write.
+    SELECT jobs.id FROM jobs JOIN requested USING (id, request) WHERE jobs.state = 'running'
+), unlocked AS (
+    -- Skip locked rows, so that one stuck transaction cannot block all leases of a worker.
+    SELECT jobs.id FROM jobs JOIN requested USING (id, request)
     WHERE jobs.state = 'running'
     ORDER BY jobs.id
     FOR UPDATE OF jobs SKIP LOCKED
-), beaten AS (
+), renewed AS (
     UPDATE jobs SET beat_at = clock_timestamp(),
         server_started_at = {SERVER_START_SQL}
-    FROM free WHERE jobs.id = free.id
+    FROM unlocked WHERE jobs.id = unlocked.id
 )
-SELECT id FROM held
+SELECT id FROM leased
 """)  # noqa: S608 -- our own text
 
 _REFUND_STARTS = text("""
-WITH held AS (
+WITH unrefunded AS (
     SELECT jobs.id
     FROM jobs
-    JOIN unnest(CAST(:ids AS bigint[]), CAST(:requests AS text[])) AS asked (id, request)
+    JOIN unnest(CAST(:ids AS bigint[]), CAST(:requests AS text[])) AS requested (id, request)
         USING (id, request)
     WHERE jobs.state = 'running' AND NOT jobs.start_given_back
     ORDER BY jobs.id
     FOR UPDATE OF jobs
 )
 UPDATE jobs SET starts = greatest(jobs.starts - 1, 0), start_given_back = true
-FROM held WHERE jobs.id = held.id
+FROM unrefunded WHERE jobs.id = unrefunded.id
 """)
 
 _SELECT_LEASED_JOBS = text("""
@@ -282,15 +284,15 @@ class PostgresJobs:
         """Return a lease or refusal for each job ID; jobs with no starts left become dead."""
         if not takings:
             return {}
-        taker = LeaseTaker(holder, pool, self._limits, self._runnable_kinds, suspects)
+        worker = LeasingWorker(holder, pool, self._limits, self._runnable_kinds, suspects)
         with translate_db_errors(), borrow_raw(self._engine) as raw:
-            results = take_leases(raw, takings, taker).by_job
+            results = take_leases(raw, takings, worker).by_job
         # Marking a job dead needs a transaction for its hook, so such jobs get a second call.
         exhausted = [request for request in takings if _is_exhausted(results[request.job_id])]
         if exhausted:
             with translate_db_errors(), self._engine.begin() as connection:
                 with driver(connection) as raw:
-                    final = take_leases(raw, exhausted, taker, kills=True)
+                    final = take_leases(raw, exhausted, worker, marks_dead=True)
                 run_end_hooks(connection, final.died, self._kinds)
             results |= final.by_job
         return results
@@ -313,7 +315,8 @@ class PostgresJobs:
         """Write the outcomes; return the IDs of the jobs written now or by an earlier try."""
         if not outcomes:
             return frozenset()
-        if not any(self._needs_end_hook(*pair) for pair in outcomes):
+        # Without hooks to run, a single statement needs no transaction.
+        if not any(self._needs_end_hook(lease, outcome) for lease, outcome in outcomes):
             with translate_db_errors(), borrow_raw(self._engine) as raw:
                 return frozenset(row.id for row in settle_outcomes(raw, outcomes))
         with translate_db_errors(), self._engine.begin() as connection:

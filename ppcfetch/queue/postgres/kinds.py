@@ -22,26 +22,26 @@ from ppcfetch.queue.job import NewJob
 from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.worker_ports import JobRun, retry_while_leased
 
-# Inserts jobs from a JSON array. A `turn` is a position in the pool's round-robin order. `lines`
-# finds each requester's next free turn, and their new jobs are numbered on from there.
+# Inserts jobs from a JSON array. A `turn` is a position in the pool's round-robin order.
 _INSERT_JOBS = text("""
 WITH new AS MATERIALIZED (
     SELECT coalesce(id, nextval('jobs_id_seq')) AS id, kind, pool, subject, requester, task,
         checkpoint, max_searches
-    FROM jsonb_to_recordset(CAST(:jobs AS jsonb)) AS asked (
+    FROM jsonb_to_recordset(CAST(:jobs AS jsonb)) AS requested (
         id bigint, kind text, pool text, subject text, requester text, task jsonb, checkpoint jsonb,
         max_searches bigint
     )
-), lines AS MATERIALIZED (
+), next_turns AS MATERIALIZED (
     SELECT pool, requester, next_turn(pool, requester, 0) AS turn
-    FROM (SELECT DISTINCT pool, requester FROM new) AS line
+    FROM (SELECT DISTINCT pool, requester FROM new) AS requesters
 )
 INSERT INTO jobs (id, kind, pool, subject, requester, task, checkpoint, turn, admitted, created_at,
     due_at, max_searches)
 SELECT id, kind, pool, subject, requester, task, checkpoint,
+    -- Number the new jobs of each requester on from their next free turn.
     turn + row_number() OVER (PARTITION BY pool, requester ORDER BY id) - 1, false,
     clock_timestamp(), clock_timestamp(), max_searches
-FROM new JOIN lines USING (pool, requester)
+FROM new JOIN next_turns USING (pool, requester)
 ORDER BY id
 RETURNING id
 """)
@@ -111,7 +111,7 @@ def enqueue_jobs(connection: Connection, jobs: Iterable[NewJob]) -> Sequence[int
 
     Nothing is published: call `admit` after the commit, or leave it to the next sweep.
     """
-    rows = [{**_job_columns(job), "pool": job.pool.value} for job in jobs]
+    rows = [_job_columns(job) for job in jobs]
     return connection.scalars(_INSERT_JOBS, {"jobs": json.dumps(rows)}).all()
 
 
@@ -191,13 +191,12 @@ class JobStepStore:
         parameters = step_parameters(lease, checkpoint, ended=ended)
         with translate_db_errors(), self._engine.begin() as connection:
             with driver(connection) as raw:
-                is_stored = run_prepared(raw, SAVE_STEP, parameters).rowcount == 1
-                if (
-                    not is_stored
-                    and run_prepared(raw, SELECT_SAVED_STEP, parameters).fetchone() is None
-                ):
-                    raise LeaseLost(f"job {lease.job.id} has been leased again or cancelled")
-            if is_stored:
+                is_new_step = run_prepared(raw, SAVE_STEP, parameters).rowcount == 1
+                if not is_new_step:
+                    earlier_try = run_prepared(raw, SELECT_SAVED_STEP, parameters).fetchone()
+                    if earlier_try is None:
+                        raise LeaseLost(f"job {lease.job.id} has been leased again or cancelled")
+            if is_new_step:
                 write(connection)
                 if ended:
                     run_end_hooks(connection, [(lease.job.kind, lease.job.id)], self._kinds)
@@ -212,4 +211,5 @@ def _job_columns(job: NewJob) -> dict[str, Any]:
         "task": dict(job.task),
         "checkpoint": dict(job.checkpoint),
         "max_searches": job.max_searches,
+        "pool": job.pool.value,
     }

@@ -27,49 +27,48 @@ from ppcfetch.queue.outcome import (
     WaitForPermit,
 )
 
-# Applies one `_RowChange` per job.
-# - `told` turns the parallel arrays into one row per change.
-# - `found` locks the jobs that still have our lease ID, in ID order.
-# - `written` updates them. `start_given_back` keeps a lease's start from being refunded twice.
-# A job that already has the new state was written by an earlier try whose response was lost, so it
-# is returned but not updated again.
+# Applies one `_RowChange` per job, and returns a row for each job whose outcome is stored.
 _WRITE_OUTCOMES = b"""
-WITH told AS (
+WITH changes AS (
     SELECT * FROM unnest(
         CAST(%(ids)s AS bigint[]), CAST(%(requests)s AS text[]), CAST(%(states)s AS text[]),
         CAST(%(pools)s AS text[]), CAST(%(delays)s AS interval[]), CAST(%(attempts)s AS integer[]),
         CAST(%(errors)s AS text[]), CAST(%(waits)s AS boolean[]),
         CAST(%(needs_permit)s AS boolean[]), CAST(%(checkpoints)s AS jsonb[]),
         CAST(%(needs_consent)s AS boolean[]), CAST(%(reasons)s AS text[])
-    ) AS told (id, request, state, pool, delay, attempts, error, waits, needs_permit, checkpoint,
+    ) AS changes (id, request, state, pool, delay, attempts, error, waits, needs_permit, checkpoint,
         needs_consent, reason)
-), found AS (
-    SELECT told.*, jobs.kind, jobs.state AS old_state
-    FROM jobs JOIN told USING (id, request)
+), leased AS (
+    -- Lock the jobs that still have our lease ID.
+    SELECT changes.*, jobs.kind, jobs.state AS old_state
+    FROM jobs JOIN changes USING (id, request)
     ORDER BY jobs.id
     FOR UPDATE OF jobs
-), written AS (
+), updated AS (
     UPDATE jobs SET
-        state = found.state,
-        pool = coalesce(found.pool, jobs.pool),
-        admitted = jobs.admitted AND NOT found.waits,
-        needs_permit = found.needs_permit,
-        needs_consent = found.needs_consent,
-        checkpoint = coalesce(found.checkpoint, jobs.checkpoint),
-        due_at = CASE found.state
-            WHEN 'queued' THEN clock_timestamp() + found.delay ELSE jobs.due_at END,
-        finished_at = CASE WHEN found.state <> 'queued' THEN clock_timestamp() END,
-        attempts = jobs.attempts + found.attempts,
-        starts = CASE WHEN found.state = 'queued' AND NOT jobs.start_given_back
+        state = leased.state,
+        pool = coalesce(leased.pool, jobs.pool),
+        admitted = jobs.admitted AND NOT leased.waits,
+        needs_permit = leased.needs_permit,
+        needs_consent = leased.needs_consent,
+        checkpoint = coalesce(leased.checkpoint, jobs.checkpoint),
+        due_at = CASE leased.state
+            WHEN 'queued' THEN clock_timestamp() + leased.delay ELSE jobs.due_at END,
+        finished_at = CASE WHEN leased.state <> 'queued' THEN clock_timestamp() END,
+        attempts = jobs.attempts + leased.attempts,
+        -- A requeued job gets its start refunded, but only once per lease.
+        starts = CASE WHEN leased.state = 'queued' AND NOT jobs.start_given_back
             THEN greatest(jobs.starts - 1, 0) ELSE jobs.starts END,
-        start_given_back = jobs.start_given_back OR found.state = 'queued',
-        error = coalesce(found.error, jobs.error),
-        wait_reason = CASE WHEN found.error IS NULL THEN jobs.wait_reason ELSE found.reason END
-    FROM found
-    WHERE jobs.id = found.id AND found.old_state = 'running'
+        start_given_back = jobs.start_given_back OR leased.state = 'queued',
+        error = coalesce(leased.error, jobs.error),
+        wait_reason = CASE WHEN leased.error IS NULL THEN jobs.wait_reason ELSE leased.reason END
+    FROM leased
+    WHERE jobs.id = leased.id AND leased.old_state = 'running'
 )
 SELECT id, kind, old_state = 'running' AND state <> 'queued' AS has_ended
-FROM found WHERE old_state IN ('running', state)
+FROM leased
+-- A job that already has the new state was written by an earlier try whose response was lost.
+WHERE old_state IN ('running', state)
 """
 
 

@@ -58,15 +58,18 @@ SELECT pg_postmaster_start_time() AS started_at,
     ) AS keys
 """
 
-# Matches the running jobs whose lease may expire early. All of these must hold:
-# - `process_key` was stored with the current lease (number `fence`).
-# - The job has saved progress under this lease (`starts = 0`), or it has one start and was not
-#   taken over from another worker. Otherwise a crash loop would use up its starts in seconds.
-# - The job sends no mail or webhooks, which a wrong guess would send twice.
+# Matches the running jobs whose lease may expire early.
 _EXPIRABLE_SQL = """
-state = 'running' AND process_fence = fence AND (starts = 0 OR starts = 1 AND NOT EXISTS (
-    SELECT FROM recoveries WHERE job_id = jobs.id AND recoveries.request = jobs.request
-)) AND kind <> ALL(CAST(%(sending)s AS text[]))
+state = 'running'
+    -- The process key was stored with the current lease, whose number is the fence.
+    AND process_fence = fence
+    -- The job has saved progress under this lease, or it has one start and was not taken over from
+    -- another worker. Otherwise a crash loop would use up its starts in seconds.
+    AND (starts = 0 OR starts = 1 AND NOT EXISTS (
+        SELECT FROM recoveries WHERE job_id = jobs.id AND recoveries.request = jobs.request
+    ))
+    -- The job sends no mail or webhooks, which a wrong guess would send twice.
+    AND kind <> ALL(CAST(%(sending)s AS text[]))
 """
 
 # Omits recently recovered jobs even if they made progress: other jobs need time between crashes.
@@ -91,6 +94,7 @@ WHERE id = ANY(ARRAY(
 ))
 """
 
+# Expires one process's leases that may expire early, except those of the jobs that it is running.
 _EXPIRE_DROPPED_LEASES = f"""
 UPDATE jobs SET beat_at = clock_timestamp() - CAST(%(lease)s AS interval)
 WHERE id = ANY(ARRAY(
@@ -152,8 +156,9 @@ class DatabaseSessions:
         `heard_at` is when the worker last reported in, and `locked_on` is the server's start time
         as recorded then. If `heard_at` is None, server crashes are ignored.
         """
+        has_restarted = locked_on != self.started_at
         has_crashed = bool(heard_at and self.reset_at and self.reset_at >= heard_at)
-        return locked_on == self.started_at and not has_crashed and key not in self.keys
+        return not has_restarted and not has_crashed and key not in self.keys
 
 
 def read_sessions(raw: RawConnection) -> DatabaseSessions | None:
@@ -175,23 +180,28 @@ class PostgresPresence:
         self, engine: Engine, limits: LeaseLimits, *, sending: Collection[str] = ()
     ) -> None:
         """`sending` names the job kinds that send mail or webhooks; they never expire early."""
-        self._sending = array(sending)
+        self._sending_kinds = array(sending)
         self._engine = engine
         self._lease_period = limits.lease
 
     def absences(self, job_ids: Collection[int]) -> Sequence[SessionlessLease]:
         """Return the leases of these jobs whose process has no session now."""
-        parameters = {"ids": array(job_ids), "lease": self._lease_period, "sending": self._sending}
+        parameters = {
+            "ids": array(job_ids),
+            "lease": self._lease_period,
+            "sending": self._sending_kinds,
+        }
         with translate_db_errors(), borrow_raw(self._engine) as raw, short_timeout(raw):
             rows = run_prepared(raw, _SELECT_EXPIRABLE_LEASES, parameters).fetchall()
             sessions = read_sessions(raw) if rows else None
+        if sessions is None:
+            return []
         return [
             SessionlessLease(
                 row.id, row.holder, row.request, row.beat_at, row.is_expired, row.process_key
             )
             for row in rows
-            if sessions
-            and sessions.lacks(
+            if sessions.lacks(
                 row.process_key,
                 locked_on=row.server_started_at,
                 heard_at=None if row.is_expired else row.beat_at,
@@ -213,7 +223,7 @@ class PostgresPresence:
         """Expire the leases that the database has for `holder`, except those in `held`."""
         parameters = {
             "key": holder.key,
-            "sending": self._sending,
+            "sending": self._sending_kinds,
             "ids": array(lease.job.id for lease in held),
             "requests": array(lease.request for lease in held),
             "lease": self._lease_period,

@@ -1,7 +1,7 @@
 """The SQL behind the workers' periodic maintenance round (the sweep), and the worker registry.
 
 Only one worker sweeps at a time: the holder of a named, expiring lock in the table `turns`. The
-sweep's tasks, called chores, are listed in `ppcfetch.queue.sweep`.
+sweep's tasks are listed in `ppcfetch.queue.sweep`.
 """
 
 from collections.abc import Callable, Collection, Mapping, Sequence
@@ -20,8 +20,7 @@ from ppcfetch.queue.postgres.presence import SERVER_START_SQL, process_lock_key
 _SWEEPER_LOCK = "sweeper"
 _MAX_JOB_ID = 2**63 - 1
 
-# Returns a row if the lock was acquired or renewed. A lock that would last far longer than ours was
-# taken before the clock was set back, so it counts as expired.
+# Returns a row if the lock was acquired or renewed.
 _ACQUIRE_LOCK = text("""
 INSERT INTO turns (name, holder, process, expires_at)
 VALUES (:name, :holder, :process, clock_timestamp() + CAST(:length AS interval))
@@ -29,6 +28,7 @@ ON CONFLICT (name) DO UPDATE SET holder = excluded.holder,
     process = excluded.process, expires_at = excluded.expires_at
 WHERE (turns.holder, turns.process) = (excluded.holder, excluded.process)
     OR turns.expires_at <= clock_timestamp()
+    -- A lock that would last far longer than ours was taken before the clock was set back.
     OR turns.expires_at > excluded.expires_at + CAST(:length AS interval) + interval '1 hour'
 RETURNING holder
 """)
@@ -76,7 +76,7 @@ _SELECT_DUE_JOBS = text("""
 ORDER BY rank, id LIMIT :count
 """)
 
-_REPLACE_CHORE_ERRORS = text("""
+_REPLACE_TASK_ERRORS = text("""
 WITH succeeded AS (
     DELETE FROM failed_chores WHERE chore <> ALL(CAST(:chores AS text[]))
 )
@@ -127,10 +127,11 @@ class PostgresSweepStore:
 
         `after` is the (pool rank, job ID) at which the last batch ended; rank 0 is interactive.
         """
-        rank, job_id = after or (0, 0)
+        last_rank, last_id = after or (0, 0)
+        is_interactive_done = last_rank > 0
         parameters = {
-            "interactive_after": job_id if rank == 0 else _MAX_JOB_ID,
-            "bulk_after": 0 if rank == 0 else job_id,
+            "interactive_after": _MAX_JOB_ID if is_interactive_done else last_id,
+            "bulk_after": last_id if is_interactive_done else 0,
             "count": count,
             "lease": self._limits.lease,
         }
@@ -144,10 +145,10 @@ class PostgresSweepStore:
         return self._prune(length)
 
     def note_errors(self, errors: Mapping[str, str]) -> None:
-        """Store error messages by chore name, and clear the errors of all other chores."""
+        """Store error messages by task name, and clear the errors of all other tasks."""
         parameters = {"chores": list(errors), "errors": list(errors.values())}
         with translate_db_errors(), self._engine.begin() as connection:
-            connection.execute(_REPLACE_CHORE_ERRORS, parameters)
+            connection.execute(_REPLACE_TASK_ERRORS, parameters)
 
     def epoch(self) -> str:
         """Return the random value whose absence from Redis shows that Redis has lost its data."""

@@ -51,7 +51,8 @@ def mark_dead_workers(engine: Engine, consumer: str) -> None:
         runs = connection.execute(_SELECT_OPEN_RUNS, {"consumer": consumer}).all()
         with driver(connection) as raw:
             sessions = read_sessions(raw) if runs else None
-    if dead_processes := [run.process for run in runs if _is_gone(run, sessions)]:
+    dead_processes = [run.process for run in runs if _is_gone(run, sessions)]
+    if dead_processes:
         with translate_db_errors(), engine.begin() as connection:
             connection.execute(_MARK_DEAD, {"processes": dead_processes})
 

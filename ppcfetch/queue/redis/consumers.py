@@ -92,10 +92,10 @@ class ConsumerName:
         Raises: NameLost if another process has the name. The worker must requeue its jobs and stop.
         """
         with self._lock:  # A heartbeat may still be under way while the process ends.
-            if not self._is_released and not self.taken():
+            if not self._is_released and not self.try_acquire():
                 raise NameLost(f"another process uses the consumer name {self.holder.consumer}")
 
-    def taken(self) -> bool:
+    def try_acquire(self) -> bool:
         """Try to acquire or renew the lock; return False if another process holds it."""
         return bool(self._scripts.run("keep_name", self._keys, self._arguments))
 
@@ -103,7 +103,7 @@ class ConsumerName:
         """Release the lock if this process holds it. Later calls to `keep` do nothing."""
         with self._lock:
             self._is_released = True
-        self._scripts.run("release_name", self._keys, self._arguments[:1])
+        self._scripts.run("release_name", self._keys, [self.holder.process])
 
 
 def this_process(host: str | None = None) -> str:
@@ -116,9 +116,9 @@ def this_process(host: str | None = None) -> str:
 def _release_label() -> str:
     """Return this release, with its folder's name appended if `deploy/install` installed it."""
     folder = Path(sys.prefix)
-    is_installed = (folder / "complete").is_file()
-    with_folder = replace(THIS_RELEASE, version=f"{THIS_RELEASE.version}-{folder.name}")
-    return str(with_folder if is_installed else THIS_RELEASE)
+    if not (folder / "complete").is_file():
+        return str(THIS_RELEASE)
+    return str(replace(THIS_RELEASE, version=f"{THIS_RELEASE.version}-{folder.name}"))
 
 
 def describe_lock_owner(process: str) -> str:
@@ -133,6 +133,6 @@ def lock_consumer_name(
     for number in count(1):
         holder = LeaseHolder(f"{pool}.{number}", process)
         name = ConsumerName(client, keys, holder=holder, lease=lease)
-        if name.taken():
+        if name.try_acquire():
             return name
     raise AssertionError("names never end")

@@ -15,7 +15,7 @@ from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.pool import Pool
 
 LETTER_BATCH_SIZE = 500
-EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+UNIX_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,7 +63,8 @@ class RedisDeadLetters:
         start = "-"
         while entries := self._read_batch(start):
             yield from (_parse_letter(*entry) for entry in entries)
-            start = f"({entries[-1][0].decode()}"
+            last_id = entries[-1][0].decode()
+            start = f"({last_id}"  # The parenthesis makes XRANGE exclude this ID.
 
     def _read_batch(self, start: str) -> list[Any]:
         with translate_redis_errors():
@@ -81,5 +82,5 @@ def _parse_letter(letter_id: bytes, fields: Mapping[bytes, bytes]) -> DeadLetter
         pool=Pool(fields[b"pool"].decode()),
         message_id=fields[b"message"].decode(),
         deliveries=int(fields[b"deliveries"]),
-        at=EPOCH + timedelta(milliseconds=int(fields[b"at_ms"])),
+        at=UNIX_EPOCH + timedelta(milliseconds=int(fields[b"at_ms"])),
     )

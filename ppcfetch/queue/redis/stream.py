@@ -13,6 +13,7 @@ import json
 import re
 from collections.abc import Iterator, Sequence
 from datetime import timedelta
+from itertools import chain
 from typing import Any
 
 from redis import Redis
@@ -32,10 +33,10 @@ MAX_ID = 2**63 - 1
 MAX_BATCH = 500
 """Messages read or added by one run of a script."""
 STREAM_START_ID = "0-0"
-DEAD_LETTERS_KEPT = 10_000
+MAX_DEAD_LETTERS = 10_000
 MAX_REASON_LENGTH = 500
 MAX_RAW_BYTES = 4096
-GROUP_IS_GONE = ("NOGROUP", "UNBLOCKED")
+GROUP_LOST_ERRORS = ("NOGROUP", "UNBLOCKED")
 """Redis errors begin like this if the stream or its group is lost before or during a read."""
 _PAYLOAD_PATTERN = re.compile(rb'\{"v":1,"job":([1-9][0-9]{0,17})\}')
 """Matches the output of `encode`, so that nearly all messages need no JSON parser."""
@@ -48,7 +49,8 @@ def encode(job_id: int) -> bytes:
 
 def decode(pool: Pool, token: DeliveryToken, fields: Sequence[bytes]) -> Delivery:
     """Build a delivery from a stream entry's alternating field names and values; never raise."""
-    raw = fields[1] if len(fields) == 2 and fields[0] == FIELD else b" ".join(fields)  # noqa: PLR2004
+    has_only_payload = len(fields) == 2 and fields[0] == FIELD  # noqa: PLR2004
+    raw = fields[1] if has_only_payload else b" ".join(fields)
     job_id, version = _parse_payload(raw)
     return Delivery(pool=pool, token=token, job_id=job_id, version=version, raw=raw)
 
@@ -67,11 +69,13 @@ def _parse_json_payload(raw: bytes) -> tuple[int | None, int | None]:
         content = json.loads(raw)
     except (ValueError, RecursionError):
         return None, None
-    version = _positive_bigint(content.get("v")) if isinstance(content, dict) else None
-    if version is None or version != VERSION:
+    if not isinstance(content, dict):
+        return None, None
+    version = _positive_bigint(content.get("v"))
+    if version != VERSION:
         return None, version
     job_id = _positive_bigint(content.get("job"))
-    return job_id, VERSION if job_id is not None else None
+    return (None, None) if job_id is None else (job_id, VERSION)
 
 
 def _positive_bigint(value: object) -> int | None:
@@ -108,13 +112,14 @@ def live_messages(client: Redis, keys: Keys, pool: Pool) -> Iterator[Delivery]:
 
     Raises: StreamUnavailable.
     """
-    scripts, stream, after = Scripts(client, QUEUE_SCRIPTS), keys.stream(pool), STREAM_START_ID
+    scripts = Scripts(client, QUEUE_SCRIPTS)
+    after = STREAM_START_ID
     while True:
-        rows, after = scripts.run("live_messages", [stream], [after, MAX_BATCH])
+        rows, cursor = scripts.run("live_messages", [keys.stream(pool)], [after, MAX_BATCH])
         for message_id, owner, delivery_count, fields in rows:
             token = DeliveryToken(message_id.decode(), owner.decode(), delivery_count)
             yield decode(pool, token, fields)
-        after = after.decode()
+        after = cursor.decode()
         if after == STREAM_START_ID:
             return
 
@@ -149,24 +154,25 @@ class RedisDeliveries:
             try:
                 response = self._read_group(count, _milliseconds(block))
             except ResponseError as error:
-                if not str(error).startswith(GROUP_IS_GONE):
+                if not str(error).startswith(GROUP_LOST_ERRORS):
                     raise
                 ensure_group(self._reader, self._stream)
                 return []
         # The response is [(stream, entries)]. A new message has the delivery count 1.
         entries = response[0][1] if response else []
         return [
-            self._delivery(message_id, 1, [part for pair in fields.items() for part in pair])
+            self._delivery(message_id, 1, list(chain.from_iterable(fields.items())))
             for message_id, fields in entries
         ]
 
     def pending(self, after: str, count: int) -> Sequence[PendingDelivery]:
         """List pending deliveries of all consumers after a message id, without claiming any."""
         rows = self._scripts.run("pending", [self._stream], [self._lease_ms, after, count])
-        return [
-            PendingDelivery(self._delivery(message_id, counter, fields, owner.decode()), bool(idle))
-            for message_id, counter, fields, owner, idle in rows
-        ]
+        entries = []
+        for message_id, delivery_count, fields, owner, is_idle in rows:
+            delivery = self._delivery(message_id, delivery_count, fields, owner.decode())
+            entries.append(PendingDelivery(delivery, bool(is_idle)))
+        return entries
 
     def claim(self, deliveries: Sequence[Delivery]) -> Sequence[Delivery]:
         """Take over the deliveries whose token is unchanged; only one of two workers can win."""
@@ -186,9 +192,13 @@ class RedisDeliveries:
         )  # fmt: skip
 
     def _delivery(
-        self, message_id: bytes, counter: int, fields: Sequence[bytes], owner: str | None = None
+        self,
+        message_id: bytes,
+        delivery_count: int,
+        fields: Sequence[bytes],
+        owner: str | None = None,
     ) -> Delivery:
-        token = DeliveryToken(message_id.decode(), owner or self._consumer, counter)
+        token = DeliveryToken(message_id.decode(), owner or self._consumer, delivery_count)
         return decode(self._pool, token, fields)
 
 
@@ -234,11 +244,8 @@ class RedisAcknowledger:
         arguments: list[Argument] = [pool.value]
         for delivery in deliveries:
             # A payload that we cannot read may be a newer worker's: it is passed on unchanged.
-            job_id = delivery.job_id
-            arguments += [
-                *_script_arguments(delivery),
-                delivery.raw if job_id is None else encode(job_id),
-            ]
+            payload = delivery.raw if delivery.job_id is None else encode(delivery.job_id)
+            arguments += [*_script_arguments(delivery), payload]
         return int(self._scripts.run("move", self._keys.live_and_streams, arguments))
 
     def dead_letter(self, delivery: Delivery, reason: str) -> bool:
@@ -247,7 +254,7 @@ class RedisAcknowledger:
             *_script_arguments(delivery),
             delivery.raw[:MAX_RAW_BYTES],
             reason[:MAX_REASON_LENGTH],
-            DEAD_LETTERS_KEPT,
+            MAX_DEAD_LETTERS,
         ]
         keys = [*self._keys.live_and_streams, self._keys.dead]
         return bool(self._scripts.run("dead_letter", keys, arguments))

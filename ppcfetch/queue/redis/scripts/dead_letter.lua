@@ -1,6 +1,6 @@
 -- Add a dead letter, then end the delivery, if its token is still ours; returns 1 or 0.
 -- KEYS live, interactive, bulk, dead
--- ARGV pool, id, consumer, deliveries, job or '', raw, reason, most kept
+-- ARGV pool, id, consumer, deliveries, job or '', raw, reason, max stream length
 local streams = {interactive = KEYS[2], bulk = KEYS[3]}
 local pool, id, job = ARGV[1], ARGV[2], ARGV[5]
 local stream = streams[pool]

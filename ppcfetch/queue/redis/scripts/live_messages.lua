@@ -5,7 +5,7 @@ local last, found, after = last_delivered(KEYS[1]), {}, ARGV[1]
 local entries = redis.call('XRANGE', KEYS[1], '(' .. after, '+', 'COUNT', ARGV[2])
 for _, entry in ipairs(entries) do
   after = entry[1]
-  if behind(after, last) then
+  if is_after(after, last) then
     found[#found + 1] = {after, '', 0, entry[2]}
   else
     local held = pending(KEYS[1], after)

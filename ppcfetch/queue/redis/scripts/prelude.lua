@@ -12,11 +12,11 @@ local function unless_absent(reply)
 end
 
 -- Whether id a is greater than id b. Compared as text: a Lua number has only 53 bits.
-local function behind(a, b)
-  local function more(x, y) return #x > #y or (#x == #y and x > y) end
+local function is_after(a, b)
+  local function is_greater(x, y) return #x > #y or (#x == #y and x > y) end
   local a_ms, a_seq = string.match(a, '^(%d+)-(%d+)$')
   local b_ms, b_seq = string.match(b, '^(%d+)-(%d+)$')
-  return more(a_ms, b_ms) or (a_ms == b_ms and more(a_seq, b_seq))
+  return is_greater(a_ms, b_ms) or (a_ms == b_ms and is_greater(a_seq, b_seq))
 end
 
 -- The owner, idle time and delivery counter of a pending entry, or nil.
@@ -26,7 +26,7 @@ local function pending(stream, id)
   return {owner = rows[1][2], idle = rows[1][3], deliveries = rows[1][4]}
 end
 
--- Whether a token owns its pending entry. The counter tells a process from its successor.
+-- Whether a token owns its pending entry. The count distinguishes a process from a successor.
 local function owns(stream, id, consumer, deliveries)
   local entry = pending(stream, id)
   return entry ~= nil and entry.owner == consumer and entry.deliveries == tonumber(deliveries)
@@ -38,16 +38,16 @@ local function fields(stream, id)
   return found[1] and found[1][2]
 end
 
--- How far the group has read: 0-0 if there is none yet. Asked once in a script, since no script
--- reads, and many look at hundreds of entries.
+-- How far the group has read: 0-0 if there is none yet. It is cached while a script runs, since
+-- no script moves the group on, and many look at hundreds of entries.
 local read_up_to = {}
 local function last_delivered(stream)
   if read_up_to[stream] then return read_up_to[stream] end
   read_up_to[stream] = '0-0'
   for _, group in ipairs(unless_absent(redis.pcall('XINFO', 'GROUPS', stream)) or {}) do
-    local facts = {}
-    for i = 1, #group, 2 do facts[group[i]] = group[i + 1] end
-    if facts['name'] == GROUP then read_up_to[stream] = facts['last-delivered-id'] end
+    local info = {}
+    for i = 1, #group, 2 do info[group[i]] = group[i + 1] end
+    if info['name'] == GROUP then read_up_to[stream] = info['last-delivered-id'] end
   end
   return read_up_to[stream]
 end
@@ -55,7 +55,7 @@ end
 -- Whether the entry reaches a worker: it exists, and is held or will be delivered.
 local function is_live(stream, id)
   return fields(stream, id) ~= nil
-    and (pending(stream, id) ~= nil or behind(id, last_delivered(stream)))
+    and (pending(stream, id) ~= nil or is_after(id, last_delivered(stream)))
 end
 
 -- Where the hash says that a job's message is: its stream and id, or nil.
