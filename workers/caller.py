@@ -27,6 +27,4 @@ def run_wake_loop(
         except Unavailable as error:
             structlog.get_logger().warning("admission.failed", error=str(error))
             delay = WAKE_RETRY_DELAY
-        if delay is None:
-            delay = idle
-        woken.wait(delay.total_seconds())
+        woken.wait((idle if delay is None else delay).total_seconds())

@@ -48,8 +48,7 @@ class PauseWatcher:
         except Unavailable as error:
             self._error = str(error)
             return
-        self._last_success_at = monotonic()
-        self._error = ""
+        self._last_success_at, self._error = monotonic(), ""
         log = structlog.get_logger().bind(pool=str(self._pool))
         # Before the first poll, `paused` is set only as a precaution.
         was_paused = self._has_polled and self.paused.is_set()

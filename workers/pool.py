@@ -129,8 +129,7 @@ class WorkerPool:
 
     def run(self) -> int:
         """Run jobs until `stopping` is set, requeue the running jobs, and return the exit code."""
-        holder = self._ports.holder
-        config = self._config
+        holder, config = self._ports.holder, self._config
         log = structlog.get_logger().bind(consumer=holder.consumer, pool=str(config.pool))
         self._start_threads()
         log.info("worker.started", threads=config.threads, pid=os.getpid(), process=holder.process)

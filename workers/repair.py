@@ -30,8 +30,8 @@ class Repair:
     def run_if_needed(self) -> None:
         """After a recent failure, expire this worker's stray leases and republish due jobs.
 
-        `Receiver` calls this at the start of each scan. No other thread may call it, because no
-        lease request must be in progress.
+        `Receiver` calls this at the start of each scan. Only the thread that takes leases may call
+        it, so that no lease request is in progress.
         Raises: DatabaseUnavailable, so that a worker takes no messages while it cannot lease jobs.
         """
         ports = self._ports

@@ -38,9 +38,7 @@ class SignsOfLife(Protocol):
 
 def find_dead(without_session: Collection[int], signs: SignsOfLife) -> frozenset[int]:
     """Return the keys of the dead processes, given those with jobs but no database session."""
-    if not without_session:
-        return frozenset()
     try:
-        return signs.missing(without_session)
+        return signs.missing(without_session) if without_session else frozenset()
     except StreamUnavailable:
         return frozenset()

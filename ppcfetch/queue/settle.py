@@ -56,7 +56,7 @@ class EndedRun:
     outcome: Outcome
 
     @property
-    def is_already_done(self) -> bool:
+    def is_done(self) -> bool:
         """Whether the last saved step already marked the job's row as done."""
         return self.lease.job.state is JobState.DONE
 
@@ -68,16 +68,15 @@ def settle(ended: Sequence[EndedRun], *, jobs: Jobs, acks: Acknowledger) -> bool
     unavailable. Recovery finds such deliveries later.
     Raises: DatabaseUnavailable. The outcomes may or may not be written; it is safe to retry.
     """
-    written_ids = _write_outcomes(ended, jobs)
-
-    def is_recorded(run: EndedRun) -> bool:
-        return run.is_already_done or run.lease.job.id in written_ids
-
-    recorded = [run for run in ended if is_recorded(run)]
+    to_write = [run for run in ended if not run.is_done and not isinstance(run.outcome, Leave)]
+    written_ids = (
+        jobs.settle([(run.lease, run.outcome) for run in to_write]) if to_write else frozenset()
+    )
+    recorded = [run for run in ended if run.is_done or run.lease.job.id in written_ids]
     log = structlog.get_logger().bind()
     with batched_logs():
         for run in ended:
-            _log_outcome(log, run, is_recorded=is_recorded(run))
+            _log_outcome(log, run, is_recorded=run.is_done or run.lease.job.id in written_ids)
     try:
         _settle_deliveries(recorded, acks)
     except StreamUnavailable as error:
@@ -106,16 +105,6 @@ def handle_refusals(
                 acks.dead_letter(delivery, str(refusal.why))
     if to_acknowledge:
         acks.settle(to_acknowledge)
-
-
-def _write_outcomes(runs: Sequence[EndedRun], jobs: Jobs) -> frozenset[int]:
-    """Write the outcomes that change a job's row; return the IDs of jobs whose lease matched."""
-    outcomes = [
-        (run.lease, run.outcome)
-        for run in runs
-        if not run.is_already_done and not isinstance(run.outcome, Leave)
-    ]
-    return jobs.settle(outcomes) if outcomes else frozenset()
 
 
 def _settle_deliveries(runs: Sequence[EndedRun], acks: Acknowledger) -> None:

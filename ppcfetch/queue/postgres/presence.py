@@ -180,17 +180,13 @@ class PostgresPresence:
         self, engine: Engine, limits: LeaseLimits, *, sending: Collection[str] = ()
     ) -> None:
         """`sending` names the job kinds that send mail or webhooks; they never expire early."""
-        self._sending_kinds = array(sending)
+        self._sending = array(sending)
         self._engine = engine
         self._lease_period = limits.lease
 
     def absences(self, job_ids: Collection[int]) -> Sequence[SessionlessLease]:
         """Return the leases of these jobs whose process has no session now."""
-        parameters = {
-            "ids": array(job_ids),
-            "lease": self._lease_period,
-            "sending": self._sending_kinds,
-        }
+        parameters = {"ids": array(job_ids), "lease": self._lease_period, "sending": self._sending}
         with translate_db_errors(), borrow_raw(self._engine) as raw, short_timeout(raw):
             rows = run_prepared(raw, _SELECT_EXPIRABLE_LEASES, parameters).fetchall()
             sessions = read_sessions(raw) if rows else None
@@ -223,7 +219,7 @@ class PostgresPresence:
         """Expire the leases that the database has for `holder`, except those in `held`."""
         parameters = {
             "key": holder.key,
-            "sending": self._sending_kinds,
+            "sending": self._sending,
             "ids": array(lease.job.id for lease in held),
             "requests": array(lease.request for lease in held),
             "lease": self._lease_period,

@@ -21,23 +21,17 @@ ORPHAN_BATCH_SIZE = 200
 MAX_ORPHAN_BATCHES = 50
 LIVE_INDEX_BATCH_SIZE = 500
 START_CURSOR = "0-0"
-MAX_CONSUMER_IDLE_TIME = timedelta(days=1)
+MAX_IDLE = timedelta(days=1)
 
 # The result codes of the Lua script `forget_consumer`.
 CONSUMER_REMOVED = 1
-REFUSALS_BY_CODE = {
-    -1: "it holds deliveries",
-    -2: "a process uses its name",
-    -3: "it was active recently",
-}
+REFUSALS = {-1: "it holds deliveries", -2: "a process uses its name", -3: "it was active recently"}
 
 
 class RedisStreamMaintenance:
     """The Redis implementation of `ppcfetch.queue.ports.StreamMaintenance`."""
 
-    def __init__(
-        self, client: Redis, keys: Keys, *, idle: timedelta = MAX_CONSUMER_IDLE_TIME
-    ) -> None:
+    def __init__(self, client: Redis, keys: Keys, *, idle: timedelta = MAX_IDLE) -> None:
         """`idle` is how long a consumer must be inactive before `forget_consumers` removes it."""
         self._client = client
         self._scripts = Scripts(client, QUEUE_SCRIPTS)
@@ -93,8 +87,8 @@ class RedisStreamMaintenance:
         """
         codes = [self._try_remove_consumer(pool, name, 0) for pool in Pool]
         for code in codes:
-            if code in REFUSALS_BY_CODE:
-                raise NotAllowedNow(f"consumer {name} is kept: {REFUSALS_BY_CODE[code]}")
+            if code in REFUSALS:
+                raise NotAllowedNow(f"consumer {name} is kept: {REFUSALS[code]}")
         return CONSUMER_REMOVED in codes
 
     def _try_remove_consumer(self, pool: Pool, name: str, idle_ms: int) -> int:
