@@ -61,7 +61,7 @@ WHERE c.relnamespace = quote_ident(current_schema())::regnamespace AND c.relkind
     AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = c.tableoid AND deptype = 'e')
 GROUP BY c.oid, c.relname ORDER BY c.relname
 """)
-# The tables and views of others that `_SELECT_TABLES` does not find.
+# The tables and views of other programs that `_SELECT_TABLES` does not find.
 _SELECT_OTHER_RELATIONS = text("""
 SELECT format('%I.%I', nspname, relname) FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
 WHERE relkind IN ('r', 'p', 'v', 'm', 'f') AND NOT relispartition
@@ -144,7 +144,8 @@ def back_up(url: str, file: IO[bytes]) -> Backup:
         made_at = datetime.now(UTC).isoformat(timespec="seconds")
         tables, left_out = _partition_tables(connection.execute(_SELECT_TABLES).all(), revision)
         left_out += tuple(connection.scalars(_SELECT_OTHER_RELATIONS))
-        rows, epoch = 0, connection.scalar(_SELECT_EPOCH)
+        epoch = connection.scalar(_SELECT_EPOCH)
+        rows = 0
         with _compressing(file) as write:
             metadata = {"release": version("ppcfetch"), "revision": revision, "made_at": made_at}
             write(_json_line({"ppcfetch_backup": FORMAT, **metadata, "epoch": epoch}))
@@ -213,14 +214,17 @@ def epoch_in_header(line: bytes) -> str | None:
 
 def _require_all_tables(connection: Connection, revision: str) -> None:
     """Raise ConfigurationError unless our tables are in the one schema that a backup copies."""
-    ours, current = migrate.schema_of(connection), connection.scalar(_SELECT_CURRENT_SCHEMA)
+    ours = migrate.schema_of(connection)
+    current = connection.scalar(_SELECT_CURRENT_SCHEMA)
     if ours != current:
         raise ConfigurationError(
             f"ppcfetch's tables are in the schema {ours}, but a backup would copy the schema"
             f" {current}: put {ours} first on the search_path of our database login"
         )
-    # Another release's schema may rightly lack tables that this release knows.
-    if revision == migrate.head() and (absent := connection.scalars(_SELECT_ABSENT_TABLES).all()):
+    if revision != migrate.head():
+        return  # Another release's schema may rightly lack tables that this release knows.
+    absent = connection.scalars(_SELECT_ABSENT_TABLES).all()
+    if absent:
         raise ConfigurationError(
             f"a backup would copy only the schema {ours}, and would lack {', '.join(absent)}:"
             f" move them back with ALTER TABLE ... SET SCHEMA {ours}, or restore an older backup"
@@ -315,7 +319,7 @@ def _parse_header(line: bytes) -> Backup:
             f"the backup was made by a newer release, {head.release} with schema {head.revision}:"
             " restore it with that one"
         )
-    _parse_made_at(head)
+    _parse_made_at(head)  # This only validates the time.
     return head
 
 
@@ -337,39 +341,53 @@ def _copy_out(connection: Connection, query: str, write: Callable[[bytes], objec
 
 
 def _copy_all(connection: Connection, lines: gzip.GzipFile) -> tuple[int, tuple[str, ...]]:
-    """Copy our tables and set our sequences; return the number of rows and what was left out."""
-    tables = {row.name: row for row in connection.execute(_SELECT_TABLES)}
-    names = [table.quoted for table in tables.values()]
-    left_out: list[str] = []
-    stored_count = 0
-
-    def load_table(section: Mapping[str, Any], blocks: Iterator[bytes]) -> int:
-        # Skip tables and columns that our schema lacks. Skipped rows count towards the file's
-        # total.
-        nonlocal stored_count
-        name, columns = str(section["table"]), _COLUMN_PATTERN.findall(str(section.get("columns")))
-        if name not in tables:
-            left_out.append(name)
-            return _count_rows(blocks)
-        our_columns = _COLUMN_PATTERN.findall(tables[name].columns)
-        left_out.extend(f"{name}.{column}" for column in columns if column not in our_columns)
-        indexes = {column: index for index, column in enumerate(columns) if column in our_columns}
-        if len(indexes) < len(columns):
-            blocks = (_select_fields(block, [*indexes.values()]) for block in blocks)
-        rows = _copy_in(connection, f"{tables[name].quoted} ({', '.join(indexes)})", blocks)
-        stored_count += rows
-        return rows
-
+    """Load our tables and set our sequences; return the number of rows and what was left out."""
+    loader = _Loader(connection)
+    names = [table.quoted for table in loader.tables.values()]
     with _without_constraints(connection, names):
         connection.exec_driver_sql(f"TRUNCATE {', '.join(names)}")
-        _, sequences = _read_tables(lines, load_table)
-    our_sequences = {row.name for row in connection.execute(_SELECT_SEQUENCES)}
-    for name, value in sequences.items():
-        if name in our_sequences:
-            connection.execute(_SET_SEQUENCE, {"name": name, "value": value})
-        else:
-            left_out.append(name)
-    return stored_count, tuple(left_out)
+        _, sequences = _read_tables(lines, loader.load_table)
+    loader.set_sequences(sequences)
+    return loader.stored_rows, tuple(loader.left_out)
+
+
+class _Loader:
+    """Stores a backup's data, and lists the tables, columns and sequences that our schema lacks."""
+
+    def __init__(self, connection: Connection) -> None:
+        self._connection = connection
+        self.tables = {row.name: row for row in connection.execute(_SELECT_TABLES)}
+        self.left_out: list[str] = []
+        self.stored_rows = 0
+
+    def load_table(self, section: Mapping[str, Any], blocks: Iterator[bytes]) -> int:
+        """Store or skip a table. Return its rows either way, as all count in the file's total."""
+        name = str(section["table"])
+        if name not in self.tables:
+            self.left_out.append(name)
+            return _count_rows(blocks)
+        table = self.tables[name]
+        our_columns = _COLUMN_PATTERN.findall(table.columns)
+        file_columns = _COLUMN_PATTERN.findall(str(section.get("columns")))
+        indexes = {}
+        for index, column in enumerate(file_columns):
+            if column in our_columns:
+                indexes[column] = index
+            else:
+                self.left_out.append(f"{name}.{column}")
+        if len(indexes) < len(file_columns):
+            blocks = (_select_fields(block, [*indexes.values()]) for block in blocks)
+        rows = _copy_in(self._connection, f"{table.quoted} ({', '.join(indexes)})", blocks)
+        self.stored_rows += rows
+        return rows
+
+    def set_sequences(self, values: Mapping[str, int]) -> None:
+        our_sequences = {row.name for row in self._connection.execute(_SELECT_SEQUENCES)}
+        for name, value in values.items():
+            if name in our_sequences:
+                self._connection.execute(_SET_SEQUENCE, {"name": name, "value": value})
+            else:
+                self.left_out.append(name)
 
 
 def _read_tables(
@@ -377,14 +395,15 @@ def _read_tables(
 ) -> tuple[int, dict[str, int]]:
     """Call `load_table` for each table. Return the sum of its row counts, and the sequences."""
     rows = 0
-    while "table" in (section := _parse_object(lines.readline(WRITE_BYTES))):
+    while True:
+        section = _parse_object(lines.readline(WRITE_BYTES))
+        if "table" not in section:  # This should be the last line.
+            break
         rows += load_table(section, _read_blocks(lines))
     # Only a read beyond the last line makes gzip compare its checksum.
-    if (
-        lines.read(1)
-        or section.get("rows") != rows
-        or not isinstance(section.get("sequences"), dict)
-    ):
+    has_trailing_data = bool(lines.read(1))
+    is_complete = section.get("rows") == rows and isinstance(section.get("sequences"), dict)
+    if has_trailing_data or not is_complete:
         raise PpcFetchError(DAMAGED)
     if not rows:  # Some existing backups have copied the wrong schema.
         raise PpcFetchError("the backup holds no data: use another one")
@@ -429,7 +448,7 @@ def _read_blocks(lines: gzip.GzipFile) -> Iterator[bytes]:
 
 
 @contextmanager
-def _without_constraints(connection: Connection, tables: Any) -> Iterator[None]:
+def _without_constraints(connection: Connection, tables: Sequence[str]) -> Iterator[None]:
     """Suspend foreign keys and triggers, so rows load unchanged in any order; then validate."""
     keys = connection.execute(_SELECT_FOREIGN_KEYS).all()
     for key in keys:

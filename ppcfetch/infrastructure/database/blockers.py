@@ -27,8 +27,12 @@ FROM pg_stat_activity WHERE pid = ANY(pg_blocking_pids(:pid))
 
 @contextmanager
 def watch_blockers(connection: Connection, blockers: list[str]) -> Iterator[None]:
-    """Keep a description of the connection's latest blockers in a list, and log the first."""
-    pid, has_ended = connection.scalar(text("SELECT pg_backend_pid()")), Event()
+    """Inside the block, make `blockers` hold one description of who last blocked the connection.
+
+    The list stays empty if nobody does. The first description is also logged.
+    """
+    pid = connection.scalar(text("SELECT pg_backend_pid()"))
+    has_ended = Event()
 
     def watch() -> None:
         with suppress(exc.DBAPIError), connection.engine.connect() as observer:

@@ -76,13 +76,13 @@ class GuardedConnection(psycopg.Connection[Any]):
 
     max_silence: float = SHORT_TIMEOUT_SECONDS
     """The seconds without a response after which `NoAnswer` is raised."""
-    is_patient = False
+    waits_while_active = False
     """Whether to wait beyond `max_silence` while a second connection sees the session working."""
     is_pooled = False
     """Whether the connection goes through a pooler, and so shares sessions with other clients."""
     channels: frozenset[str] = frozenset()
     """The channels on which this connection has run LISTEN."""
-    _settings_sql = b""
+    _transaction_settings_sql = b""
     _server_started: object = None
     _parameters: Mapping[str, Any]
 
@@ -108,18 +108,16 @@ class GuardedConnection(psycopg.Connection[Any]):
 
     def cursor(self, *args: Any, **options: Any) -> Any:
         """Return a cursor; behind a pooler, first give a new transaction its settings."""
-        if (
-            self._settings_sql
-            and not self.autocommit
-            and self.pgconn.transaction_status == TransactionStatus.IDLE
-        ):
-            super().cursor().execute(self._settings_sql)
+        if self._transaction_settings_sql and not self.autocommit:
+            starts_transaction = self.pgconn.transaction_status == TransactionStatus.IDLE
+            if starts_transaction:
+                super().cursor().execute(self._transaction_settings_sql)
         return super().cursor(*args, **options)
 
     @contextmanager
     def pipeline(self) -> Iterator[psycopg.Pipeline]:
         """Start a pipeline. Settings go first: inside one, `cursor` sees a stale status."""
-        if self._settings_sql:
+        if self._transaction_settings_sql:
             self.cursor().close()
         with super().pipeline() as pipeline:
             yield pipeline
@@ -151,19 +149,19 @@ class GuardedConnection(psycopg.Connection[Any]):
 
     @classmethod
     def _connect_to_any_host(cls, parameters: Mapping[str, Any]) -> "GuardedConnection":
-        """Connect to the first suitable host, trying the most recently failed hosts last."""
-        names, ports = (str(parameters.get(key, "")).split(",") for key in ("host", "port"))
-        hosts: list[tuple[str, str]] = []
+        """Connect to the first suitable host, and remember the hosts that failed."""
+        hosts = _hosts_to_try(parameters)
         ordered = dict(parameters)
-        if len(names) == len(ports) > 1 and "hostaddr" not in parameters:
-            pairs = [(name, port or "5432") for name, port in zip(names, ports, strict=True)]
-            hosts = sorted(pairs, key=lambda host: _failed_at.get(host, 0))
-            ordered["host"], ordered["port"] = map(",".join, zip(*hosts, strict=True))
+        if hosts:
+            ordered["host"] = ",".join(name for name, _ in hosts)
+            ordered["port"] = ",".join(port for _, port in hosts)
         connection = cls.connect(**ordered, autocommit=True)
         connection._parameters = parameters  # noqa: SLF001 - our own class
-        if (host := connection._host) in hosts:  # noqa: SLF001 - our own class
+        connected_host = connection._host  # noqa: SLF001 - our own class
+        if connected_host in hosts:
             # Hosts are tried in order, so all before the connected one have failed.
-            _failed_at.update(dict.fromkeys(hosts[: hosts.index(host)], monotonic()))
+            failed_hosts = hosts[: hosts.index(connected_host)]
+            _failed_at.update(dict.fromkeys(failed_hosts, monotonic()))
         return connection
 
     @property
@@ -187,7 +185,7 @@ class GuardedConnection(psycopg.Connection[Any]):
         statement = b"SELECT " + sql.SQL(", ").join(calls).as_bytes(self)
         if self.is_pooled:
             self.prepare_threshold = None
-            self._settings_sql = statement
+            self._transaction_settings_sql = statement
         else:
             self.execute(statement)
 
@@ -214,7 +212,7 @@ class GuardedConnection(psycopg.Connection[Any]):
                     silent_since = monotonic()
                     _pending_waits[id(self)] = silent_since, ":".join(self._host)
                 elif monotonic() - silent_since > self.max_silence:
-                    if not (self.is_patient and self._is_backend_active()):
+                    if not (self.waits_while_active and self._is_backend_active()):
                         host = ":".join(self._host)
                         raise NoAnswer(f"{host} was silent for {self.max_silence:g} s")
                     silent_since = None
@@ -236,10 +234,20 @@ class GuardedConnection(psycopg.Connection[Any]):
             return is_server_full(error)
 
 
+def _hosts_to_try(parameters: Mapping[str, Any]) -> list[tuple[str, str]]:
+    """Return each (host, port), the most recently failed last; none if they cannot be reordered."""
+    names = str(parameters.get("host", "")).split(",")
+    ports = str(parameters.get("port", "")).split(",")
+    if len(names) == 1 or len(names) != len(ports) or "hostaddr" in parameters:
+        return []
+    hosts = [(name, port or "5432") for name, port in zip(names, ports, strict=True)]
+    return sorted(hosts, key=lambda host: _failed_at.get(host, 0))
+
+
 def longest_wait() -> str:
     """Describe this process's longest pending wait for a server; empty if there is none."""
     since, host = min(_pending_waits.copy().values(), default=(0, ""))
-    return host and f"{host} has not answered for {monotonic() - since:.0f} s"
+    return f"{host} has not answered for {monotonic() - since:.0f} s" if host else ""
 
 
 def is_server_full(error: Exception) -> bool:

@@ -62,11 +62,11 @@ def extended_timeout(raw: RawConnection) -> Iterator[None]:
     if not isinstance(raw, GuardedConnection):
         yield
         return
-    previous, raw.is_patient = raw.is_patient, True
+    previous, raw.waits_while_active = raw.waits_while_active, True
     try:
         yield
     finally:
-        raw.is_patient = previous
+        raw.waits_while_active = previous
 
 
 @contextmanager
@@ -92,14 +92,12 @@ def array(values: Iterable[str | int | None]) -> str:
 
     The statement must cast it. This is much faster than letting psycopg adapt a list.
     """
-    items = [
-        '"' + value.replace("\\", "\\\\").replace('"', '\\"') + '"'
-        if isinstance(value, str)
-        else "NULL"
-        if value is None
-        else str(value)
-        for value in values
-    ]
+    items = []
+    for value in values:
+        if isinstance(value, str):
+            items.append('"' + value.replace("\\", "\\\\").replace('"', '\\"') + '"')
+        else:
+            items.append("NULL" if value is None else str(value))
     return "{" + ",".join(items) + "}"
 
 

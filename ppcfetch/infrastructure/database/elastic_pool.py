@@ -10,7 +10,7 @@ from collections import deque
 from contextlib import suppress
 from threading import Condition, Timer
 from time import monotonic
-from typing import Any
+from typing import Any, NamedTuple
 
 import psycopg
 from sqlalchemy import exc
@@ -26,6 +26,11 @@ _CROWDED_SECONDS = 10.0
 _MAX_CONNECT_TRIES = 8
 """How many times a thread tries to connect to a full server within the pool's timeout."""
 _SINGLE_USE = "single_use"
+
+
+class _IdleConnection(NamedTuple):
+    since: float
+    record: ConnectionPoolEntry
 
 
 class ElasticPool(Pool):
@@ -52,8 +57,7 @@ class ElasticPool(Pool):
         self._growth_delay = growth_delay
         self._options = options
         self._changed = Condition()
-        # Pairs of (time returned, connection), oldest first.
-        self._idle: deque[tuple[float, ConnectionPoolEntry]] = deque()
+        self._idle: deque[_IdleConnection] = deque()  # oldest first
         self._open_count = 0
         self._waiters = 0
         self._crowded_until = 0.0
@@ -88,28 +92,19 @@ class ElasticPool(Pool):
                 self._trim_timer.cancel()
                 self._trim_timer = None
             while self._idle:
-                self._discard(self._idle.pop()[1])
+                self._discard(self._idle.pop().record)
 
     def _do_get(self) -> ConnectionPoolEntry:
         """Check out the most recently used idle connection, or open a new one."""
         deadline = monotonic() + self._timeout
         while True:
             with self._changed:
-                # First give other threads a moment to return a connection.
-                if monotonic() < self._crowded_until:
-                    self._changed.wait_for(lambda: self._idle, self._timeout / _MAX_CONNECT_TRIES)
-                elif (
-                    self._growth_delay and self._open_count > 1 and len(self._idle) <= self._waiters
-                ):
-                    # No idle connection is left for this thread. Wait briefly before growing.
-                    self._waiters += 1
-                    self._changed.wait(self._growth_delay)
-                    self._waiters -= 1
-                # Then take an idle connection, or reserve a slot and connect outside the lock.
+                self._wait_for_returned_connection()
+                # Take an idle connection, or reserve a slot and connect outside the lock.
                 if not self._changed.wait_for(self._has_capacity, deadline - monotonic()):
                     raise exc.TimeoutError(self.status())
                 if self._idle:
-                    return self._idle.pop()[1]
+                    return self._idle.pop().record
                 self._open_count += 1
             try:
                 return self._open()
@@ -124,9 +119,20 @@ class ElasticPool(Pool):
             if is_single_use or self._is_disposed or record.dbapi_connection is None:
                 self._discard(record)
                 return
-            self._idle.append((monotonic(), record))
+            self._idle.append(_IdleConnection(monotonic(), record))
             self._changed.notify()
             self._schedule_trim()
+
+    def _wait_for_returned_connection(self) -> None:
+        """If the pool should not grow at once, let other threads return a connection first."""
+        if monotonic() < self._crowded_until:
+            self._changed.wait_for(lambda: self._idle, self._timeout / _MAX_CONNECT_TRIES)
+            return
+        has_spare_connection = len(self._idle) > self._waiters
+        if self._growth_delay and self._open_count > 1 and not has_spare_connection:
+            self._waiters += 1
+            self._changed.wait(self._growth_delay)
+            self._waiters -= 1
 
     def _has_capacity(self) -> bool:
         return bool(self._idle) or self._open_count < self._max_size
@@ -162,7 +168,7 @@ class ElasticPool(Pool):
 
     def _schedule_trim(self) -> None:
         if self._trim_timer is None and len(self._idle) > 1:
-            timer = Timer(self._idle[0][0] + self._idle_seconds - monotonic(), self._trim)
+            timer = Timer(self._idle[0].since + self._idle_seconds - monotonic(), self._trim)
             timer.daemon = True
             with suppress(RuntimeError):  # The interpreter is ending.
                 timer.start()
@@ -171,7 +177,7 @@ class ElasticPool(Pool):
     def _trim(self) -> None:
         """Close the connections that have been idle for too long, but keep one."""
         with self._changed:
-            while len(self._idle) > 1 and monotonic() - self._idle[0][0] >= self._idle_seconds:
-                self._discard(self._idle.popleft()[1])
+            while len(self._idle) > 1 and monotonic() - self._idle[0].since >= self._idle_seconds:
+                self._discard(self._idle.popleft().record)
             self._trim_timer = None
             self._schedule_trim()

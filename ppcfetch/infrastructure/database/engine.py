@@ -71,8 +71,11 @@ _MAINTENANCE_SETTINGS = _COMMON_SETTINGS | {
 """Server-side timeouts are off, so that a long COPY is not cancelled."""
 # Splits `postgresql://me@one:5432,two:5432/db` before and after its list of hosts.
 _MULTI_HOST_URL_PATTERN = re.compile(
-    r"(?P<login>[\w+]+://(?:[^@]*@)?)(?P<hosts>[^@/?,]*,[^@/?]*)(?P<rest>[^@]*)"
+    r"(?P<login>[\w+]+://(?:[^@]*@)?)"  # postgresql://me@
+    r"(?P<hosts>[^@/?,]*,[^@/?]*)"  # one:5432,two:5432
+    r"(?P<path>[^@]*)"  # /db, and any options
 )
+# Matches `one`, `one:5432` or `[::1]:5432`.
 _HOST_PATTERN = re.compile(r"(?:\[(?P<ipv6>[^]]+)]|(?P<name>[^:]+))(?::(?P<port>[0-9]+))?")
 _HOST_ERROR_PATTERN = re.compile(
     r"^- host: '(.*?)', port: '?(\d+)'?, hostaddr: \S+: (?:.*failed: )?(.*)", re.MULTILINE
@@ -100,9 +103,16 @@ _ADVICE_BY_STATE = {
     "42703": "the schema does not fit: {}; run: ppcfetch db upgrade",
 }
 """What to do about a missing privilege, table or column, by SQLSTATE."""
-_UNAVAILABLE_STATES = frozenset({_READ_ONLY, "25P03", "25P04", "40001", "40P01", "55P03"})
-"""Read-only, as a standby is until it is promoted; idle too long in a transaction, transaction
-timeout, serialisation, deadlock, lock timeout."""
+_UNAVAILABLE_STATES = frozenset(
+    {
+        _READ_ONLY,  # as a standby is until it is promoted
+        "25P03",  # idle for too long in a transaction
+        "25P04",  # transaction timeout
+        "40001",  # serialisation failure
+        "40P01",  # deadlock
+        "55P03",  # lock timeout
+    }
+)
 
 
 def make_engine(  # noqa: PLR0913 - keywords with defaults
@@ -131,7 +141,7 @@ def make_engine(  # noqa: PLR0913 - keywords with defaults
 
     Raises: ConfigurationError if the URL is not a PostgreSQL URL.
     """
-    address = parse_database_url(url)
+    parsed_url = parse_database_url(url)
     # JIT compilation, which some distributions enable, takes longer than any of our statements.
     options = {**_COMMON_SETTINGS, "jit": "off", **_timeouts(lease)}
     if one_plan:
@@ -139,7 +149,7 @@ def make_engine(  # noqa: PLR0913 - keywords with defaults
     if read_only:
         options |= _READER_SETTINGS
     engine = create_engine(
-        address,
+        parsed_url,
         connect_args=_connect_args(application),
         execution_options={_SETTINGS_KEY: options},
         hide_parameters=True,
@@ -150,12 +160,10 @@ def make_engine(  # noqa: PLR0913 - keywords with defaults
         idle_seconds=idle_seconds,
         growth_delay=growth_delay if read_only else 0,
     )
-    # The client waits a little longer than the server's own limit, so that the server's fires
-    # first.
-    timeout = timedelta(
-        milliseconds=int(options["statement_timeout"]), seconds=SHORT_TIMEOUT_SECONDS
-    )
-    _use_guarded_connections(engine, options, timeout, is_reading=read_only)
+    # The client waits a little longer than the server, so that the server's timeout fires first.
+    statement_timeout = timedelta(milliseconds=int(options["statement_timeout"]))
+    client_timeout = statement_timeout + timedelta(seconds=SHORT_TIMEOUT_SECONDS)
+    _use_guarded_connections(engine, options, client_timeout, is_reading=read_only)
     if ping:
         event.listen(engine, "checkin", _record_use)
     event.listen(engine, "checkout", _ping_if_idle)
@@ -177,7 +185,7 @@ def maintenance_engine(url: str, *, silence: timedelta = _MAINTENANCE_TIMEOUT) -
         isolation_level="READ COMMITTED",
         poolclass=NullPool,
     )
-    _use_guarded_connections(engine, _MAINTENANCE_SETTINGS, silence, is_patient=True)
+    _use_guarded_connections(engine, _MAINTENANCE_SETTINGS, silence, waits_while_active=True)
     return engine
 
 
@@ -201,24 +209,24 @@ def parse_database_url(url: str) -> URL:
     Raises: ConfigurationError, whose message omits the URL because it may contain a password.
     """
     try:
-        address = _parse_url(url)
+        parsed_url = _parse_url(url)
     except (exc.ArgumentError, ValueError):
         raise ConfigurationError("the database address cannot be read") from None
-    if address.drivername not in {"postgres", "postgresql", DRIVER}:
+    if parsed_url.drivername not in {"postgres", "postgresql", DRIVER}:
         raise ConfigurationError(
-            f"the database must be PostgreSQL; the address begins with {address.drivername}://"
+            f"the database must be PostgreSQL; the address begins with {parsed_url.drivername}://"
         )
-    if "@" in (address.host or ""):
+    if "@" in (parsed_url.host or ""):
         raise ConfigurationError("the database address has a second @: write one in it as %40")
     try:
-        make_conninfo(**{name: str(value) for name, value in address.query.items()})
+        make_conninfo(**{name: str(value) for name, value in parsed_url.query.items()})
     except psycopg.ProgrammingError as error:
         raise ConfigurationError(f"the database address has an {str(error).strip()}") from None
-    hosts = ",".join(address.normalized_query.get("host", ()))
+    hosts = ",".join(parsed_url.normalized_query.get("host", ()))
     # Of several hosts, connect to the primary rather than a standby.
-    if "," in hosts and "target_session_attrs" not in address.query:
-        address = address.update_query_dict({"target_session_attrs": "read-write"})
-    return address.set(drivername=DRIVER)
+    if "," in hosts and "target_session_attrs" not in parsed_url.query:
+        parsed_url = parsed_url.update_query_dict({"target_session_attrs": "read-write"})
+    return parsed_url.set(drivername=DRIVER)
 
 
 @contextmanager
@@ -231,20 +239,22 @@ def translate_db_errors() -> Iterator[None]:
     try:
         yield
     except exc.TimeoutError as error:
-        parts = "all connections to the database are busy", longest_wait()
-        raise DatabaseUnavailable(": ".join(filter(None, parts))) from error
+        message = "all connections to the database are busy"
+        cause = longest_wait()
+        raise DatabaseUnavailable(f"{message}: {cause}" if cause else message) from error
     except exc.InvalidRequestError as error:
         if error.args != (_POOL_GAVE_UP,):
             raise
         raise DatabaseUnavailable("the database ends each new connection") from error
     except exc.DBAPIError as error:
-        if advice := _ADVICE_BY_STATE.get(_sqlstate(error) or ""):
-            raise DatabaseUnfit(advice.format(_error_text(error))) from error
+        state = _sqlstate(error) or ""
+        if state in _ADVICE_BY_STATE:
+            raise DatabaseUnfit(_ADVICE_BY_STATE[state].format(_error_text(error))) from error
         if not _means_unavailable(error):
             raise
-        if _sqlstate(error) == _DISK_FULL:
+        if state == _DISK_FULL:
             raise DatabaseFull(f"{NO_ROOM}: {_error_text(error)}") from error
-        if _sqlstate(error) == _READ_ONLY:
+        if state == _READ_ONLY:
             raise DatabaseUnavailable("the database is read-only and refuses writes") from error
         raise DatabaseUnavailable(f"the database gave no answer: {_error_text(error)}") from error
 
@@ -263,8 +273,8 @@ def _parse_url(url: str) -> URL:
             )
         names.append(unquote(host["ipv6"] or host["name"]))
         ports.append(host["port"] or "5432")
-    address = make_url(url_match["login"] + url_match["rest"])
-    return address.update_query_dict({"host": ",".join(names), "port": ",".join(ports)})
+    parsed_url = make_url(url_match["login"] + url_match["path"])
+    return parsed_url.update_query_dict({"host": ",".join(names), "port": ",".join(ports)})
 
 
 def _use_guarded_connections(
@@ -273,20 +283,20 @@ def _use_guarded_connections(
     timeout: timedelta,
     *,
     is_reading: bool = False,
-    is_patient: bool = False,
+    waits_while_active: bool = False,
 ) -> None:
     """Make the engine open connections that give up after `timeout` without a response.
 
-    With `is_patient`, they keep waiting as long as the server is seen to be working.
+    With `waits_while_active`, they keep waiting as long as the server is seen to be working.
     """
-    kind = ReadingConnection if is_reading else GuardedConnection
+    connection_class = ReadingConnection if is_reading else GuardedConnection
 
     def connect(
         _dialect: object, _record: object, _args: object, parameters: dict[str, Any]
     ) -> GuardedConnection:
-        connection = kind.open(parameters, settings)
+        connection = connection_class.open(parameters, settings)
         connection.max_silence = timeout.total_seconds()
-        connection.is_patient = is_patient
+        connection.waits_while_active = waits_while_active
         return connection
 
     event.listen(engine, "do_connect", connect)
@@ -310,8 +320,9 @@ def _pool_timeout(lease: timedelta | None) -> timedelta:
 
 
 def _timeouts(lease: timedelta | None) -> dict[str, str]:
-    statement, lock, idle = timedelta(seconds=15), timedelta(seconds=5), timedelta(minutes=1)
-    if lease is not None:
+    if lease is None:
+        statement, lock, idle = timedelta(seconds=15), timedelta(seconds=5), timedelta(minutes=1)
+    else:
         statement = max(lease / 2, _MIN_STATEMENT_TIMEOUT)
         lock = max(lease / 4, _MIN_LOCK_TIMEOUT)
         idle = lease * 2 / 3
@@ -370,8 +381,10 @@ def _sqlstate(error: exc.DBAPIError) -> str | None:
 
 
 def _error_text(error: exc.DBAPIError) -> str:
-    if attempts := dict.fromkeys(_HOST_ERROR_PATTERN.findall(str(error.orig))):
-        return ", ".join(f"{host}:{port} ({reason})" for host, port, reason in attempts)
+    """Summarise the driver's error in one line; if it tried several hosts, name each failure."""
+    failures = dict.fromkeys(_HOST_ERROR_PATTERN.findall(str(error.orig)))  # without duplicates
+    if failures:
+        return ", ".join(f"{host}:{port} ({reason})" for host, port, reason in failures)
     first_line = str(error.orig).strip().partition("\n")[0]
     state = _sqlstate(error)
     return f"{first_line} ({state})" if state else first_line

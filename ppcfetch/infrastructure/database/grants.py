@@ -34,8 +34,8 @@ CHANGE = "SELECT, UPDATE"
 PRUNE = "SELECT, DELETE"
 WRITE = "SELECT, INSERT, UPDATE, DELETE"
 _READ_MAIL_ERRORS = "SELECT (created_at, error)"
-# The columns of `events` that workers may revise for a move (a change in an ad's text or offer).
-_MOVE_COLUMNS = (
+# The columns of `events` that workers may revise for a change in an ad's text or offer.
+_COPY_CHANGE_COLUMNS = (
     "kind, day, away_since, advertiser_id, ads, creative_ids, old_creative_id, is_offer,"
     " is_doubted, move, is_superseded, is_withdrawn"
 )
@@ -59,7 +59,7 @@ TABLE_PRIVILEGES = {
     "domain_summaries": Rights(READ, WRITE),
     "domains": Rights(WRITE, WRITE),
     "earlier_pictures": Rights(PRUNE, WRITE),
-    "events": Rights(READ, f"{ADD}, UPDATE (position, act, is_undone, {_MOVE_COLUMNS})"),
+    "events": Rights(READ, f"{ADD}, UPDATE (position, act, is_undone, {_COPY_CHANGE_COLUMNS})"),
     "hidden_names": Rights(WRITE, WRITE),
     "offer_ads": Rights(READ, WRITE),
     "offer_queue": Rights(READ, WRITE),
@@ -222,7 +222,7 @@ GROUP BY grantee HAVING bool_or(relname = 'jobs') AND count(DISTINCT relname) = 
 """)
 
 
-def grant(url: str, login: str, part: LoginPurpose) -> None:
+def grant(url: str, login: str, purpose: LoginPurpose) -> None:
     """Give an existing login the site's or the workers' privileges. This is safe to repeat.
 
     Raises: ConfigurationError if there is no such login, or we may not grant; DatabaseUnavailable.
@@ -242,7 +242,7 @@ def grant(url: str, login: str, part: LoginPurpose) -> None:
         if not _owns_tables(connection):
             raise ConfigurationError(f"our user owns no tables of ppcfetch: {advice}")
         try:
-            _replace_privileges(connection, login, part)
+            _replace_privileges(connection, login, purpose)
             _restrict_functions(connection)
         except exc.ProgrammingError as error:
             reason = str(error.orig).partition("\n")[0]
@@ -257,9 +257,8 @@ def renew_grants(connection: Connection) -> None:
     if not _owns_tables(connection):
         return
     for login in connection.execute(_SELECT_MANAGED_LOGINS).all():
-        _replace_privileges(
-            connection, login.name, LoginPurpose.SITE if login.is_site else LoginPurpose.WORKERS
-        )
+        purpose = LoginPurpose.SITE if login.is_site else LoginPurpose.WORKERS
+        _replace_privileges(connection, login.name, purpose)
     _restrict_functions(connection)
 
 
@@ -288,7 +287,8 @@ def _replace_privileges(connection: Connection, login: str, purpose: LoginPurpos
     for table in connection.scalars(_SELECT_OWNED_TABLES).all():
         if table in TABLE_PRIVILEGES:
             statements.append(f"REVOKE ALL ON {table} FROM {role.quoted} CASCADE")
-            if rights := getattr(TABLE_PRIVILEGES[table], purpose):
+            rights = getattr(TABLE_PRIVILEGES[table], purpose)
+            if rights != NONE:
                 statements.append(f"GRANT {rights} ON {table} TO {role.quoted}")
     for sequence in connection.execute(_SELECT_OWNED_SEQUENCES, {"login": login}).all():
         rights = f"USAGE, SELECT ON SEQUENCE {sequence.name}"

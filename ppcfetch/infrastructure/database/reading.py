@@ -47,8 +47,8 @@ class _Cursor(psycopg.Cursor[Any]):
         if isinstance(connection, ReadingConnection) and not connection.is_pooled:
             is_marked = isinstance(query, str) and query.startswith(_MARKER)
             use_generic_plan = is_marked and not _has_long_array(params or {})
-            if params:  # without any, the mode changes nothing
-                connection.keep_plans(use_generic_plan)
+            if params:  # Without parameters, the mode changes nothing.
+                connection.force_generic_plans(use_generic_plan)
             options.setdefault("prepare", use_generic_plan)
         # Formatting lists of strings as array literals is much faster than psycopg's adapter.
         if isinstance(params, Mapping):
@@ -64,6 +64,7 @@ class _Cursor(psycopg.Cursor[Any]):
         result = self.pgresult
         if result is None or not result.nfields:
             return super().description
+        # DB-API wants seven items for each column.
         return [
             ((result.fname(col) or b"").decode(), result.ftype(col), None, None, None, None, None)
             for col in range(result.nfields)
@@ -83,18 +84,18 @@ def _has_long_array(values: Mapping[str, object]) -> bool:
 class ReadingConnection(GuardedConnection):
     """A read-only engine's connection. Behind a pooler such as PgBouncer, it caches no plans."""
 
-    _keeps_plans: bool | None = False
+    _forces_generic_plans: bool | None = False
     """Whether generic plans are forced; None if unknown, because a rollback undoes SET."""
 
     def __init__(self, *args: Any, **options: Any) -> None:
         super().__init__(*args, **options)
         self.cursor_factory = _Cursor
 
-    def keep_plans(self, is_wanted: bool) -> None:  # noqa: FBT001 - its name says what it is
+    def force_generic_plans(self, is_wanted: bool) -> None:  # noqa: FBT001 - its name says what it is
         """Turn forced generic plans on or off for the following statements."""
-        if self._keeps_plans is not is_wanted:
+        if self._forces_generic_plans is not is_wanted:
             psycopg.Cursor(self).execute(_SET_PLAN_MODE[is_wanted], prepare=False)
-            self._keeps_plans = is_wanted
+            self._forces_generic_plans = is_wanted
 
     def rollback(self) -> None:
         """End the transaction, by a commit if possible: a rollback drops prepared statements."""
@@ -102,5 +103,5 @@ class ReadingConnection(GuardedConnection):
         if status == TransactionStatus.INTRANS:
             self.commit()
         elif status != TransactionStatus.IDLE:
-            self._keeps_plans = None
+            self._forces_generic_plans = None
             super().rollback()

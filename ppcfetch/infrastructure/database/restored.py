@@ -110,8 +110,10 @@ def record_restore(
     now = connection.execute(_SELECT_NOW).scalar_one()
     notice = RestoreNotice(made_at, now, closes_site=not as_drill)
     connection.execute(_DELETE_FACT, {"name": _DRILL})  # The backup may be that of a drill.
-    for name in (_NOTICE, _DRILL) if as_drill else (_NOTICE,):
-        connection.execute(_SET_FACT, {"name": name, "value": msgspec.json.encode(notice).decode()})
+    encoded = msgspec.json.encode(notice).decode()
+    connection.execute(_SET_FACT, {"name": _NOTICE, "value": encoded})
+    if as_drill:
+        connection.execute(_SET_FACT, {"name": _DRILL, "value": encoded})
     record(connection, _audit_target(notice))
     return notice
 
@@ -121,7 +123,8 @@ def go_live(connection: Connection, record: AuditWriter) -> RestoreNotice | None
 
     If the database is not a drill, only advance the positions, audit that, and return None.
     """
-    if drill := RestoreNotice.parse(connection.scalar(_DELETE_FACT, {"name": _DRILL})):
+    drill = RestoreNotice.parse(connection.scalar(_DELETE_FACT, {"name": _DRILL}))
+    if drill is not None:
         return record_restore(connection, drill.made_at, record, as_drill=False)
     connection.execute(_ADVANCE_POSITIONS)
     record(connection, "database")

@@ -30,7 +30,7 @@ from ppcfetch.errors import ConfigurationError, StreamUnavailable
 from ppcfetch.infrastructure.redis import sentinel
 
 REDIS_TIMEOUT = timedelta(seconds=5)
-MARGIN = timedelta(seconds=3)
+BLOCKING_MARGIN = timedelta(seconds=3)
 """The time that a blocking read may take beyond its blocking time."""
 HEALTH_CHECK_SECONDS = 30
 MAX_TEXT_LENGTH = 200
@@ -63,7 +63,7 @@ def connect(url: str, *, block: timedelta, answer: timedelta = REDIS_TIMEOUT) ->
     `block` is the longest blocking read, and `answer` is the timeout for all other responses.
     Raises: ConfigurationError if the URL is invalid.
     """
-    margin = min(MARGIN, answer)
+    margin = min(BLOCKING_MARGIN, answer)
     return Connections(
         reading=_make_client(url, timeout=max(answer, block + margin), connecting=answer),
         renewing=_make_client(url, timeout=answer, connecting=answer),
@@ -125,9 +125,11 @@ def make_pool(url: str, *, answer: timedelta, connecting: timedelta) -> Connecti
     has_sentinels = url.startswith(sentinel.SCHEMES)
     if not has_sentinels:
         _validate_database_number(url)
+    allowed_options = _URL_OPTIONS | sentinel.OPTIONS if has_sentinels else _URL_OPTIONS
+    create_pool = sentinel.sentinel_pool if has_sentinels else ConnectionPool.from_url
     try:
-        _validate_options(url, _URL_OPTIONS | sentinel.OPTIONS if has_sentinels else _URL_OPTIONS)
-        pool = (sentinel.sentinel_pool if has_sentinels else ConnectionPool.from_url)(
+        _validate_options(url, allowed_options)
+        pool = create_pool(
             url,
             # RESP2 on purpose: replies have one shape on all servers, and the client sends no
             # commands of its own about maintenance or caching.
@@ -167,8 +169,10 @@ def _validate_options(url: str, allowed: frozenset[str]) -> None:
 def _validate_database_number(url: str) -> None:
     """Reject a URL whose path is not a number: the driver would silently use database 0."""
     scheme, _, location = url.partition("://")
-    database = location.partition("?")[0].rpartition("@")[2].partition("/")[2].rstrip("/")
-    if scheme != "unix" and database and not (database.isascii() and database.isdigit()):
+    host_and_path = location.partition("?")[0].rpartition("@")[2]
+    database = host_and_path.partition("/")[2].rstrip("/")
+    is_number = database.isascii() and database.isdigit()
+    if scheme != "unix" and database and not is_number:
         raise ConfigurationError(
             "the Redis address must end with the number of a database, such as redis://host:6379/0"
         )

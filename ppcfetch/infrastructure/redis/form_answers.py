@@ -53,10 +53,10 @@ class FormAnswers:
                 time.sleep(_POLL_SECONDS)
         return None
 
-    def keep(self, key: bytes, answer: bytes) -> None:
+    def keep(self, key: bytes, response: bytes) -> None:
         """Cache the response for duplicate submissions."""
         with translate_redis_errors():
-            self._redis.set(self._redis_key(key), _seal(key, answer), px=self._ttl)
+            self._redis.set(self._redis_key(key), _seal(key, response), px=self._ttl)
 
     def release(self, key: bytes) -> None:
         """Let the next submission of the form be handled as new."""

@@ -18,10 +18,10 @@ Argument = str | bytes | int | float
 
 
 class Scripts:
-    """The scripts of the package `subject`, registered on a client by file name without `.lua`."""
+    """The scripts of a package, registered on a client by file name without `.lua`."""
 
-    def __init__(self, client: Redis, subject: str) -> None:
-        sources = _read_sources(subject)
+    def __init__(self, client: Redis, package: str) -> None:
+        sources = _read_sources(package)
         self._scripts = {name: client.register_script(lua) for name, lua in sources.items()}
 
     def run(self, script: str, keys: Sequence[str], arguments: Sequence[Argument] = ()) -> Any:

@@ -15,8 +15,8 @@ from ppcfetch.errors import ConfigurationError
 
 SCHEMES = ("redis+sentinel://", "rediss+sentinel://")
 OPTIONS = frozenset({"sentinel_password", "sentinel_username"})
-PORT = 26379
-MAX_ANSWER_SECONDS = 1.0
+DEFAULT_PORT = 26379
+MAX_TIMEOUT_SECONDS = 1.0
 """After this timeout, the next sentinel is tried."""
 _EXAMPLE = "redis+sentinel://:password@one:26379,two:26379/name/0"
 
@@ -30,7 +30,7 @@ def sentinel_pool(url: str, **options: Any) -> SentinelConnectionPool:
         hosts, name, url_options = _parse(url)
     except ValueError:
         raise ConfigurationError(f"the Redis address cannot be read: use {_EXAMPLE}") from None
-    timeout = min(options["socket_connect_timeout"], MAX_ANSWER_SECONDS)
+    timeout = min(options["socket_connect_timeout"], MAX_TIMEOUT_SECONDS)
     sentinel_options = {
         **options,
         **{key: value for key, value in url_options.items() if key.startswith("ssl")},
@@ -45,15 +45,19 @@ def sentinel_pool(url: str, **options: Any) -> SentinelConnectionPool:
 
 def _parse(url: str) -> tuple[list[tuple[str, int]], str, dict[str, Any]]:
     """Return the sentinels, the primary's name and the driver's arguments. Raises: ValueError."""
-    scheme, _, location = url.partition("://")
-    location, _, query = location.partition("?")
-    login, _, location = location.rpartition("@")
+    scheme, _, after_scheme = url.partition("://")
+    before_query, _, query = after_scheme.partition("?")
+    login, _, location = before_query.rpartition("@")
     host_list, name, *database = location.rstrip("/").split("/")
-    parts = [urlsplit(f"//{host}") for host in host_list.split(",")]
-    hosts = [(part.hostname, part.port or PORT) for part in parts if part.hostname]
-    if not name or len(hosts) < len(parts) or {"/", "#"} & set(login):
+    if not name or "/" in login or "#" in login:
         raise ValueError
-    number = int("/".join(database) or 0)
+    hosts = []
+    for host_text in host_list.split(","):
+        host = urlsplit(f"//{host_text}")
+        if not host.hostname:
+            raise ValueError
+        hosts.append((host.hostname, host.port or DEFAULT_PORT))
+    number = int("/".join(database) or 0)  # This also rejects any further parts of the path.
     # Let the driver parse the credentials and options, from a URL with a dummy host.
     url_options = parse_url(f"redis://{login}@primary/{number}?{query}")  # type: ignore[no-untyped-call]
     del url_options["host"]
