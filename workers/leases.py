@@ -1,7 +1,7 @@
 """Lease the jobs named by the Redis messages (deliveries) that a worker has received.
 
-A *suspect* is a job that may have crashed earlier workers. When PostgreSQL refuses a lease, the
-reason decides what happens to the job's message:
+A *suspect* is a job that may have crashed earlier workers. When a job is not leased, the reason
+decides what happens to its message:
 
 - Another worker has the job: leave the message pending.
 - The job is in the other pool: move the stray message there, even if the job is running.

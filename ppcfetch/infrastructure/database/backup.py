@@ -361,7 +361,7 @@ class _Loader:
         self.stored_rows = 0
 
     def load_table(self, section: Mapping[str, Any], blocks: Iterator[bytes]) -> int:
-        """Store or skip a table. Return its rows either way, as all count in the file's total."""
+        """Store or skip a table, and return its row count. The file's total includes both."""
         name = str(section["table"])
         if name not in self.tables:
             self.left_out.append(name)

@@ -124,7 +124,7 @@ class ElasticPool(Pool):
             self._schedule_trim()
 
     def _wait_for_returned_connection(self) -> None:
-        """If the pool should not grow at once, let other threads return a connection first."""
+        """Wait briefly if the pool should not grow at once. The caller must hold `_changed`."""
         if monotonic() < self._crowded_until:
             self._changed.wait_for(lambda: self._idle, self._timeout / _MAX_CONNECT_TRIES)
             return
