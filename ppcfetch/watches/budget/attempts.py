@@ -21,14 +21,12 @@ from ppcfetch.watches.budget.consent import FirstCheck, read_first_checks
 from ppcfetch.watches.budget.share import DueDomain
 
 # One row per agreement whose domain is still only partly checked, for `AgreedAttempt`. Stored
-# agreements without `goes_first` are left out. `counted_searches` is how many of the job's searches
-# have already been deducted. `needs_consent` marks a check that has stopped at its spending limit.
-#
-# `is_read_all_stopped` is true if, since agreeing, the user has withdrawn consent from a check, or
-# has paid for a "Read all" that was cancelled or stopped with nobody's consent (`confirmed_by`).
+# agreements without `goes_first` are left out.
 _SELECT_ATTEMPTS = text("""
 SELECT user_id, agreed.domain,
+    -- Of the searches of the job, `counted_searches` have already been deducted.
     searches_left - greatest(jobs.searches - counted_searches, 0) AS searches_left,
+    -- A check that has stopped at its spending limit (`needs_consent`) counts as waiting.
     CASE WHEN NOT fetches.needs_consent THEN fetches.state END AS state, fetches.error,
     EXISTS (
         SELECT FROM fetches newer WHERE newer.domain = agreed.domain AND newer.id > agreed.fetch_id
@@ -36,8 +34,10 @@ SELECT user_id, agreed.domain,
     EXISTS (
         SELECT FROM fetches stopped JOIN jobs read_all ON read_all.id = stopped.job_id
         WHERE stopped.domain = agreed.domain AND (
+            -- Since agreeing, the user has withdrawn consent from a check,
             CAST(read_all.task -> 'withdrawn_at' ->> CAST(user_id AS text) AS timestamptz)
                 > agreed_at
+            -- or has paid for a "Read all" that was cancelled, or stopped with no consent left.
             OR read_all.payer = CAST(user_id AS text) AND read_all.finished_at > agreed_at
                 AND (stopped.needs_consent AND read_all.task -> 'confirmed_by' = '[]'
                     OR stopped.state = 'cancelled' AND read_all.task ? 'confirmed_by')
@@ -121,22 +121,23 @@ class AgreedAttempt:
 
 def read_attempts(connection: Connection) -> Sequence[AgreedAttempt]:
     """Return everybody's agreed first checks, the oldest agreement first."""
-    if not (rows := connection.execute(_SELECT_ATTEMPTS).all()):
+    rows = connection.execute(_SELECT_ATTEMPTS).all()
+    if not rows:
         return ()
     first_checks = read_first_checks(connection, {row.domain for row in rows})
     checks = {check.domain.name: check for check in first_checks}
     return [
         AgreedAttempt(
             row.user_id,
-            check,
-            check.maximum if row.searches_left is None else row.searches_left,
-            row.state and FetchState(row.state),
+            checks[row.domain],
+            checks[row.domain].maximum if row.searches_left is None else row.searches_left,
+            FetchState(row.state) if row.state else None,
             row.error,
             row.is_replaced,
             row.is_read_all_stopped,
         )
         for row in rows
-        if (check := checks.get(row.domain))
+        if row.domain in checks
     ]
 
 
@@ -151,9 +152,10 @@ def record_attempts(
     continued = {(due.user_id, due.domain): due.stopped for due in chosen}
     for attempt in attempts:
         watch = {"user": attempt.user_id, "domain": attempt.check.domain.name}
+        check = continued.get((attempt.user_id, attempt.check.domain))
         if attempt.failure:
             connection.execute(_END_AGREEMENT_AND_ASK, {**watch, "reason": attempt.failure})
-        elif fetch := continued.get((attempt.user_id, attempt.check.domain)):
+        elif check:
             connection.execute(
-                _START_ATTEMPT, {**watch, "fetch": fetch.id, "left": attempt.searches_left}
+                _START_ATTEMPT, {**watch, "fetch": check.id, "left": attempt.searches_left}
             )

@@ -34,13 +34,13 @@ from ppcfetch.watches.budget.first_checks import (
 MAX_CONSENT_DOMAINS = 200
 """The most domains that a user can agree to in one form. The inbox asks about the others."""
 
-# The watches of domains that have neither a complete check nor the watcher's agreement. Two things
-# count as agreement only while their check is active: clicking "Read all", and a stored agreement
-# without `goes_first`, which promised to delay no other watch.
-_UNAGREED = f"""
+# The watches of domains that have neither a complete check nor the watcher's agreement.
+_UNAGREED_SQL = f"""
 SELECT user_id, domain, every, partly_read_at
 FROM ({WANTED_DOMAINS_SQL}) wanted JOIN domains USING (domain)
 WHERE checked_at IS NULL AND EXISTS (SELECT FROM quota)
+    -- A stored agreement without `goes_first` promised to delay no other watch. It counts only
+    -- while its check is active.
     AND NOT EXISTS (
         SELECT FROM watch_agreements WHERE user_id = wanted.user_id AND domain = wanted.domain
             AND (goes_first OR EXISTS (
@@ -48,6 +48,7 @@ WHERE checked_at IS NULL AND EXISTS (SELECT FROM quota)
                 WHERE domain = wanted.domain AND state = 'active' AND until IS NULL AND pages > 0
             ))
     )
+    -- A click on "Read all" also counts as an agreement while its check is active.
     AND NOT EXISTS (
         SELECT FROM fetches JOIN jobs ON jobs.id = job_id
         WHERE fetches.domain = wanted.domain AND fetches.state = 'active'
@@ -56,31 +57,31 @@ WHERE checked_at IS NULL AND EXISTS (SELECT FROM quota)
 """
 
 _SELECT_UNAGREED = text(f"""
-SELECT user_id, domain FROM ({_UNAGREED}) unagreed WHERE domain = ANY(CAST(:domains AS text[]))
+SELECT user_id, domain FROM ({_UNAGREED_SQL}) unagreed WHERE domain = ANY(CAST(:domains AS text[]))
 """)
 
 # A user is prompted to agree only for a partly read domain that has a check interval.
 _PROMPTS_SQL = f"""
-SELECT DISTINCT user_id, domain FROM ({_UNAGREED}) unagreed
+SELECT DISTINCT user_id, domain FROM ({_UNAGREED_SQL}) unagreed
 WHERE partly_read_at IS NOT NULL AND coalesce(every, CAST(:every AS interval)) IS NOT NULL
 """
 
 _SELECT_USER_PROMPTS = planned_once(f"""
-SELECT asked.domain, coalesce(reason, '') AS failure FROM ({_PROMPTS_SQL}) asked
-LEFT JOIN watch_notices noted
-    ON (noted.user_id, noted.domain, kind) = (asked.user_id, asked.domain, 'asking')
-WHERE asked.user_id = :user
+SELECT prompts.domain, coalesce(reason, '') AS failure FROM ({_PROMPTS_SQL}) prompts
+LEFT JOIN watch_notices notice
+    ON (notice.user_id, notice.domain, kind) = (prompts.user_id, prompts.domain, 'asking')
+WHERE prompts.user_id = :user
 """)
 
 # Keeps exactly one 'asking' notice per open prompt, so that notifications report each prompt once.
 _SYNC_PROMPT_NOTICES = text(f"""
-WITH asked AS MATERIALIZED ({_PROMPTS_SQL}), answered AS (
-    DELETE FROM watch_notices WHERE kind = 'asking' AND (user_id, domain) NOT IN (TABLE asked)
+WITH prompts AS MATERIALIZED ({_PROMPTS_SQL}), answered AS (
+    DELETE FROM watch_notices WHERE kind = 'asking' AND (user_id, domain) NOT IN (TABLE prompts)
 )
 INSERT INTO watch_notices (user_id, domain, kind, payer, since, position)
 SELECT user_id, domain, 'asking', user_id, now(), next_position() FROM (
-    TABLE asked EXCEPT SELECT user_id, domain FROM watch_notices WHERE kind = 'asking'
-) untold
+    TABLE prompts EXCEPT SELECT user_id, domain FROM watch_notices WHERE kind = 'asking'
+) new_prompts
 ON CONFLICT DO NOTHING
 """)
 
@@ -92,7 +93,8 @@ DELETE FROM watch_agreements WHERE (user_id, domain) IN (
     EXCEPT
     SELECT user_id, domain FROM ({WANTED_DOMAINS_SQL}) wanted LEFT JOIN domains USING (domain)
     WHERE checked_at IS NULL
-) OR NOT goes_first AND (user_id, domain) IN (SELECT user_id, domain FROM ({_UNAGREED}) unagreed)
+) OR NOT goes_first
+    AND (user_id, domain) IN (SELECT user_id, domain FROM ({_UNAGREED_SQL}) unagreed)
 """)
 
 # A form that is sent twice buys no second attempt.
@@ -126,7 +128,7 @@ class FirstCheck:
     searches: int
     is_known: bool
     """Whether the total of ads is credible. If not, `searches` covers only the ads found so far."""
-    rest: RemainingSearches = field(default=RemainingSearches(1, 1, 1), compare=False)
+    remaining: RemainingSearches = field(default=RemainingSearches(1, 1, 1), compare=False)
     """The estimates of the remaining searches that the scheduler uses."""
     minimum: int = field(default=1, compare=False)
     """The fewest searches that could finish, given the archive's total and the ads found."""
@@ -155,10 +157,8 @@ def _estimate_completion(size: DomainSize, last_check: Fetch) -> FirstCheck:
     is_active = last_check.state is FetchState.ACTIVE
     if not (is_active or last_check.needs_consent):  # A failed check leaves no cursor.
         last_check = replace(last_check, pages=0, needs_consent=True)
-    price, remaining = (
-        price_check(size, WalkScope(), last_check),
-        estimate_first_check(size, last_check),
-    )
+    price = price_check(size, WalkScope(), last_check)
+    remaining = estimate_first_check(size, last_check)
     stored_ads = size.partly_read_ads
     # The archive gives its total as a range. Without one, allow for twice the ads stored so far.
     min_ads, max_ads = stored_ads, max(size.ads, 2 * stored_ads)
@@ -191,8 +191,10 @@ def describe_searches(checks: Sequence[FirstCheck]) -> str:
     searches = plural(total, "{} search", "{} searches")
     if all(check.is_known for check in checks):
         price = _("about {}").format(searches)
+    elif total:
+        price = _("more than {}").format(searches)
     else:
-        price = _("more than {}").format(searches) if total else _("an unknown number of searches")
+        price = _("an unknown number of searches")
     maximum = sum(check.maximum for check in checks)
     return _("{}, at most {}").format(price, number(maximum)) if maximum else price
 
@@ -208,16 +210,17 @@ def agree_to_first_checks(
     `shown` and `maximums` hold the estimate and the limit that the user saw for each domain. An API
     client passes None to accept any cost. Rereading the first pages does not count as a rise.
     """
-    reread_cost, maximums = read_default_ceiling(connection), maximums or {}
-    rejected = [
-        check.domain
-        for check in read_first_checks(connection, shown)
-        if check.maximum > maximums.get(check.domain, check.maximum)
-        or (
-            (shown_cost := shown[check.domain]) is not None
-            and check.searches > with_margin(shown_cost) + reread_cost
+    reread_cost = read_default_ceiling(connection)
+    maximums = maximums or {}
+    rejected = []
+    for check in read_first_checks(connection, shown):
+        shown_cost = shown[check.domain]
+        cost_rose = (
+            shown_cost is not None and check.searches > with_margin(shown_cost) + reread_cost
         )
-    ]
+        maximum_rose = check.maximum > maximums.get(check.domain, check.maximum)
+        if cost_rose or maximum_rose:
+            rejected.append(check.domain)
     agreed = {domain.name: maximums.get(domain) for domain in shown.keys() - rejected}
     parameters = {"user": user_id, "domains": list(agreed), "maximums": list(agreed.values())}
     connection.execute(_UPSERT_AGREEMENTS, parameters)

@@ -16,11 +16,11 @@ from ppcfetch.formatting import _
 # The domains with no active check, and no check that was completed or reached its ceiling within
 # `:window`. `IS NOT true` also keeps domains that were never checked.
 _SELECT_OUTDATED = text(f"""
-SELECT asked.domain FROM unnest(CAST(:domains AS text[])) AS asked (domain)
-LEFT JOIN domains ON domains.domain = asked.domain
+SELECT given.domain FROM unnest(CAST(:domains AS text[])) AS given (domain)
+LEFT JOIN domains ON domains.domain = given.domain
 WHERE (checked_at > now() - CAST(:window AS interval)) IS NOT true
-    AND NOT EXISTS (SELECT FROM fetches WHERE fetches.domain = asked.domain AND state = 'active')
-    AND NOT EXISTS (SELECT FROM ({RECENTLY_STOPPED_SQL}) stopped WHERE domain = asked.domain)
+    AND NOT EXISTS (SELECT FROM fetches WHERE fetches.domain = given.domain AND state = 'active')
+    AND NOT EXISTS (SELECT FROM ({RECENTLY_STOPPED_SQL}) stopped WHERE domain = given.domain)
 """)
 
 
@@ -49,18 +49,18 @@ def read_cost(
     connection: Connection,
     domains: Collection[DomainName],
     window: timedelta | None = None,
-    reach: WalkScope | None = None,
+    depth: WalkScope | None = None,
 ) -> Cost:
     """Return the expected cost of the domains' next checks.
 
     `window` is the age at which a domain is outdated. If it is given, fresh domains and domains
-    with an active check cost nothing. `reach` sets how far back checks read.
+    with an active check cost nothing. `depth` sets how far back checks read.
     """
     names = [domain.name for domain in domains]
     if window is not None:
         names = list(connection.scalars(_SELECT_OUTDATED, {"domains": names, "window": window}))
     sizes = read_sizes(connection, names).values()
-    prices = [price_check(size, reach or WalkScope()) for size in sizes]
+    prices = [price_check(size, depth or WalkScope()) for size in sizes]
     return Cost(
         searches=sum(price.estimate for price in prices),
         unknown=sum(size.is_unknown for size in sizes),
@@ -70,9 +70,9 @@ def read_cost(
     )
 
 
-def describe_rest_price(fetch: Fetch, price: CheckCost) -> str:
-    """Return what the rest of a check costs, as a sentence."""
-    if not price.is_known or (fetch.total is None and not price.needs_agreement):
+def describe_rest_price(check: Fetch, price: CheckCost) -> str:
+    """Return what the remainder of a check costs, as a sentence."""
+    if not price.is_known or (check.total is None and not price.needs_agreement):
         template = _("The number of ads is unknown. The next {} searches read 100 ads each.")
         return template.format(price.ceiling)
     return _("The rest costs {}.").format(describe_price(price.estimate, price.ceiling))

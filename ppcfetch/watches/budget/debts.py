@@ -10,7 +10,7 @@ reaching the job queue.
 """
 
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from itertools import zip_longest
 from math import inf
@@ -56,9 +56,7 @@ SELECT user_id, CAST(sum(cost) AS float8) AS requests FROM (
 GROUP BY user_id
 """)
 
-# `is_paced` marks the checks that use the share. A running check (`is_going`) counts with its full
-# expected cost, as of now. A check that is backing off or waiting for a provider's plan counts only
-# what it has used, so that it delays no others.
+# `is_paced` marks the checks that use the share.
 SELECT_RECENT_REQUESTS = text(f"""
 WITH spent AS (
     SELECT asked_by, finished_at AS at, {_REQUEST_COUNT_SQL} - {_OTHERS_PAGES_SQL} AS requests
@@ -66,14 +64,16 @@ WITH spent AS (
     WHERE state <> 'active' AND finished_at > now() - interval '1 day' AND is_paced
         AND NOT finished_at {IN_THE_FUTURE}
     UNION ALL
-    SELECT asked_by, CASE WHEN is_going THEN now() ELSE asked_at END,
-        greatest(running.pages, CASE WHEN is_going THEN (
+    -- A check that is progressing counts with its full expected cost, as of now. One that is
+    -- backing off or waiting for a plan counts only what it has used, so that it delays no others.
+    SELECT asked_by, CASE WHEN is_progressing THEN now() ELSE asked_at END,
+        greatest(running.pages, CASE WHEN is_progressing THEN (
             SELECT previous_requests FROM check_sizes WHERE domain = running.domain
         ) ELSE 1 END) - {_OTHERS_PAGES_SQL}
     FROM fetches running JOIN jobs ON jobs.id = running.job_id, LATERAL (
         SELECT attempts = 0
-            AND NOT (due_at > now() AND EXISTS (SELECT FROM quota)) AS is_going
-    ) judged
+            AND NOT (due_at > now() AND EXISTS (SELECT FROM quota)) AS is_progressing
+    ) progress
     WHERE running.state = 'active' AND is_paced
 )
 SELECT asked_by, CAST(sum(requests) AS bigint) AS requests,
@@ -102,7 +102,8 @@ class Debts:
         # Charge each row, then pay off debts for the minutes until the next row, or until now.
         for row, next_row in zip_longest(rows, rows[1:]):
             self._charge(row.asked_by, row.requests)
-            if minutes := row.minutes_ago - (next_row.minutes_ago if next_row else 0):
+            minutes = row.minutes_ago - (next_row.minutes_ago if next_row else 0)
+            if minutes:
                 paid = divide_fairly(self._debts, share * (timedelta(minutes=minutes) / DAY))
                 unpaid = {user: debt - paid[user] for user, debt in self._debts.items()}
                 self._debts = {user: debt for user, debt in unpaid.items() if debt > 0}
@@ -117,12 +118,11 @@ class Debts:
         """The IDs of users whose next check may have to wait until debts are paid off."""
         return self.large_debtors if self._has_capacity() else list(self._debts)
 
-    def choose(self, due: Iterable[DueDomain]) -> list[DueDomain]:
+    def choose(self, due: Sequence[DueDomain]) -> list[DueDomain]:
         """Select and charge the checks that may start now, the last day's lightest user first."""
-        waiting = list(due)
         # A check with no `requests` is already queued for another user, so it is free.
-        selected = [check for check in waiting if not check.requests]
-        waiting = [check for check in waiting if check.requests]
+        selected = [check for check in due if not check.requests]
+        waiting = [check for check in due if check.requests]
         while self._has_capacity():
             blocked_users = self.large_debtors
             allowed = [check for check in waiting if check.user_id not in blocked_users]

@@ -22,34 +22,31 @@ NAME_SEARCHES = ""
 """The pseudo-domain for the searches by name that a user's brand alerts send."""
 
 # One row per user and domain: the daily `checks` that the user pays for, and their `cost` each.
-#
-# `wishes` has the checks a day that each user wants. The domain is checked at the highest of these
-# rates, and users split that cost in proportion, so each has searches for it. With 1 and 3 checks a
-# day, each pays for 3/4 of their own rate (`paid_part`, before allowing for jitter).
-#
-# `cost` is normally that of a short check, which reads only recent ads. After the archive has
-# listed ads out of order, all pages must be read again. While checks stop at their spending limit
-# (`needs_consent`) and cannot finish, each costs one page.
 _DEMANDS_SQL = f"""
-WITH wishes AS (
+WITH rates AS (
+    -- The checks a day that each user wants of each domain.
     SELECT user_id, domain,
         86400 / extract(epoch FROM min(coalesce(every, CAST(:every AS interval)))) AS checks
     FROM ({WANTED_DOMAINS_SQL}) wanted GROUP BY user_id, domain
 ), costs AS MATERIALIZED (
+    -- A domain is checked at the highest rate, and its users split that cost in proportion, so each
+    -- has searches for it. With rates of 1 and 3, each pays for 3/4 of their own, before jitter.
     SELECT domain, max(checks) / sum(checks) / {MEAN_JITTER_FACTOR} AS paid_part, coalesce((
+        -- A check is normally short, but reads all pages after a listing that was out of order.
         SELECT CASE WHEN (SELECT {IS_OUT_OF_ORDER} FROM fetches WHERE id = complete_fetch_id)
             THEN previous_requests ELSE short_requests END
         FROM check_sizes sizes JOIN domains USING (domain)
-        WHERE domain = wishes.domain AND NOT EXISTS (
+        -- While checks stop at their spending limit and cannot finish, each costs one page.
+        WHERE domain = rates.domain AND NOT EXISTS (
             SELECT FROM fetches
-            WHERE domain = wishes.domain AND needs_consent AND id > coalesce(complete_fetch_id, 0)
+            WHERE domain = rates.domain AND needs_consent AND id > coalesce(complete_fetch_id, 0)
                 AND (until IS NOT NULL OR sizes.mark IS NULL)
         )
     ), 1) AS cost
-    FROM wishes GROUP BY domain
+    FROM rates GROUP BY domain
 )
 SELECT user_id, domain, checks * paid_part AS checks, cost, 1 / checks AS interval_days
-FROM wishes JOIN costs USING (domain) WHERE checks IS NOT NULL
+FROM rates JOIN costs USING (domain) WHERE checks IS NOT NULL
 UNION ALL
 SELECT user_id, '{NAME_SEARCHES}', sum(cardinality(searches)), 1, 1
 FROM brand_alerts JOIN users ON users.id = user_id
@@ -60,19 +57,20 @@ _SUM_BY_USER = text(f"""
 SELECT user_id, CAST(sum(checks * cost) AS float8) FROM ({_DEMANDS_SQL}) demands GROUP BY user_id
 """)
 
-# The columns after user and domain are the fields of `Demand`: checks_a_day, cost, interval_days,
-# days_since_check, used, used_today, is_own, is_partly_read, had_first_check and is_out_of_order.
-# `:began` is the start of the billing period. Without a `mark`, no short check is possible.
+# One row per user and domain, followed by the fields of `Demand` in order. `:began` is the start of
+# the billing period.
 _SELECT_BY_DOMAIN = text(f"""
 SELECT user_id, domain, CAST(checks AS float8), cost, CAST(interval_days AS float8),
     CAST(coalesce(extract(epoch FROM now() - coalesce(checked_at, partly_read_at)) / 86400, 0)
-        AS float8),
+        AS float8),  -- days_since_check
     coalesce(used, 0), coalesce(used_today, 0),
-    domain = '{NAME_SEARCHES}' OR own.user_id IS NOT NULL, partly_read_at IS NOT NULL,
+    domain = '{NAME_SEARCHES}' OR own.user_id IS NOT NULL,  -- is_own
+    partly_read_at IS NOT NULL,  -- is_partly_read
     (continued_at >= :began AND used > 0) IS true AND NOT EXISTS (
         SELECT FROM fetches
         WHERE domain = domains.domain AND state = 'done' AND finished_at < continued_at
-    ),
+    ),  -- had_first_check
+    -- is_out_of_order. Without a `mark`, no short check is possible.
     mark IS NULL AND (SELECT {IS_OUT_OF_ORDER} FROM fetches WHERE id = complete_fetch_id) IS true
 FROM ({_DEMANDS_SQL}) demands
 LEFT JOIN domains USING (domain)

@@ -1,10 +1,10 @@
 """Divide one user's share of a provider's paid searches among the domains that the user watches.
 
-A check updates a domain's ads, at one search per page. The searches must last until the provider's
-plan renews, at the end of its *period*. Each domain's allocation is proportional to the square root
-of its check's cost, which minimises the mean age of the data: four times the cost gets twice the
-searches. What a domain does not need goes to the others. The scheduler divides the remaining
-searches afresh in every round, so an allocation is not a balance: it only sets a check interval.
+A check costs one search per page of ads. The searches must last until the provider's plan renews,
+at the end of its *period*. Each domain's allocation is proportional to the square root of its
+check's cost, which minimises the mean age of the data: four times the cost gets twice the searches.
+What a domain does not need goes to the others. The scheduler divides the remaining searches afresh
+in every round, so an allocation is not a balance: it only sets a check interval.
 """
 
 from bisect import bisect_left
@@ -61,19 +61,19 @@ class DomainShares:
     days: float
     ordinary: int
     """The most searches that a check may use without consent. A costlier domain is *large*."""
-    whole: float = 0
+    period_searches: float = 0
     """The user's searches for a whole period. Ignored if lower than `searches`."""
     has_agreed: bool = False
-    """Whether a large first check ran in this period. `weekly` needs then have priority."""
+    """Whether a large first check ran in this period. `weekly_needs` then have priority."""
 
     @cached_property
     def renewed(self) -> "DomainShares":
         """The same demands at the start of a period."""
-        searches = max(self.whole, self.searches)
+        searches = max(self.period_searches, self.searches)
         return replace(self, searches=searches, days=PERIOD_DAYS, has_agreed=False)
 
     @cached_property
-    def weekly(self) -> Mapping[str, float]:
+    def weekly_needs(self) -> Mapping[str, float]:
         """The searches for a weekly check of each of the user's own and clients' domains."""
         return {
             name: demand.weekly_need(self.days)
@@ -87,7 +87,7 @@ class DomainShares:
         changed = {name: replace(self.demands[name], cost=costs[name]) for name in names}
         return replace(self, demands={**self.demands, **changed})
 
-    def parts(self, without: Collection[str] = ()) -> dict[str, float]:
+    def allocations(self, without: Collection[str] = ()) -> dict[str, float]:
         """Return the searches allocated to each domain, excluding the domains in `without`."""
         needs = {
             name: demand.need(self.days)
@@ -95,7 +95,7 @@ class DomainShares:
             if name not in without
         }
         weights = {name: sqrt(self.demands[name].cost) for name in needs}
-        minimums = divide_fairly(self.weekly, self.searches) if self.has_agreed else {}
+        minimums = divide_fairly(self.weekly_needs, self.searches) if self.has_agreed else {}
         # Pin any domain that falls below its minimum, then divide again among the others.
         pinned = dict[str, float]()
         while True:
@@ -116,58 +116,67 @@ class DomainShares:
         only a complete check makes it cheap again.
         """
         renewed = self.renewed
-        large = [
-            name
-            for name, demand in self.demands.items()
-            if demand.cost > max(self.ordinary, renewed.searches if demand.is_out_of_order else 0)
-        ]
+
+        def is_candidate(demand: Demand) -> bool:
+            is_exempt = demand.is_out_of_order and demand.cost <= renewed.searches
+            return demand.cost > self.ordinary and not is_exempt
+
+        large = [name for name, demand in self.demands.items() if is_candidate(demand)]
         large.sort(key=lambda name: (-self.demands[name].cost, name))
 
         def fits(index: int) -> bool:
-            # Could this domain afford one check, if all costlier domains got only one page?
-            name, cost = large[index], self.demands[large[index]].cost
+            """Return whether a domain can afford one check if costlier ones get only one page."""
+            name = large[index]
+            cost = self.demands[name].cost
             demands = renewed.with_costs(dict.fromkeys(large[:index], 1)).demands
-            parts = replace(renewed, demands={**demands, name: Demand(inf, cost)}).parts()
-            return parts[name] + _EPSILON >= cost
+            with_unlimited_need = replace(renewed, demands={**demands, name: Demand(inf, cost)})
+            return with_unlimited_need.allocations()[name] + _EPSILON >= cost
 
-        # Binary search for the first domain that fits (True == 1); all before it are too large.
-        return set(large[: bisect_left(range(len(large)), 1, key=fits)])
+        first_that_fits = bisect_left(range(len(large)), True, key=fits)  # noqa: FBT003
+        return set(large[:first_that_fits])
 
-    def room_by_domain(self) -> dict[str, float]:
+    def limit_by_domain(self) -> dict[str, float]:
         """Return the most searches that a check of each domain may use now.
 
         A check may exceed its domain's allocation, or costly domains would go unchecked from
         mid-period on. It must leave half the allocation of each cheaper domain that is not large.
-        With `has_agreed`, the `weekly` domains may use everything, and the others must also leave
-        the `weekly` searches.
+        With `has_agreed`, the domains in `weekly_needs` may use everything, and the others must
+        also leave those needs covered.
         """
-        parts, weekly = self.parts(), self.weekly if self.has_agreed else {}
-        remaining, for_rivals = self.searches, self.searches - sum(weekly.values())
-        limits_by_cost, limits = dict[int, float](), {}
+        allocations = self.allocations()
+        weekly_needs = self.weekly_needs if self.has_agreed else {}
+        for_rivals = self.searches - sum(weekly_needs.values())
+        remaining = self.searches
+        limits_by_cost: dict[int, float] = {}
+        limits = {}
         for name, demand in sorted(self.demands.items(), key=lambda entry: entry[1].cost):
             # Domains of equal cost get the same limit, whichever of them is sorted first.
-            limit = limits_by_cost.setdefault(demand.cost, remaining)
-            limits[name] = (self.searches if name in weekly else min(limit, for_rivals)) + _EPSILON
-            remaining -= parts[name] / 2 if demand.cost <= self.ordinary else 0
+            cost_limit = limits_by_cost.setdefault(demand.cost, remaining)
+            limit = self.searches if name in weekly_needs else min(cost_limit, for_rivals)
+            limits[name] = limit + _EPSILON
+            if demand.cost <= self.ordinary:
+                remaining -= allocations[name] / 2
         return limits
 
     def available_for(self, domain: str, cost: int) -> float:
         """Return a domain's search limit if its check cost `cost`; 0 if that is too large."""
         demand = replace(self.demands.get(domain, Demand(1)), cost=cost)
         shares = replace(self, demands={**self.demands, domain: demand})
-        return 0 if domain in shares.too_large() else shares.room_by_domain()[domain]
+        return 0 if domain in shares.too_large() else shares.limit_by_domain()[domain]
 
     def waiting(self) -> set[str]:
         """Return the domains whose next check has to wait for the renewal.
 
         An ordinary check that would not fit after the renewal either runs now, as far as it can.
         """
-        limits, fresh_limits = self.room_by_domain(), self.renewed.room_by_domain()
-        return {
-            name
-            for name, demand in self.demands.items()
-            if demand.cost > limits[name] and not fresh_limits[name] < demand.cost <= self.ordinary
-        }
+        limits = self.limit_by_domain()
+        renewed_limits = self.renewed.limit_by_domain()
+        waiting = set()
+        for name, demand in self.demands.items():
+            runs_anyway = renewed_limits[name] < demand.cost <= self.ordinary
+            if demand.cost > limits[name] and not runs_anyway:
+                waiting.add(name)
+        return waiting
 
     def stretch_by_domain(self) -> dict[str, float]:
         """Return the factor, at least 1, that lengthens each domain's interval to fit the share.
@@ -175,16 +184,17 @@ class DomainShares:
         An interval ends by the renewal, unless it would be longer in a fresh period too. A large
         domain is due within one period, before other domains have spent its searches.
         """
-        waiting, factors = self.waiting(), {}
-        parts, fresh_parts = self.parts(without=waiting), self.renewed.parts()
+        waiting = self.waiting()
+        allocations = self.allocations(without=waiting)
+        renewed_allocations = self.renewed.allocations()
+        factors = {}
         for name, demand in self.demands.items():
             # Needing 60 searches with an allocation of 20 gives 3. `_EPSILON` avoids dividing by 0.
-            factor = demand.need(self.days) / (parts.get(name, 0) + _EPSILON)
-            fresh_factor = demand.need(PERIOD_DAYS) / (fresh_parts[name] + _EPSILON)
+            factor = demand.need(self.days) / (allocations.get(name, 0) + _EPSILON)
+            renewed_factor = demand.need(PERIOD_DAYS) / (renewed_allocations[name] + _EPSILON)
             max_days = demand.days_since_check + self.days
             if demand.cost > self.ordinary and name not in waiting:
                 max_days = min(max_days, PERIOD_DAYS / MEAN_JITTER_FACTOR)
-            factors[name] = round_stretch(
-                min(factor, max(max_days / demand.interval_days, fresh_factor))
-            )
+            max_factor = max(max_days / demand.interval_days, renewed_factor)
+            factors[name] = round_stretch(min(factor, max_factor))
         return factors

@@ -54,75 +54,80 @@ def estimate_first_check(size: DomainSize, stopped: Fetch) -> RemainingSearches:
     After a delay, `estimate_remaining` allows for rereading every page. This estimate can be lower,
     because only running ads move to the top of the archive's listing.
     """
-    upper_bound, regular = (
-        estimate_remaining(size, stopped),
-        estimate_regular_check(size, WalkScope()),
-    )
-    regular += regular > 1  # A check of several pages ends by reading the top again.
+    regular = estimate_regular_check(size, WalkScope())
+    if regular > 1:
+        regular += 1  # A check of several pages ends by reading the top again.
     unread = estimate_remaining(size, replace(stopped, finished_at=None))
     has_paused = (
         stopped.finished_at is not None and size.now - stopped.finished_at > REREAD_TOP_AFTER
     )
     # After a pause, it can take a regular check to catch up with the top of the listing.
-    cost_now = min(upper_bound, unread + regular * has_paused)
+    catching_up = regular if has_paused else 0
+    cost_now = min(estimate_remaining(size, stopped), unread + catching_up)
     # `size.ordinary` is the most searches that a check may use without an agreement.
     has_begun = stopped.reason is FetchReason.SCHEDULE and stopped.pages > size.ordinary
     return RemainingSearches(cost_now, unread + stopped.pages, regular, has_begun)
 
 
-def keeps_cursor(domain: str, rest: RemainingSearches, shares: DomainShares) -> bool:
+def keeps_cursor(domain: str, remaining: RemainingSearches, shares: DomainShares) -> bool:
     """Return whether to skip a domain's newest-page checks while it waits for the plan to renew.
 
     They would discard the paging progress already paid for. A client's domain still gets them.
     """
-    return rest.has_begun and domain not in shares.weekly
+    return remaining.has_begun and domain not in shares.weekly_needs
 
 
-def maximum_searches(most_ads: int, running_ads: int | None) -> int:
+def maximum_searches(max_ads: int, running_ads: int | None) -> int:
     """Return a cap that a first check without faults stays below, even if it starts at the top.
 
     Running ads move to the top during a check and are read twice. If uncounted, assume all run.
     """
-    read_twice = most_ads if running_ads is None else running_ads
-    return (
-        ceil((most_ads + read_twice) * _GROWTH_MARGIN / PAGE_SIZE) + _EXTRA_PAGES + RETRY_SEARCHES
-    )
+    read_twice = max_ads if running_ads is None else running_ads
+    return ceil((max_ads + read_twice) * _GROWTH_MARGIN / PAGE_SIZE) + _EXTRA_PAGES + RETRY_SEARCHES
 
 
 def first_check_limits(shares: DomainShares, domains: Iterable[str]) -> dict[str, float]:
     """Return the searches that the agreed first check of each domain may use, if it goes next.
 
-    That is the remaining share, less the reserves for other domains' weekly checks (`weekly`).
+    That is the remaining share, less the reserves for other domains' weekly checks.
     """
-    weekly = shares.weekly
+    weekly = shares.weekly_needs
     reserved = sum(weekly.values())
     return {name: shares.searches - ceil(reserved - weekly.get(name, 0)) for name in domains}
 
 
+def cheapest_first(costs: Mapping[str, RemainingSearches]) -> list[str]:
+    """Return the domains in the order in which their first checks start."""
+    return sorted(costs, key=lambda name: (costs[name], name))
+
+
 def forecast_first_checks(
-    shares: DomainShares, rests: Mapping[str, RemainingSearches], per_day: int | None
+    shares: DomainShares, costs: Mapping[str, RemainingSearches], per_day: int | None
 ) -> tuple[dict[str, Start], DomainShares]:
     """Return when each first check can start, and the shares after those that start now.
 
-    `rests` has the remaining cost by domain. `per_day` is the user's daily allowance, if any.
+    `costs` has the remaining cost by domain. `per_day` is the user's daily allowance, if any.
     """
-    limits, renewed_limits = (
-        first_check_limits(period, rests) for period in (shares, shares.renewed)
-    )
-    weekly = shares.weekly
-    starts, regular_costs, used, reserved = {}, {}, 0, 0.0
-    for name in sorted(rests, key=lambda name: (rests[name], name)):
-        cost = rests[name]
+    limits = first_check_limits(shares, costs)
+    renewed_limits = first_check_limits(shares.renewed, costs)
+    daily_limit = per_day or inf
+    starts, regular_costs = {}, {}
+    used, reserved = 0, 0.0
+    for name in cheapest_first(costs):
+        cost = costs[name]
         after_waiting = cost.now if keeps_cursor(name, cost, shares) else cost.later
-        if cost.now <= min(limits[name] - used - reserved, per_day or inf):
-            starts[name], regular_costs[name] = Start.NOW, cost.regular
+        if cost.now <= min(limits[name] - used - reserved, daily_limit):
+            starts[name] = Start.NOW
+            regular_costs[name] = cost.regular
             used += cost.now
-            reserved += weekly.get(name, 0) * (cost.regular - 1)  # `weekly` assumed one page.
+            # The domain's weekly need assumed checks of one page.
+            reserved += shares.weekly_needs.get(name, 0) * (cost.regular - 1)
         elif after_waiting > renewed_limits[name]:
             starts[name] = Start.ABOVE_SHARE
+        elif after_waiting > daily_limit:
+            starts[name] = Start.ABOVE_ALLOWANCE
         else:
-            is_allowed = after_waiting <= (per_day or inf)
-            starts[name] = Start.AFTER_RENEWAL if is_allowed else Start.ABOVE_ALLOWANCE
+            starts[name] = Start.AFTER_RENEWAL
     after = replace(
         shares.with_costs(regular_costs), searches=shares.searches - used, has_agreed=True
     )

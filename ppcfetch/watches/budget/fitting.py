@@ -44,7 +44,7 @@ class CheckBudget:
     allowance: int | None = None
     """What is left of the watcher's allowance for the day, if they have one."""
     per_day: int | None = None
-    """That allowance for a whole day. A larger check would hold up all their watches for days."""
+    """That allowance for a whole day. A larger check would delay all their watches for days."""
     available: Callable[[int], float] | None = None
     """Maps a check's cost to the searches that it may use; None without a provider."""
     promised: int = 0
@@ -55,57 +55,59 @@ class CheckBudget:
         """The remaining daily `allowance`; infinite if the watcher has no daily limit."""
         return _or_unlimited(self.allowance)
 
-    def part(self, of_share: float) -> float:
-        """Return the spare requests or the fraction `of_share` of `left`, whichever is more."""
-        return max(self.spare, self.left * of_share, 1)
+    @property
+    def for_full_check(self) -> float:
+        """The requests for a full check that could be postponed: `spare`, or a tenth of `left`."""
+        return max(self.spare, self.left * _FULL_CHECK_FRACTION, 1)
 
 
 def fit_check(
-    due: DueDomain, size: DomainSize, reach: WalkScope, room: CheckBudget
+    due: DueDomain, size: DomainSize, depth: WalkScope, budget: CheckBudget
 ) -> DueDomain | None:
     """Return the check to start or to continue; None if the domain has to wait for its turn.
 
-    `reach` has the settings that decide when a full check is due. `room` is the watcher's budget.
+    `depth` has the settings that decide when a full check is due.
     """
     stopped = due.stopped
     if stopped is None:
-        return _fit_new_check(due, size, reach, room)
-    if room.allowance == 0:
+        return _fit_new_check(due, size, depth, budget)
+    if budget.allowance == 0:
         return None
-    if due.may_continue and (
-        continued := _fit_continuation(due, stopped, size, reach, budget=room)
-    ):
-        return continued
+    if due.may_continue:
+        continued = _fit_continuation(due, stopped, size, depth, budget=budget)
+        if continued:
+            return continued
+    if not due.may_replace:
+        return None
     new_check = replace(due, stopped=None, replaces=stopped)
-    return (
-        _fit_new_check(new_check, size, reach, room, may_be_full=False) if due.may_replace else None
-    )
+    return _fit_new_check(new_check, size, depth, budget, may_be_full=False)
 
 
 def _fit_new_check(
     due: DueDomain,
     size: DomainSize,
-    reach: WalkScope,
+    depth: WalkScope,
     budget: CheckBudget,
     *,
     may_be_full: bool = True,
 ) -> DueDomain:
     """Plan a new check: full, short, or of the newest page only."""
-    price, short = price_check(size, reach), price_short_check(size, reach)
+    due_price = price_check(size, depth)
+    short_price = price_short_check(size, depth)
+    limit = short_price.estimate + budget.for_full_check
     # The kinds differ if a full check is due, but a short check could replace it.
-    may_postpone = price.kind is not short.kind
-    limit = short.estimate + budget.part(_FULL_CHECK_FRACTION)
-    may_be_full = may_be_full and price.estimate <= _or_unlimited(budget.per_day)
-    postpones = may_postpone and not (may_be_full and price.estimate <= limit)
-    if postpones:
-        price = short
-    # `unattended` is a ceiling that covers the largest check that the domain has completed so far.
-    ceiling = max(price.ceiling, int(min(price.unattended, limit)))
-    # Until a domain has had a complete check, it gets only the default ceiling.
-    if size.checked_at is None:
+    may_postpone = due_price.kind is not short_price.kind
+    full_fits = may_be_full and due_price.estimate <= min(limit, _or_unlimited(budget.per_day))
+    postpones = may_postpone and not full_fits
+    price = short_price if postpones else due_price
+
+    if size.checked_at is None:  # A domain without a complete check gets only the default ceiling.
         ceiling = price.ordinary
-    needed = _estimate_needed(size, short, due.replaces)
+    else:  # The ceiling `unattended` covers the largest check that the domain has completed so far.
+        ceiling = max(price.ceiling, int(min(price.unattended, limit)))
+
     # At a provider, a check that could not finish reads one page, except for the monthly retry.
+    needed = _estimate_needed(size, short_price, due.replaces)
     if budget.available and (
         size.partly_read_ads or needed > max(min(ceiling, budget.available(needed)), price.ordinary)
     ):
@@ -138,34 +140,34 @@ def _is_retry_due(size: DomainSize) -> bool:
 
 
 def _fit_continuation(
-    due: DueDomain, stopped: Fetch, size: DomainSize, reach: WalkScope, *, budget: CheckBudget
+    due: DueDomain, stopped: Fetch, size: DomainSize, depth: WalkScope, *, budget: CheckBudget
 ) -> DueDomain | None:
     """Plan the continuation of a stopped check; None if its remainder exceeds the budget."""
     remaining = estimate_remaining(size, stopped)
-    allows_short = price_check(size, reach.without_full_checks).kind is FetchKind.REFRESH
-    # Without a provider, or for a full check that a short one could replace, the limit is the spare
-    # searches or a tenth of the share.
-    if budget.available is None or (allows_short and not stopped.until and stopped.needs_consent):
-        limit = budget.part(_FULL_CHECK_FRACTION)
+    allows_short = price_check(size, depth.without_full_checks).kind is FetchKind.REFRESH
+    is_replaceable_full = allows_short and not stopped.until and stopped.needs_consent
+    if budget.available is None or is_replaceable_full:
+        limit = budget.for_full_check
     else:
         limit = budget.available(remaining + stopped.pages) - budget.promised
     limit = min(limit, budget.left_today)
-    return (
-        continue_within(due, stopped, size, remaining, most=limit) if remaining <= limit else None
-    )
+    if remaining > limit:
+        return None
+    return continue_within(due, stopped, size, remaining, limit=limit)
 
 
 def continue_within(
-    due: DueDomain, stopped: Fetch, size: DomainSize, rest: int, *, most: float
+    due: DueDomain, stopped: Fetch, size: DomainSize, remaining: int, *, limit: float
 ) -> DueDomain:
-    """Return the continuation of a stopped check that needs `rest` searches and may use `most`.
+    """Return the continuation of a stopped check that needs `remaining` searches, within `limit`.
 
     The ceiling allows for the whole domain, since nobody knows how far a short check has to go.
     An agreed first check comes with a ceiling, which is what is left of its maximum.
     """
     estimate = price_check(size, WalkScope(), stopped).estimate
     total = max(price_check(size, WalkScope(full=True)).estimate, estimate + stopped.pages)
-    return replace(due, requests=rest, ceiling=int(min(due.ceiling or with_margin(total), most)))
+    ceiling = due.ceiling or with_margin(total)
+    return replace(due, requests=remaining, ceiling=int(min(ceiling, limit)))
 
 
 def _or_unlimited(requests: int | None) -> float:

@@ -62,32 +62,39 @@ class Outlook:
             for start in _DELAY_TEMPLATES
             if domains_by_start[start]
         ]
-        if domains_by_start[Start.NOW]:
-            starting = _("Reading {} can start now.").format(
-                _format_domains(domains_by_start[Start.NOW])
-            )
-            sentences.insert(0, starting if sentences else _("Reading can start now."))
-            sentences += [] if is_brief else self._describe_intervals(shares_after)
+        starting = domains_by_start[Start.NOW]
+        if starting and sentences:
+            sentences.insert(0, _("Reading {} can start now.").format(_format_domains(starting)))
+        elif starting:
+            sentences.append(_("Reading can start now."))
+        if starting and not is_brief:
+            sentences += self._describe_intervals(shares_after)
         if Start.AFTER_RENEWAL in starts.values() and not is_brief:
             sentences.append(_("A check that waits will slow your watches in the next period."))
         return " ".join(sentences)
 
     def explain_waiting(self) -> dict[str, str]:
         """Map each partly read domain to a sentence on why it is waiting and what would help."""
-        starts = self._forecast(())[0]
-        reasons = dict.fromkeys(starts, _("The rest of its ads is read next."))
-        for check in self.unagreed:
-            name = check.domain.name
-            reasons[name] = _("The rest of its ads is read once you agree in your inbox.")
-            starts[name] = self._forecast([check])[0][name]
-            if starts[name] is Start.AFTER_RENEWAL:
-                template = _("Agree in your inbox, and the rest of its ads can be read after {}.")
-                # `Start.NOW` only keeps this sentence from being replaced below.
-                reasons[name], starts[name] = template.format(self._renewal_text), Start.NOW
-        blocked = {name: start for name, start in starts.items() if start in _DELAY_TEMPLATES}
+        reasons = {}
+        agreed_starts, _shares = self._forecast(())
+        for name, start in agreed_starts.items():
+            if start is Start.NOW:
+                reasons[name] = _("The rest of its ads is read next.")
+            else:
+                reasons[name] = self._describe_delay(start, _("its ads"))
         return reasons | {
-            name: self._describe_delay(start, _("its ads")) for name, start in blocked.items()
+            check.domain.name: self._explain_unagreed(check) for check in self.unagreed
         }
+
+    def _explain_unagreed(self, check: FirstCheck) -> str:
+        starts, _shares = self._forecast([check])
+        start = starts[check.domain.name]
+        if start is Start.NOW:
+            return _("The rest of its ads is read once you agree in your inbox.")
+        if start is Start.AFTER_RENEWAL:
+            template = _("Agree in your inbox, and the rest of its ads can be read after {}.")
+            return template.format(self._renewal_text)
+        return self._describe_delay(start, _("its ads"))
 
     @property
     def _renewal_text(self) -> str:
@@ -98,7 +105,7 @@ class Outlook:
 
     def _forecast(self, checks: Sequence[FirstCheck]) -> tuple[dict[str, Start], DomainShares]:
         """Return each domain's start and the remaining shares, were `checks` agreed to as well."""
-        costs = {check.domain.name: check.rest for check in (*self.agreed, *checks)}
+        costs = {check.domain.name: check.remaining for check in (*self.agreed, *checks)}
         return forecast_first_checks(self.shares, costs, self.per_day)
 
     def _describe_delay(self, start: Start, names: str) -> str:
@@ -145,16 +152,17 @@ def read_outlook(
     Return None without a known plan, or without any watch. `every` is the interval of watches.
     """
     pace = read_pace(connection, is_automatic=True)
-    if (quota := pace.quota) is None or quota.ends_at is None:
+    quota = pace.quota
+    if quota is None or quota.ends_at is None:
         return None
     demands = read_domain_demands(connection, every, quota)
     user_demands = demands.setdefault(user_id, {})
     partly_read = [name for name, demand in user_demands.items() if demand.is_partly_read]
     # Add the expected demand of each given domain that the user does not watch yet.
-    client_names, days = set(map(str, clients)), (every or DAY) / DAY
-    for name, size in read_sizes(
-        connection, {*map(str, rivals), *client_names} - user_demands.keys()
-    ).items():
+    client_names = set(map(str, clients))
+    unwatched = {*map(str, rivals), *client_names} - user_demands.keys()
+    days = (every or DAY) / DAY
+    for name, size in read_sizes(connection, unwatched).items():
         user_demands[name] = Demand(
             1 / days / MEAN_JITTER_FACTOR, size.short_requests, days, is_own=name in client_names
         )
@@ -180,7 +188,8 @@ def read_waiting_reasons(
 ) -> Mapping[str, str]:
     """Return `Outlook.explain_waiting` for the given domains, as far as the user watches them."""
     names = set(map(str, domains))
-    if not names or (outlook := read_outlook(connection, user_id, every)) is None:
+    outlook = read_outlook(connection, user_id, every) if names else None
+    if outlook is None:
         return {}
     unagreed = [check for check in outlook.unagreed if check.domain.name in names]
     reasons = replace(outlook, unagreed=unagreed).explain_waiting()
@@ -190,11 +199,11 @@ def read_waiting_reasons(
 def _interval_days(shares: DomainShares) -> dict[str, float]:
     """Return each domain's days between checks, once intervals are lengthened to fit the share."""
     factors = shares.stretch_by_domain()
-    return {
-        name: demand.interval_days
-        * (factors[name] * MEAN_JITTER_FACTOR if factors[name] > 1 else 1)
-        for name, demand in shares.demands.items()
-    }
+    intervals = {}
+    for name, demand in shares.demands.items():
+        factor = factors[name] * MEAN_JITTER_FACTOR if factors[name] > 1 else 1
+        intervals[name] = demand.interval_days * factor
+    return intervals
 
 
 def describe_intervals(intervals: Collection[float]) -> str:
@@ -208,8 +217,6 @@ def describe_intervals(intervals: Collection[float]) -> str:
 
 
 def _format_domains(domains: Sequence[DomainName]) -> str:
-    names, more = (
-        ", ".join(domain.unicode for domain in domains[:_MAX_NAMES]),
-        len(domains[_MAX_NAMES:]),
-    )
+    names = ", ".join(domain.unicode for domain in domains[:_MAX_NAMES])
+    more = len(domains[_MAX_NAMES:])
     return names + _(" and {} more").format(number(more)) if more else names

@@ -13,7 +13,6 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
-from functools import partial
 from itertools import groupby
 from math import ceil, inf
 
@@ -24,6 +23,7 @@ from ppcfetch.archive.postgres.quota import Quota
 from ppcfetch.checks.lifecycle.fetch import FetchState, WalkScope
 from ppcfetch.checks.lifecycle.postgres.budget import checks_left
 from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMIT_CODES, read_sizes
+from ppcfetch.checks.lifecycle.price import DomainSize
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.watches.budget.attempts import AgreedAttempt, read_attempts
 from ppcfetch.watches.budget.debts import SELECT_RECENT_REQUESTS
@@ -68,10 +68,10 @@ WHERE fetches.state = 'active' AND reason = 'schedule' AND fetches.kind = 'full'
     AND payer IS NULL
 """)
 
-# One row per user with large scheduled checks in progress: the ID, the searches that they may still
-# use, and whether one is a first check that has had no error and waits at no spending limit.
+# One row per user with large scheduled checks in progress: the ID, then `ChecksInProgress`.
 _SELECT_LARGE_CHECKS = text("""
 SELECT asked_by, CAST(sum(max_searches - searches) AS bigint), bool_or(
+    -- A first check that has had no error and is not waiting at a spending limit.
     checked_at IS NULL AND attempts = 0 AND (wait_reason = ANY(CAST(:limits AS text[]))) IS NOT true
 )
 FROM fetches JOIN jobs ON jobs.id = job_id JOIN domains ON domains.domain = fetches.domain
@@ -103,7 +103,7 @@ class Shares:
     """The shares of a whole period."""
     too_large: Collection[str] = ()
     """The domains that get only their newest page, because they fit into no watcher's share."""
-    under_way: Mapping[int, ChecksInProgress] = field(default_factory=dict)
+    in_progress: Mapping[int, ChecksInProgress] = field(default_factory=dict)
     used: Mapping[int, int] = field(default_factory=dict)
     needs: Mapping[int, float] = field(default_factory=dict)
     """The searches that each user's repeated checks need."""
@@ -120,16 +120,19 @@ class Shares:
         reserved: Mapping[int, float] | None = None,
     ) -> "Shares":
         """Divide the searches that are left, counting what each user has used or reserved."""
-        needs = {user: needs.get(user, 0) for user in {*needs, *used}}
-        reserves = {user: (reserved or {}).get(user, 0) for user in needs}
-        committed = {user: used.get(user, 0) + reserves[user] for user in needs}
-        free = max(left - sum(reserves.values()), 0)
-        granted = divide_remaining(free, needs, committed)
-        equal = divide_remaining(free, dict.fromkeys(needs, inf), committed)
-        spare = max(free - sum(granted.values()), 0)
-        totals = {user: reserves[user] + granted[user] + spare / len(granted) for user in needs}
-        assured = {user: reserves[user] + equal[user] for user in needs}
-        return cls(totals, spare, assured, used=used, needs=needs, reserved=reserves)
+        users = {*needs, *used}
+        all_needs = {user: needs.get(user, 0) for user in users}
+        reserves = {user: (reserved or {}).get(user, 0) for user in users}
+        committed = {user: used.get(user, 0) + reserves[user] for user in users}
+        unreserved = max(left - sum(reserves.values()), 0)
+
+        granted = divide_remaining(unreserved, all_needs, committed)
+        spare = max(unreserved - sum(granted.values()), 0)
+        totals = {user: reserves[user] + granted[user] + spare / len(users) for user in users}
+
+        equal_parts = divide_remaining(unreserved, dict.fromkeys(all_needs, inf), committed)
+        assured = {user: reserves[user] + equal_parts[user] for user in users}
+        return cls(totals, spare, assured, used=used, needs=all_needs, reserved=reserves)
 
     @property
     def used_up(self) -> list[int]:
@@ -140,7 +143,7 @@ class Shares:
         self,
         connection: Connection,
         read_due: Callable[..., list[DueDomain]],
-        reach: WalkScope,
+        depth: WalkScope,
         days_left: float,
         *,
         stopped: Sequence[DueDomain] = (),
@@ -152,100 +155,124 @@ class Shares:
         is each user's daily allowance.
         """
         budgets = self._read_budgets(connection, days_left)
-        # Read the due domains, except those that their user's budget defers in this round.
-        deferred = {user: budget.held_back for user, budget in budgets.items()}
-        record_deferred_users(connection, [*self.used_up, *filter(deferred.get, deferred)], per_day)
-        deferred_keys = [
-            watch_key(user, name) for user, names in deferred.items() for name in names
-        ]
-        read = partial(read_due, waiting=deferred_keys) if deferred_keys else read_due
-        due = [*stopped, *read(without=self.used_up)]
+        due = [*stopped, *self._read_undeferred(connection, read_due, budgets, per_day)]
         if not due:
-            return due
+            return []
         sizes = read_sizes(connection, {check.domain.name for check in due})
         spare = self.spare - connection.execute(_SUM_FULL_CHECK_PAGES_LEFT).scalar_one()
-        # A check with no `requests` is already queued for another user, so it is free.
-        queued = {check.domain: check for check in due if not check.requests}
         selected: dict[DomainName, DueDomain] = {}
+
         # Start at most one agreed first check per user.
-        agreed = defaultdict[int, list[DueDomain]](list)
-        for check in stopped:
-            if check.may_continue and sizes[check.domain.name].checked_at is None:
-                agreed[check.user_id].append(check)
-        for user in filter(budgets.get, agreed):
-            check_budget = CheckBudget(
-                spare, allowance=checks_left(connection, user, per_day), per_day=per_day
+        for user, agreed in _agreed_first_checks(stopped, sizes).items():
+            if user not in budgets:
+                continue
+            allowance = checks_left(connection, user, per_day)
+            first_check = budgets[user].start_first_check(
+                [check for check in agreed if check.domain not in selected],
+                sizes,
+                self.for_first_check(user, days_left),
+                CheckBudget(spare, allowance=allowance, per_day=per_day),
             )
-            candidates = [check for check in agreed[user] if check.domain not in selected]
-            shares = self.for_first_check(user, days_left)
-            if first := budgets[user].start_first_check(candidates, sizes, shares, check_budget):
-                selected[first.domain], spare = first, spare - first.requests
+            if first_check:
+                selected[first_check.domain] = first_check
+                spare -= first_check.requests
+
         # Fit the repeated checks. Any cost above a domain's usual check uses up spare searches.
         for check in due:
             user, name = check.user_id, check.domain.name
             if not check.requests or check.domain in selected or user not in budgets:
                 continue
             allowance = checks_left(connection, user, per_day) if check.stopped else None
-            check_budget, fit = (
-                CheckBudget(spare, self.left[user], allowance, per_day),
-                budgets[user].fit,
+            check_budget = CheckBudget(spare, self.left[user], allowance, per_day)
+            fitted = budgets[user].fit(
+                check, sizes[name], depth, check_budget, is_too_large=name in self.too_large
             )
-            if fitted := fit(
-                check, sizes[name], reach, check_budget, is_too_large=name in self.too_large
-            ):
-                spare -= max(fitted.requests - sizes[name].short_requests, 0)
+            if fitted:
                 selected[check.domain] = fitted
+                spare -= max(fitted.requests - sizes[name].short_requests, 0)
+
+        # A check with no `requests` is already queued for another user, so it is free.
+        queued = {check.domain: check for check in due if not check.requests}
         return list((queued | selected).values())
 
-    def of_domains(self, person: int, days_left: float, spare: float) -> DomainShares:
+    def domain_shares(self, user_id: int, days_left: float, spare: float) -> DomainShares:
         """Return a user's `DomainShares`, assuming that the user gets all `spare` searches."""
-        without_spare = self.left[person] - self.spare / len(self.left)
-        limit = max(without_spare + max(spare, 0), self.assured.get(person, 0))
-        demands = self.demands.get(person, {})
-        renewed = self.renewed if demands else None
-        monthly = renewed.of_domains(person, PERIOD_DAYS, renewed.spare).searches if renewed else 0
+        without_spare = self.left[user_id] - self.spare / len(self.left)
+        limit = max(without_spare + max(spare, 0), self.assured.get(user_id, 0))
+        demands = self.demands.get(user_id, {})
+        period_limit = 0.0
+        if self.renewed and demands:
+            period_limit = self.renewed.domain_shares(
+                user_id, PERIOD_DAYS, self.renewed.spare
+            ).searches
         has_agreed = any(demand.had_first_check for demand in demands.values())
         return DomainShares(
-            demands, limit, days_left, self.ordinary, max(monthly, limit), has_agreed
+            demands, limit, days_left, self.ordinary, max(period_limit, limit), has_agreed
         )
 
-    def for_first_check(self, person: int, days_left: float) -> DomainShares:
+    def for_first_check(self, user_id: int, days_left: float) -> DomainShares:
         """Return a user's `DomainShares` with all searches not assured or reserved to others."""
-        limit = self.most_for(person)
-        monthly = self.renewed.most_for(person) if self.renewed else 0
-        return replace(
-            self.of_domains(person, days_left, 0), searches=limit, whole=max(monthly, limit)
-        )
+        limit = self.max_searches_for(user_id)
+        period_limit = self.renewed.max_searches_for(user_id) if self.renewed else 0
+        shares = self.domain_shares(user_id, days_left, spare=0)
+        return replace(shares, searches=limit, period_searches=max(period_limit, limit))
 
-    def most_for(self, person: int) -> float:
+    def max_searches_for(self, user_id: int) -> float:
         """Return the searches that a user would get with unlimited demand."""
-        remaining, needs = sum(self.left.values()), {**self.needs, person: inf}
-        return self.divide(remaining, needs, self.used, self.reserved).left[person] + _EPSILON
+        needs = {**self.needs, user_id: inf}
+        shares = self.divide(sum(self.left.values()), needs, self.used, self.reserved)
+        return shares.left[user_id] + _EPSILON
 
     def _read_budgets(self, connection: Connection, days_left: float) -> dict[int, SweepBudget]:
-        spent = Counter[int]()
+        spent_today = Counter[int]()
         for row in connection.execute(SELECT_RECENT_REQUESTS):
-            spent[row.asked_by] += row.requests if timedelta(minutes=row.minutes_ago) < DAY else 0
+            if timedelta(minutes=row.minutes_ago) < DAY:
+                spent_today[row.asked_by] += row.requests
         return {
             user: SweepBudget(
-                self.of_domains(user, days_left, self.spare),
-                self.under_way.get(user, ChecksInProgress()),
+                self.domain_shares(user, days_left, self.spare),
+                self.in_progress.get(user, ChecksInProgress()),
                 per_day=(self.left[user] + self.spare) / days_left,
-                spent_today=spent[user],
+                spent_today=spent_today[user],
             )
             for user in self.left.keys() - self.used_up
         }
 
+    def _read_undeferred(
+        self,
+        connection: Connection,
+        read_due: Callable[..., list[DueDomain]],
+        budgets: Mapping[int, SweepBudget],
+        per_day: int | None,
+    ) -> list[DueDomain]:
+        """Record the users whose budgets defer checks, and return the other due checks."""
+        deferred = [(user, name) for user in budgets for name in budgets[user].deferred_domains]
+        deferred_users = [user for user, _name in deferred]
+        record_deferred_users(connection, [*self.used_up, *deferred_users], per_day)
+        return read_due(without=self.used_up, waiting=[watch_key(*watch) for watch in deferred])
+
+
+def _agreed_first_checks(
+    stopped: Sequence[DueDomain], sizes: Mapping[str, DomainSize]
+) -> dict[int, list[DueDomain]]:
+    """Return the stopped first checks that may continue, by user ID."""
+    by_user = defaultdict[int, list[DueDomain]](list)
+    for check in stopped:
+        if check.may_continue and sizes[check.domain.name].checked_at is None:
+            by_user[check.user_id].append(check)
+    return by_user
+
 
 def read_shares(connection: Connection, demands: _Demands, pace: Pace, quota: Quota) -> Shares:
     """Return each user's share of a provider's plan, given everybody's demands."""
-    days, ordinary = quota.days_left, read_default_ceiling(connection)
+    days = quota.days_left
+    ordinary = read_default_ceiling(connection)
     period = {"began": quota.began_at, "now": quota.now}
     used = {row[0]: row[1] for row in connection.execute(_SUM_USED_SEARCHES, period)}
     rows = connection.execute(
         _SELECT_LARGE_CHECKS, {"ordinary": ordinary, "limits": PAYER_LIMIT_CODES}
     )
-    under_way = {user: ChecksInProgress(*fields) for user, *fields in rows}
+    in_progress = {user: ChecksInProgress(*fields) for user, *fields in rows}
     remaining = total_daily_share(pace) * days
 
     def divide_for(demands: _Demands) -> Shares:
@@ -257,18 +284,20 @@ def read_shares(connection: Connection, demands: _Demands, pace: Pace, quota: Qu
     too_large = _too_large_for_all(divide_for(demands), days)
     shares = divide_for(_with_newest_page(demands, too_large))
     attempts = read_attempts(connection)
-    shares = replace(shares, too_large=too_large, under_way=under_way, attempts=attempts)
+    shares = replace(shares, too_large=too_large, in_progress=in_progress, attempts=attempts)
+
     reserved, regular_costs = _reserve_first_checks(shares, days, read_daily_allowance(connection))
     if regular_costs and shares.renewed:
         # A first check that waits for the renewal must fit beside the domains read by then.
-        later = _with_costs(demands, regular_costs)
-        later = _with_newest_page(later, _too_large_for_all(divide_for(later), days))
+        with_regular = _with_costs(demands, regular_costs)
+        later = _with_newest_page(with_regular, _too_large_for_all(divide_for(with_regular), days))
         shares = replace(shares, renewed=replace(shares.renewed, needs=_needs(later, PERIOD_DAYS)))
-    # Divide a last time, now with the searches for first checks.
+
+    # Divide a last time, including first checks. A running one may need more than its reserve.
     needs = dict(shares.needs)
-    for user in under_way.keys() & needs.keys():
-        if under_way[user].has_first_check:  # It may need more than its price.
-            needs[user] += max(under_way[user].searches - reserved.get(user, 0), 0)
+    for user, running in in_progress.items():
+        if user in needs and running.has_first_check:
+            needs[user] += max(running.searches - reserved.get(user, 0), 0)
     final = Shares.divide(remaining, needs, used, reserved)
     return replace(
         shares, left=final.left, spare=final.spare, assured=final.assured, reserved=reserved
@@ -295,18 +324,23 @@ def _reserve_first_checks(
         if attempt.check.domain.name in shares.demands.get(attempt.user_id, ())
         and not attempt.failure
     ]
-    # Running first checks come first. `rest.now` is the estimated cost of finishing a check.
-    reserved, payers = defaultdict[int, float](float), dict[str, int]()
+    reserved = defaultdict[int, float](float)
+    payers: dict[str, int] = {}
+
+    # Running first checks come first.
     for attempt in attempts:
-        running = shares.under_way.get(attempt.user_id, ChecksInProgress())
+        running = shares.in_progress.get(attempt.user_id, ChecksInProgress())
         if attempt.state is FetchState.ACTIVE and running.has_first_check:
             free = sum(shares.left.values()) - sum(reserved.values())
-            reserved[attempt.user_id] += min(attempt.check.rest.now, running.searches, free)
+            reserved[attempt.user_id] += min(attempt.check.remaining.now, running.searches, free)
             payers[attempt.check.domain.name] = attempt.user_id
+
     # Then go through the agreements, oldest first, skipping domains that another user pays for.
     costs = defaultdict[int, dict[str, RemainingSearches]](dict)
     for user, group in groupby(attempts, lambda attempt: attempt.user_id):
-        agreed = costs[user] | {attempt.check.domain.name: attempt.check.rest for attempt in group}
+        agreed = costs[user] | {
+            attempt.check.domain.name: attempt.check.remaining for attempt in group
+        }
         costs[user] = {name: agreed[name] for name in agreed if payers.get(name) in {user, None}}
         before = replace(shares, reserved=reserved).for_first_check(user, days)
         starts, after = forecast_first_checks(before, costs[user], per_day)
@@ -317,35 +351,47 @@ def _reserve_first_checks(
 
 def update_plan_shares(connection: Connection, every: timedelta | None, pace: Pace) -> Shares:
     """Compute and store users' shares, and the factors that stretch their check intervals."""
-    if (quota := pace.quota) is None:
+    quota = pace.quota
+    if quota is None:
         return Shares({}, inf)
     shares = read_shares(connection, read_domain_demands(connection, every, quota), pace, quota)
-    user_factors, slower = dict[int, float](), dict[tuple[int, str], float]()
+
+    # Store the lowest factor for each user, and an override for each slower domain.
+    user_factors: dict[int, float] = {}
+    overrides: dict[tuple[int, str], float] = {}
     for user in shares.demands:
-        user_shares = shares.of_domains(user, quota.days_left, shares.spare)
-        factors = user_shares.stretch_by_domain()
-        if not _round_up(shares.left[user]):  # A watch that is usually on time has then stopped.
-            usual = user_shares.renewed.stretch_by_domain()
-            factors = {name: factor if usual[name] > 1 else 1 for name, factor in factors.items()}
-        # Store the lowest factor for the user, and an override for each slower domain.
+        factors = _stretch_factors(shares, user, quota.days_left)
         lowest = min(factors.values())
-        user_factors |= {user: lowest} if lowest > 1 else {}
-        slower |= {(user, name): factor for name, factor in factors.items() if factor > lowest}
+        if lowest > 1:
+            user_factors[user] = lowest
+        overrides |= {(user, name): factor for name, factor in factors.items() if factor > lowest}
+    store_stretches(connection, user_factors, overrides)
+
     limits = {
         user: shares.used.get(user, 0) + _round_up(unspent) for user, unspent in shares.left.items()
     }
-    store_stretches(connection, user_factors, slower)
     connection.execute(_STORE_SHARES, {"shares": json.dumps(limits, sort_keys=True)})
     return shares
+
+
+def _stretch_factors(shares: Shares, user_id: int, days_left: float) -> dict[str, float]:
+    user_shares = shares.domain_shares(user_id, days_left, shares.spare)
+    factors = user_shares.stretch_by_domain()
+    if _round_up(shares.left[user_id]):
+        return factors
+    # The share is used up, so a watch that is usually on time counts as stopped, not as slowed.
+    usual = user_shares.renewed.stretch_by_domain()
+    return {name: factor if usual[name] > 1 else 1 for name, factor in factors.items()}
 
 
 def _too_large_for_all(shares: Shares, days: float) -> set[str]:
     """Return the domains whose check exceeds both `ordinary` and every watcher's share."""
     large, affordable = set[str](), set[str]()
     for user, by_domain in shares.demands.items():
-        if names := {name for name, demand in by_domain.items() if demand.cost > shares.ordinary}:
+        names = {name for name, demand in by_domain.items() if demand.cost > shares.ordinary}
+        if names:
             large |= names
-            affordable |= names - shares.of_domains(user, days, shares.spare).too_large()
+            affordable |= names - shares.domain_shares(user, days, shares.spare).too_large()
     return large - affordable
 
 

@@ -23,7 +23,7 @@ DAY = timedelta(days=1)
 MEAN_JITTER_FACTOR = 1.125
 """The mean factor by which jitter (0 to 25%) lengthens a check interval."""
 WATCH_PACE_FRACTION = 0.25
-"""The fraction of the pace for watches. More could slow look-ups or get the site blocked."""
+"""The watches' fraction of the rate limit. More could slow look-ups or get the site blocked."""
 _MAX_STRETCH = 365.0
 
 _Key = TypeVar("_Key")
@@ -75,11 +75,9 @@ def total_daily_share(pace: Pace) -> float:
     """Return the daily requests for all watches; with a provider, for lists and alerts too."""
     by_rate = pace.per_second * DAY.total_seconds() if pace.per_second else inf
     daily_limit = min(by_rate, pace.per_day or inf)
-    return (
-        min(pace.quota.automatic_per_day, daily_limit)
-        if pace.quota
-        else WATCH_PACE_FRACTION * daily_limit
-    )
+    if pace.quota:
+        return min(pace.quota.automatic_per_day, daily_limit)
+    return WATCH_PACE_FRACTION * daily_limit
 
 
 def stretch_factors(demands: Mapping[_Key, float], share: float) -> Mapping[_Key, float]:
@@ -104,10 +102,12 @@ def divide_fairly(
     For example, demands of 10, 80 and 200 get 10, 45 and 45 of a total of 100.
     """
     weight_of = weights or dict.fromkeys(demands, 1.0)
-    parts, weight_left = {}, sum(weight_of[key] for key in demands)
+    weight_left = sum(weight_of[key] for key in demands)
+    parts = {}
     for key in sorted(demands, key=lambda key: demands[key] / weight_of[key]):
         parts[key] = min(demands[key], total * weight_of[key] / weight_left, total)
-        total, weight_left = total - parts[key], weight_left - weight_of[key]
+        total -= parts[key]
+        weight_left -= weight_of[key]
     return parts
 
 
@@ -131,34 +131,35 @@ def divide_remaining(
 
 def store_stretches(
     connection: Connection,
-    found: Mapping[int, float],
+    by_user: Mapping[int, float],
     by_domain: Mapping[tuple[int, str], float] | None = None,
 ) -> None:
     """Store the stretch factors, from which `watches.due` and pages compute intervals.
 
-    `found` maps user IDs to factors. `by_domain` overrides them for a user's slower domains.
+    `by_domain` overrides the factors `by_user` for a user's slower domains.
     """
-    factors = {str(user_id): factor for user_id, factor in found.items()}
+    factors = {str(user_id): factor for user_id, factor in by_user.items()}
     factors |= {watch_key(*watch): factor for watch, factor in (by_domain or {}).items()}
     connection.execute(_STORE_STRETCHES, {"stretch": json.dumps(factors, sort_keys=True)})
 
 
-def stretch_factor_sql(person: str, every: str, domain: str = "NULL") -> str:
+def stretch_factor_sql(user_id: str, every: str, domain: str = "NULL") -> str:
     """Return SQL for a stored stretch factor. The arguments are SQL too.
 
     `every` is a list's or alert's interval, or null for a watch. Without a provider only watches
     are stretched. With one, any interval can be, and a large domain has its own factor.
     """
     return f"""coalesce(CASE WHEN {every} IS NULL OR EXISTS (SELECT FROM quota) THEN CAST(coalesce(
-        {_FACTORS_SQL} ->> ({person} || ' ' || {domain}), {_FACTORS_SQL} ->> CAST({person} AS text)
+        {_FACTORS_SQL} ->> ({user_id} || ' ' || {domain}),
+        {_FACTORS_SQL} ->> CAST({user_id} AS text)
     ) AS float8) END, 1)"""
 
 
 def record_deferred_users(
-    connection: Connection, people: Collection[int], per_day: int | None
+    connection: Connection, user_ids: Collection[int], per_day: int | None
 ) -> None:
     """Store which users have used their share for now, and the scheduler's daily allowance."""
-    deferred = {"people": sorted(set(people)), "per_day": per_day}
+    deferred = {"people": sorted(set(user_ids)), "per_day": per_day}
     connection.execute(_STORE_DEFERRED_USERS, {"held": json.dumps(deferred)})
 
 

@@ -14,6 +14,7 @@ from ppcfetch.checks.lifecycle.fetch import WalkScope
 from ppcfetch.checks.lifecycle.price import DomainSize, with_margin
 from ppcfetch.watches.budget.domain_shares import DomainShares
 from ppcfetch.watches.budget.first_checks import (
+    cheapest_first,
     estimate_first_check,
     first_check_limits,
     keeps_cursor,
@@ -40,12 +41,19 @@ class SweepBudget:
     """
 
     def __init__(
-        self, shares: DomainShares, under_way: ChecksInProgress, *, per_day: float, spent_today: int
+        self,
+        shares: DomainShares,
+        in_progress: ChecksInProgress,
+        *,
+        per_day: float,
+        spent_today: int,
     ) -> None:
-        self._shares, self._running, self._per_day = shares, under_way, per_day
-        # The most searches per check by domain, and the domains that must skip this sweep.
-        self._limits, self._waiting = shares.room_by_domain(), shares.waiting()
-        self._reserved = under_way.searches if under_way.has_first_check else 0
+        self._shares = shares
+        self._running = in_progress
+        self._per_day = per_day
+        self._limits = shares.limit_by_domain()
+        self._waiting = shares.waiting()  # The domains that must skip this sweep.
+        self._reserved = in_progress.searches if in_progress.has_first_check else 0
         self._spent_by_cost = Counter[int]()
         # Group the last day's spending by check cost. A domain with expensive checks, or with a
         # recent first check, counts with at most one check. All other spending goes under cost 1.
@@ -57,7 +65,7 @@ class SweepBudget:
         self._spent_by_cost[1] += spent_today
 
     @property
-    def held_back(self) -> Collection[str]:
+    def deferred_domains(self) -> Collection[str]:
         """The domains that get no repeated check in this sweep."""
         return [name for name in self._shares.demands if not self._may_check_now(name)]
 
@@ -66,42 +74,45 @@ class SweepBudget:
         agreed: Sequence[DueDomain],
         sizes: Mapping[str, DomainSize],
         shares: DomainShares,
-        room: CheckBudget,
+        budget: CheckBudget,
     ) -> DueDomain | None:
         """Return the cheapest agreed first check that fits; None if none fits or one is running.
 
         The other checks that fit keep their paging cursors, and their searches are reserved. A
         check need not fit into what remains of today's allowance, as repeated checks keep using it.
         """
-        started, may_start = None, not self._running.has_first_check
         stopped = {due.domain.name: (due, due.stopped) for due in agreed if due.stopped}
         costs = {name: estimate_first_check(sizes[name], stopped[name][1]) for name in stopped}
         limits = first_check_limits(shares, costs)
         renewed_limits = first_check_limits(shares.renewed, costs)
-        for name in sorted(costs, key=lambda name: (costs[name], name)):
-            if costs[name].now > min(limits[name], room.per_day or inf):
-                # Too expensive for now. If it fits after the plan renews, it may be worth skipping
-                # the domain until then, because any new check would discard the stopped check's
-                # cursor.
-                fits_later = costs[name].now <= min(renewed_limits[name], room.per_day or inf)
+        daily_limit = budget.per_day or inf
+        started = None
+        may_start = not self._running.has_first_check
+        for name in cheapest_first(costs):
+            cost = costs[name].now
+            if cost > min(limits[name], daily_limit):
+                # If the check fits after the plan renews, it may be worth skipping the domain until
+                # then, because any new check would discard the stopped check's cursor.
+                fits_later = cost <= min(renewed_limits[name], daily_limit)
                 if fits_later and keeps_cursor(name, costs[name], shares):
                     self._waiting.add(name)
                 continue
-            limit = min(limits[name] - self._running.searches, room.per_day or inf)
-            if may_start and room.left_today and costs[name].now <= limit:
-                started = continue_within(*stopped[name], sizes[name], costs[name].now, most=limit)
+            limit = min(limits[name] - self._running.searches, daily_limit)
+            if may_start and budget.left_today and cost <= limit:
+                due, stopped_check = stopped[name]
+                started = continue_within(due, stopped_check, sizes[name], cost, limit=limit)
                 may_start = False
             if not may_start:
                 self._waiting.add(name)
-                self._reserved += with_margin(costs[name].now)
+                self._reserved += with_margin(cost)
         return started
 
     def fit(
         self,
         due: DueDomain,
         size: DomainSize,
-        reach: WalkScope,
-        room: CheckBudget,
+        depth: WalkScope,
+        budget: CheckBudget,
         *,
         is_too_large: bool,
     ) -> DueDomain | None:
@@ -110,18 +121,20 @@ class SweepBudget:
         if name not in self._shares.demands or not self._may_check_now(name):
             return None
 
-        # Returns the search limit, which is recomputed for a stopped or unusually costly check.
         def available(cost: int) -> float:
+            """Return the search limit, recomputed for a stopped or unusually costly check."""
             if due.stopped or cost > self._shares.demands[name].cost:
                 return 0 if is_too_large else self._shares.available_for(name, cost)
             return self._limits[name]
 
         promised = max(self._reserved, self._running.searches)
-        room = replace(room, available=available, promised=promised)
         # Only `start_first_check` may continue a first check that has stopped at a limit.
         if size.checked_at is None:
             due = replace(due, may_continue=False)
-        if fitted := fit_check(due, size, reach, room):
+        fitted = fit_check(
+            due, size, depth, replace(budget, available=available, promised=promised)
+        )
+        if fitted:
             self._reserved += fitted.requests
             self._spent_by_cost[self._shares.demands[name].cost] += fitted.requests
         return fitted

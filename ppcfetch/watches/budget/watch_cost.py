@@ -34,7 +34,7 @@ _FULL_CHECK = WalkScope(full=True)
 # deletes the baselines of ended watches. Ads that only a stopped check has found are excluded: they
 # are growth that nobody has agreed to pay for.
 _RECORD_BASELINES = text(f"""
-WITH wanted AS MATERIALIZED (SELECT DISTINCT user_id, domain FROM ({WANTED_DOMAINS_SQL}) wishes),
+WITH wanted AS MATERIALIZED (SELECT DISTINCT user_id, domain FROM ({WANTED_DOMAINS_SQL}) reasons),
 ended AS (
     DELETE FROM watch_notices noted WHERE kind = 'cost'
         AND NOT EXISTS (SELECT FROM wanted WHERE (user_id, domain) = (noted.user_id, noted.domain))
@@ -81,21 +81,23 @@ def describe_watch_cost(
     reach: WalkScope,
 ) -> str:
     """Describe the monthly cost of watching domains; empty unless one of them is large."""
-    sizes_by_name, quota = read_sizes(connection, list(map(str, domains))), read_quota(connection)
+    sizes_by_name = read_sizes(connection, list(map(str, domains)))
+    quota = read_quota(connection)
     sizes = sizes_by_name.values()
     if quota is None or not any(price_check(size, _FULL_CHECK).needs_agreement for size in sizes):
         return ""
     cost = sum(_searches_a_month(size, every, reach) for size in sizes)
     share = _read_share(connection, user_id, every, quota)
-    template = _("Watching costs about {} searches a month today, unless checks are slowed.")
     # If a first check has not yet counted the running ads, the estimate assumes that all run.
     if any(size.ads and size.checked_at is None and size.early_count is None for size in sizes):
         template = _("Watching costs up to {} searches a month today, unless checks are slowed.")
     elif any(size.is_unknown for size in sizes):
         template = _("Watching costs at least {} searches a month today, unless checks are slowed.")
+    else:
+        template = _("Watching costs about {} searches a month today, unless checks are slowed.")
     limit = _LIMIT_TEMPLATE.format(number(int(share)))
     price = f"{template.format(number(round(cost)))} {limit}"
-    if any(size.partly_read_ads for size in sizes):  # Their consent form describes the effect.
+    if any(size.partly_read_ads for size in sizes):  # Their agreement form describes the effect.
         return price
     watched = read_domain_demands(connection, every, quota, user_id).get(user_id, {})
     others = {name: demand for name, demand in watched.items() if name not in sizes_by_name}
@@ -107,7 +109,8 @@ def describe_watch_cost(
 
 def describe_share(connection: Connection, user_id: int, every: timedelta | None) -> str:
     """Return the limit of a user's watches as a sentence; empty without a known plan."""
-    if (quota := read_quota(connection)) is None or quota.ends_at is None:
+    quota = read_quota(connection)
+    if quota is None or quota.ends_at is None:
         return ""
     return _LIMIT_TEMPLATE.format(number(int(_read_share(connection, user_id, every, quota))))
 
@@ -121,18 +124,17 @@ def _read_share(
     return divide_fairly(needs | {user_id: inf}, quota.automatic_per_month)[user_id]
 
 
-def _searches_a_month(size: DomainSize, every: timedelta, reach: WalkScope) -> float:
+def _searches_a_month(size: DomainSize, every: timedelta, depth: WalkScope) -> float:
     """Estimate a month of short checks (recent ads only), plus the occasional full check."""
-    short_cost = estimate_regular_check(size, reach)
-    checks, full_extra = (
-        _MONTH / every / MEAN_JITTER_FACTOR,
-        price_check(size, _FULL_CHECK).estimate - short_cost,
-    )
-    return short_cost * checks + max(full_extra, 0) * min(_MONTH / reach.full_every, checks)
+    checks = _MONTH / every / MEAN_JITTER_FACTOR
+    full_checks = min(_MONTH / depth.full_every, checks)
+    short_cost = estimate_regular_check(size, depth)
+    extra_cost_of_full = max(price_check(size, _FULL_CHECK).estimate - short_cost, 0)
+    return short_cost * checks + extra_cost_of_full * full_checks
 
 
-def _demand_of(size: DomainSize, every: timedelta, reach: WalkScope) -> Demand:
-    cost = estimate_regular_check(size, reach)
+def _demand_of(size: DomainSize, every: timedelta, depth: WalkScope) -> Demand:
+    cost = estimate_regular_check(size, depth)
     return Demand(DAY / every / MEAN_JITTER_FACTOR, cost, every / DAY)
 
 
@@ -147,13 +149,16 @@ def _describe_effect(
     """Describe how often the new watches would be checked, and whether they slow the others."""
     days = _MONTH / DAY
     with_new = DomainShares({**others, **new}, share, days, ordinary)
-    if (too_large := with_new.too_large()) & new.keys():
+    too_large = with_new.too_large()
+    if too_large & new.keys():
         return _("A domain whose check does not fit into that gets only its newest 100 ads read.")
     without_new = DomainShares(others, share, days, ordinary)
     # Compare the factors that lengthen each interval. A domain that is too large costs one page.
     before = without_new.with_costs(dict.fromkeys(without_new.too_large(), 1)).stretch_by_domain()
-    after, sentences = with_new.with_costs(dict.fromkeys(too_large, 1)).stretch_by_domain(), []
-    if (stretch := max(after[name] for name in new)) > 1:
+    after = with_new.with_costs(dict.fromkeys(too_large, 1)).stretch_by_domain()
+    stretch = max(after[name] for name in new)
+    sentences = []
+    if stretch > 1:
         template = _("So checks would come only about every {}.")
         sentences.append(template.format(duration(every * stretch)))
     if too_large - without_new.too_large():
@@ -183,13 +188,14 @@ def describe_growth(connection: Connection, domains: Sequence[DomainName]) -> st
     if not domains:
         return ""
     listed = domains[:_MAX_NAMES]
-    titles, sizes = read_titles(connection, listed), read_sizes(connection, list(map(str, listed)))
+    titles = read_titles(connection, listed)
+    sizes = read_sizes(connection, list(map(str, listed)))
     entry = _("{} now takes about {} searches a check")
     parts = [
         entry.format(titles[domain], number(sizes[domain.name].short_requests)) for domain in listed
     ]
-    if more := len(domains[_MAX_NAMES:]):
-        parts.append(_("and {} more").format(number(more)))
+    if len(domains) > _MAX_NAMES:
+        parts.append(_("and {} more").format(number(len(domains) - _MAX_NAMES)))
     template = _(
         "Watching has become dearer: {}. A watch keeps up with its domain, within your share of"
         " the plan. If the share runs short, checks come less often, above all the dear ones."

@@ -26,7 +26,7 @@ def shares_of(searches, costs):
     ],
 )
 def test_the_days_between_checks(searches, costs, days):
-    parts = shares_of(searches, costs).parts()
+    parts = shares_of(searches, costs).allocations()
 
     assert [round(30 * costs[place] / parts[str(place)], 1) for place in range(len(days))] == days
 
@@ -44,14 +44,14 @@ def test_only_a_domain_above_the_ceiling_falls_back_and_the_dearest_first():
 
 def test_a_check_that_no_longer_fits_waits_for_the_renewal_and_does_not_fall_back():
     demands = {"small": Demand(1), "dear": Demand(1, 50, days_since_check=9)}
-    shares = DomainShares(demands, 40, days=8, ordinary=20, whole=200)
+    shares = DomainShares(demands, 40, days=8, ordinary=20, period_searches=200)
 
     assert (shares.too_large(), shares.stretch_by_domain()) == (set(), {"small": 1, "dear": 17})
 
 
 def test_a_first_check_fits_up_to_the_weekly_checks_of_clients_and_a_day_s_allowance():
     demands = {"client": Demand(1, 2, is_own=True), "rival": Demand(1)}
-    shares = DomainShares(demands, 100, days=14, ordinary=20, whole=200)
+    shares = DomainShares(demands, 100, days=14, ordinary=20, period_searches=200)
 
     def start(searches, per_day=None):
         rests = {"rival": RemainingSearches(searches, searches, 5)}
@@ -81,7 +81,10 @@ def test_each_person_keeps_what_they_need_up_to_an_equal_part(used, reserved, ex
 def test_each_name_of_a_brand_alert_keeps_a_weekly_search():
     demands = {"six names": Demand(6, is_own=True), "client": Demand(4, 2, 0.25, is_own=True)}
 
-    assert DomainShares(demands, 100, days=28, ordinary=20).weekly == {"six names": 24, "client": 8}
+    assert DomainShares(demands, 100, days=28, ordinary=20).weekly_needs == {
+        "six names": 24,
+        "client": 8,
+    }
 
 
 @pytest.mark.parametrize("seed", range(40))
@@ -105,9 +108,9 @@ def test_any_division_keeps_to_the_share_and_to_the_order_of_costs(seed):
     assert all(demands[name].cost >= max(dearest_kept, 21) for name in fallen)
     assert shares.too_large() == set()
     needs = {name: demand.need(shares.days) for name, demand in shares.demands.items()}
-    for parts in (shares.parts(), replace(shares, has_agreed=True).parts()):
+    for parts in (shares.allocations(), replace(shares, has_agreed=True).allocations()):
         assert sum(parts.values()) == pytest.approx(min(shares.searches, sum(needs.values())))
         assert all(0 <= parts[name] <= needs[name] for name in needs)
-    slowed = {name: part for name, part in shares.parts().items() if part < needs[name]}
+    slowed = {name: part for name, part in shares.allocations().items() if part < needs[name]}
     levels = [part / sqrt(shares.demands[name].cost) for name, part in slowed.items()]
     assert levels == pytest.approx(levels[:1] * len(levels))
