@@ -4,38 +4,38 @@ The scheduler, the inbox and notifications embed these fragments, so that all ap
 A watched domain has its ads checked regularly. It is either a *client*, for whom the user works, or
 a *rival*. A brand alert reports other advertisers who use a domain's brand.
 
-Every argument is SQL too, never a value: `person` is a user ID such as `":user"` or `"users.id"`.
+Every argument is SQL too, never a value: `user` is a user ID such as `":user"` or `"users.id"`.
 """
 
 from ppcfetch.verdicts.team import is_in_team
 
 
-def visible_lists_sql(person: str) -> str:
+def visible_lists_sql(user: str) -> str:
     """Return a query of the lists that a user may see. Treat other lists as nonexistent."""
-    return f"{editable_lists_sql(person)} OR lists.shared"
+    return f"{editable_lists_sql(user)} OR lists.shared"
 
 
-def editable_lists_sql(person: str) -> str:
+def editable_lists_sql(user: str) -> str:
     """Return a query of the lists that a user may edit. Only editors see notes and alerts."""
     return f"""
-    SELECT * FROM lists WHERE lists.user_id = {person} OR lists.for_team AND {is_in_team(person)}
+    SELECT * FROM lists WHERE lists.user_id = {user} OR lists.for_team AND {is_in_team(user)}
     """
 
 
-def user_alerts_sql(person: str) -> str:
+def user_alerts_sql(user: str) -> str:
     """Return a query of the IDs of a user's brand alerts and the alerts of lists they may edit.
 
     Each brand gets one alert: the user's own if there is one, otherwise the oldest.
     """
     return f"""
     SELECT DISTINCT ON (domain) id FROM (
-        SELECT own.id, own.domain, true AS is_own FROM brand_alerts own WHERE own.user_id = {person}
+        SELECT own.id, own.domain, true AS is_own FROM brand_alerts own WHERE own.user_id = {user}
         UNION ALL
         SELECT attached.id, attached.domain, false
-        FROM ({editable_lists_sql(person)}) edited
+        FROM ({editable_lists_sql(user)}) edited
         JOIN list_alerts ON list_alerts.list_id = edited.id
         JOIN brand_alerts attached ON attached.id = list_alerts.alert_id
-    ) every ORDER BY domain, is_own DESC, id
+    ) alerts ORDER BY domain, is_own DESC, id
     """
 
 
@@ -53,7 +53,7 @@ IS_ANY_FOLLOWED = "(EXISTS (SELECT FROM watches) OR EXISTS (SELECT FROM list_dom
 """Whether anybody watches a domain or has one in a list."""
 
 WANTED_DOMAINS_SQL = f"""
-SELECT wishes.* FROM (
+SELECT reasons.* FROM (
     SELECT user_id, domain, CASE WHEN list_id IS NULL THEN since END AS since,
         CAST(NULL AS interval) AS every
     FROM ({WATCHED_SQL}) watched
@@ -69,7 +69,7 @@ SELECT wishes.* FROM (
     UNION ALL
     SELECT user_id, target, NULL, check_every
     FROM brand_findings JOIN brand_alerts ON id = alert_id WHERE check_every IS NOT NULL
-) wishes JOIN users ON users.id = wishes.user_id AND users.disabled_at IS NULL
+) reasons JOIN users ON users.id = reasons.user_id AND users.disabled_at IS NULL
 """
 """One row per reason that an enabled user has to keep a domain up to date: a watch, a list's
 schedule, a brand alert or one of its findings. `every` is the check interval, or null for a watch,
@@ -110,7 +110,7 @@ watches, and brand alerts. Unlike in `WANTED_DOMAINS_SQL`, a list also counts fo
 subscribers, even if its owner is disabled."""
 
 
-def _follows_sql(person: str) -> str:
+def _follows_sql(user: str) -> str:
     """Return a query with one row for each way in which a user follows a domain, and since when.
 
     The four ways are a watch, a brand alert, a subscription to a list, and being an editor of a
@@ -119,42 +119,42 @@ def _follows_sql(person: str) -> str:
     """
     return f"""
     SELECT domain, since, is_rival, true AS is_followed
-    FROM ({WATCHED_SQL}) watched WHERE watched.user_id = {person}
+    FROM ({WATCHED_SQL}) watched WHERE watched.user_id = {user}
     UNION ALL
-    SELECT domain, created_at, false, true FROM brand_alerts alert WHERE alert.user_id = {person}
+    SELECT domain, created_at, false, true FROM brand_alerts alert WHERE alert.user_id = {user}
     UNION ALL
     SELECT domain, added_at, is_rival, true
     FROM subscriptions chosen JOIN list_domains USING (list_id)
-    WHERE chosen.user_id = {person} AND chosen.list_id IS NOT NULL
-        AND EXISTS (SELECT FROM ({visible_lists_sql(person)}) seen
+    WHERE chosen.user_id = {user} AND chosen.list_id IS NOT NULL
+        AND EXISTS (SELECT FROM ({visible_lists_sql(user)}) seen
             WHERE id = chosen.list_id OFFSET 0)
     UNION ALL
     SELECT domain, added_at, is_rival, is_checked FROM (
         SELECT id, refresh_every IS NOT NULL OR for_team AND EXISTS (
             SELECT FROM list_watches WHERE list_id = edited.id AND user_id = edited.user_id
         ) AS is_checked
-        FROM ({editable_lists_sql(person)}) edited OFFSET 0
+        FROM ({editable_lists_sql(user)}) edited OFFSET 0
     ) own JOIN list_domains ON list_domains.list_id = own.id
     """
 
 
-def followed_domains_sql(person: str, list_id: str = "NULL") -> str:
+def followed_domains_sql(user: str, list_id: str = "NULL") -> str:
     """Return a query of a list's domains or, without a list, of all domains that a user follows.
 
     The inbox, notifications, feeds, downloads and the API all report news about these domains. Each
     domain appears once; `since` is when it was added or first followed.
     """
     return f"""
-    SELECT domain, min(coalesce(since, '-infinity')) AS since FROM ({_follows_sql(person)}) ways
+    SELECT domain, min(coalesce(since, '-infinity')) AS since FROM ({_follows_sql(user)}) follows
     WHERE {list_id} IS NULL AND is_followed GROUP BY domain
     UNION ALL
     SELECT domain, coalesce(added_at, '-infinity')
-    FROM ({visible_lists_sql(person)}) seen JOIN list_domains ON list_domains.list_id = seen.id
+    FROM ({visible_lists_sql(user)}) seen JOIN list_domains ON list_domains.list_id = seen.id
     WHERE {list_id} IS NOT NULL AND seen.id = {list_id}
     """
 
 
-def inbox_domains_sql(person: str) -> str:
+def inbox_domains_sql(user: str) -> str:
     """Return a query of the domains that a user follows or has in an editable list.
 
     `is_client` is false if the domain is a rival wherever it appears. The user is then not asked to
@@ -162,25 +162,25 @@ def inbox_domains_sql(person: str) -> str:
     """
     return f"""
     SELECT domain, bool_or(is_followed) AS is_followed, NOT bool_and(is_rival) AS is_client
-    FROM ({_follows_sql(person)}) ways GROUP BY domain
+    FROM ({_follows_sql(user)}) follows GROUP BY domain
     """
 
 
-def clients_of(person: str) -> str:
+def clients_of(user: str) -> str:
     """Return a query of the clients among `inbox_domains_sql`. A domain may be repeated."""
-    return f"SELECT domain FROM ({_follows_sql(person)}) ways WHERE NOT is_rival"
+    return f"SELECT domain FROM ({_follows_sql(user)}) follows WHERE NOT is_rival"
 
 
-def rivals_of(person: str) -> str:
+def rivals_of(user: str) -> str:
     """Return a query of the domains that are a rival in any of a user's lists or watches."""
-    return f"SELECT domain FROM ({_follows_sql(person)}) ways WHERE is_rival"
+    return f"SELECT domain FROM ({_follows_sql(user)}) follows WHERE is_rival"
 
 
-def listed_domains_sql(person: str) -> str:
+def listed_domains_sql(user: str) -> str:
     """Return a query of the domains in each list that a user sees. Its rows can be locked."""
     return f"""
     SELECT list_id, domain, is_rival
-    FROM ({visible_lists_sql(person)}) seen JOIN list_domains ON list_id = seen.id
+    FROM ({visible_lists_sql(user)}) seen JOIN list_domains ON list_id = seen.id
     """
 
 

@@ -1,8 +1,8 @@
 """Compute when a domain's ads are due for an automatic check, and describe that time on pages.
 
-Watches, lists and brand alerts each have a check interval ("rhythm" in the SQL). A domain is due
-one interval after its last complete check, plus up to 25% jitter so that domains drift apart. No
-calendar is stored, so none needs repair after an outage. Only three things move the due time:
+Watches, lists and brand alerts each have a check interval. A domain is due one interval after its
+last complete check, plus up to 25% jitter so that domains drift apart. No calendar is stored, so
+none needs repair after an outage. Only three things change the due time:
 
 - A scheduled check that began after the due time and failed is retried with backoff. If the
   archive's listing broke off, only the first retry is early, because each costs all its pages.
@@ -20,7 +20,7 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import Connection
 
-from ppcfetch.archive.postgres.quota import QuotaHold, read_quota
+from ppcfetch.archive.postgres.quota import Quota, QuotaHold, read_quota
 from ppcfetch.checks.lifecycle.fetch import IN_THE_FUTURE, IS_OUT_OF_ORDER
 from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMIT_CODES, read_allowance
 from ppcfetch.domains.domain_name import DomainName
@@ -34,50 +34,48 @@ FIRST_RETRY = timedelta(hours=1)
 """The delay after a failed scheduled check. It doubles each time, up to a day or the interval."""
 DUE_SOON_MARGIN = timedelta(minutes=5)
 
-
-# `:every` is the interval of watches, null for never. The due time is the later of two times.
-#
-# `regular.at` is one interval after the last complete check, plus jitter. `% 1000 / 4e3` turns a
-# hash of the domain and that check into 0 to 0.25, so every round computes the same time.
-#
-# `tried.again_at` delays a retry after incomplete checks. Its three terms are the exponential
-# backoff, a whole interval if the listing broke off and a retry has failed, and up to a day after a
-# cancellation. Stopped checks (`needs_consent`) cause no delay here.
+# `:every` is the interval of watches, null for never.
 DUE_TIMES = f"""
-SELECT wish.user_id, wish.domain, wish.every IS NULL AS is_watch, rhythm.every, rhythm.stretch,
-    greatest(regular.at, tried.again_at) AS due_at
-FROM ({WANTED_DOMAINS_SQL}) wish
-LEFT JOIN domains ON domains.domain = wish.domain
+SELECT wanted.user_id, wanted.domain, wanted.every IS NULL AS is_watch, actual.every,
+    actual.stretch, greatest(regular.at, retry.at) AS due_at
+FROM ({WANTED_DOMAINS_SQL}) wanted
+LEFT JOIN domains ON domains.domain = wanted.domain
 CROSS JOIN LATERAL (
-    SELECT coalesce(wish.every, CAST(:every AS interval)) * stretch AS every, stretch
-    FROM (SELECT {stretch_factor_sql("user_id", "wish.every", "wish.domain")} AS stretch) stretched
-) rhythm
+    SELECT coalesce(wanted.every, CAST(:every AS interval)) * stretch AS every, stretch
+    FROM (SELECT {stretch_factor_sql("user_id", "wanted.every", "wanted.domain")} AS stretch) stored
+) actual
 CROSS JOIN LATERAL (
-    SELECT CASE WHEN coalesce(domains.checked_at, wish.since) {IN_THE_FUTURE} THEN '-infinity'
-            ELSE coalesce(domains.checked_at + rhythm.every, wish.since, '-infinity') END
-        + CASE WHEN domains.checked_at IS NULL THEN least(rhythm.every, interval '1 day')
-            ELSE rhythm.every END
-        * (abs(hashtextextended(wish.domain, coalesce(domains.complete_fetch_id, 0)) % 1000) / 4e3)
-        AS at
+    -- One interval after the last complete check.
+    SELECT CASE WHEN coalesce(domains.checked_at, wanted.since) {IN_THE_FUTURE} THEN '-infinity'
+            ELSE coalesce(domains.checked_at + actual.every, wanted.since, '-infinity') END
+        -- Jitter of 0 to 0.25. It is a hash, so that every round computes the same time.
+        + CASE WHEN domains.checked_at IS NULL THEN least(actual.every, interval '1 day')
+            ELSE actual.every END
+        * (abs(hashtextextended(wanted.domain, coalesce(domains.complete_fetch_id, 0)) % 1000)
+            / 4e3) AS at
 ) regular
 CROSS JOIN LATERAL (
+    -- The earliest retry after incomplete checks. Stopped checks (`needs_consent`) cause no delay.
     SELECT greatest(
+        -- Exponential backoff after scheduled checks.
         max(finished_at) FILTER (WHERE reason = 'schedule') + least(
-            rhythm.every, interval '1 day', interval '{FIRST_RETRY.seconds} seconds'
+            actual.every, interval '1 day', interval '{FIRST_RETRY.seconds} seconds'
                 * 2 ^ least(count(*) FILTER (WHERE reason = 'schedule') - 1, 10)
         ),
+        -- A whole interval if the listing broke off and a retry has failed.
         CASE WHEN bool_or(broke_off) AND count(*) FILTER (WHERE reason = 'schedule') > 1
-            THEN max(finished_at) FILTER (WHERE reason = 'schedule') + rhythm.every END,
-        max(finished_at) FILTER (WHERE reason <> 'schedule') + least(rhythm.every, interval '1 day')
-    ) AS again_at
+            THEN max(finished_at) FILTER (WHERE reason = 'schedule') + actual.every END,
+        -- Up to a day after a cancellation.
+        max(finished_at) FILTER (WHERE reason <> 'schedule') + least(actual.every, interval '1 day')
+    ) AS at
     FROM fetches
     WHERE domains.attempted_at IS DISTINCT FROM domains.checked_at
-        AND fetches.domain = wish.domain AND fetches.id > coalesce(domains.complete_fetch_id, 0)
+        AND fetches.domain = wanted.domain AND fetches.id > coalesce(domains.complete_fetch_id, 0)
         AND NOT finished_at {IN_THE_FUTURE} AND NOT needs_consent
         AND CASE WHEN reason = 'schedule' THEN asked_at >= regular.at
-            ELSE state = 'cancelled' AND asked_by = wish.user_id END
-) tried
-WHERE rhythm.every IS NOT NULL
+            ELSE state = 'cancelled' AND asked_by = wanted.user_id END
+) retry
+WHERE actual.every IS NOT NULL
 """
 """One row per user, domain and reason to check it, with the interval and the due time."""
 
@@ -107,7 +105,7 @@ SELECT greatest(
     max(every) AS longest,
     count(*) FILTER (WHERE NOT needs_consent AND limited_by IS NULL) AS active,
     array_remove(array_agg(limited_by), NULL) AS limits,
-    count(*) FILTER (WHERE needs_consent) AS unconfirmed, count(*) AS domains,
+    count(*) FILTER (WHERE needs_consent) AS stopped, count(*) AS domains,
     count(*) FILTER (WHERE (
         SELECT postpones_full FROM domains JOIN fetches ON fetches.id = complete_fetch_id
         WHERE domains.domain = fastest.domain
@@ -149,9 +147,9 @@ class NextCheck:
     """The longest stretched interval; None if the user's share slows no domain."""
     is_under_way: bool = False
     """Whether a check of any of the domains is queued or running."""
-    unconfirmed: int = 0
+    stopped: int = 0
     """How many domains have a check that stopped at its ceiling and needs consent to continue."""
-    is_all_unconfirmed: bool = False
+    is_all_stopped: bool = False
     is_billed: bool = False
     """Whether requests are paid searches from a provider's plan, which limits the intervals."""
     held: str = ""
@@ -162,7 +160,7 @@ class NextCheck:
     """The `WaitReason` of each check that is waiting at a user's spending limit."""
     is_all_waiting: bool = False
     partly_read: int = 0
-    """How many `unconfirmed` domains never had a complete check. Their table rows explain why."""
+    """How many `stopped` domains never had a complete check. Their table rows explain why."""
     out_of_order: int = 0
     """How many domains cost extra searches, because the archive lists their ads out of order."""
     is_completing: bool = False
@@ -188,30 +186,19 @@ class NextCheck:
             "The archive lists the ads of {} domains out of order. While that lasts, each check has"
             " to read all their ads, which costs more searches.",
         )
-        return (
-            f"{self._schedule_sentences} {cost_warning}"
-            if self.out_of_order
-            else self._schedule_sentences
-        )
+        if self.out_of_order:
+            return f"{self._schedule_sentences} {cost_warning}"
+        return self._schedule_sentences
 
     @property
     def _schedule_sentences(self) -> str:
-        stopped = self.unconfirmed - self.partly_read
-        if self.is_all_unconfirmed:
+        stopped = self.stopped - self.partly_read
+        if self.is_all_stopped:
             newest_only = _("Only the newest ads are checked until all have been read once.")
-            return (
-                f"{describe_limits(stopped, ()) or self.held or newest_only} {self.slowed}".strip()
-            )
+            reason = describe_limits(stopped, ()) or self.held or newest_only
+            return f"{reason} {self.slowed}".strip()
         if self.held:
             return f"{self.held} {self.slowed}".strip()
-        wait = self.at - self.now
-        when = _("Next check in about {}.").format(duration(wait))
-        if self.longest == DAY <= wait < 1.5 * DAY:  # Checks are spread over some hours.
-            when = _("Next check in about {}.").format(_("a day"))
-        if self.is_under_way:
-            when = _("A check has been requested.")
-        elif wait < DUE_SOON_MARGIN:
-            when = "" if self.is_all_waiting else _("The next check is due.")
         waiting = describe_limits(stopped, self.limits)
         postponed = plural(
             self.postponed,
@@ -220,8 +207,21 @@ class NextCheck:
             "The full checks of {} domains are postponed: they do not fit your share or allowance."
             " Short checks go on, and “Check now” on their pages offers the full ones.",
         )
-        parts = [self._interval_sentence, when, waiting, self.postponed and postponed]
+        parts = [self._interval_sentence, self._due_sentence, waiting]
+        if self.postponed:
+            parts.append(postponed)
         return " ".join(part for part in parts if part)
+
+    @property
+    def _due_sentence(self) -> str:
+        wait = self.at - self.now
+        if self.is_under_way:
+            return _("A check has been requested.")
+        if wait < DUE_SOON_MARGIN:
+            return "" if self.is_all_waiting else _("The next check is due.")
+        if self.longest == DAY <= wait < 1.5 * DAY:  # Checks are spread over some hours.
+            return _("Next check in about {}.").format(_("a day"))
+        return _("Next check in about {}.").format(duration(wait))
 
     @property
     def _interval_sentence(self) -> str:
@@ -240,21 +240,19 @@ class NextCheck:
             return ""
         if self.every != self.longest:
             return _("Checked about every {} or more often.").format(duration(self.longest))
-        common_intervals = {
-            DAY: _("Checked about once a day."),
-            7 * DAY: _("Checked about once a week."),
-        }
-        return common_intervals.get(self.every) or _("Checked about every {}.").format(
-            duration(self.every)
-        )
+        if self.every == DAY:
+            return _("Checked about once a day.")
+        if self.every == 7 * DAY:
+            return _("Checked about once a week.")
+        return _("Checked about every {}.").format(duration(self.every))
 
 
-def describe_limits(unconfirmed: int, limits: Sequence[str]) -> str:
+def describe_limits(stopped: int, limits: Sequence[str]) -> str:
     """Describe how many checks have stopped, or wait for a share or an allowance; empty if none."""
     share_count = limits.count(WaitReason.SHARE)
     allowance_count = len(limits) - share_count
     for_consent = plural(
-        unconfirmed,
+        stopped,
         "{} check has stopped at its ceiling. “Read all” on its page reads the rest. Until then,"
         " a watch checks the newest ads.",
         "{} checks have stopped at their ceilings. “Read all” on their pages reads the rest. Until"
@@ -270,12 +268,8 @@ def describe_limits(unconfirmed: int, limits: Sequence[str]) -> str:
         "{} check waits for an allowance. Somebody with searches left can continue it.",
         "{} checks wait for an allowance. Somebody with searches left can continue them.",
     )
-    parts = [
-        unconfirmed and for_consent,
-        share_count and for_share,
-        allowance_count and for_allowance,
-    ]
-    return " ".join(part for part in parts if part)
+    parts = [(stopped, for_consent), (share_count, for_share), (allowance_count, for_allowance)]
+    return " ".join(sentence for count, sentence in parts if count)
 
 
 def read_next_check(
@@ -294,9 +288,6 @@ def read_next_check(
     if row.every is None:
         return None
     quota = read_quota(connection)
-    hold = quota.hold(is_automatic=True) if quota else None
-    if quota and not hold and read_allowance(connection, quota, user_id, None).automatic == 0:
-        hold = QuotaHold.SHARE_USED
     return NextCheck(
         row.at,
         row.now,
@@ -304,14 +295,21 @@ def read_next_check(
         row.longest,
         row.stretched_to,
         is_under_way=row.active > 0,
-        unconfirmed=row.unconfirmed,
-        is_all_unconfirmed=row.unconfirmed == row.domains,
+        stopped=row.stopped,
+        is_all_stopped=row.stopped == row.domains,
         is_billed=quota is not None,
-        held=quota.explain(hold) if quota and hold and hold is not QuotaHold.HOURLY else "",
+        held=_why_plan_blocks(connection, quota, user_id) if quota else "",
         postponed=row.postponed,
         limits=tuple(row.limits),
-        is_all_waiting=row.unconfirmed + len(row.limits) == row.domains,
+        is_all_waiting=row.stopped + len(row.limits) == row.domains,
         partly_read=row.partly_read,
         out_of_order=row.out_of_order,
         is_completing=row.completing > 0,
     )
+
+
+def _why_plan_blocks(connection: Connection, quota: Quota, user_id: int) -> str:
+    reason = quota.hold(is_automatic=True)
+    if not reason and read_allowance(connection, quota, user_id, None).automatic == 0:
+        reason = QuotaHold.SHARE_USED
+    return quota.explain(reason) if reason and reason is not QuotaHold.HOURLY else ""

@@ -1,8 +1,7 @@
 """Read the check times and ad counts that are shown beside a domain's news.
 
-A check is one update of a domain's ads from Google's ad archive. The latest complete check is
-compared with a baseline, the last complete check before a given time. An ad is *active* if it was
-shown within 30 days, and has *gone quiet* when it stops being active.
+The latest complete check is compared with a baseline, the last complete check before a given time.
+An ad is *active* if it was shown within 30 days, and has *gone quiet* when it stops being active.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -29,51 +28,49 @@ MAY_BE_FAILING = """(
 complete, or found that almost all running ads had vanished (`shrunk`)."""
 
 # One row per domain: its latest complete check, its baseline (ID `base`, time `compared`), and
-# since when checks have failed. The baseline is the last check before `:since` (`choice` 1), or
-# else the first check (`choice` 2). In that case `base` is 0, which means that no ad was known
-# before, and `is_only` is true if the first check is also the latest.
-SELECT_COMPARED_CHECKS = text("""
-SELECT asked.domain, latest.id AS latest, latest.checked_at, base.known AS base,
+# since when checks have failed. `is_only` is true if the baseline is the first and only check.
+_SELECT_COMPARED_CHECKS = text("""
+SELECT given.domain, latest.id AS latest, latest.checked_at, base.known AS base,
     base.finished_at AS compared, base.id = latest.id AND base.choice = 2 AS is_only,
     base.id AS compared_id, failing.since AS failing_since,
-    (SELECT running_ads FROM domain_activity WHERE domain = asked.domain) AS running_ads
-FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+    (SELECT running_ads FROM domain_activity WHERE domain = given.domain) AS running_ads
+FROM unnest(CAST(:domains AS text[])) AS given (domain)
 LEFT JOIN LATERAL (
-    SELECT id, checked_at FROM complete_checks WHERE domain = asked.domain ORDER BY id DESC LIMIT 1
+    SELECT id, checked_at FROM complete_checks WHERE domain = given.domain ORDER BY id DESC LIMIT 1
 ) latest ON true
 LEFT JOIN LATERAL (
+    -- The baseline is the last check before `since` (choice 1), or else the first check (choice 2).
+    -- Then `known` is 0, which means that no ad was known before.
     SELECT id, finished_at, choice, CASE WHEN choice = 2 THEN 0 ELSE id END AS known
     FROM (
         (
             SELECT id, finished_at, 1 AS choice FROM complete_checks
-            WHERE domain = asked.domain AND finished_at <= :since ORDER BY id DESC LIMIT 1
+            WHERE domain = given.domain AND finished_at <= :since ORDER BY id DESC LIMIT 1
         ) UNION ALL (
             SELECT id, finished_at, 2 FROM complete_checks
-            WHERE domain = asked.domain ORDER BY id LIMIT 1
+            WHERE domain = given.domain ORDER BY id LIMIT 1
         )
     ) either ORDER BY choice LIMIT 1
 ) base ON true
 CROSS JOIN LATERAL (
     SELECT min(finished_at) AS since FROM incomplete_checks
-    WHERE domain = asked.domain AND id > coalesce(latest.id, 0)
+    WHERE domain = given.domain AND id > coalesce(latest.id, 0)
 ) failing
 """)
 
 # One row per domain: the ads that are active, have gone quiet since the baseline, or have started.
 # `then` and `now` are the days of the baseline and the latest check. `ad_days` counts the ads first
 # shown (`started`) and last shown (`ended`) on each day; advertiser '' holds the domain's totals.
-#
-# An ad is active if last shown after `quiet_until`: 30 days before `now`, or the day of a later
-# takedown (`removals`). `counted_after` omits ads that were taken down before the baseline. A first
-# check (`base` 0) also counts ads that went quiet in the week before it, as its page does.
-COUNT_ADS_SINCE = text(f"""
-SELECT asked.domain, counted.*
+_COUNT_ADS_SINCE = text(f"""
+SELECT given.domain, counted.*
 FROM unnest(CAST(:domains AS text[]), CAST(:then AS date[]), CAST(:now AS date[]),
-    CAST(:bases AS bigint[])) AS asked (domain, "then", now, base)
+    CAST(:bases AS bigint[])) AS given (domain, "then", now, base)
 CROSS JOIN LATERAL (
+    -- An ad is active if last shown after this day. `removals` has the days of takedowns.
     SELECT greatest(now - {ACTIVE_PERIOD.days}, max(day)) AS quiet_until,
+        -- Ads that were taken down before the baseline are not counted.
         coalesce(max(day) FILTER (WHERE day <= "then" AND base > 0), '-infinity') AS counted_after
-    FROM removals WHERE domain = asked.domain
+    FROM removals WHERE domain = given.domain
 ) active
 CROSS JOIN LATERAL (
     SELECT
@@ -82,8 +79,9 @@ CROSS JOIN LATERAL (
         CAST(coalesce(sum(started) FILTER (WHERE day > "then" - {RECENT_PERIOD.days}), 0) AS bigint)
             AS started
     FROM ad_days
-    WHERE domain = asked.domain AND advertiser_id = ''
+    WHERE domain = given.domain AND advertiser_id = ''
         AND day > "then" - {ACTIVE_PERIOD.days}
+            -- A first check also counts ads that went quiet in the week before, as its page does.
             - CASE base WHEN 0 THEN {RECENT_PERIOD.days} ELSE 0 END
         AND day > counted_after
 ) counted
@@ -121,20 +119,18 @@ class DomainStatus:
 
 
 def read_domain_statuses(
-    connection: Connection,
-    domains: Sequence[DomainName],
-    since: datetime,
+    connection: Connection, domains: Sequence[DomainName], since: datetime
 ) -> Sequence[DomainStatus]:
     """Return each domain's status. A first check's results count as changes."""
     names = read_names(connection, domains)
-    twins = read_disambiguated_names(connection, names)
-    return [
-        replace(status, name=names.get(status.domain.name), twins=twins) if names else status
-        for start in range(0, len(domains), STATUS_BATCH_SIZE)
-        for status in _read_status_batch(
-            connection, domains[start : start + STATUS_BATCH_SIZE], since
-        )
-    ]
+    labels = read_disambiguated_names(connection, names)
+    statuses: list[DomainStatus] = []
+    for start in range(0, len(domains), STATUS_BATCH_SIZE):
+        batch = domains[start : start + STATUS_BATCH_SIZE]
+        statuses.extend(_read_status_batch(connection, batch, since))
+    if not names:
+        return statuses
+    return [replace(row, name=names.get(row.domain.name), twins=labels) for row in statuses]
 
 
 def read_now(connection: Connection) -> datetime:
@@ -156,12 +152,10 @@ def describe_failing(when: datetime, now: datetime) -> str:
 
 
 def _read_status_batch(
-    connection: Connection,
-    domains: Sequence[DomainName],
-    since: datetime,
+    connection: Connection, domains: Sequence[DomainName], since: datetime
 ) -> Iterator[DomainStatus]:
     parameters = {"domains": list(map(str, domains)), "since": since}
-    checks = connection.execute(SELECT_COMPARED_CHECKS, parameters).all()
+    checks = connection.execute(_SELECT_COMPARED_CHECKS, parameters).all()
     checked = [row for row in checks if row.latest is not None]
     date_ranges = {
         "domains": [row.domain for row in checked],
@@ -169,10 +163,11 @@ def _read_status_batch(
         "then": [archive_day(row.compared) for row in checked],
         "now": [archive_day(row.checked_at) for row in checked],
     }
-    figures = {row.domain: row for row in connection.execute(COUNT_ADS_SINCE, date_ranges)}
+    figures = {row.domain: row for row in connection.execute(_COUNT_ADS_SINCE, date_ranges)}
     extents = read_extents(connection, domains)
     for check in checks:
-        ad_counts, extent = figures.get(check.domain), extents[DomainName(check.domain)]
+        ad_counts = figures.get(check.domain)
+        extent = extents[DomainName(check.domain)]
         yield DomainStatus(
             domain=DomainName(check.domain),
             checked_at=check.checked_at,

@@ -25,10 +25,10 @@ MAX_PER_ROUND = 50
 SCHEDULED_FRACTION = 0.9
 """The fraction of a user's daily pages for scheduled checks. Manual look-ups get the rest."""
 DAY = timedelta(days=1)
-"""The shortest time after which a list is refreshed."""
+"""The shortest time after which a list is checked again."""
 
 
-def schedule(  # noqa: PLR0913 - all but one are named
+def schedule(  # noqa: PLR0913 - all but one are keyword-only
     every: timedelta | None,
     *,
     watched: PostgresWatches,
@@ -51,42 +51,52 @@ def schedule(  # noqa: PLR0913 - all but one are named
     if pauses.pause_of(Pool.BULK) is not None:
         return 0
     page_limit = pages_per_day and ceil(pages_per_day * SCHEDULED_FRACTION)
-    unpaced, paced = watched.plan(every, MAX_PER_ROUND, page_limit, is_paced=is_paced, reach=reach)
+    unpaced, paced = watched.plan(every, MAX_PER_ROUND, page_limit, is_paced=is_paced, depth=reach)
     # Only `paced` checks use their user's share. Batch the checks by user and request options.
     batches = defaultdict[tuple[int, bool, bool], list[DueDomain]](list)
     for due in (*unpaced, *paced):
         batches[due.user_id, due in paced, due.postpones_full].append(due)
     if not batches:
         return 0
-    reason = FetchReason.SCHEDULE
-    max_age = min(every or DAY, DAY)
-    requested, jobs = 0, list[tuple[int, Pool]]()
-    for (user_id, uses_share, postpones), batch in batches.items():
+    requested = 0
+    jobs: list[tuple[int, Pool]] = []
+    for (user_id, uses_share, postpones_full), batch in batches.items():
         request = BulkRequest(
-            reason,
-            max_age,
-            f"{reason}:{user_id}",
+            FetchReason.SCHEDULE,
+            min(every or DAY, DAY),
+            f"{FetchReason.SCHEDULE}:{user_id}",
             reach,
             user_id,
             page_limit,
             uses_share,
-            postpones_full=postpones,
+            postpones_full=postpones_full,
             ceilings={due.domain: due.ceiling for due in batch if due.ceiling},
             newest_page_only=frozenset(due.domain for due in batch if due.is_newest_page),
         )
-        # Continue stopped checks, end those that are being replaced, then request the new checks.
-        results = [imports.resume(due.stopped, user_id, request) for due in batch if due.stopped]
-        for replaced in filter(None, (due.replaces for due in batch)):
-            imports.give_up(replaced)
-        new_domains = [due.domain for due in batch if not due.stopped]
-        try:
-            results += [imports.ask(new_domains, request)] if new_domains else []
-        except BudgetUsed:
-            requested -= len(new_domains)
-        # Do not count domains that turned out to be up to date, or to have a check already.
-        requested += len(batch) - sum(result.fresh + result.active for result in results)
-        jobs += [job for result in results for job in result.jobs]
+        batch_count, batch_jobs = _request_batch(imports, batch, user_id, request)
+        requested += batch_count
+        jobs += batch_jobs
     log = structlog.get_logger().bind(due=len(unpaced) + len(paced), asked=requested)
     log.info("schedule.requested")
     publish_committed(publisher, jobs)
     return requested
+
+
+def _request_batch(
+    imports: PostgresImports, batch: list[DueDomain], user_id: int, request: BulkRequest
+) -> tuple[int, list[tuple[int, Pool]]]:
+    """Continue, replace or start a user's checks; return their number and the jobs to publish."""
+    results = [imports.resume(due.stopped, user_id, request) for due in batch if due.stopped]
+    for due in batch:
+        if due.replaces:
+            imports.give_up(due.replaces)
+    new_domains = [due.domain for due in batch if not due.stopped]
+    requested = len(batch)
+    if new_domains:
+        try:
+            results.append(imports.ask(new_domains, request))
+        except BudgetUsed:
+            requested -= len(new_domains)
+    # Do not count domains that turned out to be up to date, or to have a check already.
+    requested -= sum(result.fresh + result.active for result in results)
+    return requested, [job for result in results for job in result.jobs]

@@ -36,13 +36,12 @@ JOIN fetches ON id = fetch_id
 WHERE is_at_ceiling OR limited_by IS NOT NULL
 """)
 
-# One row per watcher of a due or partly read domain. Jitter makes an interval up to 1.25 times as
-# long. `may_continue` is true unless a check was continued within the interval. `has_short_checks`
-# is true if earlier checks have left a time from which a check can read just the recent ads.
+# One row per watcher of a due or partly read domain.
 _SELECT_DUE_WATCHES = text(f"""
 SELECT user_id, domain, clock_timestamp() - min(every) AS interval_ago,
-    clock_timestamp() - min(every) * 1.25 AS longest_interval_ago,
+    clock_timestamp() - min(every) * 1.25 AS longest_interval_ago,  -- with the greatest jitter
     bool_or((continued_at > clock_timestamp() - every) IS NOT true) AS may_continue,
+    -- Earlier checks have left a time from which a check can read just the recent ads.
     bool_or((mark, walked_at) IS NOT NULL OR doubted_from IS NOT NULL) AS has_short_checks
 FROM ({DUE_TIMES}) times JOIN domains USING (domain)
 WHERE domain = ANY(CAST(:domains AS text[]))
@@ -58,33 +57,33 @@ def read_stopped_due(
 
     Continuable entries come first, then the longest overdue. `every` is the interval of watches.
     """
-    stopped = {
-        row.domain: row
-        for row in connection.execute(_SELECT_STOPPED_CHECKS, {"limits": PAYER_LIMIT_CODES})
-    }
+    rows = connection.execute(_SELECT_STOPPED_CHECKS, {"limits": PAYER_LIMIT_CODES})
+    stopped = {row.domain: row for row in rows}
     if not stopped:
         return []
-    candidates, unagreed = [], read_unagreed(connection, stopped)
+    unagreed = read_unagreed(connection, stopped)
     agreed = {(attempt.user_id, attempt.check.domain): attempt for attempt in attempts}
-    for watch in connection.execute(
-        _SELECT_DUE_WATCHES, {"every": every, "domains": list(stopped)}
-    ):
+    watches = connection.execute(_SELECT_DUE_WATCHES, {"every": every, "domains": list(stopped)})
+    candidates = []
+    for watch in watches:
         row = stopped[watch.domain]
         # Skip a watcher whose own limit blocks the check: a scheduled check would be blocked too.
         is_watch_limit = row.limited_by in {WaitReason.SHARE, WaitReason.DAILY_ALLOWANCE}
-        if not (is_watch_limit and row.payer == str(watch.user_id)):
-            fetch = fetch_of(row)
-            attempt = agreed.get((watch.user_id, fetch.domain))
-            may_continue = attempt.may_continue(fetch) if attempt else watch.may_continue
-            candidate = DueDomain(
-                fetch.domain,
-                watch.user_id,
-                ceiling=attempt.searches_left if attempt else None,
-                stopped=fetch,
-                may_continue=may_continue and (watch.user_id, watch.domain) not in unagreed,
-                may_replace=_may_replace(row, watch),
-            )
-            candidates += [candidate] if candidate.may_continue or candidate.may_replace else []
+        if is_watch_limit and row.payer == str(watch.user_id):
+            continue
+        check = fetch_of(row)
+        attempt = agreed.get((watch.user_id, check.domain))
+        may_continue = attempt.may_continue(check) if attempt else watch.may_continue
+        candidate = DueDomain(
+            check.domain,
+            watch.user_id,
+            ceiling=attempt.searches_left if attempt else None,
+            stopped=check,
+            may_continue=may_continue and (watch.user_id, watch.domain) not in unagreed,
+            may_replace=_may_replace(row, watch),
+        )
+        if candidate.may_continue or candidate.may_replace:
+            candidates.append(candidate)
     return sorted(candidates, key=lambda candidate: not candidate.may_continue)
 
 

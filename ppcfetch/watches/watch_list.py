@@ -13,7 +13,6 @@ from ppcfetch.watches.news import read_now
 
 MAX_RECENT_LOOK_UPS = 5
 
-
 _SELECT_RECENT_LOOK_UPS = planned_once("""
 SELECT latest.domain, fetches.found, fetches.finished_at
 FROM (
@@ -41,7 +40,9 @@ def read_news_start(
 ) -> datetime:
     """Return the time from which to show news: `day`, else the last `visit`, else a week ago."""
     now = read_now(connection)
-    return min(datetime.combine(day, time.min, UTC), now) if day else visit or now - RECENT_PERIOD
+    if day:
+        return min(datetime.combine(day, time.min, UTC), now)
+    return visit or now - RECENT_PERIOD
 
 
 def read_look_ups(connection: Connection, user_id: int) -> Sequence[LookUp]:

@@ -1,9 +1,9 @@
 """Store the domains that users watch, and select the due ones for the scheduler to check.
 
-Automatic checks are limited by the archive's rate limit (its *pace*) or by a provider's plan of
-paid searches. Each user gets a *share* of those requests; see `watches.budget`. Throughout,
-`every` is the check interval of watches (None for never), and `pages` is each user's daily
-allowance of archive pages (None for unlimited).
+Automatic checks are limited by the archive's rate limit or by a provider's plan of paid searches.
+Each user gets a *share* of those requests; see `watches.budget`. Throughout, `every` is the check
+interval of watches (None for never), and `pages` is each user's daily allowance of archive pages
+(None for unlimited).
 """
 
 import json
@@ -54,7 +54,7 @@ class WatchedDomain:
 
 
 @dataclass(frozen=True, slots=True)
-class WatchFacts:
+class WatchCounts:
     """How many domains are watched, and how many of them are due."""
 
     watched: int
@@ -104,26 +104,26 @@ GROUP BY user_id, domain
 
 # One row per domain to check, with the user to charge and the expected requests. Users are served
 # round-robin, so that nobody can fill the schedule.
-#
-# `due` numbers each user's domains (`turn`), the longest overdue first. `room` is how many checks
-# each user may start: a check's cost is known only at its end, so a user with an allowance has at
-# most `:count` active checks. `charged` gives a shared domain to the user with the earliest turn.
 _SELECT_DUE = text(f"""
 WITH due AS (
+    -- `turn` numbers the domains of each user, the longest overdue first.
     SELECT *, row_number() OVER (PARTITION BY user_id ORDER BY is_queued, due_at, domain) AS turn
-    FROM ({_DUE_NOW_SQL}) coming, LATERAL (
-        SELECT EXISTS (SELECT FROM fetches WHERE domain = coming.domain AND state = 'active')
+    FROM ({_DUE_NOW_SQL}) due_now, LATERAL (
+        SELECT EXISTS (SELECT FROM fetches WHERE domain = due_now.domain AND state = 'active')
     ) active (is_queued)
     WHERE is_queued OR (user_id = ANY(CAST(:without AS bigint[]))) IS NOT true
         AND NOT CAST(:waiting AS jsonb) ? (user_id || ' ' || domain)
-), room AS MATERIALIZED (
+), capacity AS MATERIALIZED (
+    -- How many checks each user may start. The cost of a check is known only at its end, so a user
+    -- with an allowance has at most `count` active checks.
     SELECT user_id, CASE WHEN CAST(:pages AS bigint) IS NULL THEN :count ELSE (
         SELECT least(:pages - pages, :count - active)
         FROM ({pages_used_sql("due.user_id", ":pages")}) used
     ) END AS checks
     FROM due WHERE turn = 1
 ), charged AS (
-    SELECT DISTINCT ON (domain) * FROM due JOIN room USING (user_id) WHERE turn <= checks
+    -- A domain with several watchers goes to the one with the earliest turn.
+    SELECT DISTINCT ON (domain) * FROM due JOIN capacity USING (user_id) WHERE turn <= checks
     ORDER BY domain, turn, checks DESC, user_id
 )
 SELECT domain, user_id, CASE WHEN is_queued THEN 0 ELSE coalesce((
@@ -135,7 +135,7 @@ FROM charged ORDER BY turn, due_at, domain LIMIT :count
 _COUNT_WATCHES = text(f"""
 SELECT (SELECT count(DISTINCT domain) FROM ({WANTED_DOMAINS_SQL}) wanted
     WHERE every IS NULL) AS watched,
-    (SELECT count(DISTINCT domain) FROM ({_DUE_NOW_SQL}) coming) AS due
+    (SELECT count(DISTINCT domain) FROM ({_DUE_NOW_SQL}) due_now) AS due
 """)
 
 
@@ -167,7 +167,7 @@ class PostgresWatches:
         shown: Mapping[DomainName, int | None],
         maximums: Mapping[DomainName, int] | None = None,
     ) -> Sequence[DomainName]:
-        """Record consent to the `shown` costs of first checks; return domains whose cost rose."""
+        """Agree to the `shown` costs of first checks; return the domains whose cost rose."""
         with translate_db_errors(), self._writing.begin() as connection:
             return agree_to_first_checks(connection, user_id, shown, maximums)
 
@@ -231,28 +231,26 @@ class PostgresWatches:
         pages: int | None,
         *,
         is_paced: bool,
-        reach: WalkScope | None = None,
+        depth: WalkScope | None = None,
     ) -> tuple[Sequence[DueDomain], Sequence[DueDomain]]:
         """Return the checks to request now, as (checks outside the share, checks within it).
 
         An explicitly chosen interval, such as a list's, is not limited by the share. Neither are
         watches, unless `is_paced`. With a provider, every check is within the share.
         """
+        depth = depth or WalkScope()
         with translate_db_errors(), self._writing.begin() as connection:
             read_due = partial(_read_due, connection, every, count, pages)
-            pace, reach = read_pace(connection, is_automatic=True), reach or WalkScope()
-            # Only a paid provider has a quota.
-            if pace.quota:
+            pace = read_pace(connection, is_automatic=True)
+            if pace.quota:  # Only a paid provider has a quota.
                 return (), _plan_billed(
-                    connection, pace, read_due, every=every, reach=reach, pages=pages
+                    connection, pace, read_due, every=every, depth=depth, pages=pages
                 )
-            stopped = _fit_stopped(
-                connection, every, reach, share=total_daily_share(pace), pages=pages
-            )
-            # An empty `Pace` has no limit, which makes the share infinite.
-            pace = pace if is_paced else Pace()
-            update_stretches(connection, every, total_daily_share(pace))
-            if total_daily_share(pace) == inf:
+            daily_share = total_daily_share(pace)
+            stopped = _fit_stopped(connection, every, depth, share=daily_share, pages=pages)
+            watch_share = daily_share if is_paced else inf
+            update_stretches(connection, every, watch_share)
+            if watch_share == inf:
                 record_deferred_users(connection, (), pages)
                 return [*stopped, *read_due()], ()
             # Without a watch interval, only lists and alerts are due.
@@ -265,16 +263,14 @@ class PostgresWatches:
                 due = [*stopped, *read_due(only_watches=True, without=without)]
                 return [check for check in due if check.domain not in unpaced_domains]
 
-            return unpaced, _select_within_share(
-                connection, read_due_watches, total_daily_share(pace), pages
-            )
+            return unpaced, _select_within_share(connection, read_due_watches, watch_share, pages)
 
-    def facts(self, every: timedelta | None) -> WatchFacts:
+    def facts(self, every: timedelta | None) -> WatchCounts:
         """Count the domains that are watched and due."""
         parameters = {"every": every, "only_watches": False}
         with translate_db_errors(), self._reading.begin() as connection:
             row = connection.execute(_COUNT_WATCHES, parameters).one()
-        return WatchFacts(row.watched, row.due if every else None)
+        return WatchCounts(row.watched, row.due if every else None)
 
 
 def _plan_billed(
@@ -283,14 +279,16 @@ def _plan_billed(
     read_due: Callable[..., list[DueDomain]],
     *,
     every: timedelta | None,
-    reach: WalkScope,
+    depth: WalkScope,
     pages: int | None,
 ) -> Sequence[DueDomain]:
     """Select the checks that fit a provider's plan, and record shares and watchers' notices."""
-    shares, selected = update_plan_shares(connection, every, pace), list[DueDomain]()
+    shares = update_plan_shares(connection, every, pace)
+    selected: list[DueDomain] = []
     if pace.quota and not pace.continues_at:
-        stopped, days = read_stopped_due(connection, every, shares.attempts), pace.quota.days_left
-        selected = shares.choose(connection, read_due, reach, days, stopped=stopped, per_day=pages)
+        stopped = read_stopped_due(connection, every, shares.attempts)
+        days = pace.quota.days_left
+        selected = shares.choose(connection, read_due, depth, days, stopped=stopped, per_day=pages)
     # These writes come last, because they may block finishing checks until the commit.
     record_attempts(connection, shares.attempts, selected)
     record_watch_costs(connection)
@@ -301,7 +299,7 @@ def _plan_billed(
 def _fit_stopped(
     connection: Connection,
     every: timedelta | None,
-    reach: WalkScope,
+    depth: WalkScope,
     *,
     share: float,
     pages: int | None,
@@ -312,7 +310,7 @@ def _fit_stopped(
     selected: dict[DomainName, DueDomain] = {}
     for check in stopped:
         budget = CheckBudget(share, allowance=checks_left(connection, check.user_id, pages))
-        if fitted := fit_check(check, sizes[check.domain.name], reach, budget):
+        if fitted := fit_check(check, sizes[check.domain.name], depth, budget):
             selected.setdefault(check.domain, fitted)
     return list(selected.values())
 
@@ -327,7 +325,8 @@ def _select_within_share(
 
     Users far over their share are left out, so that their domains can be charged to other watchers.
     """
-    if not (due := read_due()):
+    due = read_due()
+    if not due:
         record_deferred_users(connection, (), pages)
         return due
     debts = Debts(connection, share)

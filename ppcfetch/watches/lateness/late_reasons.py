@@ -38,11 +38,11 @@ _MAX_NAMES = 10
 _LATE_AFTER_INTERVALS = 2
 """A watch is late after this many intervals, so such a stretch factor alone explains lateness."""
 
-# The scheduler stores two JSON values. `held` has the users whose checks it has deferred (`people`)
-# and the daily allowance (`per_day`); `stretch` has the factors, by user or by single watch.
 _SELECT_SITE_STATUS = text("""
-SELECT (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'held back') AS held,
-    (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch') AS stretch,
+SELECT
+    -- The users whose checks the scheduler has deferred (`people`), and the allowance (`per_day`).
+    (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'held back') AS deferred,
+    (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch') AS stretch,  -- by user or watch
     ARRAY(SELECT id FROM users WHERE disabled_at IS NOT NULL AND id = ANY(:payers)) AS disabled,
     EXISTS (SELECT FROM quota) AS has_plan,
     EXISTS (
@@ -65,11 +65,11 @@ WHERE user_id = :user AND domain = :domain AND kind = 'stopped'
 """)
 
 _SELECT_LATEST_CHECKS = text("""
-SELECT asked.domain, latest.state, latest.needs_consent, jobs.wait_reason,
+SELECT given.domain, latest.state, latest.needs_consent, jobs.wait_reason,
     coalesce(latest.error, jobs.error) AS error, latest.broke_off
-FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+FROM unnest(CAST(:domains AS text[])) AS given (domain)
 LEFT JOIN LATERAL (
-    SELECT * FROM fetches WHERE domain = asked.domain ORDER BY id DESC LIMIT 1
+    SELECT * FROM fetches WHERE domain = given.domain ORDER BY id DESC LIMIT 1
 ) latest ON true
 LEFT JOIN jobs ON jobs.id = latest.job_id
 """)
@@ -82,15 +82,15 @@ SELECT domain FROM (
     FROM fetches
     WHERE asked_by = :user AND reason = 'schedule' AND asked_at > now() - interval '30 days'
     GROUP BY domain ORDER BY pages DESC, domain LIMIT 1
-) dearest
+) costliest
 WHERE pages >= 2 * checks AND pages * 3 >= all_pages
     AND EXISTS (SELECT FROM ({WANTED_DOMAINS_SQL}) wanted
-        WHERE user_id = :user AND domain = dearest.domain)
+        WHERE user_id = :user AND domain = costliest.domain)
 """)
 
 
 class _Reason(NamedTuple):
-    words: str
+    sentence: str
     needs_fix: bool = True
     """Whether an operator has to act, and finds advice under "Operations"."""
     is_limit: bool = False
@@ -105,7 +105,7 @@ _SMALL_SHARE = _Reason(
     is_limit=True,
 )
 _SMALL_PLAN = _SMALL_SHARE._replace(
-    words=_(
+    sentence=_(
         "The watcher’s share of automatic checks allows no more. Fewer watches or a larger plan"
         " would help."
     )
@@ -157,7 +157,8 @@ def explain_late(
     """
     if not late:
         return ()
-    contact, reasons = who_can_fix(connection, user_id), _read_reasons(connection, late)
+    contact = who_can_fix(connection, user_id)
+    reasons = _read_reasons(connection, late)
     limited_domains = {
         watch.domain
         for watch, reason in zip(late, reasons, strict=True)
@@ -170,13 +171,14 @@ def explain_late(
     for watch, reason in zip(late, reasons, strict=True):
         is_user_limit = reason.is_limit and watch.payer == user_id
         parts = (
-            reason.words,
+            reason.sentence,
             costliest_note if is_user_limit else "",
             contact if reason.needs_fix else "",
         )
         key = " ".join(filter(None, parts)), watch.kind
         groups[key].append(watch)
-        intervals[key] += [reason.interval_days] if reason.interval_days else []
+        if reason.interval_days:
+            intervals[key].append(reason.interval_days)
     titles = read_titles(
         connection, [watch.domain for group in groups.values() for watch in group[:_MAX_NAMES]]
     )
@@ -185,11 +187,11 @@ def explain_late(
             {watch.domain: titles[watch.domain] for watch in group[:_MAX_NAMES]},
             len(group),
             max(watch.since for watch in group),
-            reason,
+            wording,
             kind,
-            describe_intervals(days) if (days := intervals[reason, kind]) else "",
+            describe_intervals(intervals[wording, kind]) if intervals[wording, kind] else "",
         )
-        for (reason, kind), group in groups.items()
+        for (wording, kind), group in groups.items()
     ]
 
 
@@ -202,7 +204,7 @@ def record_late_reasons(connection: Connection) -> None:
     ]
     if late:
         parameters = [
-            {"user": row.user_id, "domain": row.domain, "reason": reason.words}
+            {"user": row.user_id, "domain": row.domain, "reason": reason.sentence}
             for row, reason in zip(rows, _read_reasons(connection, late), strict=True)
         ]
         connection.execute(_STORE_REASON, parameters)
@@ -216,7 +218,10 @@ def _describe_costliest_domain(
 ) -> str:
     """Name the domain that drains the budget of the `limited` domains; empty if none does."""
     name = connection.scalar(_SELECT_COSTLIEST_DOMAIN, {"user": user_id}) if limited else None
-    if name is None or set(limited) == {domain := DomainName(name)} or not may_name(domain):
+    if name is None:
+        return ""
+    domain = DomainName(name)
+    if set(limited) == {domain} or not may_name(domain):
         return ""
     return _("The checks of {} use the most.").format(domain.unicode)
 
@@ -225,7 +230,8 @@ def _read_reasons(connection: Connection, late: Sequence[WatchNotice]) -> list[_
     """Return one reason per late watch, in order. No reason names another domain."""
     payers = {watch.payer for watch in late}
     site = connection.execute(_SELECT_SITE_STATUS, {"payers": list(payers)}).one()
-    site_reason, standstills = _why_nothing_runs(connection, site), read_standstills(connection)
+    site_reason = _why_nothing_runs(connection, site)
+    standstills = read_standstills(connection)
     payer_reasons = {payer: _why_payer_waits(connection, site, payer) for payer in payers}
     domains = {"domains": [watch.domain.name for watch in late]}
     checks = {row.domain: row for row in connection.execute(_SELECT_LATEST_CHECKS, domains)}
@@ -233,19 +239,16 @@ def _read_reasons(connection: Connection, late: Sequence[WatchNotice]) -> list[_
     def explain(watch: WatchNotice) -> _Reason:
         check = checks[watch.domain.name]
         if watch.kind is WatchConcern.RESUMED:
-            words = watch.reason and _("The reason then: {}").format(watch.reason)
-            return _Reason(words, needs_fix=False)
+            sentence = watch.reason and _("The reason then: {}").format(watch.reason)
+            return _Reason(sentence, needs_fix=False)
         if watch.payer in site.disabled:
             return _Reason(_("The account that its list is checked for is disabled."))
         stretch, share_reason = _read_stretch(site, watch)
         limit_reason = payer_reasons[watch.payer] or share_reason
         # A slowed watch is blamed on the payer's limit, unless an outage explains it better.
         past_outage = next((outage for outage in standstills if outage.explains(watch.since)), None)
-        if (
-            watch.kind is WatchConcern.SLOWED
-            and limit_reason
-            and (stretch >= _LATE_AFTER_INTERVALS or not past_outage)
-        ):
+        limit_explains_better = stretch >= _LATE_AFTER_INTERVALS or not past_outage
+        if watch.kind is WatchConcern.SLOWED and limit_reason and limit_explains_better:
             days = watch.chosen_interval / DAY * stretch if watch.chosen_interval else None
             return limit_reason._replace(interval_days=days)
         if ongoing := site_reason or _why_check_is_stuck(check):
@@ -270,10 +273,10 @@ def _why_nothing_runs(connection: Connection, site: Row[Any]) -> _Reason | None:
 
 
 def _why_payer_waits(connection: Connection, site: Row[Any], payer: int) -> _Reason | None:
-    if checks_left(connection, payer, (site.held or {}).get("per_day")) == 0:
-        words = _("The watcher’s allowance for 24 hours is too small for all their watches.")
+    if checks_left(connection, payer, (site.deferred or {}).get("per_day")) == 0:
+        sentence = _("The watcher’s allowance for 24 hours is too small for all their watches.")
         remedy = _("Fewer watches would help, or a larger allowance from the operator.")
-        return _Reason(f"{words} {remedy}", needs_fix=False, is_limit=True)
+        return _Reason(f"{sentence} {remedy}", needs_fix=False, is_limit=True)
     quota = read_quota(connection)
     if quota and read_allowance(connection, quota, payer, None).automatic == 0:
         return _SMALL_PLAN
@@ -290,28 +293,28 @@ def _read_stretch(site: Row[Any], watch: WatchNotice) -> tuple[float, _Reason | 
 
 def _backlog_reason(site: Row[Any], payer: int) -> _Reason | None:
     """Blame a backlog if the payer's checks are deferred although the share is sufficient."""
-    if payer not in (site.held or {}).get("people", ()):
+    if payer not in (site.deferred or {}).get("people", ()):
         return None
-    words = _("Other checks came first, and ppcfetch is catching up.")
-    return _Reason(words, needs_fix=False, is_limit=True)
+    sentence = _("Other checks came first, and ppcfetch is catching up.")
+    return _Reason(sentence, needs_fix=False, is_limit=True)
 
 
 def _why_check_is_stuck(check: Row[Any]) -> _Reason | None:
     # The check has reached its ceiling, the most paid requests that it may send.
     if check.needs_consent:
-        words = _(
+        sentence = _(
             "Its check has stopped at a ceiling. The newest ads are still read, and the rest when"
             " it fits the watcher’s share and allowance, or with “Read all” on its page."
         )
-        return _Reason(words, needs_fix=False)
+        return _Reason(sentence, needs_fix=False)
     if check.state == FetchState.ACTIVE and check.wait_reason in PAYER_LIMITS:
         limit = PAYER_LIMITS[WaitReason(check.wait_reason)]
         return _Reason(f"{_('Its check waits.')} {limit}", needs_fix=False, is_limit=True)
     if check.state not in {FetchState.DONE, FetchState.CANCELLED} and check.error:
         error = sanitise_text(public_error(check.error), 200).rstrip(".")
-        words = _("The last attempt failed: {}.").format(error)
+        sentence = _("The last attempt failed: {}.").format(error)
         # `broke_off` means that the archive's listing ended early, which no operator can fix.
-        return _Reason(words, needs_fix=not check.broke_off)
+        return _Reason(sentence, needs_fix=not check.broke_off)
     return None
 
 

@@ -22,48 +22,47 @@ from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.watches.budget.share import stretch_factor_sql
 
 # One row per user and watched domain, with its worst status. `chosen` is the unstretched interval.
-# - `read_at` is the last complete check or, until there is one, the last check of the newest ads.
-#   If `attempted_at` differs from it, the latest attempt ended early.
-# - `last_at`, from which intervals count, is that check or the watch's start, whichever is later.
-# - `is_late` allows an hour's grace while the first attempt is running, as after a restart.
-# - `is_overdue` makes a late watch stopped: two stretched intervals have passed, or an attempt has
-#   ended early and none is running. Intervals shrink when a provider's plan (`quota`) renews, so a
-#   slowed watch then has one interval to catch up.
-# - `is_behind` means half an interval behind schedule, which a punctual watch never is.
-#   `is_behind_share` is the same for the stretched interval.
 _WATCH_STATUS_SQL = f"""
 SELECT DISTINCT ON (user_id, domain) user_id, domain, payer, last_at, stretch > 1 AS is_stretched,
     is_late, is_overdue, partly_read_at, read_at, chosen, stretch,
     last_at + 2 * chosen AS late_at,
+    -- A punctual watch is never half an interval behind schedule.
     last_at + 1.5 * chosen < now() AS is_behind,
-    last_at + 1.5 * chosen * stretch < now() AS is_behind_share
-FROM ({EXPECTED_CHECKS_SQL}) promised
+    last_at + 1.5 * chosen * stretch < now() AS is_behind_stretched
+FROM ({EXPECTED_CHECKS_SQL}) expected
 JOIN users ON users.id = user_id AND disabled_at IS NULL
 LEFT JOIN domains USING (domain)
 CROSS JOIN LATERAL (
+    -- Intervals count from the last check or the start of the watch, whichever is later.
     SELECT greatest(checked_at, partly_read_at, since) AS last_at,
+        -- The last complete check or, until there is one, the last check of the newest ads. If
+        -- `attempted_at` differs from it, the latest attempt ended early.
         coalesce(checked_at, partly_read_at) AS read_at,
         coalesce(every, CAST(:every AS interval)) AS chosen,
-        {stretch_factor_sql("payer", "every", "promised.domain")} AS stretch
-) rhythm
+        {stretch_factor_sql("payer", "every", "expected.domain")} AS stretch
+) timing
 CROSS JOIN LATERAL (
     SELECT last_at + 2 * chosen < now() AND (
+            -- A first attempt that is running, as after a restart, gets an hour of grace.
             attempted_at IS DISTINCT FROM read_at OR NOT EXISTS (
-                SELECT FROM fetches WHERE fetches.domain = promised.domain AND state = 'active'
+                SELECT FROM fetches WHERE fetches.domain = expected.domain AND state = 'active'
                     AND asked_at > now() - interval '1 hour'
             )
         ) AS is_late,
+        -- `is_overdue` makes a late watch stopped. Either two stretched intervals have passed,
         last_at + 2 * chosen * stretch < now() AND NOT (
+            -- (intervals shrink when a plan renews, so a slowed watch then has one to catch up)
             stretch > 1 AND EXISTS (SELECT FROM quota WHERE began_at + chosen * stretch > now())
             AND NOT EXISTS (
-                SELECT FROM watch_notices noted WHERE kind = 'stopped'
-                    AND (noted.user_id, noted.domain) = (promised.user_id, promised.domain)
+                SELECT FROM watch_notices notice WHERE kind = 'stopped'
+                    AND (notice.user_id, notice.domain) = (expected.user_id, expected.domain)
             )
+        -- or an attempt has ended early and none is running.
         ) OR attempted_at IS DISTINCT FROM read_at
             AND NOT EXISTS (
-                SELECT FROM fetches WHERE fetches.domain = promised.domain AND state = 'active'
+                SELECT FROM fetches WHERE fetches.domain = expected.domain AND state = 'active'
             ) AS is_overdue
-) judged
+) lateness
 WHERE chosen IS NOT NULL
 ORDER BY user_id, domain, is_late AND is_overdue DESC, is_late DESC, is_behind DESC, last_at, payer
 """
@@ -71,18 +70,18 @@ ORDER BY user_id, domain, is_late AND is_overdue DESC, is_late DESC, is_behind D
 _SELECT_LATE = planned_once(f"""
 SELECT domain, payer, last_at AS since, chosen,
     CASE WHEN is_overdue THEN 'stopped' ELSE 'slowed' END AS kind
-FROM ({_WATCH_STATUS_SQL}) standing WHERE user_id = :user AND is_late ORDER BY last_at, domain
+FROM ({_WATCH_STATUS_SQL}) statuses WHERE user_id = :user AND is_late ORDER BY last_at, domain
 """)
 
 _SELECT_SLOWED = planned_once(f"""
-SELECT domain, chosen * stretch AS every FROM ({_WATCH_STATUS_SQL}) standing
+SELECT domain, chosen * stretch AS every FROM ({_WATCH_STATUS_SQL}) statuses
 WHERE user_id = :user AND domain = ANY(CAST(:domains AS text[])) AND is_stretched
     AND EXISTS (SELECT FROM facts WHERE name = 'stretch' AND value <> '{{}}')
 """)
 
 _COUNT_STOPPED = text(f"""
 SELECT count(DISTINCT domain) AS domains, (array_agg(domain ORDER BY last_at))[1] AS oldest
-FROM ({_WATCH_STATUS_SQL}) standing
+FROM ({_WATCH_STATUS_SQL}) statuses
 WHERE is_late AND is_overdue AND NOT (
     :is_for_alarm AND late_at < now() - interval '1 day'
     AND domain IN (SELECT domain FROM stopped_checks)
@@ -91,60 +90,60 @@ WHERE is_late AND is_overdue AND NOT (
 
 # Adds a notice when its cause begins, and deletes it when the cause ends. A notice's `position` is
 # its serial number in the news.
-# - `causes` has a row for each watch and kind of notice whose condition (`lasts`) applies.
-# - `ended` deletes notices whose cause is gone. A slowed notice survives the 10 days before a
-#   renewal, when leftover searches speed watches up, and the hour after it.
-# - `resumed` turns a stopped notice into a 'resumed' one once the domain has been checked again.
-#   That keeps its position for 8 days, for weekly notifications.
-# - `untold` has the causes not yet reported. Watches that stop together become late one by one, so
-#   the first (`begins`) is reported with all of the user's that are behind (`goes_along`).
 _SYNC_NOTICES = text(f"""
-WITH standing AS MATERIALIZED ({_WATCH_STATUS_SQL}), causes AS MATERIALIZED (
+WITH statuses AS MATERIALIZED ({_WATCH_STATUS_SQL}), causes AS MATERIALIZED (
+    -- One row for each watch and kind of notice whose condition (`lasts`) applies.
     SELECT user_id, domain, kind, payer, last_at, chosen, begins, goes_along
-    FROM standing, LATERAL (VALUES
-        ('stopped', is_behind, is_late AND is_overdue, is_behind_share),
+    FROM statuses, LATERAL (VALUES
+        ('stopped', is_behind, is_late AND is_overdue, is_behind_stretched),
         ('slowed', is_stretched, is_late AND NOT is_overdue, true),
         ('postponed', partly_read_at IS NOT NULL AND (
                 NOT EXISTS (SELECT FROM quota) OR partly_read_at > (
                     SELECT agreed_at FROM watch_agreements
-                    WHERE user_id = payer AND domain = standing.domain
+                    WHERE user_id = payer AND domain = statuses.domain
                 )
             ) AND EXISTS (
-                SELECT FROM fetches WHERE domain = standing.domain AND postpones_full
+                SELECT FROM fetches WHERE domain = statuses.domain AND postpones_full
                 UNION ALL  -- A sweep has counted the stopped attempt, and has not continued it.
                 SELECT FROM stopped_checks stopped JOIN jobs ON jobs.id = job_id
                 JOIN watch_agreements agreed ON agreed.fetch_id = stopped.id
-                WHERE stopped.domain = standing.domain AND counted_searches = jobs.searches
+                WHERE stopped.domain = statuses.domain AND counted_searches = jobs.searches
             ), true, true)
     ) cause (kind, lasts, begins, goes_along)
     WHERE lasts
 ), ended AS (
-    DELETE FROM watch_notices noted
+    DELETE FROM watch_notices notice
     WHERE kind IN ('stopped', 'slowed', 'postponed') AND NOT EXISTS (
         SELECT FROM causes
-        WHERE (user_id, domain, kind) = (noted.user_id, noted.domain, noted.kind)
+        WHERE (user_id, domain, kind) = (notice.user_id, notice.domain, notice.kind)
     ) AND NOT (
-        kind = 'slowed' AND (user_id, domain) IN (SELECT user_id, domain FROM standing)
+        -- A slowed notice survives the 10 days before a renewal, when leftover searches speed
+        -- watches up, and the hour after it.
+        kind = 'slowed' AND (user_id, domain) IN (SELECT user_id, domain FROM statuses)
         AND EXISTS (
             SELECT FROM quota
             WHERE ends_at < now() + interval '10 days' OR began_at > now() - interval '1 hour'
         )
     )
 ), resumed AS (
+    -- Once the domain has been checked again, a stopped notice becomes a resumed one. That keeps
+    -- its position for 8 days, for weekly notifications.
     INSERT INTO watch_notices (user_id, domain, kind, payer, since, position, reason, ended_at)
-    SELECT user_id, domain, 'resumed', noted.payer, since, position, reason, read_at
-    FROM watch_notices noted JOIN standing USING (user_id, domain)
+    SELECT user_id, domain, 'resumed', notice.payer, since, position, reason, read_at
+    FROM watch_notices notice JOIN statuses USING (user_id, domain)
     WHERE kind = 'stopped' AND NOT is_behind AND read_at > since + 2 * chosen
     ON CONFLICT (user_id, domain, kind) DO UPDATE SET since = excluded.since,
         position = excluded.position, reason = excluded.reason, ended_at = excluded.ended_at
-), untold AS (
+), unreported AS (
+    -- Watches that stop together become late one by one. So the first (`begins`) is reported
+    -- with all watches of its user that are behind (`goes_along`).
     SELECT causes.*, bool_or(begins) OVER (PARTITION BY user_id, kind) AS any_begins
-    FROM causes LEFT JOIN watch_notices noted USING (user_id, domain, kind)
-    WHERE noted.position IS NULL OR kind = 'stopped' AND noted.since < last_at
+    FROM causes LEFT JOIN watch_notices notice USING (user_id, domain, kind)
+    WHERE notice.position IS NULL OR kind = 'stopped' AND notice.since < last_at
 )
 INSERT INTO watch_notices (user_id, domain, kind, payer, since, position, chosen_interval)
 SELECT user_id, domain, kind, payer, last_at, next_position(), chosen
-FROM untold WHERE begins OR goes_along AND any_begins
+FROM unreported WHERE begins OR goes_along AND any_begins
 ON CONFLICT (user_id, domain, kind) DO UPDATE
 SET payer = excluded.payer, since = excluded.since, position = excluded.position, reason = NULL
 """)

@@ -26,16 +26,16 @@ _REASONS = {
 }
 
 _SELECT_LAST_RECORD = text("""
-SELECT now() AS now, max(ended_at) AS noted_at,
+SELECT now() AS now, max(ended_at) AS recorded_at,
     EXISTS (SELECT FROM workers WHERE consumer LIKE 'bulk.%' AND expires_at > now()) AS has_worker
 FROM standstills
 """)
 
 # Each cause has one row. Its period is extended if it reaches `:since`, and otherwise starts anew.
 _RECORD_STANDSTILL = text("""
-INSERT INTO standstills AS noted (cause, began_at, ended_at) VALUES (:cause, :since, now())
+INSERT INTO standstills AS stored (cause, began_at, ended_at) VALUES (:cause, :since, now())
 ON CONFLICT (cause) DO UPDATE SET ended_at = now(),
-    began_at = CASE WHEN noted.ended_at >= :since THEN noted.began_at ELSE :since END
+    began_at = CASE WHEN stored.ended_at >= :since THEN stored.began_at ELSE :since END
 """)
 
 # Finds an earlier, longer downtime that the current one must not overwrite. A downtime explains
@@ -68,8 +68,8 @@ class Standstill:
 def record_standstill(connection: Connection) -> None:
     """Store what has stopped automatic checks since the last record, or that nothing has."""
     last = connection.execute(_SELECT_LAST_RECORD).one()
-    since = last.noted_at or last.now
-    if last.noted_at and last.now - since < _RECORD_INTERVAL:
+    since = last.recorded_at or last.now
+    if last.recorded_at and last.now - since < _RECORD_INTERVAL:
         return
     if read_any_pause(connection, Pool.BULK):
         cause = "paused"
@@ -86,7 +86,6 @@ def record_standstill(connection: Connection) -> None:
 
 def read_standstills(connection: Connection) -> Sequence[Standstill]:
     """Return the last standstill of each cause, the longest first."""
-    rows = sorted(
-        connection.execute(_SELECT_STANDSTILLS), key=lambda row: row.began_at - row.ended_at
-    )
+    rows = list(connection.execute(_SELECT_STANDSTILLS))
+    rows.sort(key=lambda row: row.ended_at - row.began_at, reverse=True)
     return [Standstill(_REASONS[row.cause], row.began_at, row.ended_at, row.now) for row in rows]

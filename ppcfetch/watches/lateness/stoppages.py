@@ -25,7 +25,7 @@ SELECT ARRAY(
 ) AS mail_failing_since
 """)
 
-# Anybody may be able to register, so only the team is told the operators' addresses.
+# Anybody may be able to register, so only the team is shown the operators' addresses.
 _SELECT_OPERATORS = text("""
 SELECT id, email FROM users
 WHERE operator AND disabled_at IS NULL
@@ -50,8 +50,10 @@ def read_stoppages(
 
     `follows` is whether the user follows any domain. If not, only what stops look-ups is relevant.
     """
-    faults, sentences = connection.execute(_SELECT_FAULTS, {"user": user_id}).one(), []
-    if reason := why_checks_stopped(connection, is_automatic=follows):
+    faults = connection.execute(_SELECT_FAULTS, {"user": user_id}).one()
+    reason = why_checks_stopped(connection, is_automatic=follows)
+    sentences = []
+    if reason:
         sentences.append(f"{_('Checks have stopped.')} {reason}")
     elif faults.alarms:
         sentences.append(_describe_alarms(connection, faults.alarms))
@@ -64,7 +66,7 @@ def read_stoppages(
 
 
 def _describe_alarms(connection: Connection, alarms: Sequence[str]) -> str:
-    """Say what holds up checks. A pause without an end raises its pool's alarm, but is no fault."""
+    """Say what delays checks. A pause without an end raises its pool's alarm, but is no fault."""
     pause_alarms = {f"stuck_{pool}" for pool in Pool if read_pause(connection, pool)}
     if pause_alarms.issuperset(alarms):
         return _("Checks are paused, so news may be missing.")
