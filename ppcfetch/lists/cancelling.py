@@ -1,8 +1,7 @@
 """Cancel checks when a user stops a domain list's checks, or no longer follows a domain.
 
-A check (a row of `fetches`) is one update of a domain's ads. Several parties can request the same
-check, such as `lists:7` (the lists of user 7) and `schedule:7` (that user's automatic checks). A
-check ends when no remaining party can take it over, and the ads that it has already fetched stay.
+A check can have several requesters, such as `lists:7` (the lists of user 7) and `schedule:7` (that
+user's automatic checks). It ends when no remaining requester can take it over. Stored ads stay.
 """
 
 from collections.abc import Iterator, Sequence
@@ -25,15 +24,15 @@ WHERE state = 'active' AND domain IN (SELECT domain FROM list_domains WHERE list
 ORDER BY id
 """)
 
-# The active checks that the user started, or that one of `:parties` has requested. A job's parties
-# are its requester (`promoted_from` if a visit promoted it) and the JSON array `wanted_by`.
+# The active checks that the user started, or that one of `:requesters` has requested. A job names
+# one requester (in `promoted_from` if a visit promoted it), and the others in `wanted_by`.
 _SELECT_USER_CHECKS = text("""
 SELECT id FROM fetches
 WHERE state = 'active'
     AND (CAST(:domains AS text[]) IS NULL OR domain = ANY(CAST(:domains AS text[])))
     AND (asked_by = :user OR (
-        SELECT coalesce(promoted_from, requester) = ANY(CAST(:parties AS text[]))
-            OR (task -> 'wanted_by') ?| CAST(:parties AS text[])
+        SELECT coalesce(promoted_from, requester) = ANY(CAST(:requesters AS text[]))
+            OR (task -> 'wanted_by') ?| CAST(:requesters AS text[])
         FROM jobs WHERE jobs.id = fetches.job_id
     ))
 ORDER BY id
@@ -59,19 +58,19 @@ WHERE id = ANY(CAST(:ids AS bigint[]))
 
 
 def requester_of(user_id: int) -> str:
-    """Return the party for a user's lists, which queues separately from their single checks."""
+    """Return the requester for a user's lists, which queues apart from their single checks."""
     return f"lists:{user_id}"
 
 
 def cancel_list(engine: Engine, list_id: int, user_id: int) -> int:
     """Withdraw the owner's request from the checks of a list's domains; return how many ended.
 
-    A check continues if another party has requested it too, and can take it over.
+    A check continues if another requester wants it too, and can take it over.
     """
     with translate_db_errors(), engine.begin() as connection:
-        fetch_ids = connection.scalars(_SELECT_LIST_CHECKS, {"list": list_id}).all()
+        check_ids = connection.scalars(_SELECT_LIST_CHECKS, {"list": list_id}).all()
     cancelled = 0
-    for batch in _batches(fetch_ids):
+    for batch in _batches(check_ids):
         with translate_db_errors(), engine.begin() as connection:
             lock_requests(connection, batch)
             cancelled += _withdraw(connection, batch, [requester_of(user_id)])
@@ -87,28 +86,28 @@ def cancel_orphans(
     does not inherit a check: the scheduler queues a new one, within that user's limits.
     `is_leaving` means that the account is about to be deleted, with its private lists and watches.
     """
-    parties = [requester_of(user_id), f"schedule:{user_id}"]
+    requesters = [requester_of(user_id), f"schedule:{user_id}"]
     with translate_db_errors(), engine.begin() as connection:
-        params = {"user": user_id, "parties": parties, "domains": domains}
-        fetch_ids = connection.scalars(_SELECT_USER_CHECKS, params).all()
+        params = {"user": user_id, "requesters": requesters, "domains": domains}
+        check_ids = connection.scalars(_SELECT_USER_CHECKS, params).all()
     cancelled = 0
-    for batch in _batches(fetch_ids):
+    for batch in _batches(check_ids):
         with translate_db_errors(), engine.begin() as connection:
             lock_requests(connection, batch)
             params = {"ids": batch, "user": user_id, "is_leaving": is_leaving}
             orphans = connection.scalars(_SELECT_ORPHANS, params).all()
-            cancelled += _withdraw(connection, orphans, parties)
+            cancelled += _withdraw(connection, orphans, requesters)
     return cancelled
 
 
-def _batches(fetch_ids: Sequence[int]) -> Iterator[Sequence[int]]:
-    return (fetch_ids[start : start + BATCH] for start in range(0, len(fetch_ids), BATCH))
+def _batches(check_ids: Sequence[int]) -> Iterator[Sequence[int]]:
+    return (check_ids[start : start + BATCH] for start in range(0, len(check_ids), BATCH))
 
 
-def _withdraw(connection: Connection, fetch_ids: Sequence[int], parties: Sequence[str]) -> int:
-    """Remove parties from checks, cancel the checks left without any, and return their number."""
-    checks = lock_parties(connection, fetch_ids)
-    requested = [check for check in checks if any(party in check for party in parties)]
-    job_ids = [check.job_id for check in leave_checks(connection, requested, parties)]
+def _withdraw(connection: Connection, check_ids: Sequence[int], requesters: Sequence[str]) -> int:
+    """Remove requesters from checks, cancel the checks left without any, and count those."""
+    checks = lock_parties(connection, check_ids)
+    requested = [check for check in checks if any(name in check for name in requesters)]
+    job_ids = [check.job_id for check in leave_checks(connection, requested, requesters)]
     cancel(connection, job_ids, JOB_HOOKS)
     return len(job_ids)

@@ -29,7 +29,7 @@ class Tab(StrEnum):
     NONE = "none"
     FAILED = "failed"
     UNREAD = "unread"
-    """Domains whose ads have never been fetched completely."""
+    """Domains whose ads have never been checked completely."""
     RUNNING = "running"
     """Domains with running ads (shown within 3 days of the last check)."""
 
@@ -132,17 +132,9 @@ def _filter_by_text(
     domains_in_country = (
         domains_shown_in(connection, choice.list_id, country) if country else frozenset[str]()
     )
-    return [
-        row
-        for row in rows
-        if row.domain.name in domains_in_country
-        or any(
-            query in name.casefold()
-            for name in (
-                row.domain.unicode,
-                row.advertiser or "",
-                row.largest_label or "",
-                *row.unreviewed_names,
-            )
-        )
-    ]
+
+    def has_matching_name(row: ListedDomain) -> bool:
+        names = (row.domain.unicode, row.advertiser, row.largest_label, *row.unreviewed_names)
+        return any(query in name.casefold() for name in names if name)
+
+    return [row for row in rows if row.domain.name in domains_in_country or has_matching_name(row)]

@@ -36,9 +36,9 @@ def require_owner(connection: Connection, list_id: int, user_id: int) -> Row[Any
     return row
 
 
-def log_edit(connection: Connection, list_id: int, user_id: int, what: str) -> None:
-    """Record the change `what` in the audit log, but only for a list that the team can edit."""
+def log_edit(connection: Connection, list_id: int, user_id: int, change: str) -> None:
+    """Record a change in the audit log, but only for a list that the team can edit."""
     name = connection.scalar(_SELECT_TEAM_LIST_NAME, {"list": list_id})
     if name is not None:
-        action = OperatorAction(f"user {user_id}", AuditAction.EDIT_LIST, f"“{name}”: {what}")
+        action = OperatorAction(f"user {user_id}", AuditAction.EDIT_LIST, f"“{name}”: {change}")
         record_audit(connection, action, f"list {list_id}")

@@ -5,7 +5,7 @@ For example, "Oak launched 25 video ads". The domain's own page shows the same e
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from datetime import timedelta
+from datetime import date, timedelta
 
 from sqlalchemy import Connection, text
 
@@ -13,6 +13,7 @@ from ppcfetch.days import ACTIVE_PERIOD, RECENT_PERIOD, archive_day, archive_tod
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import ACT_KINDS
 from ppcfetch.lists.rows import ListedDomain
+from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.ranking import group_events
 from ppcfetch.news.queries.biggest_moves import read_biggest_moves
 from ppcfetch.news.queries.history import (
@@ -27,8 +28,8 @@ from ppcfetch.news.queries.takedowns import read_takedowns
 from ppcfetch.news.sentences.descriptions import with_period
 from ppcfetch.news_kinds import Kind
 
-_MOVES_PER_DOMAIN = 5
-"""Only this many of a domain's biggest moves are candidates for its headline."""
+_COPY_CHANGES_PER_DOMAIN = 5
+"""Only this many of a domain's biggest copy changes are candidates for its headline."""
 
 _SELECT_TAKEN_DOWN = text("""
 SELECT domain FROM takedowns JOIN list_domains USING (domain)
@@ -44,50 +45,47 @@ def read_headlines(
     recently_checked = {
         domain: day for domain, day in checked_on.items() if archive_today() - day <= RECENT_PERIOD
     }
-    earliest = min(recently_checked.values(), default=archive_today())
-    # Collect candidates in three steps. First, general news, such as a new advertiser.
-    # `warned_from` is the first day, but older ads count too if they were found since then and
-    # their advertiser is marked as "somebody else".
-    span = EventFilter(warned_from=earliest - MAX_HEADLINE_AGE, with_move=False)
-    candidates = read_events(
-        connection, recently_checked, span, viewer, kinds=REPORTED_KINDS - ACT_KINDS, routine=False
-    )
-    # Second, acts: launches, stops and similar changes in the number of ads.
-    candidates += read_events(
-        connection,
-        recently_checked,
-        EventFilter(first_day=earliest - ACTIVE_PERIOD),
-        viewer,
-        kinds=ACT_KINDS,
-    )
-    # Third, moves: changed offers, such as a price cut. The result includes the `beside` events.
-    first_days = {
-        domain: day - MAX_HEADLINE_AGE + timedelta(days=1)
-        for domain, day in recently_checked.items()
-    }
-    last_day = max([archive_today(), *recently_checked.values()])
-    candidates = read_biggest_moves(
-        connection, first_days, last_day, viewer, of_each=_MOVES_PER_DOMAIN, beside=candidates
-    ).events
+    candidates = _read_candidates(connection, recently_checked, viewer)
     # Choose one event per domain. In a takedown, almost all running ads left the archive early.
     by_domain = group_events(candidates, lambda event: event.domain)
     takedowns = group_events(read_takedowns(connection, checked_on), lambda event: event.domain)
-    headlines = [
-        headline
-        for domain, day in checked_on.items()
-        if (headline := headline_among(by_domain.get(domain, ()), takedowns.get(domain, ()), day))
-    ]
+    headlines = []
+    for domain, day in checked_on.items():
+        headline = headline_among(by_domain.get(domain, ()), takedowns.get(domain, ()), day)
+        if headline:
+            headlines.append(headline)
     # Describe the events. A count of new ads gets the suffix "in the 14 days to <day>".
     entries = {}
     for event, entry in zip(headlines, read_entries(connection, headlines), strict=True):
-        line = entry.line
-        if (
-            event.kind is Kind.NEW_ADS
-            and checked_on[event.domain] - first_day_of(event) < MAX_HEADLINE_AGE
-        ):
-            line = with_period(line, MAX_HEADLINE_AGE, checked_on[event.domain])
+        line, day = entry.line, checked_on[event.domain]
+        if event.kind is Kind.NEW_ADS and day - first_day_of(event) < MAX_HEADLINE_AGE:
+            line = with_period(line, MAX_HEADLINE_AGE, day)
         entries[event.domain] = replace(entry, line=line)
     return entries
+
+
+def _read_candidates(
+    connection: Connection, checked_on: Mapping[DomainName, date], viewer: int
+) -> Sequence[Event]:
+    """Return the recent events that could be headlines, given the day of each domain's check."""
+    earliest = min(checked_on.values(), default=archive_today())
+    # General news, such as a new advertiser. `warned_from` is the first day, but older ads count
+    # too if they were found since then and their advertiser is marked as "somebody else".
+    news_filter = EventFilter(warned_from=earliest - MAX_HEADLINE_AGE, with_move=False)
+    events = read_events(
+        connection, checked_on, news_filter, viewer, kinds=REPORTED_KINDS - ACT_KINDS, routine=False
+    )
+    # Volume changes, such as launches and stops.
+    volume_filter = EventFilter(first_day=earliest - ACTIVE_PERIOD)
+    events += read_events(connection, checked_on, volume_filter, viewer, kinds=ACT_KINDS)
+    # Copy changes, such as a price cut. The result includes the `beside` events.
+    first_days = {
+        domain: day - MAX_HEADLINE_AGE + timedelta(days=1) for domain, day in checked_on.items()
+    }
+    last_day = max([archive_today(), *checked_on.values()])
+    return read_biggest_moves(
+        connection, first_days, last_day, viewer, of_each=_COPY_CHANGES_PER_DOMAIN, beside=events
+    ).events
 
 
 def read_taken_down(connection: Connection, list_id: int) -> Sequence[DomainName]:

@@ -254,7 +254,7 @@ class PostgresLists:
         refresh_every: timedelta | None,
         accepts_losses: bool = True,
     ) -> None:
-        """Rename a list, share it or not, and set how often it is refreshed.
+        """Rename a list, share it or not, and set how often it is checked.
 
         Only its owner can change whether it is shared.
         """
@@ -317,7 +317,7 @@ class PostgresLists:
             raise _too_many_domains()
 
     def delete(self, list_id: int, user_id: int) -> None:
-        """Delete a list, and cancel the checks that only it needed. Fetched ads stay."""
+        """Delete a list, and cancel the checks that only it needed. Stored ads stay."""
         with translate_db_errors(), self._writing.begin() as connection:
             require_owner(connection, list_id, user_id)
             names = connection.scalars(_SELECT_DOMAINS, {"list": list_id}).all()
@@ -378,9 +378,8 @@ class PostgresLists:
         params = {"list": list_id, "user": user_id, "domains": [domain.name]}
         with translate_db_errors(), self._writing.begin() as connection:
             require_editor(connection, list_id, user_id)
-            if connection.execute(
-                _ATTACH_ALERT if is_attached else _DETACH_ALERTS, params
-            ).rowcount:
+            statement = _ATTACH_ALERT if is_attached else _DETACH_ALERTS
+            if connection.execute(statement, params).rowcount:
                 verb = "attached" if is_attached else "detached"
                 log_edit(connection, list_id, user_id, f"{verb} the alert for {domain.name}")
 
@@ -426,7 +425,7 @@ class PostgresLists:
     def cancel(self, list_id: int, user_id: int) -> int:
         """Cancel the checks that any editor requested for a list; return how many.
 
-        Checks that somebody else has also requested continue, and fetched ads stay.
+        Checks that somebody else has also requested continue, and stored ads stay.
         """
         with translate_db_errors(), self._writing.begin() as connection:
             owner_id = require_editor(connection, list_id, user_id).user_id
@@ -452,7 +451,8 @@ def _list_from_row(row: Row[Any]) -> UserDomainList:
 
 def _clean_name(typed: str) -> str:
     """Normalise the whitespace in a list's name, and validate its length. Raises: NotAllowedNow."""
-    name = " ".join("".join(char if char.isprintable() else " " for char in typed).split())
+    printable = "".join(char if char.isprintable() else " " for char in typed)
+    name = " ".join(printable.split())
     if not name:
         raise NotAllowedNow(_("Give the list a name."))
     if len(name) > MAX_NAME_LENGTH:

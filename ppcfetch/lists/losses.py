@@ -29,7 +29,7 @@ SELECT id FROM ({_PAID_CHECKS_SQL}) paid WHERE domain = :domain AND payer = CAST
 """)
 
 # One row per thing that depends on the list. `key` tells the things of one kind apart.
-_SELECT_BELONGINGS = text(f"""
+_SELECT_DEPENDENTS = text(f"""
 SELECT kind, key FROM (
     SELECT 'link' AS kind, CAST(id AS text) AS key, user_id FROM reports WHERE list_id = :list
     UNION ALL
@@ -66,9 +66,9 @@ SELECT kind, key FROM (
     SELECT 'check', CAST(paid.id AS text), :user
     FROM lists JOIN list_domains ON list_id = lists.id JOIN ({_PAID_CHECKS_SQL}) paid USING (domain)
     WHERE list_id = :list AND payer = CAST(lists.user_id AS text)
-) belonging
+) dependent
 -- What stays stored is lost all the same if its user can no longer see the list.
-WHERE EXISTS (SELECT FROM ({visible_lists_sql("belonging.user_id")}) seen WHERE id = :list)
+WHERE EXISTS (SELECT FROM ({visible_lists_sql("dependent.user_id")}) seen WHERE id = :list)
 """)
 
 
@@ -84,9 +84,9 @@ def refusing_losses(
         yield
         return
     parameters = {"list": list_id, "user": user_id}
-    before = set(connection.execute(_SELECT_BELONGINGS, parameters))
+    before = set(connection.execute(_SELECT_DEPENDENTS, parameters))
     yield
-    lost = before.difference(connection.execute(_SELECT_BELONGINGS, parameters))
+    lost = before.difference(connection.execute(_SELECT_DEPENDENTS, parameters))
     if lost:
         raise UnacceptedLosses(_describe_losses(Counter(row.kind for row in lost)))
 

@@ -77,12 +77,11 @@ def with_roles(connection: Connection, user_id: int, events: Sequence[Event]) ->
     `is_known` and rank lower, since the user presumably knows of them. `is_known` applies only to a
     client that is listed with rivals, and is nowhere a rival itself.
     """
-    # Look up roles only where they matter. An event's `move` is a changed offer or phrase.
+    # Look up roles only where they matter. An event's `move` is a change of ad copy.
     notable = {event.domain for event in events if event.move or not is_routine(event)}
     rivals = read_rivals(connection, user_id, [*notable]) if notable else frozenset()
-    changed = [
-        domain.name for domain in {event.domain for event in events if _is_planned(event)} - rivals
-    ]
+    with_planned_events = {event.domain for event in events if _is_planned(event)}
+    changed = [domain.name for domain in with_planned_events - rivals]
     params = {"user": user_id, "domains": changed}
     clients = set(connection.scalars(_SELECT_CLIENTS_WITH_RIVALS, params)) if changed else ()
     return [

@@ -2,8 +2,7 @@
 
 A row combines a domain's stored summary (see `lists.summary`) with the viewer's verdicts, which say
 whether an advertiser is the domain's own account, a partner or "somebody else". Its numbers are as
-of the domain's last complete check (a fetch of its ads). An ad is active if it was shown in the 30
-days before that check.
+of the domain's last complete check; see `lists.summary` for which ads count as active.
 """
 
 from collections.abc import Mapping, Sequence
@@ -37,8 +36,8 @@ from ppcfetch.verdicts.store import viewer_verdicts_sql
 MAX_NAMES = 20
 """A row names at most this many unreviewed advertisers."""
 
-# `running` is the domain's unfinished check, if any (`fetches` has one row per check). `is_asking`
-# is false while it runs, true if it has stopped for a user's consent, and NULL if there is none.
+# `running` is the domain's unfinished check, if any. `is_asking` is false while it runs, true if it
+# has stopped and awaits a user's agreement, and NULL if there is none.
 FROM_LIST_DOMAINS_SQL = f"""
 FROM list_domains listed
 LEFT JOIN domains ON domains.domain = listed.domain
@@ -78,11 +77,11 @@ _SELECT_ROWS_BY_DOMAIN = text(f"{_ROWS_SQL} AND listed.domain = ANY(CAST(:domain
 _SELECT_VERDICTS = text(f"""
 SELECT domain, advertiser_id, verdict, advertisers.name,
     CASE verdict WHEN '{WARNING_VERDICT}' THEN {ACTIVE_ADS} END AS active
-FROM ({viewer_verdicts_sql("domain = ANY(CAST(:domains AS text[]))")}) said
-JOIN domain_advertisers held USING (domain, advertiser_id)
+FROM ({viewer_verdicts_sql("domain = ANY(CAST(:domains AS text[]))")}) verdicts_seen
+JOIN domain_advertisers advertiser USING (domain, advertiser_id)
 JOIN domains USING (domain)
 JOIN advertisers USING (advertiser_id)
-ORDER BY domain, held.ads DESC, advertiser_id
+ORDER BY domain, advertiser.ads DESC, advertiser_id
 """)
 
 _SELECT_NAMES = text("""
@@ -90,13 +89,13 @@ SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(CAST(:ids 
 """)
 
 _SELECT_COUNTRIES = text("""
-SELECT asked.domain, known.countries
-FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+SELECT given.domain, known.countries
+FROM unnest(CAST(:domains AS text[])) AS given (domain)
 CROSS JOIN LATERAL (
     SELECT array_agg(DISTINCT country ORDER BY country) AS countries
     FROM (
         SELECT DISTINCT countries FROM ad_content
-        WHERE domain = asked.domain AND countries IS NOT NULL
+        WHERE domain = given.domain AND countries IS NOT NULL
     ) sets, unnest(sets.countries) AS country
 ) known
 WHERE known.countries IS NOT NULL
@@ -137,7 +136,7 @@ class Standing(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class LargestPayer:
+class LargestAdvertiser:
     """The advertiser with the most active ads."""
 
     advertiser_id: str
@@ -156,7 +155,7 @@ class ListedDomain:
     is_running: bool = False
     """Whether a check is in progress."""
     is_asking: bool = False
-    """Whether its check stopped at a spending limit, and needs a user's consent to continue."""
+    """Whether its check stopped at a spending limit, and needs a user's agreement to continue."""
     active: int | None = None
     """The number of active ads, out of `ads` in total."""
     ads: int | None = None
@@ -182,6 +181,13 @@ class ListedDomain:
     twins: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
     """Unambiguous labels, by ID, for advertisers that share their name with another."""
     is_rival: bool = False
+    largest: LargestAdvertiser | None = None
+    """The advertiser with the most active ads, if it differs from `advertiser_id`."""
+    taken_down_on: date | None = None
+    """The day its ads vanished from the archive, unless they are back. Set by `with_takedowns`."""
+    running_ads: int | None = None
+    """The number of ads shown within 3 days of the check. It is unrelated to `is_running`."""
+    extent: Extent = Extent()  # noqa: RUF009 - frozen
 
     @property
     def role(self) -> Role:
@@ -192,14 +198,6 @@ class ListedDomain:
     def to_decide(self) -> int | None:
         """The number of advertisers to review. A rival's advertisers need no review."""
         return 0 if self.is_rival else self.unreviewed
-
-    largest: LargestPayer | None = None
-    """The advertiser with the most active ads, if it differs from `advertiser_id`."""
-    taken_down_on: date | None = None
-    """The day its ads vanished from the archive, unless they are back. Set by `with_takedowns`."""
-    running_ads: int | None = None
-    """The number of ads shown within 3 days of the check. It is unrelated to `is_running`."""
-    extent: Extent = Extent()  # noqa: RUF009 - frozen
 
     @property
     def is_partly_read(self) -> bool:
@@ -338,10 +336,11 @@ def with_unique_names(
     connection: Connection, rows: Sequence[ListedDomain]
 ) -> Sequence[ListedDomain]:
     """Return the rows with labels that distinguish advertisers of the same name."""
-    ids = {key for row in rows for key in (row.advertiser_id, *row.unreviewed_ids[:1]) if key}
+    ids = {row.advertiser_id for row in rows if row.advertiser_id}
+    ids |= {row.unreviewed_ids[0] for row in rows if row.unreviewed_ids}
     ids |= {row.largest.advertiser_id for row in rows if row.largest}
-    twins = read_disambiguated_names(connection, ids)
-    return [replace(row, twins=twins) for row in rows]
+    labels = read_disambiguated_names(connection, ids)
+    return [replace(row, twins=labels) for row in rows]
 
 
 def _unchecked_row(row: Row[Any], extent: Extent) -> ListedDomain:
@@ -371,7 +370,7 @@ def _checked_row(
     extent: Extent,
 ) -> ListedDomain:
     # Show the largest active "somebody else" as a warning, or else the most active advertiser.
-    somebody_else = next((judged for judged in verdicts.values() if judged.active), None)
+    somebody_else = next((verdict for verdict in verdicts.values() if verdict.active), None)
     advertiser = somebody_else or summary
     unreviewed = _unreviewed_ids(summary, verdicts)
 
@@ -382,7 +381,7 @@ def _checked_row(
     largest = None
     if summary.advertiser_id and summary.advertiser_id != advertiser.advertiser_id:
         largest_id = summary.advertiser_id
-        largest = LargestPayer(largest_id, summary.name, verdict_of(largest_id))
+        largest = LargestAdvertiser(largest_id, summary.name, verdict_of(largest_id))
     return ListedDomain(
         DomainName(row.domain),
         _domain_status(row, extent, summary.active),

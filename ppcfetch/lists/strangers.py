@@ -22,11 +22,11 @@ from ppcfetch.verdicts.store import MARKED_OTHER, AdvertiserKey, viewer_verdicts
 # One row per domain and advertiser matching `{chosen}`, for domains checked at least in part.
 # `elsewhere` lists the advertiser's other domains. `:with_quiet` includes inactive advertisers.
 _ADVERTISERS_SQL = f"""
-SELECT domain, advertiser_id, held.ads, first_shown, last_shown, advertisers.name,
-    {other_domains_sql("held")} AS elsewhere,
+SELECT domain, advertiser_id, advertiser.ads, first_shown, last_shown, advertisers.name,
+    {other_domains_sql("advertiser")} AS elsewhere,
     CASE WHEN :count_ads THEN {ACTIVE_ADS} ELSE 0 END AS active
 FROM domains
-JOIN domain_advertisers held USING (domain)
+JOIN domain_advertisers advertiser USING (domain)
 LEFT JOIN advertisers USING (advertiser_id)
 WHERE {{chosen}} AND coalesce(checked_at, partly_read_at) IS NOT NULL
     AND (:with_quiet OR {IS_ACTIVE})
@@ -66,22 +66,21 @@ def read_third_parties(
 
 
 def read_unreviewed(
-    connection: Connection, list_id: int, viewer: int, part: str = "", *, count_ads: bool = True
+    connection: Connection, list_id: int, viewer: int, search: str = "", *, count_ads: bool = True
 ) -> Sequence[tuple[DomainName, PayingAdvertiser]]:
     """Return the advertisers to review for a list's clients, disputed own accounts first.
 
-    `part` is a search text: either an exact domain of the list (even a rival), or part of a
-    client's or advertiser's name. Without `count_ads`, active ads are given as 0;
-    `read_advertisers_by_key` can then count them for just the rows that are shown.
+    `search` is either an exact domain of the list (even a rival), or part of a client's or
+    advertiser's name. Without `count_ads`, active ads are given as 0; `read_advertisers_by_key` can
+    then count them for just the rows that are shown.
     """
-    roles, query = read_roles(connection, list_id), part.casefold()
-    clients = roles.clients
-    exact = [domain for domain in (*clients, *roles.rivals) if domain.name == query]
+    roles = read_roles(connection, list_id)
+    query = search.casefold()
+    exact = [domain for domain in (*roles.clients, *roles.rivals) if domain.name == query]
+    active = _read_active(connection, exact or roles.clients, viewer, count_ads=count_ads)
     to_review = [
         (domain, advertiser)
-        for domain, advertiser in _read_active(
-            connection, exact or clients, viewer, count_ads=count_ads
-        )
+        for domain, advertiser in active
         if advertiser.account.is_for_review
         and (exact or query in f"{domain.unicode} {advertiser.label}".casefold())
     ]

@@ -1,9 +1,9 @@
 """Compute and cache the numbers that a domain list shows for each domain.
 
-A summary is as of the domain's last complete check (a fetch of its ads); active ads are those shown
-in the 30 days before. Each check stores the summary as it ends, because computing thousands at once
-is too slow. A check that stops halfway makes the stored summary stale. Queries then compute it on
-demand, until a worker's periodic call of `store_missing_summaries` replaces it.
+A summary is as of the domain's last complete check; active ads are those shown in the 30 days
+before. Each check stores the summary as it ends, because computing thousands at once is too slow. A
+check that stops halfway makes the stored summary stale. Queries then compute it on demand, until a
+worker's periodic call of `store_missing_summaries` replaces it.
 """
 
 from collections.abc import Collection, Sequence
@@ -21,17 +21,17 @@ from ppcfetch.verdicts.accounts import read_records
 from ppcfetch.verdicts.store import AdvertiserKey
 
 IS_ACTIVE = f"""
-coalesce({archive_day_sql("held.last_shown")} > {ACTIVE_AFTER}, false)
+coalesce({archive_day_sql("advertiser.last_shown")} > {ACTIVE_AFTER}, false)
 """
-"""Whether an advertiser has active ads. `held` must be its row of `domain_advertisers`."""
+"""Whether `advertiser`, a row of `domain_advertisers`, has active ads."""
 
 ACTIVE_ADS = f"""(
     SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
-    WHERE ad_days.domain = held.domain AND ad_days.advertiser_id = held.advertiser_id
+    WHERE ad_days.domain = advertiser.domain AND ad_days.advertiser_id = advertiser.advertiser_id
         AND day > {ACTIVE_AFTER}
 )"""
-"""Counts the active ads of the advertiser `held`. `ended` counts the ads last shown on `day`."""
-NEWEST_FIRST = "held.first_shown DESC NULLS LAST, held.advertiser_id"
+"""Counts the active ads of `advertiser`. `ended` counts the ads last shown on `day`."""
+NEWEST_FIRST = "advertiser.first_shown DESC NULLS LAST, advertiser.advertiser_id"
 WITH_SUMMARY = """
 LEFT JOIN domain_summaries summary ON summary.domain = domains.domain
 """
@@ -56,23 +56,24 @@ FROM (
 JOIN domains ON domains.domain = asked.domain
 {JOIN_FIGURES_SQL}
 CROSS JOIN LATERAL (
-    SELECT array_agg(held.advertiser_id ORDER BY {NEWEST_FIRST})
+    SELECT array_agg(advertiser.advertiser_id ORDER BY {NEWEST_FIRST})
             FILTER (WHERE {IS_ACTIVE}) AS payers,
         min(first_shown) AS first_shown, max(last_shown) AS last_shown
-    FROM domain_advertisers held WHERE held.domain = asked.domain AND held.ads > 0
+    FROM domain_advertisers advertiser WHERE advertiser.domain = asked.domain AND advertiser.ads > 0
 ) paid
 LEFT JOIN LATERAL (
-    SELECT likely.advertiser_id FROM (
-        SELECT held.advertiser_id, held.ads FROM domain_advertisers held
-        WHERE held.domain = asked.domain AND held.ads > 0
-        ORDER BY {IS_ACTIVE} DESC, held.ads DESC, held.advertiser_id LIMIT {TOP_ADVERTISERS}
-    ) likely
+    SELECT candidate.advertiser_id FROM (
+        SELECT advertiser.advertiser_id, advertiser.ads FROM domain_advertisers advertiser
+        WHERE advertiser.domain = asked.domain AND advertiser.ads > 0
+        ORDER BY {IS_ACTIVE} DESC, advertiser.ads DESC, advertiser.advertiser_id
+        LIMIT {TOP_ADVERTISERS}
+    ) candidate
     CROSS JOIN LATERAL (
         SELECT coalesce(sum(ended), 0) AS active FROM ad_days
-        WHERE domain = asked.domain AND advertiser_id = likely.advertiser_id
+        WHERE domain = asked.domain AND advertiser_id = candidate.advertiser_id
             AND day > {ACTIVE_AFTER}
     ) shown
-    ORDER BY shown.active DESC, likely.ads DESC, likely.advertiser_id LIMIT 1
+    ORDER BY shown.active DESC, candidate.ads DESC, candidate.advertiser_id LIMIT 1
 ) largest ON true
 LEFT JOIN advertisers ON advertisers.advertiser_id = largest.advertiser_id
 """)
@@ -132,12 +133,9 @@ class ListRowSummary:
 def summarise(connection: Connection, domains: Sequence[str]) -> Sequence[ListRowSummary]:
     """Compute the summaries of domains, without reading or writing the cache."""
     rows = connection.execute(_COMPUTE_SUMMARIES, {"domains": list(domains)}).all()
-    keys = {
-        (row.domain, advertiser)
-        for row in rows
-        for advertiser in (*(row.payers or ()), row.advertiser_id)
-    }
-    records = read_records(connection, [key for key in keys if key[1]])
+    keys = {(row.domain, active_id) for row in rows for active_id in row.payers or ()}
+    keys |= {(row.domain, row.advertiser_id) for row in rows if row.advertiser_id}
+    records = read_records(connection, list(keys))
     own_accounts = {key for key, record in records.items() if record.proof}
     return [_summary_from_row(row, own_accounts) for row in rows]
 
@@ -171,11 +169,7 @@ def _summary_from_row(row: Row[Any], own_accounts: Collection[AdvertiserKey]) ->
         last_shown=row.last_shown,
         attempted_at=row.attempted_at,
         new=row.new,
-        namesakes=[
-            advertiser for advertiser in active_ids if (row.domain, advertiser) in own_accounts
-        ],
-        strangers=[
-            advertiser for advertiser in active_ids if (row.domain, advertiser) not in own_accounts
-        ],
+        namesakes=[key for key in active_ids if (row.domain, key) in own_accounts],
+        strangers=[key for key in active_ids if (row.domain, key) not in own_accounts],
         quiet=row.quiet,
     )

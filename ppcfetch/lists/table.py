@@ -2,8 +2,7 @@
 
 Normally the database counts and sorts the domains' cached summaries, and only the page's rows are
 built. For a text search, a sort by advertiser or verdict, or while a summary is missing, all rows
-are built and filtered in Python. A test keeps both paths equal. A check is one fetch of a domain's
-ads. `checked_at` is the time of the last complete check, and `attempted_at` that of any check.
+are built and filtered in Python. A test keeps both paths equal.
 """
 
 from collections.abc import Mapping, Sequence
@@ -59,32 +58,29 @@ _TAB_COUNTS_SQL = ", ".join(
     f"count(*) FILTER (WHERE {condition})" for condition in _TAB_FILTERS.values()
 )
 # Returns a single row: the fields of `Totals` in order, whether any summary is missing, and the
-# page's domains.
-# - `said` has each domain's advertisers with a verdict for the viewer (`judged`), and among them
-#   those marked as somebody else (`others`).
-# - `every` has one row per domain. Its active advertisers are either proven own accounts
-#   (`namesakes`) or `strangers`. It is a warning if they overlap (`&&`) with `others`. Strangers
-#   without a verdict are unreviewed, except at a rival.
-# `is_asking` means that a check has stopped until a user consents to its cost.
+# page's domains. `lists.rows` explains `ROW_STATE_COLUMNS`.
 _TOTALS_AND_PAGE_SQL = f"""
-WITH said AS (
-    SELECT domain, array_agg(advertiser_id) AS judged,
+WITH reviews AS (
+    -- The advertisers that have a verdict for the viewer, and those marked as somebody else.
+    SELECT domain, array_agg(advertiser_id) AS reviewed,
         array_agg(advertiser_id) FILTER (WHERE verdict = '{WARNING_VERDICT}') AS others
     FROM (
         {viewer_verdicts_sql("domain IN (SELECT domain FROM list_domains WHERE list_id = :list)")}
     ) seen
     GROUP BY domain
-), every AS MATERIALIZED (
+), table_rows AS MATERIALIZED (
     SELECT {ROW_STATE_COLUMNS}, active, new, first_shown, last_shown, domains.total_lower,
         {IS_LOWER_BOUND_SQL} AS is_lower_bound, {MAY_LACK_RUNNING_ADS_SQL} AS may_lack_running_ads,
+        -- Active advertisers are proven own accounts (`namesakes`) or third parties (`strangers`).
         others && strangers OR others && namesakes AS is_warning,
+        -- Third parties without a verdict are unreviewed, except at a rival. `&&` means overlap.
         CASE WHEN listed.is_rival AND strangers IS NOT NULL THEN 0
-            WHEN judged && strangers
-            THEN (SELECT count(*) FROM unnest(strangers) AS one WHERE one <> ALL(judged))
+            WHEN reviewed && strangers
+            THEN (SELECT count(*) FROM unnest(strangers) AS id WHERE id <> ALL(reviewed))
             ELSE cardinality(strangers)
         END AS unreviewed
     {FROM_LIST_DOMAINS_SQL}
-    LEFT JOIN said ON said.domain = listed.domain
+    LEFT JOIN reviews ON reviews.domain = listed.domain
     WHERE listed.list_id = :list
 )
 SELECT now() AS now, bool_or(is_missing) AS is_missing, ARRAY[{_TAB_COUNTS_SQL}] AS tabs,
@@ -106,9 +102,10 @@ SELECT now() AS now, bool_or(is_missing) AS is_missing, ARRAY[{_TAB_COUNTS_SQL}]
     count(*) FILTER (WHERE checked_at IS NULL AND (ads > 0 OR total_lower > 0)) AS partly_read,
     count(checked_at) FILTER (WHERE is_lower_bound) AS lower_bounds,
     ARRAY(
-        SELECT domain FROM every WHERE {{tab}} ORDER BY {{order}} domain OFFSET :start LIMIT :count
+        SELECT domain FROM table_rows WHERE {{tab}}
+        ORDER BY {{order}} domain OFFSET :start LIMIT :count
     ) AS domains
-FROM every
+FROM table_rows
 """
 # For a long list Postgres would JIT-compile the query, which takes far longer than running it.
 _DISABLE_JIT = text("SET LOCAL jit = off")
@@ -193,12 +190,18 @@ def _with_details(connection: Connection, rows: Sequence[ListedDomain]) -> Seque
     return with_unique_names(connection, with_countries(connection, rows))
 
 
-def totals_of(found: ListRows, window: timedelta = timedelta.max) -> Totals:
+def totals_of(full_list: ListRows, window: timedelta = timedelta.max) -> Totals:
     """Compute a list's totals in Python from all its rows. `window` is as in `read_table`."""
-    now, rows = found.now, found.rows
+    now, rows = full_list.now, full_list.rows
 
     def age(then: datetime) -> timedelta:
         return (now or then) - then
+
+    def is_outdated(row: ListedDomain) -> bool:
+        stopped_recently = row.is_asking and row.attempted_at and age(row.attempted_at) < window
+        if row.is_running or row.standing is Standing.FAILED or stopped_recently:
+            return False
+        return row.checked_at is None or age(row.checked_at) >= window
 
     recent_ends = [
         row.attempted_at
@@ -211,13 +214,7 @@ def totals_of(found: ListRows, window: timedelta = timedelta.max) -> Totals:
         unreviewed=sum(row.to_decide or 0 for row in rows),
         running=sum(row.is_running for row in rows),
         unread=sum(row.checked_at is None for row in rows),
-        # Not due: domains whose check is running, has failed, or recently stopped for consent.
-        outdated=sum(
-            not (row.is_running or row.standing is Standing.FAILED)
-            and not (row.is_asking and row.attempted_at and age(row.attempted_at) < window)
-            and (row.checked_at is None or age(row.checked_at) >= window)
-            for row in rows
-        ),
+        outdated=sum(is_outdated(row) for row in rows),
         oldest=min((row.checked_at for row in rows if row.checked_at), default=None),
         ended=len(recent_ends),
         ended_since=min(recent_ends, default=None),

@@ -25,7 +25,7 @@ _LOCK_TEAM_LISTS = text("SELECT id FROM lists WHERE for_team ORDER BY id FOR NO 
 # Gives a user's team lists, and the team's watches on them, to `:heir`. A name that the heir
 # already uses gets a random suffix.
 _TRANSFER_LISTS = text("""
-WITH kept_watches AS (
+WITH copied_watches AS (
     INSERT INTO list_watches (user_id, list_id, created_at)
     SELECT :heir, list_id, list_watches.created_at
     FROM list_watches JOIN lists ON lists.id = list_id AND lists.user_id = list_watches.user_id
@@ -56,7 +56,7 @@ WITH lost AS (
     DELETE FROM reports WHERE (user_id, list_id) IN (SELECT user_id, list_id FROM lost)
 ), ended_choices AS (
     DELETE FROM report_choices WHERE (user_id, list_id) IN (SELECT user_id, list_id FROM lost)
-), ended_addresses AS (
+), ended_offer_links AS (
     DELETE FROM offer_links WHERE (user_id, list_id) IN (SELECT user_id, list_id FROM lost)
 ), ended_subscriptions AS (
     DELETE FROM subscriptions WHERE (user_id, list_id) IN (SELECT user_id, list_id FROM lost)

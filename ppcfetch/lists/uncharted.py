@@ -1,7 +1,7 @@
 """Explain why a domain has no chart of its running ads, and what the user can do about it.
 
-A chart needs a complete check (a fetch of all the domain's ads). These explanations are the same
-for every viewer; `web.rendering.uncharted` adds the ones that depend on the viewer.
+A chart needs a complete check. These explanations are the same for every viewer;
+`web.rendering.uncharted` adds the ones that depend on the viewer.
 """
 
 from collections.abc import Collection, Mapping
@@ -15,13 +15,13 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _
 
 _SELECT_LATEST_CHECKS = text("""
-SELECT asked.domain, checked_at, latest.state, latest.needs_consent,
+SELECT given.domain, checked_at, latest.state, latest.needs_consent,
     (SELECT wait_reason FROM jobs WHERE id = latest.job_id AND due_at > now()) AS wait_reason
-FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+FROM unnest(CAST(:domains AS text[])) AS given (domain)
 LEFT JOIN domains USING (domain)
 LEFT JOIN LATERAL (
     SELECT state, needs_consent, job_id FROM fetches
-    WHERE domain = asked.domain ORDER BY id DESC LIMIT 1
+    WHERE domain = given.domain ORDER BY id DESC LIMIT 1
 ) latest ON true
 """)
 
@@ -46,6 +46,6 @@ def _explain(check: Row[Any]) -> str:
         return _("Its first check has been requested. The chart follows when that is complete.")
     if check.needs_consent:
         return _("A chart needs its older ads too. “Read all” on its page reads them.")
-    stopped = _("Its first check was stopped. Open its page to check it again.")
-    failed = _("Its first check failed. Open its page to try again.")
-    return stopped if check.state == FetchState.CANCELLED else failed
+    if check.state == FetchState.CANCELLED:
+        return _("Its first check was stopped. Open its page to check it again.")
+    return _("Its first check failed. Open its page to try again.")
