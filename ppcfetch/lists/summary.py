@@ -169,7 +169,7 @@ def _summary_from_row(row: Row[Any], own_accounts: Collection[AdvertiserKey]) ->
         last_shown=row.last_shown,
         attempted_at=row.attempted_at,
         new=row.new,
-        namesakes=[key for key in active_ids if (row.domain, key) in own_accounts],
-        strangers=[key for key in active_ids if (row.domain, key) not in own_accounts],
+        namesakes=[payer for payer in active_ids if (row.domain, payer) in own_accounts],
+        strangers=[payer for payer in active_ids if (row.domain, payer) not in own_accounts],
         quiet=row.quiet,
     )

@@ -48,7 +48,7 @@ CROSS JOIN LATERAL (
     -- One interval after the last complete check.
     SELECT CASE WHEN coalesce(domains.checked_at, wanted.since) {IN_THE_FUTURE} THEN '-infinity'
             ELSE coalesce(domains.checked_at + actual.every, wanted.since, '-infinity') END
-        -- Jitter of 0 to 0.25. It is a hash, so that every round computes the same time.
+        -- Jitter of 0 to 0.25 intervals, from a hash so that every round computes the same time.
         + CASE WHEN domains.checked_at IS NULL THEN least(actual.every, interval '1 day')
             ELSE actual.every END
         * (abs(hashtextextended(wanted.domain, coalesce(domains.complete_fetch_id, 0)) % 1000)
@@ -192,14 +192,14 @@ class NextCheck:
 
     @property
     def _schedule_sentences(self) -> str:
-        stopped = self.stopped - self.partly_read
+        to_report = self.stopped - self.partly_read
         if self.is_all_stopped:
             newest_only = _("Only the newest ads are checked until all have been read once.")
-            reason = describe_limits(stopped, ()) or self.held or newest_only
+            reason = describe_limits(to_report, ()) or self.held or newest_only
             return f"{reason} {self.slowed}".strip()
         if self.held:
             return f"{self.held} {self.slowed}".strip()
-        waiting = describe_limits(stopped, self.limits)
+        waiting = describe_limits(to_report, self.limits)
         postponed = plural(
             self.postponed,
             "The full check of {} domain is postponed: it does not fit your share or allowance."

@@ -152,10 +152,10 @@ def record_attempts(
     continued = {(due.user_id, due.domain): due.stopped for due in chosen}
     for attempt in attempts:
         watch = {"user": attempt.user_id, "domain": attempt.check.domain.name}
-        check = continued.get((attempt.user_id, attempt.check.domain))
+        stopped = continued.get((attempt.user_id, attempt.check.domain))
         if attempt.failure:
             connection.execute(_END_AGREEMENT_AND_ASK, {**watch, "reason": attempt.failure})
-        elif check:
+        elif stopped:
             connection.execute(
-                _START_ATTEMPT, {**watch, "fetch": check.id, "left": attempt.searches_left}
+                _START_ATTEMPT, {**watch, "fetch": stopped.id, "left": attempt.searches_left}
             )

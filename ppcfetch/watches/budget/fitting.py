@@ -57,7 +57,10 @@ class CheckBudget:
 
     @property
     def for_full_check(self) -> float:
-        """The requests for a full check that could be postponed: `spare`, or a tenth of `left`."""
+        """The requests for a full check that could wait: the larger of `spare` and 10% of `left`.
+
+        Without a provider, this limits the continuation of every stopped check too.
+        """
         return max(self.spare, self.left * _FULL_CHECK_FRACTION, 1)
 
 

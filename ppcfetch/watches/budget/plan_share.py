@@ -245,7 +245,7 @@ class Shares:
         budgets: Mapping[int, SweepBudget],
         per_day: int | None,
     ) -> list[DueDomain]:
-        """Record the users whose budgets defer checks, and return the other due checks."""
+        """Record the users whose checks have to wait, and return the due checks that need not."""
         deferred = [(user, name) for user in budgets for name in budgets[user].deferred_domains]
         deferred_users = [user for user, _name in deferred]
         record_deferred_users(connection, [*self.used_up, *deferred_users], per_day)

@@ -49,15 +49,15 @@ CROSS JOIN LATERAL (
                     AND asked_at > now() - interval '1 hour'
             )
         ) AS is_late,
-        -- `is_overdue` makes a late watch stopped. Either two stretched intervals have passed,
+        -- `is_overdue` makes a late watch stopped. It is true after two stretched intervals.
         last_at + 2 * chosen * stretch < now() AND NOT (
-            -- (intervals shrink when a plan renews, so a slowed watch then has one to catch up)
+            -- Intervals shrink when a plan renews, so a slowed watch gets one interval to catch up.
             stretch > 1 AND EXISTS (SELECT FROM quota WHERE began_at + chosen * stretch > now())
             AND NOT EXISTS (
                 SELECT FROM watch_notices notice WHERE kind = 'stopped'
                     AND (notice.user_id, notice.domain) = (expected.user_id, expected.domain)
             )
-        -- or an attempt has ended early and none is running.
+        -- It is also true if an attempt has ended early and none is running.
         ) OR attempted_at IS DISTINCT FROM read_at
             AND NOT EXISTS (
                 SELECT FROM fetches WHERE fetches.domain = expected.domain AND state = 'active'
