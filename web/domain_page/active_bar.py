@@ -1,17 +1,14 @@
 """Build the status bar of a domain page during a check: why it waits, or how far it has come.
 
-A check (`Fetch`) downloads a domain's ads from Google's ad archive, page by page. A provider such
-as SerpApi bills each request as a "search". `freshness` calls this module and adds the button.
+`freshness` calls this module and adds the button. A "search" is one request that a provider such as
+SerpApi bills.
 """
 
 from datetime import timedelta
 
 from ppcfetch.accounts.users import User
 from ppcfetch.catalogue.views import DomainPage, WaitStatus
-from ppcfetch.catalogue.words import (
-    count_ads,
-    public_error,
-)
+from ppcfetch.catalogue.words import count_ads, public_error
 from ppcfetch.checks.lifecycle.fetch import Fetch
 from ppcfetch.checks.lifecycle.postgres.agreement import RemainingCost
 from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMITS
@@ -34,42 +31,38 @@ from web.domain_page.estimates import (
     describe_time_left,
     expected_page_range,
 )
-from web.rendering.costs import (
-    count_searches,
-    describe_hourly_limit,
-    describe_shortfall,
-)
+from web.rendering.costs import count_searches, describe_hourly_limit, describe_shortfall
 
 _LOCAL_WAIT_REASONS = frozenset({*PAYER_LIMITS, WaitReason.DISK_FULL})
 """These reasons would make a job wait even if the archive were reachable."""
 
 
 def active_bar(
-    page: DomainPage, fetch: Fetch, user: User | None, rest: RemainingCost | None
+    page: DomainPage, check: Fetch, user: User | None, remaining_cost: RemainingCost | None
 ) -> FreshnessBar:
     """Return the bar of an active check, without its button.
 
-    `rest` is the check's remaining cost, or None if requests are free.
+    `remaining_cost` is None if requests are free.
     """
-    return _waiting_bar(page, fetch, user) or _running_bar(page, fetch, rest)
+    return _waiting_bar(page, check, user) or _running_bar(page, check, remaining_cost)
 
 
-def _waiting_bar(page: DomainPage, fetch: Fetch, user: User | None) -> FreshnessBar | None:
+def _waiting_bar(page: DomainPage, check: Fetch, user: User | None) -> FreshnessBar | None:
     """Return the bar of a paused, postponed or queued check; None to show its progress."""
     waiting = page.waiting
-    ads_so_far = _describe_ads_so_far(page, fetch) if fetch.found else ""
+    ads_so_far = _describe_ads_so_far(page, check) if check.found else ""
     if waiting.pause is not None:
-        why = _describe_pause(waiting.pause, is_operator=user is not None and user.operator)
-        return FreshnessBar(
-            BarState.PAUSED, _("Checks are paused."), join_details(why, ads_so_far), needs_care=True
-        )
+        is_operator = user is not None and user.operator
+        detail = join_details(_describe_pause(waiting.pause, is_operator=is_operator), ads_so_far)
+        return FreshnessBar(BarState.PAUSED, _("Checks are paused."), detail, is_warning=True)
     # `pace` is the rate limiter's state: all requests may be suspended, or failing (`outage`). An
     # outage is not blamed if the check would have to wait anyway.
     has_other_cause = waiting.workers == 0 or waiting.reason in _LOCAL_WAIT_REASONS
-    if waiting.pace.continues_at or (waiting.pace.outage and not has_other_cause):
+    awaits_outage_end = waiting.pace.outage and not has_other_cause
+    if waiting.pace.continues_at or awaits_outage_end:
         detail = join_details(waiting.pace.sentence, _("You may close this page."), ads_so_far)
         return FreshnessBar(
-            BarState.RESTING, _("Waiting for the archive."), detail, needs_care=True
+            BarState.RESTING, _("Waiting for the archive."), detail, is_warning=True
         )
     if waiting.resumes_at is not None and waiting.resumes_at > page.now:
         return _postponed_bar(waiting, waiting.resumes_at - page.now, ads_so_far)
@@ -78,11 +71,8 @@ def _waiting_bar(page: DomainPage, fetch: Fetch, user: User | None) -> Freshness
     if waiting.ahead is not None and not awaits_rate_limit:
         position = _("Number {} in the queue.").format(number(waiting.ahead + 1))
         headline = position if waiting.ahead else _("Next in the queue.")
-        return FreshnessBar(
-            BarState.QUEUED,
-            headline,
-            join_details(describe_queue_wait(waiting, page.now), ads_so_far),
-        )
+        detail = join_details(describe_queue_wait(waiting, page.now), ads_so_far)
+        return FreshnessBar(BarState.QUEUED, headline, detail)
     return None
 
 
@@ -90,22 +80,23 @@ def _postponed_bar(waiting: WaitStatus, delay: timedelta, ads_so_far: str) -> Fr
     """Return the bar of a check that will be retried after `delay`."""
     retry = _("Trying again in {}.").format(duration(delay))
     match waiting.reason:
-        # Spending limits: a user's share of the searches for automatic checks, or their allowance.
-        # `PAYER_LIMITS` has a sentence for each.
+        # Spending limits: a user's budget of searches for automatic checks, or their allowance.
         case WaitReason.SHARE:
-            headline, why = _("Waiting for its share of the plan."), [PAYER_LIMITS[waiting.reason]]
+            headline = _("Waiting for its share of the plan.")
+            sentences = [PAYER_LIMITS[waiting.reason]]
         case WaitReason.DAILY_ALLOWANCE | WaitReason.MONTHLY_ALLOWANCE:
-            headline, why = _("Waiting for an allowance."), [PAYER_LIMITS[waiting.reason]]
+            headline, sentences = _("Waiting for an allowance."), [PAYER_LIMITS[waiting.reason]]
         case WaitReason.DISK_FULL:
-            headline, why = _("Our disk is full."), [retry]
+            headline, sentences = _("Our disk is full."), [retry]
         case WaitReason.RATE_LIMIT:
             detail = join_details(retry, waiting.pace.sentence, ads_so_far)
             return FreshnessBar(BarState.RESTING, _("Waiting for its turn at the archive."), detail)
         case _:
             error = sanitise_text(public_error(waiting.error)).rstrip(".")
             headline = _("Waiting for the archive.")
-            why = [retry, error and _("Reason: {}.").format(error)]
-    return FreshnessBar(BarState.RESTING, headline, join_details(*why, ads_so_far), needs_care=True)
+            sentences = [retry, _("Reason: {}.").format(error) if error else ""]
+    detail = join_details(*sentences, ads_so_far)
+    return FreshnessBar(BarState.RESTING, headline, detail, is_warning=True)
 
 
 def _describe_pause(pause: Pause, *, is_operator: bool) -> str:
@@ -121,31 +112,38 @@ def _describe_pause(pause: Pause, *, is_operator: bool) -> str:
     return " ".join([*parts, _("This check continues afterwards.")])
 
 
-def _running_bar(page: DomainPage, fetch: Fetch, cost: RemainingCost | None) -> FreshnessBar:
-    """Return the progress bar, with the expected end or the limit that will stop the check."""
-    if fetch.pages == 0:
+def _running_bar(page: DomainPage, check: Fetch, cost: RemainingCost | None) -> FreshnessBar:
+    """Return the progress bar of a check that is paging."""
+    if check.pages == 0:
         return _starting_bar(page)
-    min_pages, max_pages = expected_page_range(fetch)
-    current_page, pace, forecast = fetch.pages + 1, page.waiting.pace, page.waiting.forecast
-    outlook = (
-        _describe_forecast(forecast) if forecast else describe_time_left(fetch, page.now, pace)
-    )
-    if cost:
-        # A limit that will interrupt the check replaces the time estimate: the check's own cap
-        # (`searches_left`) or, more important, the provider's quota running out.
-        searches = min(cost.price.estimate, cost.searches_left)
-        if searches < cost.price.estimate:
-            template = _("It may use another {}, and then stops and offers the rest.")
-            outlook = template.format(count_searches(searches))
-        needed_searches = forecast.requests if forecast and forecast.knows_size else searches
-        outlook = describe_shortfall(pace.quota, needed_searches) or outlook
-        outlook = f"{describe_hourly_limit(pace.quota)} {outlook}".strip() if forecast else outlook
+    min_pages, max_pages = expected_page_range(check)
+    current_page, pace = check.pages + 1, page.waiting.pace
+    outlook = _describe_outlook(page, check, cost)
     return FreshnessBar(
         state=BarState.RUNNING,
-        headline=_running_headline(page, fetch),
-        detail=join_details(_describe_ads_so_far(page, fetch), outlook, pace.sentence),
-        progress=(fetch.pages, max(min_pages, current_page)) if max_pages else None,
+        headline=_running_headline(page, check),
+        detail=join_details(_describe_ads_so_far(page, check), outlook, pace.sentence),
+        progress=(check.pages, max(min_pages, current_page)) if max_pages else None,
     )
+
+
+def _describe_outlook(page: DomainPage, check: Fetch, cost: RemainingCost | None) -> str:
+    """Say when a running check will end, or which limit will stop it."""
+    pace, forecast = page.waiting.pace, page.waiting.forecast
+    outlook = (
+        _describe_forecast(forecast) if forecast else describe_time_left(check, page.now, pace)
+    )
+    if not cost:
+        return outlook
+    # A limit that will interrupt the check replaces the time estimate: the check's own cap
+    # (`searches_left`) or, more important, the provider's quota running out.
+    searches = min(cost.price.estimate, cost.searches_left)
+    if searches < cost.price.estimate:
+        template = _("It may use another {}, and then stops and offers the rest.")
+        outlook = template.format(count_searches(searches))
+    needed_searches = forecast.requests if forecast and forecast.knows_size else searches
+    outlook = describe_shortfall(pace.quota, needed_searches) or outlook
+    return f"{describe_hourly_limit(pace.quota)} {outlook}".strip() if forecast else outlook
 
 
 def _starting_bar(page: DomainPage) -> FreshnessBar:
@@ -156,14 +154,10 @@ def _starting_bar(page: DomainPage) -> FreshnessBar:
         if page.ads:
             detail = _("Any new ads will be added to those below.")
         return FreshnessBar(BarState.STARTING, _("Asking the archive."), join_details(detail))
-    when = _("The check starts in about {}.").format(rough_duration(forecast.next))
-    headline = _("Waiting for its turn at the archive.")
+    start_notice = _("The check starts in about {}.").format(rough_duration(forecast.next))
     pace = page.waiting.pace
-    return FreshnessBar(
-        BarState.QUEUED,
-        headline,
-        join_details(when, describe_hourly_limit(pace.quota), pace.sentence),
-    )
+    detail = join_details(start_notice, describe_hourly_limit(pace.quota), pace.sentence)
+    return FreshnessBar(BarState.QUEUED, _("Waiting for its turn at the archive."), detail)
 
 
 def _describe_forecast(forecast: Forecast) -> str:
@@ -175,17 +169,17 @@ def _describe_forecast(forecast: Forecast) -> str:
     return ""
 
 
-def _describe_ads_so_far(page: DomainPage, fetch: Fetch) -> str:
+def _describe_ads_so_far(page: DomainPage, check: Fetch) -> str:
     """Count only new ads if an earlier check was complete, and otherwise all ads found."""
     if page.complete:
-        return plural(fetch.new, "{} new ad so far.", "{} new ads so far.")
-    return _("{} so far, the most recently shown first.").format(count_ads(fetch.found))
+        return plural(check.new, "{} new ad so far.", "{} new ads so far.")
+    return _("{} so far, the most recently shown first.").format(count_ads(check.found))
 
 
-def _running_headline(page: DomainPage, fetch: Fetch) -> str:
+def _running_headline(page: DomainPage, check: Fetch) -> str:
     """Say whether this is a first check, and give the archive's total unless it is exceeded."""
     if page.complete:
         return _("Checking again.")
-    if fetch.total is None or fetch.found > fetch.total.upper:
+    if check.total is None or check.found > check.total.upper:
         return _("First check.")
-    return _("First check of about {} ads.").format(describe_total(fetch.total, fetch))
+    return _("First check of about {} ads.").format(describe_total(check.total, check))

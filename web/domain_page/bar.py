@@ -1,10 +1,9 @@
 """Data types for the freshness bar, the status line at the top of a domain page.
 
-The bar has a headline, details and a button. It describes the latest check (`Fetch`), which is one
-download of the domain's ads from Google's ad archive. `freshness` builds the bar.
+The bar describes the latest check with a headline, details and a button. `freshness` builds it.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 
 from markupsafe import Markup, escape
@@ -63,7 +62,8 @@ class FreshnessBar:
     detail: Markup = EMPTY_HTML
     action: BarAction = BarAction.NOTHING
     label: str = ""
-    needs_care: bool = False
+    """The button's text."""
+    is_warning: bool = False
     """Whether the bar is styled as a warning."""
     submits: bool = False
     """Whether the button's form is submitted automatically when the page opens."""
@@ -74,7 +74,7 @@ class FreshnessBar:
     fetch_id: int | None = None
     max_searches: int | None = None
     """The maximum cost, in billed requests, that the user accepts by pressing the button."""
-    also_ends: bool = False
+    has_end_button: bool = False
     """Whether to show a second button, for `BarAction.END`."""
     hint: str = ""
     """Why to press the button for a check. It is shown only with that button."""
@@ -97,14 +97,14 @@ class FreshnessBar:
     @property
     def has_main_button(self) -> bool:
         """Whether the bar's button is the primary button of the page."""
-        wants_check = {
+        states_that_need_check = {
             BarState.UNKNOWN,
             BarState.STALE,
             BarState.ASKING,
             BarState.FAILED,
             BarState.PARTIAL,
         }
-        return self.action is not BarAction.NOTHING and self.state in wants_check
+        return self.action is not BarAction.NOTHING and self.state in states_that_need_check
 
     @property
     def spoken(self) -> str:
@@ -112,13 +112,17 @@ class FreshnessBar:
         parts = (escape(self.headline).striptags(), self.detail.striptags())
         return " ".join(part for part in parts if part)
 
+    def with_details(self, *sentences: str | Markup) -> "FreshnessBar":
+        """Return a copy with the non-empty `sentences` appended to the details."""
+        return replace(self, detail=join_details(self.detail, *sentences))
 
-def describe_total(total: TotalRange | None, fetch: Fetch | None) -> str:
+
+def describe_total(total: TotalRange | None, check: Fetch | None) -> str:
     """Format the archive's estimate of a domain's ads, such as "200–300", or say why it is missing.
 
-    `fetch` is the latest check that could have received the estimate.
+    `check` is the latest check that could have received the estimate.
     """
-    if total is None and (fetch is None or fetch.pages == 0):
+    if total is None and (check is None or check.pages == 0):
         return _("not asked yet")
     if total is None:
         return _("the archive gave no total")

@@ -11,7 +11,7 @@ import threading
 from collections import OrderedDict
 from collections.abc import Hashable
 from dataclasses import replace
-from typing import Generic, TypeVar
+from typing import Generic, NamedTuple, TypeVar
 
 from flask import current_app
 
@@ -25,7 +25,7 @@ MAX_CACHED_ADS = 15_000
 """The capacity of the page data cache, in ads. An ad takes about two kilobytes."""
 MAX_CACHED_BYTES = 8 * 2**20
 """The capacity of the HTML cache."""
-_MAX_CHECKS = 2_000
+_MAX_CACHED_CHECKS = 2_000
 """The capacity of the `outcomes` cache. An entry weighs one unit per recent check of its domain."""
 _IDS_PER_AD = 25
 """This many ad IDs take as much memory as one fully loaded ad."""
@@ -36,35 +36,41 @@ _BASE_WEIGHT = 20
 T = TypeVar("T")
 
 
+class _Entry(NamedTuple, Generic[T]):
+    version: object
+    value: T
+    weight: int
+
+
 class VersionedCache(Generic[T]):
     """A thread-safe LRU cache that holds one version per key and limits the total weight."""
 
     def __init__(self, capacity: int) -> None:
         self._capacity = capacity
         self._weight = 0
-        # Each entry is (version, value, weight).
-        self._entries: OrderedDict[Hashable, tuple[object, T, int]] = OrderedDict()
+        self._entries: OrderedDict[Hashable, _Entry[T]] = OrderedDict()
         self._lock = threading.Lock()
 
     def get(self, key: Hashable, version: object) -> T | None:
         """Return the cached value, or None if it is missing or has another version."""
         with self._lock:
             entry = self._entries.get(key)
-            if entry is None or entry[0] != version:
+            if entry is None or entry.version != version:
                 return None
             self._entries.move_to_end(key)
-            return entry[1]
+            return entry.value
 
     def put(self, key: Hashable, version: object, value: T, weight: int) -> None:
         """Replace the key's entry. A value heavier than the whole capacity is not stored."""
         with self._lock:
             if key in self._entries:
-                self._weight -= self._entries.pop(key)[2]
+                self._weight -= self._entries.pop(key).weight
             if weight <= self._capacity:
-                self._entries[key] = (version, value, weight)
+                self._entries[key] = _Entry(version, value, weight)
                 self._weight += weight
             while self._weight > self._capacity:
-                self._weight -= self._entries.popitem(last=False)[1][2]
+                _key, least_recent = self._entries.popitem(last=False)
+                self._weight -= least_recent.weight
 
 
 class PageCache:
@@ -74,11 +80,11 @@ class PageCache:
         self._catalogue = catalogue
         self._pages = VersionedCache[DomainPage](MAX_CACHED_ADS)
         # Callers fill these themselves: grouped ads, whole pages, charts, the numbers of new ads
-        # found by the latest check (download), and the inbox's rows or the start page's cards.
+        # that the latest check found, and the inbox's rows or the start page's cards.
         self.tables = VersionedCache[tuple[Wordings, Cards]](MAX_CACHED_ADS // 2)
         self.html = VersionedCache[bytes](MAX_CACHED_BYTES)
         self.charts = VersionedCache[tuple[str, str]](MAX_CACHED_BYTES // 4)
-        self.outcomes = VersionedCache[CheckOutcome](_MAX_CHECKS)
+        self.outcomes = VersionedCache[CheckOutcome](_MAX_CACHED_CHECKS)
         self.inbox_rows = VersionedCache[str](MAX_CACHED_BYTES // 2)
 
     def page(self, query: DomainQuery, state: DomainPage | None = None) -> DomainPage:

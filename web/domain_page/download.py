@@ -29,14 +29,16 @@ _download_slots = BoundedSemaphore(2)
 def download_ads(domain: DomainName, file_format: FileFormat) -> Response:
     """Stream the ads that match the URL's filters. Raises: InvalidFilter, NotAllowedNow."""
     page_selection = selection_from(domain, {"shown": Shown.ALL, **request.args}, archive_today())
-    query, ad_ids = page_selection.query, None
+    query = page_selection.query
     if query.on:
         raise InvalidFilter(_("A download cannot look back at a past day. Use “from” and “to”."))
+    ad_ids = None
     if query.country or query.place:  # country and landing page are known only for some ads
         outlines = services().catalogue.domain_page(query, outlined=True).choice.outlines
         ad_ids = [ad_id for outline in outlines for ad_id in outline.ids]
     ad_query = list_query(query, None)
-    if cohort := Cohort.parse(request.args):
+    cohort = Cohort.parse(request.args)
+    if cohort:
         ad_query = cohort.narrow(ad_query)
     selection = ExportSelection(
         domain=domain,
@@ -48,7 +50,7 @@ def download_ads(domain: DomainName, file_format: FileFormat) -> Response:
         platform=query.platform,
         site=site().address,
     )
-    suffix = _name_contents(services().catalogue.read(read_extent, domain))
+    suffix = _filename_suffix(services().catalogue.read(read_extent, domain))
     if not _download_slots.acquire(blocking=False):
         raise NotAllowedNow(_("Other downloads are running. Please try again in a minute."))
     with ExitStack() as stack:
@@ -63,7 +65,7 @@ def download_ads(domain: DomainName, file_format: FileFormat) -> Response:
     return response
 
 
-def _name_contents(extent: Extent) -> str:
+def _filename_suffix(extent: Extent) -> str:
     """Return the end of a file's name, which says whether the file has all ads."""
     if extent.reason is PartialReason.DELAYED:  # It is the newest ads that may be missing.
         return "some-ads"

@@ -1,4 +1,4 @@
-"""Estimate the size, start and end of a check (`Fetch`), one download of a domain's ads.
+"""Estimate the size, start and end of a check.
 
 The domain page's status bar uses these estimates when the rate limiter has no forecast.
 """
@@ -12,26 +12,26 @@ from ppcfetch.checks.lifecycle.fetch import Fetch
 from ppcfetch.formatting import _, duration
 
 ADS_PER_PAGE = 100
-STEPS = (24 * 3600, 3600, 60)
+ROUNDING_STEPS = (24 * 3600, 3600, 60)
 """An estimate is rounded up to the largest of these steps (in seconds) that fits at least twice."""
 SMALLEST_STEP = 5
-MARGIN = 1.8
-"""A typical duration is multiplied by this safety factor."""
-MAX_SHARING_CHECKS, SLOWEST_PAGE = 10, 60
+SAFETY_FACTOR = 1.8
+"""A typical duration is multiplied by this."""
+MAX_INTERVALS_PER_PAGE = 10
+SLOW_PAGE_SECONDS = 60
 """A page is assumed to take at most 10 rate-limit intervals, or 60 seconds if that is longer."""
 PICKUP_TIME = timedelta(seconds=3)
 """An idle worker picks up a job within this time."""
 
 
-def expected_page_range(fetch: Fetch) -> tuple[int, int]:
+def expected_page_range(check: Fetch) -> tuple[int, int]:
     """Return the minimum and maximum number of pages that a check will read; zeros if unknown.
 
-    A short check (`is_refresh`) reads only recently shown ads, so the archive's total does not
-    apply.
+    A short check reads only recently shown ads, so the archive's total does not apply.
     """
-    if fetch.total is None or fetch.is_refresh:
+    if check.total is None or check.is_refresh:
         return 0, 0
-    return ceil(fetch.total.lower / ADS_PER_PAGE), ceil(fetch.total.upper / ADS_PER_PAGE)
+    return ceil(check.total.lower / ADS_PER_PAGE), ceil(check.total.upper / ADS_PER_PAGE)
 
 
 def describe_queue_wait(waiting: WaitStatus, now: datetime) -> str:
@@ -48,33 +48,36 @@ def describe_queue_wait(waiting: WaitStatus, now: datetime) -> str:
         return _("Checks cannot start at the moment. This one will start as soon as possible.")
     waited = now - waiting.since
     # If no worker has picked the check up promptly, a running job is also ahead of it.
-    jobs_ahead = waiting.ahead + (waited > PICKUP_TIME)
+    jobs_ahead = waiting.ahead + (1 if waited > PICKUP_TIME else 0)
     if not jobs_ahead:
         return ""
     if waiting.typical is None:
         return _("All workers are busy.")
     seconds = jobs_ahead / waiting.workers * waiting.typical.total_seconds()
-    estimate = format_rough_duration(max(seconds * MARGIN, waited.total_seconds()))
+    estimate = format_rough_duration(max(seconds * SAFETY_FACTOR, waited.total_seconds()))
     return _("All workers are busy. This check should start within {}.").format(estimate)
 
 
-def describe_time_left(fetch: Fetch, now: datetime, pace: Pace | None = None) -> str:
+def describe_time_left(check: Fetch, now: datetime, pace: Pace | None = None) -> str:
     """Return a sentence on when a running check will end; empty if that is unknown."""
-    min_pages, max_pages = expected_page_range(fetch)
-    if not max_pages or fetch.started_at is None or fetch.pages == 0:
+    min_pages, max_pages = expected_page_range(check)
+    if not max_pages or check.started_at is None or check.pages == 0:
         return ""
-    if fetch.pages >= max_pages:
+    if check.pages >= max_pages:
         return _("Almost done.")
-    per_page = (now - fetch.started_at).total_seconds() / fetch.pages
+    seconds_per_page = (now - check.started_at).total_seconds() / check.pages
     if pace and pace.per_second:
         # Clamp the average: an initial burst or a cooldown does not predict the remaining pages.
         interval = 1 / pace.per_second
-        per_page = max(interval, min(per_page, max(interval * MAX_SHARING_CHECKS, SLOWEST_PAGE)))
-    seconds = (max_pages - fetch.pages) * per_page * (MARGIN if min_pages == max_pages else 1)
+        max_per_page = max(interval * MAX_INTERVALS_PER_PAGE, SLOW_PAGE_SECONDS)
+        seconds_per_page = max(interval, min(seconds_per_page, max_per_page))
+    seconds = (max_pages - check.pages) * seconds_per_page
+    if min_pages == max_pages:  # Otherwise the upper end of the range serves as the margin.
+        seconds *= SAFETY_FACTOR
     return _("Done within {}.").format(format_rough_duration(seconds))
 
 
 def format_rough_duration(seconds: float) -> str:
     """Return a length of time in words, rounded up so that it does not look exact."""
-    step = next((step for step in STEPS if seconds >= 2 * step), SMALLEST_STEP)
+    step = next((step for step in ROUNDING_STEPS if seconds >= 2 * step), SMALLEST_STEP)
     return duration(timedelta(seconds=max(ceil(seconds / step), 1) * step))

@@ -17,7 +17,7 @@ from ppcfetch.catalogue.figures import Bounds, Shown
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.running import read_as_of_for
 from ppcfetch.catalogue.titles import read_disambiguated_names
-from ppcfetch.catalogue.views import AdList, AdQuery, AdSort, DomainQuery
+from ppcfetch.catalogue.views import AdList, AdQuery, AdSort, DomainPage, DomainQuery
 from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.catalogue.words import FORMAT_LABELS, count_ads
 from ppcfetch.days import archive_today
@@ -26,7 +26,7 @@ from ppcfetch.errors import InvalidFilter
 from ppcfetch.formatting import _, sanitise_text
 from web.domain_page.facets import SHOWN_LABELS, Option, describe_matches
 from web.domain_page.reading import read_domain
-from web.domain_page.selection import parse_enum, period_and_platform, selection_from
+from web.domain_page.selection import PageSelection, parse_enum, period_and_platform, selection_from
 from web.domain_page.unread import reading_form
 from web.domain_page.watching import page_poll_interval
 from web.http.visitor import services
@@ -34,19 +34,13 @@ from web.http.visitor import services
 ADS_ON_PAGE = 24
 MAX_TOKEN_LENGTH = 200
 SORTS = {AdSort.LAST_SHOWN: _("Last shown"), AdSort.FIRST_SHOWN: _("Newest")}
+_UrlArguments = dict[str, str | None]
 
 
 def render(domain: DomainName) -> str:
     """Render one page of the list. Raises: InvalidFilter."""
     selection = selection_from(domain, request.args, archive_today())
-    if not selection.can_list:
-        g.back = selection.url("ads")
-        raise InvalidFilter(
-            _(
-                "The list of every ad cannot be filtered by country, by landing page or by a past"
-                " day. The main page can: press “Back to the page” to see it with your filters."
-            )
-        )
+    _require_supported_filters(selection)
     shown = selection.query.shown if request.args.get("shown") else Shown.ALL
     domain_query = replace(selection.query, shown=shown)
     after = _page_token("after")
@@ -55,15 +49,17 @@ def render(domain: DomainName) -> str:
         after=after,
         before=None if after else _page_token("before"),
     )
-    sort, cohort = query.sort, Cohort.parse(request.args)
-    state = services().catalogue.state(domain)  # first, so that the last update is not missed
-    ad_list = services().catalogue.ads(cohort.narrow(query) if cohort else query, ADS_ON_PAGE)
-    coverage = services().catalogue.coverage(domain_query)
-    read = services().catalogue.read
-    count = read(count_cohort, cohort, query) if cohort else coverage.matching
+    cohort = Cohort.parse(request.args)
+
+    catalogue = services().catalogue
+    state = catalogue.state(domain)  # first, so that the last update is not missed
+    ad_list = catalogue.ads(cohort.narrow(query) if cohort else query, ADS_ON_PAGE)
+    coverage = catalogue.coverage(domain_query)
+    count = catalogue.read(count_cohort, cohort, query) if cohort else coverage.matching
     page = state
     if shown is Shown.RUNNING or not state.complete:  # The state lacks the count of running ads.
         page = read_domain(DomainQuery(domain, Shown.RUNNING), state)
+
     is_cut = coverage.is_cut and not query.platform
     heading = describe_matches(page, shown, count, count_ads(count), is_cut=is_cut)
     url_args = {
@@ -72,23 +68,16 @@ def render(domain: DomainName) -> str:
         "format": query.format,
         "advertiser": query.advertiser_id,
         **period_and_platform(domain_query),
-        **(cohort.arguments if cohort else {"sort": sort}),
+        **(cohort.arguments if cohort else {"sort": query.sort}),
     }
-    # A self-submitting form requests missing ad texts and pictures. While any are pending, the page
-    # polls the URL `update` at the interval `every`.
-    preview_form = reading_form(state, ad_list.ads)
-    is_live = preview_form or state.backlog or state.previews.pool
+    advertiser_ids = {stored.ad.advertiser_id for stored in ad_list.ads}
     return render_template(
         "domain_page/every_ad.html",
-        reading_form=preview_form,
-        backlog=describe_ad_backlog(state.backlog) if state.backlog else None,
-        update=_list_url(url_args, after=query.after, before=query.before) if is_live else None,
-        every=page_poll_interval(state, has_asked=preview_form is not None),
-        is_update="HX-Request" in request.headers,
+        **_polling_context(state, query, ad_list, url_args),
         domain=domain.name,
         is_advertiser=bool(domain.advertiser_id),
         # Unique names for advertisers that share theirs.
-        twins=read(read_disambiguated_names, {stored.ad.advertiser_id for stored in ad_list.ads}),
+        twins=catalogue.read(read_disambiguated_names, advertiser_ids),
         title=state.title,
         searched=domain.unicode,
         heading=heading[0].upper() + heading[1:],
@@ -96,44 +85,75 @@ def render(domain: DomainName) -> str:
         gaps=list(filter(None, (page.extent.note, *coverage.gaps))),
         may_still_run=page.extent.may_lack_running_ads,
         # Ads that have left a cohort of ended ads because they were shown again.
-        resumed=read(count_resumed, cohort, query) if cohort else 0,
+        resumed=catalogue.read(count_resumed, cohort, query) if cohort else 0,
         ads=[SameAds((stored,)) for stored in ad_list.ads],
         filters=[
-            Option(*link, None)
-            for link in _active_filters(query, cohort or shown, ad_list, url_args)
+            Option(label, url, count=None)
+            for label, url in _active_filters(query, cohort or shown, ad_list, url_args)
         ],
-        sorts=[
-            (label, _list_url(url_args, sort=order), order is sort)
-            for order, label in SORTS.items()
-            if shown is Shown.ALL and not cohort
-        ],
+        sorts=_sort_links(query.sort, url_args) if shown is Shown.ALL and not cohort else [],
         download=url_args,
         newer=ad_list.newer and _list_url(url_args, before=ad_list.newer),
         older=ad_list.older and _list_url(url_args, after=ad_list.older),
     )
 
 
-def order_of(shown: Shown, wanted: AdSort) -> AdSort:
+def _require_supported_filters(selection: PageSelection) -> None:
+    if selection.can_list:
+        return
+    g.back = selection.url("ads")
+    raise InvalidFilter(
+        _(
+            "The list of every ad cannot be filtered by country, by landing page or by a past"
+            " day. The main page can: press “Back to the page” to see it with your filters."
+        )
+    )
+
+
+def _polling_context(
+    state: DomainPage, query: AdQuery, ad_list: AdList, url_args: _UrlArguments
+) -> dict[str, object]:
+    """Return the template variables for requesting missing previews, and polling for them."""
+    preview_form = reading_form(state, ad_list.ads)
+    awaits_previews = preview_form or state.backlog or state.previews.pool
+    page_url = _list_url(url_args, after=query.after, before=query.before)
+    return {
+        "reading_form": preview_form,
+        "backlog": describe_ad_backlog(state.backlog) if state.backlog else None,
+        "poll_url": page_url if awaits_previews else None,
+        "poll_interval": page_poll_interval(state, awaits_previews=preview_form is not None),
+        "is_update": "HX-Request" in request.headers,
+    }
+
+
+def _sort_links(current: AdSort, url_args: _UrlArguments) -> list[tuple[str, str, bool]]:
+    """Return (label, URL, whether it is selected) for each sort order."""
+    return [
+        (label, _list_url(url_args, sort=sort), sort is current) for sort, label in SORTS.items()
+    ]
+
+
+def _sort_order(shown: Shown, wanted: AdSort) -> AdSort:
     """Return the sort order: `wanted` for all ads, else the order that keeps `shown` contiguous."""
     if shown is Shown.ALL:
         return wanted
     return AdSort.natural(shown, Period())
 
 
-def list_query(asked: DomainQuery, sort: AdSort | None) -> AdQuery:
+def list_query(filters: DomainQuery, sort: AdSort | None) -> AdQuery:
     """Convert the domain page's filters to a query for this list, sorted by `sort` if possible."""
     return AdQuery(
-        domain=asked.domain,
-        format=asked.format,
-        advertiser_id=asked.advertiser_id,
-        sort=order_of(asked.shown, sort or AdSort.natural(asked.shown, asked.period)),
-        bounds=bounds_of(asked.domain, asked.shown),
-        period=asked.period,
-        platform=asked.platform,
+        domain=filters.domain,
+        format=filters.format,
+        advertiser_id=filters.advertiser_id,
+        sort=_sort_order(filters.shown, sort or AdSort.natural(filters.shown, filters.period)),
+        bounds=_date_bounds(filters.domain, filters.shown),
+        period=filters.period,
+        platform=filters.platform,
     )
 
 
-def bounds_of(domain: DomainName, shown: Shown) -> Bounds:
+def _date_bounds(domain: DomainName, shown: Shown) -> Bounds:
     """Return the date bounds that the domain page uses for a category, such as "new" ads."""
     if shown is Shown.ALL:
         return Bounds()
@@ -145,7 +165,7 @@ def _page_token(name: str) -> str | None:
 
 
 def _active_filters(
-    query: AdQuery, shown: Shown | Cohort, ad_list: AdList, url_args: dict[str, str | None]
+    query: AdQuery, shown: Shown | Cohort, ad_list: AdList, url_args: _UrlArguments
 ) -> Iterator[tuple[str, str]]:
     """Yield the label of each active filter, and the URL of the list without that filter."""
     if isinstance(shown, Cohort):
@@ -163,5 +183,5 @@ def _active_filters(
         yield name or query.advertiser_id, _list_url(url_args, advertiser=None)
 
 
-def _list_url(url_args: dict[str, str | None], **changes: str | None) -> str:
+def _list_url(url_args: _UrlArguments, **changes: str | None) -> str:
     return url_for("domains.list_ads", **(url_args | changes))  # type: ignore[arg-type]

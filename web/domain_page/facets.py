@@ -87,9 +87,7 @@ def facets_of(
     if counted_on := _day_of_count(page):
         period_labels[Shown.RUNNING] = _("Running on {}").format(day(counted_on))
 
-    def group(
-        name: str, facet: Facet, labels: Mapping[Any, str] | None, *, is_main: bool
-    ) -> FacetGroup:
+    def group(name: str, facet: Facet, labels: Mapping[Any, str], *, is_main: bool) -> FacetGroup:
         options = _options(page, selection, facet, labels)
         if facet is Facet.PLATFORM and not can_look_up:
             options = [option for option in options if option.count or option.is_on]
@@ -101,16 +99,17 @@ def facets_of(
         group(_("Advertiser"), Facet.ADVERTISER, advertiser_names, is_main=True),
         group(_("Country"), Facet.COUNTRY, COUNTRY_NAMES, is_main=True),
         group(_("Platform"), Facet.PLATFORM, PLATFORM_NAMES, is_main=False),
-        group(_("Landing page"), Facet.PLACE, None, is_main=False),
+        group(_("Landing page"), Facet.PLACE, {}, is_main=False),
     )
-    return [
-        candidate
-        for candidate in groups
-        if candidate.is_main
-        or len(candidate.options) > 1
-        or (candidate.options and (candidate.note or candidate.facet is Facet.PLATFORM))
-        or any(option.is_on for option in candidate.options)
-    ]
+    return [candidate for candidate in groups if _is_worth_showing(candidate)]
+
+
+def _is_worth_showing(group: FacetGroup) -> bool:
+    if group.is_main or len(group.options) > 1:
+        return True
+    if not group.options:
+        return False
+    return bool(group.note) or group.facet is Facet.PLATFORM or group.options[0].is_on
 
 
 def filters_of(groups: Sequence[FacetGroup]) -> Sequence[Option]:
@@ -121,9 +120,9 @@ def filters_of(groups: Sequence[FacetGroup]) -> Sequence[Option]:
 def period_filter(selection: PageSelection) -> Sequence[Option]:
     """Return a link that removes the date range, if one is selected."""
     period = selection.query.period
-    return (
-        [Option(str(period), selection.link(period=Period()), None, is_on=True)] if period else []
-    )
+    if not period:
+        return []
+    return [Option(str(period), selection.link(period=Period()), count=None, is_on=True)]
 
 
 def filter_caveats(page: DomainPage, selection: PageSelection) -> Sequence[str]:
@@ -146,43 +145,52 @@ def needs_look_up(page: DomainPage, selection: PageSelection, facet: str) -> boo
     `facet` is "platform" or "country".
     """
     placement = getattr(selection.query, facet)
+    if not placement:
+        return False
+    is_incomplete = bool(_coverage_note(page, Facet(facet)))
     outdated = [absence.placement for absence in page.choice.absences if absence.can_ask_again]
-    return bool(placement and (_coverage_note(page, Facet(facet)) or placement in outdated))
+    return is_incomplete or placement in outdated
 
 
 def heading_of(page: DomainPage, selection: PageSelection) -> str:
     """Return the heading, such as "12 running ads" or "Germany, at some time: 5 of 12 ads"."""
-    # With a country or platform selected, say how much is known: `looked_up` of `total` ads.
-    heading, placements = _format_count(page, selection), _placement_names(selection)
+    heading = _format_count(page, selection)
+    placements = _placement_names(selection)
+    if not placements:
+        return heading[0].upper() + heading[1:]
     for facet, placement_name in placements.items():
         looked_up, total = page.choice.known.get(facet, (0, 0))
         if total and not looked_up:
             return _("{}: not looked up yet").format(placement_name)
         if total and len(placements) == 1 and not selection.query.place:
-            count, total_text = (
-                count_matching_ads(page, selection),
-                _format_count(page, selection, total),
+            return _placement_heading(
+                page, selection, placement_name, looked_up=looked_up, total=total
             )
-            if count:
-                count_text = format_minimum(
-                    count, is_lower_bound=looked_up < total or page.extent.is_lower_bound
-                )
-                return _("{}, at some time: {} of {}").format(
-                    placement_name, count_text, total_text
-                )
-            if looked_up == total:
-                return _("{}, {}: none of {}").format(
-                    placement_name, _describe_as_of(page), total_text
-                )
-            return _("{}: none found so far").format(placement_name)
-    if placements:
-        return _("{}, at some time: {}").format(", ".join(placements.values()), heading)
-    return heading[0].upper() + heading[1:]
+    return _("{}, at some time: {}").format(", ".join(placements.values()), heading)
+
+
+def _placement_heading(
+    page: DomainPage, selection: PageSelection, placement_name: str, *, looked_up: int, total: int
+) -> str:
+    """Return the heading for one placement, which is known for `looked_up` of `total` ads."""
+    count = count_matching_ads(page, selection)
+    total_text = _format_count(page, selection, total)
+    if count:
+        is_lower_bound = looked_up < total or page.extent.is_lower_bound
+        count_text = format_minimum(count, is_lower_bound=is_lower_bound)
+        return _("{}, at some time: {} of {}").format(placement_name, count_text, total_text)
+    if looked_up == total:
+        return _("{}, {}: none of {}").format(placement_name, _describe_as_of(page), total_text)
+    return _("{}: none found so far").format(placement_name)
 
 
 def _describe_as_of(page: DomainPage) -> str:
-    when = next((absence.looked_up_at for absence in page.choice.absences), None)
-    return _("as of {}").format(day(archive_day(when))) if when else _("when last looked up")
+    looked_up_at = next((absence.looked_up_at for absence in page.choice.absences), None)
+    return (
+        _("as of {}").format(day(archive_day(looked_up_at)))
+        if looked_up_at
+        else _("when last looked up")
+    )
 
 
 def count_matching_ads(page: DomainPage, selection: PageSelection) -> int:
@@ -202,13 +210,8 @@ def _format_count(page: DomainPage, selection: PageSelection, count: int | None 
     count = count_matching_ads(page, selection) if count is None else count
     query = selection.query
     is_undercounted = page.choice.is_undercounted and not query.needs_content
-    return describe_matches(
-        page,
-        query.shown,
-        count,
-        _count_in_category(page, query.shown, count),
-        is_cut=is_undercounted,
-    )
+    phrase = _count_in_category(page, query.shown, count)
+    return describe_matches(page, query.shown, count, phrase, is_cut=is_undercounted)
 
 
 def describe_matches(
@@ -218,7 +221,7 @@ def describe_matches(
 
     `is_cut` means that counting stopped early.
     """
-    if count and _is_unproven(page, shown):
+    if count and _may_still_run(page, shown):
         return _("{} not seen lately").format(count_ads(count))
     if not (is_cut or _is_lower_bound(page, shown)):
         return phrase
@@ -252,60 +255,71 @@ def _day_of_count(page: DomainPage) -> date | None:
 
 def _is_lower_bound(page: DomainPage, shown: Shown) -> bool:
     """Return whether more ads may belong to a category, such as "new", than are stored."""
-    if shown is Shown.RUNNING and (count := page.running_count):
+    count = page.running_count if shown is Shown.RUNNING else None
+    if count:
         # An early count may be of an earlier day than the listed ads, and then proves nothing.
-        running = page.as_of and page.as_of.running
+        running = page.as_of.running if page.as_of else None
         if running and running.total == count.ads:
             return count.is_lower_bound
     return page.extent.is_lower_bound
 
 
-def _is_unproven(page: DomainPage, shown: Shown) -> bool:
+def _may_still_run(page: DomainPage, shown: Shown) -> bool:
     """Return whether a category says that ads have stopped, although they may still be running."""
     return shown in {Shown.QUIET, Shown.EARLIER} and page.extent.may_lack_running_ads
 
 
 def _options(
-    page: DomainPage, selection: PageSelection, facet: Facet, names: Mapping[Any, str] | None = None
+    page: DomainPage, selection: PageSelection, facet: Facet, labels: Mapping[Any, str]
 ) -> Sequence[Option]:
-    """Return a facet's options: periods and platforms in fixed order, others by ad count."""
+    """Return a facet's options, which always include the selected value."""
     selected = getattr(selection.query, facet.value)
     counts = page.choice.counts.get(facet)
-    if facet is Facet.SHOWN:
-        # Running ads cannot be listed when the user looks back at a past day (`on`).
-        values: Sequence[str] = [
-            shown for shown in Shown if shown is not Shown.RUNNING or selection.query.on is None
-        ]
-    elif facet is Facet.PLATFORM:
-        values = list(PLATFORM_NAMES)
-    elif counts is None:
-        values = [] if facet is Facet.COUNTRY else list(names or ())[:MAX_OPTIONS]
-    else:
-        offered = [value for value, count in counts.items() if count or value == selected]
-        values = sorted(offered, key=lambda value: (-counts[value], value))
-        if facet is not Facet.COUNTRY:
-            values = values[: _MAX_ADVERTISERS if facet is Facet.ADVERTISER else MAX_OPTIONS]
-    # For these facets, a value without a count is unknown rather than zero.
-    default = None if facet in {Facet.SHOWN, Facet.PLATFORM, Facet.COUNTRY} else 0
+    values = _offered_values(selection, facet, counts, labels)
     if selected and selected not in values:
         values = [selected, *values]
+    # For these facets, a value without a count is unknown rather than zero.
+    default_count = None if facet in {Facet.SHOWN, Facet.PLATFORM, Facet.COUNTRY} else 0
 
-    def category(value: str) -> Shown:
-        return Shown(value) if facet is Facet.SHOWN else selection.query.shown
-
-    return [
-        Option(
-            words=(names or {}).get(value) or (_HOME_PAGE if value == "/" else value),
+    options = []
+    for value in values:
+        category = Shown(value) if facet is Facet.SHOWN else selection.query.shown
+        count = None
+        if counts is not None and not _may_still_run(page, category):
+            count = counts.get(value, default_count)
+        option = Option(
+            words=labels.get(value) or (_HOME_PAGE if value == "/" else value),
             address=selection.link(**{facet.value: _toggle(facet, value, selected)}),
-            count=None
-            if counts is None or _is_unproven(page, category(value))
-            else counts.get(value, default),
+            count=count,
             is_on=value == selected,
             value=value,
-            is_lower_bound=_is_lower_bound(page, category(value)),
+            is_lower_bound=_is_lower_bound(page, category),
         )
-        for value in values
-    ]
+        options.append(option)
+    return options
+
+
+def _offered_values(
+    selection: PageSelection,
+    facet: Facet,
+    counts: Mapping[str, int] | None,
+    labels: Mapping[Any, str],
+) -> Sequence[str]:
+    """Return a facet's values: periods and platforms in fixed order, others by ad count."""
+    if facet is Facet.SHOWN:
+        # Running ads cannot be listed when the user looks back at a past day (`on`).
+        is_present = selection.query.on is None
+        return [shown for shown in Shown if is_present or shown is not Shown.RUNNING]
+    if facet is Facet.PLATFORM:
+        return list(PLATFORM_NAMES)
+    if counts is None:
+        return [] if facet is Facet.COUNTRY else list(labels)[:MAX_OPTIONS]
+    selected = getattr(selection.query, facet.value)
+    values = [value for value, count in counts.items() if count or value == selected]
+    values.sort(key=lambda value: (-counts[value], value))
+    if facet is Facet.COUNTRY:
+        return values
+    return values[: _MAX_ADVERTISERS if facet is Facet.ADVERTISER else MAX_OPTIONS]
 
 
 def _toggle(facet: Facet, value: str, selected: str | None) -> str | None:
@@ -316,8 +330,6 @@ def _toggle(facet: Facet, value: str, selected: str | None) -> str | None:
 def _coverage_note(page: DomainPage, facet: Facet) -> str:
     """Return a note such as "known for 20 of 50 ads"; empty if the facet is known for all."""
     covered, total = page.choice.known.get(facet, (0, 0))
-    return (
-        ""
-        if covered == total
-        else _("known for {} of {} ads").format(number(covered), number(total))
-    )
+    if covered == total:
+        return ""
+    return _("known for {} of {} ads").format(number(covered), number(total))

@@ -39,7 +39,6 @@ def figures_of(page: DomainPage, selection: PageSelection) -> tuple[Figure, ...]
 
 def day_if_past(page: DomainPage) -> date | None:
     """Return the day that a page's figures are about, unless that is today or yesterday."""
-    as_of_day = page.as_of.day if page.as_of else None
-    return (
-        as_of_day if as_of_day and archive_day(page.now) - as_of_day > timedelta(days=1) else None
-    )
+    if page.as_of is None or archive_day(page.now) - page.as_of.day <= timedelta(days=1):
+        return None
+    return page.as_of.day

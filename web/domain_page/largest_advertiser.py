@@ -14,51 +14,45 @@ _MAX_NAMES = 2
 """If more advertisers tie for the most ads, none of them is named."""
 
 
-def describe_largest_advertiser(page: DomainPage, *, is_past: bool, is_partial: bool) -> Markup:
+def describe_largest_advertiser(
+    page: DomainPage, *, use_past_tense: bool, is_partial: bool
+) -> Markup:
     """Return a sentence such as "The largest is Oak Ltd."; empty if no ad is known to run.
 
     `is_partial` means that more ads may be running, so that another advertiser may be larger.
     """
     ad_counts = page.as_of.running.by_advertiser if page.as_of and page.as_of.running else {}
-    most_ads = max(ad_counts.values(), default=0)
-    leader_count = sum(ads == most_ads for ads in ad_counts.values())
+    max_ad_count = max(ad_counts.values(), default=0)
+    leader_count = sum(ads == max_ad_count for ads in ad_counts.values())
     leaders = [
         advertiser
         for advertiser in sorted(page.payers, key=lambda advertiser: advertiser.label)
-        if ad_counts.get(advertiser.advertiser_id) == most_ads
+        if ad_counts.get(advertiser.advertiser_id) == max_ad_count
     ]
     if not leaders:
         return EMPTY_HTML
     unnamed_count = sum(not sanitise_text(advertiser.name) for advertiser in leaders)
     if leader_count > _MAX_NAMES or unnamed_count > 1:
-        template = (
-            _("The {count} largest{scope} had {ads} each")
-            if is_past
-            else _("The {count} largest{scope} have {ads} each")
-        )
+        past = _("The {count} largest{scope} had {ads} each")
+        present = _("The {count} largest{scope} have {ads} each")
     elif leader_count > 1:
-        template = (
-            _("The largest{scope} were {names}, with {ads} each")
-            if is_past
-            else _("The largest{scope} are {names}, with {ads} each")
-        )
+        past = _("The largest{scope} were {names}, with {ads} each")
+        present = _("The largest{scope} are {names}, with {ads} each")
     elif len(ad_counts) > 1 or is_partial:
-        template = (
-            _("The largest{scope} was {names}") if is_past else _("The largest{scope} is {names}")
-        )
+        past, present = _("The largest{scope} was {names}"), _("The largest{scope} is {names}")
     else:
-        template = _("It was {names}") if is_past else _("It is {names}")
-    sentence = escape(template).format(
-        names=escape(_(" and ")).join(map(_name, leaders)),
+        past, present = _("It was {names}"), _("It is {names}")
+    sentence = escape(past if use_past_tense else present).format(
+        names=escape(_(" and ")).join(map(_linked_name, leaders)),
         count=number(leader_count),
-        ads=count_ads(most_ads),
+        ads=count_ads(max_ad_count),
         scope=_(" found so far") if is_partial else "",
     )
     # A name such as "Oak Inc." brings its own full stop.
     return sentence if sentence.striptags().endswith(".") else sentence + "."
 
 
-def _name(advertiser: PayingAdvertiser) -> Markup:
+def _linked_name(advertiser: PayingAdvertiser) -> Markup:
     """Return the linked name, with its warning if the advertiser is marked as somebody else."""
     label = advertiser.label if sanitise_text(advertiser.name) else _("an unnamed advertiser")
     name = Markup("<bdi>{}</bdi>").format(label)

@@ -40,43 +40,57 @@ class _NewsCard:
     """Whether the event is significant news of the last 30 days."""
 
 
-def is_rival_of(viewer: int | None, domain: DomainName) -> bool:
+def is_rival_of(viewer_id: int | None, domain: DomainName) -> bool:
     """Return whether a user follows the domain only as a rival, and not as a client.
 
-    `viewer` is the user's ID, or None for an anonymous visitor, who follows nothing.
+    `viewer_id` is the user's ID, or None for an anonymous visitor, who follows nothing.
     """
-    return viewer is not None and bool(services().catalogue.read(read_rivals, viewer, [domain]))
+    return viewer_id is not None and bool(
+        services().catalogue.read(read_rivals, viewer_id, [domain])
+    )
 
 
 def latest_news_cards(
-    page: DomainPage, on: date | None, viewer: int | None, marks: Sequence[Event]
+    page: DomainPage, past_day: date | None, viewer_id: int | None, chart_events: Sequence[Event]
 ) -> tuple[Sequence[_NewsCard], int]:
     """Return the cards, and the number of events left out.
 
-    `on` is the past day being viewed, if any. `marks` are the events marked on the page's chart.
+    `past_day` is the past day being viewed, if any. `chart_events` are marked on its chart.
     """
     if not page.ads:
         return (), 0
     events, omitted = services().catalogue.read(
-        read_latest, page, on, viewer, marks=marks, is_rival=is_rival_of(viewer, page.domain)
+        read_latest,
+        page,
+        past_day,
+        viewer_id,
+        marks=chart_events,
+        is_rival=is_rival_of(viewer_id, page.domain),
     )
     cards = [_event_card(page, event) for event in events]
     has_takedown = any(event.kind is Kind.TAKEN_DOWN for event in events)
-    if len(cards) < _MAX_CARDS and not has_takedown and (removal := _removal_card(page, on, marks)):
-        # A major card goes after the other major cards, and a minor card goes last.
-        cards.insert(sum(card.is_major or not removal.is_major for card in cards), removal)
+    if len(cards) >= _MAX_CARDS or has_takedown:
+        return cards, omitted
+    removal = _removal_card(page, past_day, chart_events)
+    if removal and removal.is_major:
+        major_card_count = sum(card.is_major for card in cards)
+        cards.insert(major_card_count, removal)
+    elif removal:
+        cards.append(removal)
     return cards, omitted
 
 
-def _removal_card(page: DomainPage, on: date | None, marks: Sequence[Event]) -> _NewsCard | None:
+def _removal_card(
+    page: DomainPage, past_day: date | None, chart_events: Sequence[Event]
+) -> _NewsCard | None:
     """Return a card if the chart's last marker is a removal of many ads from the archive.
 
     Removals are not stored as events, so `read_latest` does not return them.
     """
     if not page.activity:
         return None
-    last_day = on or page.activity.checked_on
-    marked_days = (event.day for event in marks if event.day <= last_day)
+    last_day = past_day or page.activity.checked_on
+    marked_days = (event.day for event in chart_events if event.day <= last_day)
     removals = page.activity.big_removals(
         max(marked_days, default=page.activity.first_day), last_day
     )
@@ -84,38 +98,40 @@ def _removal_card(page: DomainPage, on: date | None, marks: Sequence[Event]) -> 
         return None
     day = max(removals)
     ads = plural(removals[day], "{} running ad", "{} running ads")
-    line = EventText("", ads, _(" left Google’s archive, which gives no reason"))
-    is_recent = day >= start_of_30_days(as_of_page(page, on).day)
-    return _NewsCard(line, _("Removal"), day, day, "", None, is_recent)
+    text = EventText("", ads, _(" left Google’s archive, which gives no reason"))
+    is_recent = day >= start_of_30_days(as_of_page(page, past_day).day)
+    return _NewsCard(text, _("Removal"), day, day, "", None, is_recent)
 
 
 def _event_card(page: DomainPage, event: Event) -> _NewsCard:
-    line = describe(event)
+    text = describe(event)
     # An event's text has three parts: `event` ("Oak launched"), `subject` ("25 ads") and `rest`
     # (" on 15 May"). If they form no sentence, the first part serves as the card's label.
-    label = line.label if line.is_sentence else line.event.removesuffix(":") or line.label
-    url = site().prefix + line.path
-    # The text of a move (a changed phrase or offer) says how long it lasted. Its last event may
-    # have been noticed later, so that event's day is not used.
-    days = first_day_of(event), event.day if event.move else event.latest.day
+    label = text.label if text.is_sentence else text.event.removesuffix(":") or text.label
+    url = site().prefix + text.path
+    # The text of a copy change (`move`) says how long it lasted. Its last event may have been
+    # noticed later, so that event's day is not used.
+    first_day = first_day_of(event)
+    last_day = event.day if event.move else event.latest.day
     # Beside the count of running ads, any other number of ads has to say what it counts.
     if event.kind is Kind.TAKEN_DOWN:
         url += f"?shown={Shown.EARLIER}#ads"
         if event.ads > 1:
-            line = replace(line, rest=line.rest + _(", counting past ads as well as running ones"))
-    if event.kind is Kind.NEW_ADS and not line.is_warning:
+            text = replace(text, rest=text.rest + _(", counting past ads as well as running ones"))
+    if event.kind is Kind.NEW_ADS and not text.is_warning:
         suffix = _(" began")
-        if (day_count := (days[1] - days[0]).days + 1) > 1:
+        day_count = (last_day - first_day).days + 1
+        if day_count > 1:
             suffix += plural(day_count, " over {} day", " over {} days")
         if event.ads > 1:
             suffix += _(", counting any that have ended since")
         ads = count_ads(event.ads)
         if page.extent.is_lower_bound:
             ads = _("At least {}").format(ads)
-        line = replace(line, subject=ads, rest=suffix)
+        text = replace(text, subject=ads, rest=suffix)
     # Minor changes, routine new ads and events that may not be a top story get a minor card.
     is_major = is_update(event) and not event.is_only_listed
-    return _NewsCard(line, label, *days, url, _example_ad(page, event), is_major)
+    return _NewsCard(text, label, first_day, last_day, url, _example_ad(page, event), is_major)
 
 
 def _example_ad(page: DomainPage, event: Event) -> StoredAd | None:

@@ -1,10 +1,8 @@
 """Remove the button from a domain page's status bar if the user's limits would refuse the check.
 
-A user may run only so many checks (downloads of a domain's ads) at once, and has a daily allowance
-of archive pages or billed requests. `render` calls this module.
+A user may run only so many checks at once, and has a daily allowance of archive pages or billed
+requests. `render` calls this module.
 """
-
-from dataclasses import replace
 
 from flask import url_for
 
@@ -51,7 +49,5 @@ def within_limits(bar: FreshnessBar, page: DomainPage) -> FreshnessBar:
         bar.action is BarAction.STOP and page.waiting.reason is WaitReason.DAILY_ALLOWANCE
     )
     if cannot_read_all or own_check_waits:
-        return replace(
-            bar, detail=join_details(bar.detail, read(describe_next_check, user.id, daily_pages))
-        )
+        return bar.with_details(read(describe_next_check, user.id, daily_pages))
     return bar

@@ -6,7 +6,7 @@ The page counts thousands of ads, so it starts from outlines: just enough to gro
 from collections.abc import Sequence
 
 from ppcfetch.catalogue.read_ads import placeholder_ad, read_full_ads
-from ppcfetch.catalogue.views import DomainPage
+from ppcfetch.catalogue.views import DomainPage, Outline, StoredAd
 from ppcfetch.catalogue.wordings import OutlineGroup, SameAds
 from web.http.visitor import services
 
@@ -23,12 +23,12 @@ def load_ad_groups(page: DomainPage, groups: Sequence[OutlineGroup]) -> Sequence
     full_ads = [sample.stored for sample in samples if sample.stored]
     if len(full_ads) < len(samples):
         full_ads = list(services().catalogue.read(read_full_ads, page.domain, samples))
-    return [
-        SameAds(
-            tuple(
-                ad if outline is sample else outline.stored or placeholder_ad(page.domain, outline)
-                for outline in group
-            )
-        )
-        for group, sample, ad in zip(groups, samples, full_ads, strict=True)
-    ]
+    ad_groups = []
+    for group, sample, sample_ad in zip(groups, samples, full_ads, strict=True):
+        ads = (sample_ad if outline is sample else _as_ad(page, outline) for outline in group)
+        ad_groups.append(SameAds(tuple(ads)))
+    return ad_groups
+
+
+def _as_ad(page: DomainPage, outline: Outline) -> StoredAd:
+    return outline.stored or placeholder_ad(page.domain, outline)

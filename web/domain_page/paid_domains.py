@@ -1,8 +1,8 @@
 """Build the section of an advertiser's page that lists the domains it advertises, for `render`.
 
-A domain is listed if a check (a download of that domain's ads) found the advertiser (`PaidDomain`),
-or if the advertiser's ads name the domain (`NamedDomain`). A verdict says whether the advertiser is
-the domain's own account, a partner or somebody else.
+A domain is listed if a check of it found the advertiser (`PaidDomain`), or if the advertiser's ads
+name the domain (`NamedDomain`). A verdict says whether the advertiser is the domain's own account,
+a partner or somebody else.
 """
 
 import re
@@ -24,7 +24,7 @@ from ppcfetch.verdicts.store import AdvertiserKey
 from web.http.visitor import current_user, services
 from web.rendering.formatting import ad_text
 
-CARDS = 8
+MAX_CARDS = 8
 ANY_NUMBER = "…\N{WORD JOINER}"
 """Stands for a number that differs between headlines. The joiner prevents a line break after it."""
 _NUMBER_PATTERN = re.compile(r"\d+(?:[.,]\d+)*")
@@ -83,9 +83,8 @@ class PaidDomains:
         """The domains to offer for a verdict: those with a brand alert case, then the others."""
         flagged = [brand.domain for brand in self.brands if brand.has_case]
         advertised = [row.domain for row in self.rows]
-        return list(
-            dict.fromkeys([*flagged, *advertised, *(brand.domain for brand in self.brands)])
-        )
+        with_alert = [brand.domain for brand in self.brands]
+        return list(dict.fromkeys([*flagged, *advertised, *with_alert]))
 
 
 def paid_domains(advertiser_id: str, named: Sequence[NamedDomain] = ()) -> PaidDomains:
@@ -102,7 +101,7 @@ def paid_domains(advertiser_id: str, named: Sequence[NamedDomain] = ()) -> PaidD
         sentence=describe_paid_domains(page),
         first=min(dated, key=lambda paid: str(paid.first_shown), default=None),
         looked_up=services().catalogue.counts().domains,
-        cards=group_into_cards(page.newest)[:CARDS],
+        cards=group_into_cards(page.newest)[:MAX_CARDS],
         accounts=accounts,
         rows=[
             _build_row(from_checks.get(domain), from_ads.get(domain), accounts[key].verdict)
@@ -158,7 +157,7 @@ def describe_paid_domains(page: AdvertiserPage) -> str:
         other_name = _("Pays for ads to one domain known here: {}.")
         return (same_name if paid.has_its_name else other_name).format(paid.domain.unicode)
     count = number(page.active_domains)
-    phrase, sharing_domains = shared_words(active)
+    phrase, sharing_domains = find_shared_phrase(active)
     if not phrase:
         return _("Pays for ads to {} domains that were looked up here.").format(count)
     if sharing_domains == page.active_domains:
@@ -168,7 +167,7 @@ def describe_paid_domains(page: AdvertiserPage) -> str:
     )
 
 
-def shared_words(domains: Sequence[PaidDomain]) -> tuple[str, int]:
+def find_shared_phrase(domains: Sequence[PaidDomain]) -> tuple[str, int]:
     """Find the phrase that most domains' commonest headlines share. Return (phrase, domain count).
 
     At least two domains, and at least half of all, must share it; otherwise return `("", 0)`. The
@@ -188,11 +187,11 @@ def shared_words(domains: Sequence[PaidDomain]) -> tuple[str, int]:
     }
     if not shared:
         return "", 0
-    spellings = shared[max(shared, key=lambda key: (len(shared[key]), len(key), key))]
-    result = (
-        spellings[0] if len(set(spellings)) == 1 else _NUMBER_PATTERN.sub(ANY_NUMBER, spellings[0])
-    )
-    return result, len(spellings)
+    best_key = max(shared, key=lambda key: (len(shared[key]), len(key), key))
+    spellings = shared[best_key]
+    if len(set(spellings)) == 1:
+        return spellings[0], len(spellings)
+    return _NUMBER_PATTERN.sub(ANY_NUMBER, spellings[0]), len(spellings)
 
 
 def _ngrams(text: str) -> Iterator[tuple[tuple[str, ...], str]]:
@@ -202,5 +201,6 @@ def _ngrams(text: str) -> Iterator[tuple[tuple[str, ...], str]]:
         for first in range(len(words) - length + 1):
             ngram = words[first : first + length]
             normalised = tuple(_NUMBER_PATTERN.sub("0", word) for word, _begin, _end in ngram)
-            # Slice the original text from the first word's start to the last word's end.
-            yield normalised, text[ngram[0][1] : ngram[-1][2]]
+            _first_word, start, _end = ngram[0]
+            _last_word, _start, end = ngram[-1]
+            yield normalised, text[start:end]

@@ -2,11 +2,12 @@
 
 Each row explains the advertiser's verdict: whether it is the domain's own account, a partner such
 as an agency, or a third party ("somebody else", `WARNING_VERDICT`). Third parties with active ads
-come first, as warnings. Users can override verdicts, so functions take the user's ID as `viewer`.
+come first, as warnings. Users can override verdicts, so the table depends on who views it.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from math import ceil
 
 from ppcfetch.catalogue.domain_page import read_extra_third_parties, read_recent_payer_ids
 from ppcfetch.catalogue.payers import MAX_OTHER_DOMAINS, PayingAdvertiser, read_domain_advertisers
@@ -55,31 +56,36 @@ def with_every_warning(page: DomainPage, viewer: int | None) -> DomainPage:
     return replace(page, payers=(*page.payers, *as_visible(others)))
 
 
-def page_of_payers(page: DomainPage, wanted: int, viewer: int | None) -> PayerPage:
-    """Return page number `wanted` of the table, or the nearest page that exists.
+def page_of_payers(page: DomainPage, page_number: int, viewer: int | None) -> PayerPage:
+    """Return the table's page with this number, or the nearest page that exists.
 
     Every advertiser of the last 30 days is on some page, so that the table adds up to the count.
     """
     by_id = {advertiser.advertiser_id: advertiser for advertiser in page.payers}
-    running = page.as_of.running.by_advertiser if page.as_of and page.as_of.running else {}
-    warning_ids = [key for key, advertiser in by_id.items() if _is_warning(advertiser)]
-    read, recent_ids = services().catalogue.read, list[str]()
-    if page.as_of and page.as_of.running and page.advertiser_count > len(by_id):
-        recent_ids += read(read_recent_payer_ids, page.domain, page.as_of)
-    # The table's order: warnings, advertisers with running ads, then the rest, each only once.
-    all_ids = list(dict.fromkeys([*warning_ids, *running, *by_id, *recent_ids]))
-    last_page = max(-(-len(all_ids) // _PAGE_SIZE), 1)  # division that rounds up
-    current = min(max(wanted, 1), last_page)
+    all_ids = _ordered_advertiser_ids(page, by_id)
+    last_page = max(ceil(len(all_ids) / _PAGE_SIZE), 1)
+    current = min(max(page_number, 1), last_page)
     page_ids = all_ids[(current - 1) * _PAGE_SIZE : current * _PAGE_SIZE]
     # `page.payers` is limited in size, so load the other advertisers of this table page.
-    if page.as_of and (missing := [key for key in page_ids if key not in by_id]):
-        loaded = read(
+    missing = [advertiser_id for advertiser_id in page_ids if advertiser_id not in by_id]
+    if page.as_of and missing:
+        loaded = services().catalogue.read(
             read_domain_advertisers, page.domain, page.as_of, count=0, also=missing, viewer=viewer
         )
         by_id |= {advertiser.advertiser_id: advertiser for advertiser in as_visible(loaded)}
-    return PayerPage(
-        tuple(by_id[key] for key in page_ids if key in by_id), current, last_page, len(all_ids)
-    )
+    advertisers = [by_id[advertiser_id] for advertiser_id in page_ids if advertiser_id in by_id]
+    return PayerPage(tuple(advertisers), current, last_page, len(all_ids))
+
+
+def _ordered_advertiser_ids(page: DomainPage, loaded: Mapping[str, PayingAdvertiser]) -> list[str]:
+    """Return each ID once: warnings, then advertisers with running ads, then all others."""
+    ids = [advertiser.advertiser_id for advertiser in loaded.values() if _is_warning(advertiser)]
+    if not (page.as_of and page.as_of.running):
+        return list(dict.fromkeys([*ids, *loaded]))
+    ids += [*page.as_of.running.by_advertiser, *loaded]
+    if page.advertiser_count > len(loaded):
+        ids += services().catalogue.read(read_recent_payer_ids, page.domain, page.as_of)
+    return list(dict.fromkeys(ids))
 
 
 def payer_rows(
@@ -117,10 +123,9 @@ def explain_verdict(
     payer: PayingAdvertiser, user_id: int | None, *, with_others: bool = True
 ) -> str:
     """Explain an advertiser's verdict. `with_others` adds which other domains it advertises."""
-    parts = [
-        *_verdict_reasons(payer, user_id),
-        *([_describe_other_domains(payer)] if with_others else ()),
-    ]
+    parts = list(_verdict_reasons(payer, user_id))
+    if with_others:
+        parts.append(_describe_other_domains(payer))
     evidence = "; ".join(parts)
     return evidence[:1].upper() + evidence[1:]
 
@@ -128,11 +133,13 @@ def explain_verdict(
 def _verdict_reasons(advertiser: PayingAdvertiser, user_id: int | None) -> Iterator[str]:
     """Yield who set the verdict by hand, or else the facts that it was derived from."""
     if advertiser.evidence is VerdictBasis.PERSON:
-        by_you = advertiser.set_by == user_id
-        sentence = _("Set by you on {}") if by_you else _("Set by an operator on {}")
-        # `account.said` is the stored verdict, with its author's role.
-        if not by_you and advertiser.account.said and not advertiser.account.said.by_operator:
+        stored_verdict = advertiser.account.said
+        if advertiser.set_by == user_id:
+            sentence = _("Set by you on {}")
+        elif stored_verdict and not stored_verdict.by_operator:
             sentence = _("Set by a colleague on {}")
+        else:
+            sentence = _("Set by an operator on {}")
         yield sentence.format(day(advertiser.set_at))
         return
     if advertiser.named:  # another domain that it advertises and is named after

@@ -84,12 +84,10 @@ def request_placements(domain: DomainName) -> str:
     stored_count = services().catalogue.state(domain).ads
     if not stored_count:
         raise NotFound(f"there are no ads of {domain} here")
-    # A form without a countries field asks for all platforms.
-    placements = (
-        _parse_searchable_countries(form["countries"])
-        if "countries" in form
-        else list(PLATFORM_NAMES)
-    )
+    if "countries" in form:
+        placements = _parse_searchable_countries(form["countries"])
+    else:
+        placements = list(PLATFORM_NAMES)
     # `count` is the number of ads for which the user was shown the cost.
     ad_count = min(max(form.get("count", 1, type=int), 1), stored_count, MAX_PLACEMENT_ADS)
     content, budget = services().content, site().pages_per_day

@@ -10,15 +10,15 @@ T = TypeVar("T")
 
 
 def keep_positions(
-    ranked: Sequence[T], kept: Sequence[str], ids_of: Callable[[T], Iterable[str]]
+    ranked: Sequence[T], ids_on_screen: Sequence[str], ids_of: Callable[[T], Iterable[str]]
 ) -> Sequence[T]:
-    """Move each item with an ID in `kept` to that ID's index; the others fill the gaps by rank.
+    """Move each item that is on screen to its ID's index; the others fill the gaps by rank.
 
-    For example, items ranked c, a, b with `kept` IDs a, b come out as a, b, c.
+    For example, items ranked c, a, b come out as a, b, c if a, b are on screen.
     """
-    if not kept:
+    if not ids_on_screen:
         return ranked
-    index_by_id = {item_id: index for index, item_id in enumerate(kept)}
+    index_by_id = {item_id: index for index, item_id in enumerate(ids_on_screen)}
     pinned: dict[int, T] = {}
     result = []
     for item in ranked:

@@ -17,7 +17,8 @@ from web.http.visitor import current_user, may_browse, services
 def read_domain(query: DomainQuery, state: DomainPage | None = None) -> DomainPage:
     """Return the page data for this visitor. Pass the domain's `state` if it was just read."""
     page = page_cache().page(query, state)
-    if (user := current_user()) and page.payers:
+    user = current_user()
+    if user and page.payers:
         payers = services().catalogue.read(with_own_verdicts, page.domain, page.payers, user.id)
         page = replace(page, payers=tuple(payers))
     return page if may_browse() else replace(page, payers=as_visible(page.payers))

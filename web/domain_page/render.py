@@ -1,9 +1,8 @@
 """Render the page of a domain or advertiser, both for the first view and for htmx updates.
 
 This module assembles the sections that its sibling modules build. The "bar" is the status line
-about the latest check (`Fetch`), one download of the ads. A `state` is a `DomainPage` with only
-status and progress loaded. `has_asked` means that the open page has requested missing ad texts or
-pictures, and so polls more often.
+about the latest check. A `state` is a `DomainPage` with only status and progress loaded. A preview
+is an ad's text or picture; a page that has requested missing previews polls more often.
 """
 
 from collections.abc import Sequence
@@ -12,14 +11,9 @@ from datetime import date, datetime, timedelta
 from functools import partial
 from typing import Any
 
-from flask import (
-    g,
-    get_template_attribute,
-    render_template,
-    request,
-    url_for,
-)
+from flask import g, get_template_attribute, render_template, request, url_for
 
+from ppcfetch.accounts.users import User
 from ppcfetch.ad_volume.thresholds import HORIZON
 from ppcfetch.archive.only_country import no_ads_note
 from ppcfetch.archive.postgres.quota import read_quota
@@ -29,12 +23,13 @@ from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.payers import disambiguated_names
 from ppcfetch.catalogue.related_domains import read_related_domains
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.checks.lifecycle.fetch import FetchState
-from ppcfetch.checks.lifecycle.postgres.agreement import read_remaining_cost
+from ppcfetch.checks.lifecycle.fetch import Fetch, FetchState
+from ppcfetch.checks.lifecycle.postgres.agreement import RemainingCost, read_remaining_cost
 from ppcfetch.checks.lifecycle.postgres.promotion import promotion_refusal
 from ppcfetch.checks.lifecycle.postgres.spending import read_price
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _
 from ppcfetch.news.event import Event
 from ppcfetch.news.queries.history import describe_wording_limit
@@ -57,7 +52,7 @@ from web.domain_page.freshness import bar_for, with_price, without_preview_progr
 from web.domain_page.latest import latest_news_cards
 from web.domain_page.limits import describe_refusal, within_limits
 from web.domain_page.outcome import link_to_outcome
-from web.domain_page.paid_domains import paid_domains
+from web.domain_page.paid_domains import PaidDomains, paid_domains
 from web.domain_page.payers import PayerPage, page_of_payers, payer_rows, with_every_warning
 from web.domain_page.placements import country_options, estimate_look_up
 from web.domain_page.places import keep_positions
@@ -66,11 +61,7 @@ from web.domain_page.selection import ORDERS, Order, PageSection, PageSelection
 from web.domain_page.shares import shares_of
 from web.domain_page.summary import summarize, summary_html
 from web.domain_page.unread import lacks_preview, reading_form
-from web.domain_page.watching import (
-    page_content_hash,
-    page_poll_interval,
-    progress_hash,
-)
+from web.domain_page.watching import page_content_hash, page_poll_interval, progress_hash
 from web.domain_page.wordings import MAX_TAB_ITEMS, Cards, Wordings, cards_of, wordings_of
 from web.http import notes
 from web.http.visitor import cookie, current_user, may_browse, services, site
@@ -111,11 +102,10 @@ def render_update(selection: PageSelection) -> str:
     return _render(read_domain(selection.query), selection, is_update=True)
 
 
-def render_bar(state: DomainPage, selection: PageSelection, *, has_asked: bool) -> str:
+def render_bar(state: DomainPage, selection: PageSelection, *, awaits_previews: bool) -> str:
     """Render only the status bar."""
-    context = _polling_context(
-        state, _build_bar(state, are_cards_filled=False), selection, has_asked=has_asked
-    )
+    bar = _build_bar(state, are_cards_filled=False)
+    context = _polling_context(state, bar, selection, awaits_previews=awaits_previews)
     return render_template("domain_page/progress.html", **context)
 
 
@@ -136,58 +126,60 @@ def _build_bar(page: DomainPage, *, are_cards_filled: bool = True) -> FreshnessB
     `are_cards_filled` means that no visible ad still lacks its text or picture.
     """
     user, latest = current_user(), page.latest
-    requested = (
-        user is not None
-        and latest is not None
-        and latest.state is FetchState.ACTIVE
-        and services().requesters.include(latest.id, user.id)
-    )
-    read, user_id, per_day = (
-        services().catalogue.read,
-        user.id if user else None,
-        site().pages_per_day,
-    )
-    # For an unfinished check, find its remaining cost and whether the user may speed it up.
-    quota = read(read_quota) if site().source.is_billed else None
-    is_unfinished = latest and (latest.state is FetchState.ACTIVE or latest.needs_consent)
-    unfinished = latest if is_unfinished else None
-    remaining_cost = (
-        read(read_remaining_cost, quota, unfinished, user_id=user_id, per_day=per_day)
-        if quota and unfinished
-        else None
-    )
-    limits = {"at_once": site().fetches_at_once, "per_day": per_day}
-    refusal = (
-        read(promotion_refusal, unfinished.id, user_id, **limits) if user and unfinished else None
-    )
+    active = latest if latest and latest.state is FetchState.ACTIVE else None
+    unfinished = latest if latest and (active or latest.needs_consent) else None
+    requested = bool(user and active and services().requesters.include(active.id, user.id))
+    remaining_cost = _read_remaining_cost(unfinished, user)
+    refusal = _read_promotion_refusal(unfinished, user) if unfinished and user else None
     bar = bar_for(
         without_preview_progress(page) if user is None and are_cards_filled else page,
         site().stale_window,
         user,
         requested=requested,
-        rest=remaining_cost,
+        remaining_cost=remaining_cost,
         refusal=describe_refusal(refusal),
         outcome=link_to_outcome(page),
     )
+    bar = within_limits(_explain_empty_page(bar, page, user), page)
+    starts_billed_check = bar.action is BarAction.CHECK and site().source.is_billed
+    if unfinished or not starts_billed_check:
+        return bar
+    # `reach` is how far back checks read, and `ordinary` the cost that needs no agreement.
+    price = services().catalogue.read(read_price, page.domain.name, site().reach)
+    return with_price(bar, price, allowance_left(price.ordinary))
+
+
+def _read_remaining_cost(unfinished: Fetch | None, user: User | None) -> RemainingCost | None:
+    """Return what finishing a check will cost; None without such a check or a provider's quota."""
+    read = services().catalogue.read
+    quota = read(read_quota) if site().source.is_billed else None
+    if not (quota and unfinished):
+        return None
+    user_id, per_day = user.id if user else None, site().pages_per_day
+    return read(read_remaining_cost, quota, unfinished, user_id=user_id, per_day=per_day)
+
+
+def _read_promotion_refusal(check: Fetch, user: User) -> NotAllowedNow | None:
+    """Return why the user may not move a waiting check to the faster pool, if there is a reason."""
+    limits = {"at_once": site().fetches_at_once, "per_day": site().pages_per_day}
+    return services().catalogue.read(promotion_refusal, check.id, user.id, **limits)
+
+
+def _explain_empty_page(bar: FreshnessBar, page: DomainPage, user: User | None) -> FreshnessBar:
+    """Adapt the bar of a page without ads to a one-country site, the demo, or a visitor."""
     if bar.state is BarState.NONE and site().only_country:
-        bar = replace(bar, headline=no_ads_note(site().only_country))
-    elif bar.state in {BarState.NONE, BarState.UNKNOWN} and _is_unknown_to_demo(page):
-        bar = replace(
+        return replace(bar, headline=no_ads_note(site().only_country))
+    if bar.state in {BarState.NONE, BarState.UNKNOWN} and _is_unknown_to_demo(page):
+        return replace(
             bar,
             headline=_("The demo has only invented domains."),
             detail=EMPTY_HTML,
             action=bar.action if user else BarAction.NOTHING,  # Signing in would not help.
         )
-    elif bar.state is BarState.UNKNOWN and not (user or page.domain.advertiser_id):
+    if bar.state is BarState.UNKNOWN and not (user or page.domain.advertiser_id):
         offer = _("Sign in, and we will find out whose Google ads lead to it.")
-        bar = replace(bar, detail=join_details(offer))
-    bar = within_limits(bar, page)
-    if unfinished or bar.action is not BarAction.CHECK or not site().source.is_billed:
-        return bar
-    # The button starts a billed check, so add its cost. `reach` is how far back checks read, and
-    # `ordinary` the number of requests that needs no consent.
-    price = read(read_price, page.domain.name, site().reach)
-    return with_price(bar, price, allowance_left(price.ordinary))
+        return replace(bar, detail=join_details(offer))
+    return bar
 
 
 def _is_unknown_to_demo(page: DomainPage) -> bool:
@@ -203,16 +195,16 @@ def _is_unknown_to_demo(page: DomainPage) -> bool:
 
 
 def _polling_context(
-    page: DomainPage, bar: FreshnessBar, selection: PageSelection, *, has_asked: bool
+    page: DomainPage, bar: FreshnessBar, selection: PageSelection, *, awaits_previews: bool
 ) -> dict[str, object]:
     """Return the template variables for the bar and for polling (URL and interval)."""
-    interval = page_poll_interval(page, has_asked=has_asked)
+    interval = page_poll_interval(page, awaits_previews=awaits_previews)
     progress_url = partial(
         url_for, "domains.progress", domain=page.domain.name, view=selection.query_string or None
     )
     poll_url = progress_url(
         withdrawn=request.args.get("withdrawn", type=int),
-        asked=1 if has_asked else None,
+        asked=1 if awaits_previews else None,
         every=interval,
         content=page_content_hash(page),
         version=progress_hash(page),
@@ -220,28 +212,21 @@ def _polling_context(
     # Only opening a page starts a check by itself; an update of an open page never does. After an
     # invalid filter, the redirect would remove the message that explains it.
     may_submit = request.endpoint != "domains.progress" and not selection.problem
+    expects_changes = bar.is_live or awaits_previews or page.previews.is_looking_up
     return {
         "bar": bar if may_submit else replace(bar, submits=False),
         "selection": selection,
         "has_ads": page.ads > 0,
         # An empty `content` matches no hash, so this URL always returns the whole page.
-        "full_update": progress_url(content="") if page.known else None,
+        "full_update_url": progress_url(content="") if page.known else None,
         "domain": page.domain.name,
-        "update": poll_url if bar.is_live or has_asked or page.previews.is_looking_up else None,
-        "every": interval,
+        "poll_url": poll_url if expects_changes else None,
+        "poll_interval": interval,
     }
 
 
 def _render(page: DomainPage, selection: PageSelection, *, is_update: bool = False) -> str:
-    """Build every section and render the page.
-
-    For an update, the browser sends the IDs of its visible rows in `keep_…` arguments. Those rows
-    keep their positions, so that nothing jumps while the user reads.
-    """
-
-    def ids_on_screen(name: str) -> Sequence[str]:
-        return request.args.get(f"keep_{name}", "").split(" ")[:MAX_TAB_ITEMS] if is_update else ()
-
+    """Build every section and render the page. In an update, visible rows keep their positions."""
     # The default view shows running ads. If there are none, show all ads, last shown first.
     if selection.is_bare and page.as_of and page.as_of.running and not page.as_of.running.total:
         all_ads = replace(selection.query, shown=Shown.ALL)
@@ -249,97 +234,144 @@ def _render(page: DomainPage, selection: PageSelection, *, is_update: bool = Fal
         page = read_domain(selection.query, page)
     user = current_user()
     user_id = user.id if user else None
-    # The advertisers ("payers"). Their table is built only if it is the expanded section (`whole`).
     page = with_every_warning(page, user_id)
-    has_table = selection.whole is PageSection.PAYERS
-    table_page = page_of_payers(page, selection.payer_page, user_id) if has_table else PayerPage()
-    payers = tuple(
-        keep_positions(
-            table_page.payers,
-            ids_on_screen("payers"),
-            lambda advertiser: [advertiser.advertiser_id],
-        )
+
+    table_context, is_table_sorted = _advertiser_table(
+        page, selection, user_id, _ids_on_screen("payers") if is_update else ()
     )
-    # An advertiser's page also lists the domains that it advertises.
-    paid = page.advertiser and paid_domains(page.advertiser.advertiser_id, page.named.rows)
-    by_size = tuple(paid.rows if paid else ())
-    domains = tuple(keep_positions(by_size, ids_on_screen("named"), lambda row: [row.domain.name]))
+    paid, are_domains_sorted = _domain_table(page, _ids_on_screen("named") if is_update else ())
     if is_update:
         wordings, cards = _build_tabs(
-            page, selection, ids_on_screen("wordings"), ids_on_screen("ads")
+            page, selection, _ids_on_screen("wordings"), _ids_on_screen("ads")
         )
     else:
         wordings, cards = _cached_tabs(page, selection)
-    # News, the form that requests missing ad texts and pictures, the status bar and the filters.
-    chart_events = _chart_events(page, user_id)
-    chart, chart_notes = _render_chart(page, selection.query.on, chart_events)
-    news_cards, _omitted = latest_news_cards(page, selection.query.on, user_id, chart_events)
+    news_context = _news_context(page, selection.query.on, user_id)
+
     card_ads = [group.face for group in cards.cards]
     preview_form = reading_form(page, card_ads, page.choice.ads)
-    bar = _build_bar(
-        page, are_cards_filled=bool(card_ads) and not any(map(lacks_preview, card_ads))
-    )
-    watched = user is not None and services().watches.has(user.id, page.domain)
-    watched_list = user and services().watches.list_of(user.id, page.domain)
-    facets = facets_of(page, selection, can_look_up=user is not None)
-    active_ads = sum(figures.active for figures in page.figures.values())
+    are_cards_filled = bool(card_ads) and not any(map(lacks_preview, card_ads))
+    bar = _build_bar(page, are_cards_filled=are_cards_filled)
     # A page without ads either waits for its first check, or has nothing to show.
     has_content = page.ads or (paid and paid.page.domains)
-    is_empty = not has_content and (page.complete is not None or not bar.is_checking)
+    awaits_first_check = page.complete is None and bar.is_checking
     return render_template(
         "domain_page/advertiser.html" if page.domain.advertiser_id else "domain_page/domain.html",
-        paid=paid and replace(paid, rows=domains),
+        **_heading_context(page, selection),
+        **_watch_context(page, user),
+        **_filter_context(page, selection, user),
+        **_polling_context(page, bar, selection, awaits_previews=preview_form is not None),
+        **table_context,
+        **news_context,
         page=page,
-        title=page.title,
-        description=_description(page, selection),
-        summary=summary_html(
+        paid=paid,
+        shares=shares_of(page, is_signed_in=user is not None),
+        related_domains=_related_domains(page),
+        busiest_domains=partial(_busiest_domains, page),
+        wordings=wordings,
+        cards=cards,
+        reading_form=preview_form,
+        withdrawal_notice=_withdrawal_notice(bar),
+        is_quiet=partial(_is_quiet, page),
+        may_still_run=page.extent.may_lack_running_ads,
+        is_sorted=wordings.is_sorted and cards.is_sorted and is_table_sorted and are_domains_sorted,
+        is_update=is_update,
+        is_empty=not has_content and not awaits_first_check,
+    )
+
+
+def _ids_on_screen(section: str) -> Sequence[str]:
+    """Return the IDs of a section's visible rows, which the browser sends with each poll."""
+    return request.args.get(f"keep_{section}", "").split(" ")[:MAX_TAB_ITEMS]
+
+
+def _advertiser_table(
+    page: DomainPage, selection: PageSelection, user_id: int | None, ids_on_screen: Sequence[str]
+) -> tuple[dict[str, object], bool]:
+    """Return the template variables for advertisers, and whether their table is in sort order."""
+    is_expanded = selection.whole is PageSection.PAYERS
+    table_page = page_of_payers(page, selection.payer_page, user_id) if is_expanded else PayerPage()
+    advertisers = tuple(
+        keep_positions(table_page.payers, ids_on_screen, lambda payer: [payer.advertiser_id])
+    )
+    rows = payer_rows(replace(page, payers=advertisers), selection, user_id) if is_expanded else ()
+    context = {
+        "table_rows": rows,
+        "table_page": table_page,
+        "verdicts": VERDICT_LABELS,
+        "twins": disambiguated_names(page.payers),
+    }
+    return context, advertisers == table_page.payers
+
+
+def _domain_table(
+    page: DomainPage, ids_on_screen: Sequence[str]
+) -> tuple[PaidDomains | None, bool]:
+    """Return the domains that an advertiser's page lists, and whether they are in sort order."""
+    if page.advertiser is None:
+        return None, True
+    paid = paid_domains(page.advertiser.advertiser_id, page.named.rows)
+    sorted_rows = tuple(paid.rows)
+    rows = tuple(keep_positions(sorted_rows, ids_on_screen, lambda row: [row.domain.name]))
+    return replace(paid, rows=rows), rows == sorted_rows
+
+
+def _news_context(
+    page: DomainPage, past_day: date | None, user_id: int | None
+) -> dict[str, object]:
+    chart_events = _events_on_chart(page, user_id)
+    chart, chart_notes = _render_chart(page, past_day, chart_events)
+    news_cards, _omitted = latest_news_cards(page, past_day, user_id, chart_events)
+    active_ads = sum(figures.active for figures in page.figures.values())
+    return {
+        "chart": chart,
+        "chart_notes": chart_notes,
+        "warnings": [card for card in news_cards if card.line.is_warning],
+        "latest_news": [card for card in news_cards if not card.line.is_warning],
+        "history_url": _history_url(page, past_day),
+        "wording_limit": describe_wording_limit(site().previews, active_ads),
+    }
+
+
+def _heading_context(page: DomainPage, selection: PageSelection) -> dict[str, object]:
+    return {
+        "title": page.title,
+        "description": _description(page, selection),
+        "summary": summary_html(
             page,
             _("this domain"),
             past_day=selection.query.on,
             stale_window=site().stale_window,
             only_country=site().only_country,
         ),
-        related_domains=_related_domains(page),
-        searched=page.domain.unicode,
-        done=_withdrawal_notice(bar),
-        watched=watched,
-        watched_list=watched_list,
-        watch_cost="" if watched or watched_list else cost_of_watch([page.domain]),
-        orders=ORDERS,
-        shares=shares_of(page, is_signed_in=user is not None),
-        payers=has_table and payer_rows(replace(page, payers=payers), selection, user_id),
-        listed=table_page,
-        verdicts=VERDICT_LABELS,
-        twins=disambiguated_names(page.payers),
-        wordings=wordings,
-        cards=cards,
-        is_sorted=wordings.is_sorted
-        and cards.is_sorted
-        and (payers, domains) == (table_page.payers, by_size),
-        reading_form=preview_form,
-        heading=heading_of(page, selection),
-        chosen=count_matching_ads(page, selection),
-        facets=facets,
-        filters=[*period_filter(selection), *filters_of(facets)],
-        gaps=filter_caveats(page, selection),
-        has_unknown=has_unknown_placement(page, selection),
-        offer=estimate_look_up(page, selection),
-        is_unknown=partial(needs_look_up, page, selection),
-        country_options=country_options() if user else "",
-        warnings=[card for card in news_cards if card.line.is_warning],
-        latest=[card for card in news_cards if not card.line.is_warning],
-        history=_history_url(page, selection.query.on),
-        wording_limit=describe_wording_limit(site().previews, active_ads),
-        is_quiet=partial(_is_quiet, page),
-        may_still_run=page.extent.may_lack_running_ads,
-        year=chart,
-        chart_notes=chart_notes,
-        busiest_domains=partial(_busiest_domains, page),
-        **_polling_context(page, bar, selection, has_asked=preview_form is not None),
-        is_update=is_update,
-        is_empty=is_empty,
-        is_unknown_to_demo=_is_unknown_to_demo(page),
-    )
+        "searched": page.domain.unicode,
+        "is_unknown_to_demo": _is_unknown_to_demo(page),
+    }
+
+
+def _watch_context(page: DomainPage, user: User | None) -> dict[str, object]:
+    watched = user is not None and services().watches.has(user.id, page.domain)
+    watched_list = services().watches.list_of(user.id, page.domain) if user else None
+    cost = "" if watched or watched_list else cost_of_watch([page.domain])
+    return {"watched": watched, "watched_list": watched_list, "watch_cost": cost}
+
+
+def _filter_context(
+    page: DomainPage, selection: PageSelection, user: User | None
+) -> dict[str, object]:
+    facets = facets_of(page, selection, can_look_up=user is not None)
+    return {
+        "heading": heading_of(page, selection),
+        "matching_count": count_matching_ads(page, selection),
+        "orders": ORDERS,
+        "facets": facets,
+        "filters": [*period_filter(selection), *filters_of(facets)],
+        "gaps": filter_caveats(page, selection),
+        "has_unknown_placement": has_unknown_placement(page, selection),
+        "needs_look_up": partial(needs_look_up, page, selection),
+        "look_up": estimate_look_up(page, selection),
+        "country_options": country_options() if user else "",
+    }
 
 
 def _description(page: DomainPage, selection: PageSelection) -> str:
@@ -384,7 +416,7 @@ def _is_quiet(page: DomainPage, last_shown: datetime | None) -> bool:
     return bool(has_ended) or is_quiet(last_shown)
 
 
-def _chart_events(page: DomainPage, viewer: int | None) -> Sequence[Event]:
+def _events_on_chart(page: DomainPage, viewer: int | None) -> Sequence[Event]:
     """Return the events to mark on the chart, which depend on the viewer's advertiser verdicts."""
     if not (page.activity and page.as_of):
         return ()
@@ -392,51 +424,51 @@ def _chart_events(page: DomainPage, viewer: int | None) -> Sequence[Event]:
 
 
 def _render_chart(
-    page: DomainPage, past_day: date | None, marks: Sequence[Event]
+    page: DomainPage, past_day: date | None, chart_events: Sequence[Event]
 ) -> tuple[str, str]:
     """Return the cached HTML of the running-ad count with its chart, and of their explanations."""
     if not page.ads:
         return "", ""
-    today, facts = archive_day(page.now), None
+    today = archive_day(page.now)
+    facts = None
     if page.activity and page.as_of:
         period = ReportPeriod.until(past_day or today)
         is_taken_down = bool(page.as_of.taken_down_on)
-        facts = Facts(page.activity, period, marks, is_taken_down, extent=page.extent)
+        facts = Facts(page.activity, period, chart_events, is_taken_down, extent=page.extent)
     cache, key = page_cache().charts, (request.script_root, page.domain)
-    version = data_version(page), page.title, past_day, marks
+    version = data_version(page), page.title, past_day, chart_events
     html = cache.get(key, version)
-    if html is None:
-        year = facts and show_facts(facts, today)
-        if year:
-            year = replace(year, chart=replace(year.chart, averages=()))
-        macro = partial(get_template_attribute, "domain_page/chart.html")
-        html = (
-            macro("section")(page, year, past_day, _awaits_count(page), request.script_root),
-            macro("notes")(year, request.script_root),
-        )
-        cache.put(key, version, html, sum(map(len, html)))
-    return html
+    if html is not None:
+        return html
+    year = show_facts(facts, today) if facts else None
+    if year:
+        year = replace(year, chart=replace(year.chart, averages=()))
+    section_macro = get_template_attribute("domain_page/chart.html", "section")
+    notes_macro = get_template_attribute("domain_page/chart.html", "notes")
+    section = section_macro(page, year, past_day, _awaits_count(page), request.script_root)
+    explanations = notes_macro(year, request.script_root)
+    cache.put(key, version, (section, explanations), len(section) + len(explanations))
+    return section, explanations
 
 
 def _awaits_count(page: DomainPage) -> bool:
     """Return whether a check may have changed the ads since they were counted."""
-    running = page.as_of and page.as_of.running
-    counted_id = running.fetch_id if running else None
-    return bool(counted_id) and any(
-        fetch.id > (counted_id or 0) and fetch.found for fetch in page.fetches
-    )
+    running = page.as_of.running if page.as_of else None
+    if not (running and running.fetch_id):
+        return False
+    return any(check.id > running.fetch_id and check.found for check in page.fetches)
 
 
 def _build_tabs(
     page: DomainPage,
     selection: PageSelection,
-    kept_wordings: Sequence[str] = (),
-    kept_ads: Sequence[str] = (),
+    wordings_on_screen: Sequence[str] = (),
+    ads_on_screen: Sequence[str] = (),
 ) -> tuple[Wordings, Cards]:
     """Return the contents of the two tabs (ad texts, ad cards). The closed tab is left empty."""
     if selection.whole is PageSection.WORDINGS:
-        return wordings_of(page, selection, kept_wordings), Cards((), 0)
-    return Wordings((), 0), cards_of(page, selection, kept_ads)
+        return wordings_of(page, selection, wordings_on_screen), Cards((), 0)
+    return Wordings((), 0), cards_of(page, selection, ads_on_screen)
 
 
 def _cached_tabs(page: DomainPage, selection: PageSelection) -> tuple[Wordings, Cards]:

@@ -30,10 +30,10 @@ from ppcfetch.formatting import _
 MAX_ID_LENGTH = 64
 MAX_PLACE_LENGTH = 100
 _MAX_PAGE_DIGITS = 6
-EARLIEST = date(2018, 1, 1)
+EARLIEST_DAY = date(2018, 1, 1)
 """The earliest day accepted for `on`. Google's ad archive began later."""
 
-_Kind = TypeVar("_Kind", bound=StrEnum)
+_Enum = TypeVar("_Enum", bound=StrEnum)
 
 
 class Order(StrEnum):
@@ -133,8 +133,9 @@ class PageSelection:
         """
         query_changes = {name: value for name, value in changes.items() if name in _QUERY_FIELDS}
         query = replace(self.query, **query_changes)  # type: ignore[arg-type]  # names of fields
-        tab = self.whole if self.whole is PageSection.WORDINGS else None
-        order, page = changes.get("order", self.order), changes.get("payer_page", 1)
+        open_tab = self.whole if self.whole is PageSection.WORDINGS else None
+        order = changes.get("order", self.order)
+        page = changes.get("payer_page", 1)
         arguments = {
             "format": query.format,
             "advertiser": query.advertiser_id,
@@ -143,7 +144,7 @@ class PageSelection:
             "on": query.on and query.on.isoformat(),
             **period_and_platform(query),
             "sort": None if order is _default_order(query.shown) else order,
-            "all": changes.get("whole", tab),
+            "all": changes.get("whole", open_tab),
             "page": None if page == 1 else page,
         }
         # Omit a default `shown`, unless that leaves no arguments: a bare URL means running ads.
@@ -250,23 +251,25 @@ def _default_order(shown: Shown) -> Order:
     return Order.NEWEST if shown is Shown.RUNNING else Order.LONGEST
 
 
-def parse_enum(kinds: type[_Kind], text: str | None) -> _Kind | None:
+def parse_enum(enum_type: type[_Enum], text: str | None) -> _Enum | None:
     """Return the enum member whose value is `text`, or None."""
-    return next((member for member in kinds if member == text), None)
+    return next((member for member in enum_type if member == text), None)
 
 
-def _parse_choice(kinds: type[_Kind], arguments: Mapping[str, str], name: str) -> _Kind | None:
+def _parse_choice(enum_type: type[_Enum], arguments: Mapping[str, str], name: str) -> _Enum | None:
     """Return the value of the filter `name`, or None if it is empty. Raises: InvalidFilter."""
     text = arguments.get(name, "").strip().lower()
-    choice = parse_enum(kinds, text)
+    choice = parse_enum(enum_type, text)
     if text and choice is None:
-        raise InvalidFilter(_("The filter “{}” must be one of: {}.").format(name, ", ".join(kinds)))
+        raise InvalidFilter(
+            _("The filter “{}” must be one of: {}.").format(name, ", ".join(enum_type))
+        )
     return choice
 
 
 def _parse_past_day(text: str, today: date) -> date | None:
     """Return the day to look back at, or None for the present. Raises: InvalidFilter."""
     day = parse_day(text)
-    if day and day < EARLIEST:
-        raise InvalidFilter(_("The archive has no ads from before {}.").format(EARLIEST.year))
+    if day and day < EARLIEST_DAY:
+        raise InvalidFilter(_("The archive has no ads from before {}.").format(EARLIEST_DAY.year))
     return day if day and day < today else None

@@ -41,50 +41,63 @@ class _Shares:
 
 def shares_of(page: DomainPage, *, is_signed_in: bool) -> _Shares:
     """Count running ads by advertiser; for a past day, count the ads that were active then."""
-    running = page.as_of and page.as_of.running
+    running = page.as_of.running if page.as_of else None
     if running:
-        ad_counts, total, payer_count = (
-            running.by_advertiser,
-            running.total,
-            len(running.by_advertiser),
-        )
+        ad_counts = running.by_advertiser
+        total = running.total
+        running_payer_count = len(running.by_advertiser)
     else:
-        ad_counts = {payer.advertiser_id: payer.figures.active for payer in page.payers}
-        total, payer_count = (
-            sum(figures.active for figures in page.figures.values()),
-            page.active_payers,
-        )
-    paying = sorted(
-        (payer for payer in page.payers if ad_counts.get(payer.advertiser_id)),
-        key=lambda payer: (-ad_counts[payer.advertiser_id], payer.advertiser_id),
+        ad_counts = {
+            advertiser.advertiser_id: advertiser.figures.active for advertiser in page.payers
+        }
+        total = sum(figures.active for figures in page.figures.values())
+        running_payer_count = page.active_payers
+
+    paying = [advertiser for advertiser in page.payers if ad_counts.get(advertiser.advertiser_id)]
+    paying.sort(
+        key=lambda advertiser: (-ad_counts[advertiser.advertiser_id], advertiser.advertiser_id)
     )
-    warnings = [payer for payer in paying if payer.verdict is WARNING_VERDICT]
-    reserved = warnings[:_MAX_WARNING_ROWS]
-    selected = [*reserved, *(payer for payer in paying if payer not in reserved)][:_MAX_ROWS]
-    rows = [(payer, ad_counts[payer.advertiser_id]) for payer in paying if payer in selected]
-    stopped = [
-        payer
-        for payer in page.payers
-        if payer.figures.active and not ad_counts.get(payer.advertiser_id)
+    warnings = [advertiser for advertiser in paying if advertiser.verdict is WARNING_VERDICT]
+    prioritised = warnings[:_MAX_WARNING_ROWS]
+    others = [advertiser for advertiser in paying if advertiser not in prioritised]
+    selected = [*prioritised, *others][:_MAX_ROWS]
+    rows = [
+        (advertiser, ad_counts[advertiser.advertiser_id])
+        for advertiser in paying
+        if advertiser in selected
     ]
-    unloaded_count = max(page.active_payers - payer_count - len(stopped), 0)
+
+    active = [advertiser for advertiser in page.payers if advertiser.figures.active]
+    stopped = [advertiser for advertiser in active if not ad_counts.get(advertiser.advertiser_id)]
+    # `page.payers` is limited in size, so it may lack some advertisers whose ads have stopped.
+    unloaded_count = max(page.active_payers - running_payer_count - len(stopped), 0)
     idle = [
-        payer
-        for payer in stopped
-        if payer.verdict in {WARNING_VERDICT, None}
-        or (is_signed_in and payer.account.is_for_review)
+        advertiser
+        for advertiser in stopped
+        if _needs_attention(advertiser, is_signed_in=is_signed_in)
     ]
     if not total:  # Nothing is running, so name the most recent advertiser.
-        dated = [payer for payer in page.payers if payer.last_shown and payer not in idle]
-        idle += sorted(dated, key=lambda payer: str(payer.last_shown))[-1:]
-    idle.sort(key=lambda payer: payer.verdict is not WARNING_VERDICT)
+        dated = [
+            advertiser
+            for advertiser in page.payers
+            if advertiser.last_shown and advertiser not in idle
+        ]
+        idle += sorted(dated, key=lambda advertiser: str(advertiser.last_shown))[-1:]
+    idle.sort(key=lambda advertiser: advertiser.verdict is not WARNING_VERDICT)
+
     return _Shares(
         total=total,
         rows=rows,
-        other_payers=payer_count - len(rows),
-        other_ads=total - sum(ad_count for _payer, ad_count in rows),
-        other_warnings=sum(payer not in selected for payer in warnings),
+        other_payers=running_payer_count - len(rows),
+        other_ads=total - sum(ad_count for _advertiser, ad_count in rows),
+        other_warnings=sum(advertiser not in selected for advertiser in warnings),
         idle=idle[:_MAX_IDLE],
         more_idle=len(idle[_MAX_IDLE:]) + unloaded_count,
-        warnings=sum(payer.verdict is WARNING_VERDICT for payer in (*paying, *stopped)),
+        warnings=sum(advertiser.verdict is WARNING_VERDICT for advertiser in (*paying, *stopped)),
     )
+
+
+def _needs_attention(advertiser: PayingAdvertiser, *, is_signed_in: bool) -> bool:
+    """Return whether an advertiser is a third party, has no verdict, or is due for review."""
+    is_for_review = is_signed_in and advertiser.account.is_for_review
+    return advertiser.verdict in {WARNING_VERDICT, None} or is_for_review

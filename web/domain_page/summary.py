@@ -64,30 +64,31 @@ def _describe_running(
 ) -> tuple[str, Markup]:
     """Return the clause about running ads, and the sentence on their largest advertiser, if known.
 
-    The clause has a date unless the count is current.
+    The clause is dated and in the past tense, unless the count is current and has its advertisers.
     """
     count = _latest_count(page)
     if past_day and (count is None or past_day < count.day):
         return _describe_past_day(page, domain, past_day), EMPTY_HTML
     if count is None or (count.is_lower_bound and not count.ads):
         return _("it is not known how many Google ads run to {}").format(domain), EMPTY_HTML
-    advertisers = _count_advertisers(page, count)
-    is_old = bool(past_day) or is_stale or _is_before_yesterday(count.day, page)
-    is_past = is_old or advertisers is None
-    clause = _describe_count(count, advertisers, domain, is_past=is_past)
-    if is_past:
+    advertiser_count = _count_advertisers(page, count)
+    is_current = not (past_day or is_stale or _is_before_yesterday(count.day, page))
+    use_past_tense = not is_current or advertiser_count is None
+    clause = _describe_count(count, advertiser_count, domain, use_past_tense=use_past_tense)
+    if use_past_tense:
         clause = _("on {}, {}").format(day(count.day), clause)
-    if not advertisers:
+    if not advertiser_count:
         return clause, EMPTY_HTML
-    return clause, describe_largest_advertiser(
-        page, is_past=is_past, is_partial=count.is_lower_bound
+    largest = describe_largest_advertiser(
+        page, use_past_tense=use_past_tense, is_partial=count.is_lower_bound
     )
+    return clause, largest
 
 
 def _latest_count(page: DomainPage) -> RunningCount | None:
     """Return the number of running ads that the page shows above its chart, if there is one."""
-    if count := page.running_count:
-        return count
+    if page.running_count:
+        return page.running_count
     # No worker has counted the ads yet.
     if page.as_of and page.as_of.running and page.as_of.running.total:
         return RunningCount(page.as_of.running.total, page.as_of.day, is_lower_bound=True)
@@ -95,21 +96,21 @@ def _latest_count(page: DomainPage) -> RunningCount | None:
 
 
 def _describe_count(
-    count: RunningCount, advertisers: int | None, domain: str, *, is_past: bool
+    count: RunningCount, advertiser_count: int | None, domain: str, *, use_past_tense: bool
 ) -> str:
     if not count.ads:
         # The archive hides some ads, so the sentence must not say that nobody advertises.
-        if is_past:
+        if use_past_tense:
             return _("the archive showed no running Google ads to {}").format(domain)
         return _("the archive shows no running Google ads to {}").format(domain)
     qualifier = _("at least ") if count.is_lower_bound else ""
     ads = qualifier + _count_google_ads(count.ads)
-    if advertisers is None:
+    if advertiser_count is None:
         return _("{} ran to {}").format(ads, domain)
-    if is_past:
-        subject = plural(advertisers, "{} advertiser ran", "{} advertisers ran")
+    if use_past_tense:
+        subject = plural(advertiser_count, "{} advertiser ran", "{} advertisers ran")
     else:
-        subject = plural(advertisers, "{} advertiser runs", "{} advertisers run")
+        subject = plural(advertiser_count, "{} advertiser runs", "{} advertisers run")
     return _("{} {} to {}").format(qualifier + subject, ads, domain)
 
 
@@ -124,7 +125,7 @@ def _count_advertisers(page: DomainPage, count: RunningCount) -> int | None:
 
 
 def _describe_past_day(page: DomainPage, domain: str, past_day: date) -> str:
-    """Describe a day before the last update, whose count is inferred from the ads' dates."""
+    """Describe a day before the last check, whose count is inferred from the ads' dates."""
     ads = page.activity.running_on(past_day) if page.activity else None
     if ads is None:
         return _("it is not known how many Google ads ran to {} on {}").format(

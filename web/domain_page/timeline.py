@@ -1,4 +1,4 @@
-"""Render `/domains/<domain>/history`: events such as launches, and recent updates of the ads."""
+"""Render `/domains/<domain>/history`: events such as launches, and the latest checks."""
 
 from datetime import date, timedelta
 from http import HTTPStatus
@@ -22,12 +22,14 @@ def render_history(domain: DomainName) -> Response:
     state, read = services().catalogue.state(domain), services().catalogue.read
     if not state.known:
         raise NotFound(f"nobody has looked up {domain} yet")
+    problem = None
     try:
-        requested, problem = Period.parse(request.args.get("from"), request.args.get("to")), None
+        requested = Period.parse(request.args.get("from"), request.args.get("to"))
     except InvalidFilter as error:
         requested, problem = Period(), str(error)
-    first = requested.first or start_of_30_days(requested.last or as_of_page(state).day)
-    period, user = Period(first, requested.last), current_user()
+    first_day = requested.first or start_of_30_days(requested.last or as_of_page(state).day)
+    period = Period(first_day, requested.last)
+    user = current_user()
     viewer = user.id if user else None
     page = request.args.get("page", 1, type=int)
     timeline = read(
@@ -38,6 +40,10 @@ def render_history(domain: DomainName) -> Response:
         days = {"from": first, "to": last}
         return url_for("domains.show_history", domain=domain.name, page=page, **days)  # type: ignore[arg-type]
 
+    earlier_url = history_url(None, timeline.earlier) if timeline.earlier else None
+    later_url = None
+    if timeline.later:
+        later_url = history_url(timeline.later, timeline.later + ACTIVE_PERIOD - timedelta(days=1))
     html = render_template(
         "domain_page/timeline.html",
         state=state,
@@ -45,12 +51,11 @@ def render_history(domain: DomainName) -> Response:
         searched=domain.unicode,
         period=period,
         problem=problem,
-        found=timeline,
+        timeline=timeline,
         wording_limit=describe_wording_limit(site().previews, timeline.active),
         page_link=lambda page: history_url(period.first, period.last, page),
-        earlier=timeline.earlier and history_url(None, timeline.earlier),
-        later=timeline.later
-        and history_url(timeline.later, timeline.later + ACTIVE_PERIOD - timedelta(days=1)),
+        earlier=earlier_url,
+        later=later_url,
         checks=checks_of(state, viewer, read(read_check_events, state)),
     )
     return make_response(html, HTTPStatus.BAD_REQUEST if problem else HTTPStatus.OK)

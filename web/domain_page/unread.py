@@ -73,5 +73,6 @@ def queue_form_previews(domain: DomainName) -> None:
     ids, user = request.form.get("ads", "").split(), require_user()
     ads = list(zip(ids[::2], ids[1::2], strict=False))
     with suppress(NotAllowedNow):  # the previews will be downloaded later instead
-        if not (ads and services().content.request_ads(domain, ads, user.id)):
+        has_queued_ads = ads and services().content.request_ads(domain, ads, user.id)
+        if not has_queued_ads:
             services().content.request_previews(domain, user.id)

@@ -19,7 +19,7 @@ from web.domain_page.cache import data_version
 PROGRESS_TTL_SECONDS = 0.1
 """How many seconds a database read is reused for."""
 MAX_CACHED_DOMAINS = 1_000
-LOCKS = 64
+LOCK_COUNT = 64
 """Domains are hashed onto this many locks, so that they rarely wait for each other."""
 
 POLLS_WITHOUT_ADS = ((3, 0.15), (10, 0.5), (60, 1), (600, 2))
@@ -34,15 +34,16 @@ PREVIEW_POLL_SECONDS = 2
 def update_interval(age: timedelta, *, has_ads: bool) -> float:
     """Return the poll interval in seconds, which grows with the check's `age`."""
     steps = POLLS_WITH_ADS if has_ads else POLLS_WITHOUT_ADS
-    return next(
-        (interval for max_age, interval in steps if age.total_seconds() < max_age), MAX_POLL_SECONDS
-    )
+    for max_age, interval in steps:
+        if age.total_seconds() < max_age:
+            return interval
+    return MAX_POLL_SECONDS
 
 
 def progress_hash(page: DomainPage) -> str:
     """Return a hash of the progress that the page's status bar shows."""
     latest, waiting = page.latest, page.waiting
-    facts = (
+    shown_values = (
         page.ads,
         page.previews.pool,
         page.previews.is_looking_up,
@@ -51,7 +52,7 @@ def progress_hash(page: DomainPage) -> str:
         latest and (latest.id, latest.state, latest.pages, latest.found, latest.started_at),
         (waiting.ahead, waiting.workers, waiting.is_blocked, waiting.resumes_at, waiting.pause),
     )
-    return digest(facts)
+    return digest(shown_values)
 
 
 def page_content_hash(page: DomainPage) -> str:
@@ -60,20 +61,18 @@ def page_content_hash(page: DomainPage) -> str:
     return digest((data_version(page), *preview_state, describe_ad_backlog(page.backlog)))
 
 
-def page_poll_interval(page: DomainPage, *, has_asked: bool = False) -> float:
-    """Return the seconds until the next poll. `has_asked`: the page has requested ad content."""
+def page_poll_interval(page: DomainPage, *, awaits_previews: bool = False) -> float:
+    """Return the seconds until the next poll, which comes sooner while a user awaits previews."""
     started_at = page.promoted_at or (page.latest.asked_at if page.latest else page.now)
     interval = update_interval(page.now - started_at, has_ads=page.ads > 0)
-    return (
-        min(interval, PREVIEW_POLL_SECONDS)
-        if has_asked or page.previews.pool is Pool.INTERACTIVE
-        else interval
-    )
+    if awaits_previews or page.previews.pool is Pool.INTERACTIVE:
+        return min(interval, PREVIEW_POLL_SECONDS)
+    return interval
 
 
-def digest(facts: object) -> str:
+def digest(value: object) -> str:
     """Return a short hash of a value's `repr`, which is the same in every process."""
-    return blake2s(repr(facts).encode(), digest_size=6).hexdigest()
+    return blake2s(repr(value).encode(), digest_size=6).hexdigest()
 
 
 class SharedProgress:
@@ -86,12 +85,12 @@ class SharedProgress:
     ) -> None:
         self._read = read
         self._now = now
-        self._locks = [threading.Lock() for _ in range(LOCKS)]
+        self._locks = [threading.Lock() for _ in range(LOCK_COUNT)]
         self._pages: dict[DomainName, tuple[float, DomainPage]] = {}
 
     def __call__(self, domain: DomainName) -> DomainPage:
         """Return the domain's progress, cached briefly. Raises: NotFound, DatabaseUnavailable."""
-        with self._locks[hash(domain) % LOCKS]:
+        with self._locks[hash(domain) % LOCK_COUNT]:
             expires_at, page = self._pages.get(domain, (0.0, None))
             if page is None or self._now() >= expires_at:
                 page = self._read(domain)
