@@ -54,7 +54,7 @@ def read_absences(
             "fresh": PLACEMENT_RECHECK_DELAY,
         }
         row = connection.execute(
-            text(_COUNT_ABSENT_ADS.format(chosen=conditions)), parameters
+            text(_COUNT_ABSENT_ADS.format(conditions=conditions)), parameters
         ).one()
         if row.ads:
             absences.append(PlacementAbsence(placement, row.ads, row.oldest, row.can_ask_again))

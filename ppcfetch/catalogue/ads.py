@@ -88,22 +88,22 @@ LEFT JOIN LATERAL (
 """Joins the ads in `kept` to their text (alias `said`) and their picture (alias `seen`)."""
 
 # One row per ad after the page token, newest first by the date column {shown}. The token is a date
-# (:shown), an advertiser ID (:after) and an ad ID (:creative). The first branch reads dated ads.
-# The second reads undated ads, from their start if the token is still :dated. {source} is `ads` or
-# the collected ads (`mine`), and {chosen} holds the other filters.
+# (:shown), an advertiser ID (:after) and an ad ID (:creative). {source} is `ads` or the `collected`
+# ads, and {conditions} holds the other filters.
 _SELECT_OLDER_ADS = """
 SELECT kept.*, advertisers.name, {content} FROM (
     SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
     CROSS JOIN LATERAL (
         (
             SELECT * FROM {source}
-            WHERE domain = :domain AND format = wanted.format AND {chosen}
+            WHERE domain = :domain AND format = wanted.format AND {conditions}
                 AND {shown} > :since AND {shown} <= :shown
                 AND ({shown} < :shown OR (advertiser_id, creative_id) > (:after, :creative))
             ORDER BY {shown} DESC NULLS LAST, advertiser_id, creative_id LIMIT :count
         ) UNION ALL (
+            -- Undated ads come last. If the token is still dated, they are read from their start.
             SELECT * FROM {source}
-            WHERE domain = :domain AND format = wanted.format AND {chosen}
+            WHERE domain = :domain AND format = wanted.format AND {conditions}
                 AND :with_undated AND {shown} IS NULL
                 AND (:dated OR (advertiser_id, creative_id) > (:after, :creative))
             ORDER BY advertiser_id, creative_id LIMIT :count
@@ -124,13 +124,13 @@ SELECT kept.*, advertisers.name, {content} FROM (
     CROSS JOIN LATERAL (
         (
             SELECT * FROM {source}
-            WHERE domain = :domain AND format = wanted.format AND {chosen}
+            WHERE domain = :domain AND format = wanted.format AND {conditions}
                 AND NOT :dated AND {shown} IS NULL
                 AND (advertiser_id, creative_id) < (:after, :creative)
             ORDER BY advertiser_id DESC, creative_id DESC LIMIT :count
         ) UNION ALL (
             SELECT * FROM {source}
-            WHERE domain = :domain AND format = wanted.format AND {chosen}
+            WHERE domain = :domain AND format = wanted.format AND {conditions}
                 AND {shown} >= :shown AND {shown} <= :until
                 AND ({shown} > :shown OR (advertiser_id, creative_id) < (:after, :creative))
             ORDER BY {shown} NULLS FIRST, advertiser_id DESC, creative_id DESC LIMIT :count
@@ -143,13 +143,13 @@ ORDER BY {shown} DESC NULLS LAST, kept.advertiser_id, kept.creative_id
 """
 
 _ADVERTISER_ADS_SQL = """
-WITH mine AS MATERIALIZED (
+WITH collected AS MATERIALIZED (
     SELECT * FROM ads WHERE domain = :domain AND advertiser_id = :advertiser
 )
 """
 
 _PLATFORM_ADS_SQL = """
-WITH mine AS MATERIALIZED (
+WITH collected AS MATERIALIZED (
     SELECT ad.* FROM ad_content content CROSS JOIN LATERAL (
         SELECT * FROM ads
         WHERE domain = :domain AND advertiser_id = content.advertiser_id
@@ -162,8 +162,8 @@ WITH mine AS MATERIALIZED (
 
 # If an advertiser has most of the domain's ads, scanning the domain's index is faster.
 _SELECT_IS_SMALL_ADVERTISER = planned_once("""
-SELECT held.ads <= least(:few, domains.ads - held.ads)
-FROM domain_advertisers held JOIN domains USING (domain)
+SELECT advertiser.ads <= least(:few, domains.ads - advertiser.ads)
+FROM domain_advertisers advertiser JOIN domains USING (domain)
 WHERE domain = :domain AND advertiser_id = :advertiser
 """)
 
@@ -237,29 +237,29 @@ def list_ads(
     query: AdQuery,
     limit: int,
     *,
-    few: int = MAX_COLLECTED_ADS,
+    max_collected: int = MAX_COLLECTED_ADS,
     looked_at: int = MAX_SCANNED_ADS,
 ) -> AdList:
     """Return one page of ads. An invalid page token is ignored.
 
-    The ads of an advertiser with at most `few` ads in the domain are collected first. With a
-    period, only about `looked_at` ads are scanned, so a short or empty page need not be the last.
+    The ads of an advertiser with at most `max_collected` ads in the domain are collected first.
+    With a period, only about `looked_at` ads are scanned, so a short or empty page need not be
+    the last.
     """
-    collect = _is_small_advertiser(connection, query, few)
+    collect = _is_small_advertiser(connection, query, max_collected)
     read = partial(_read_rows, connection, query, collect=collect, count=limit + 1)
+    find_horizon = partial(_find_horizon, connection, query, max_ads=looked_at)
     before = None if query.after else read_page_token(query.before, query.sort)
     if before is not None:
-        until = (
-            None if collect else _find_horizon(connection, query, before, looked_at, direction=1)
-        )
-        rows = read(_SELECT_NEWER_ADS, before, span=_date_range(query, until=until))
+        until = None if collect else find_horizon(before, is_backwards=False)
+        rows = read(_SELECT_NEWER_ADS, before, date_range=_date_range(query, until=until))
         if len(rows) > limit:
             page_rows = rows[1:]
             return _build_page(page_rows, query.sort, newer=page_rows[0], older=page_rows[-1])
         # Less than a page is left before the token: return the whole first page.
     after = read_page_token(query.after, query.sort)
-    since = None if collect else _find_horizon(connection, query, after, looked_at, direction=-1)
-    rows = read(_SELECT_OLDER_ADS, after, span=_date_range(query, since=since))
+    since = None if collect else find_horizon(after, is_backwards=True)
+    rows = read(_SELECT_OLDER_ADS, after, date_range=_date_range(query, since=since))
     page_rows = rows[:limit]
     page = _build_page(
         page_rows,
@@ -316,39 +316,46 @@ def _date_range(
         return _DateRange(since, until or period.end, with_undated=since is None)
     # Sorted by last showing. The lower bound is exclusive, so it lies just before the period.
     since = since or bounds.last_after
-    lower_bound = max(
-        filter(None, [since, period.start and period.start - _MICROSECOND]), default=None
-    )
+    before_period = period.start - _MICROSECOND if period.start else None
+    lower_bound = max(filter(None, [since, before_period]), default=None)
     return _DateRange(lower_bound, until or bounds.last_until, with_undated=since is None)
 
 
 def _find_horizon(
-    connection: Connection, query: AdQuery, token: PageToken | None, max_ads: int, *, direction: int
+    connection: Connection,
+    query: AdQuery,
+    token: PageToken | None,
+    *,
+    max_ads: int,
+    is_backwards: bool,
 ) -> datetime | None:
     """Return the time at which a scan has passed `max_ads` ads, or None if no limit is needed."""
     by_first_shown = query.sort is AdSort.FIRST_SHOWN
     # A horizon is needed only if the period limits the date that the index is not sorted by.
-    if query.platform or not (query.period.first if by_first_shown else query.period.last):
+    unindexed_bound = query.period.first if by_first_shown else query.period.last
+    if query.platform or not unindexed_bound:
         return None
-    span, token_date = _date_range(query), token and token.shown
-    if direction < 0 and token and not token_date:
+    token_date = token.shown if token else None
+    if is_backwards and token and not token_date:  # Only undated ads are left.
         return None
-    since, until = (
-        (span.since, token_date or span.until) if direction < 0 else (token_date, span.until)
-    )
+    date_range = _date_range(query)
+    if is_backwards:
+        since, until = date_range.since, token_date or date_range.until
+    else:
+        since, until = token_date, date_range.until
     parameters = {
         "domain": query.domain.name,
         "advertiser": query.advertiser_id or "",
         "is_first": by_first_shown,
         "since": since or "-infinity",
         "until": until or "infinity",
-        "direction": direction,
+        "direction": -1 if is_backwards else 1,
         "most": max_ads,
     }
     day: date | None = connection.scalar(_SELECT_HORIZON, parameters)
     if day is None:
         return None
-    return start_of(day) - _MICROSECOND if direction < 0 else end_of(day)
+    return start_of(day) - _MICROSECOND if is_backwards else end_of(day)
 
 
 def _read_rows(
@@ -359,50 +366,65 @@ def _read_rows(
     *,
     collect: bool,
     count: int,
-    span: _DateRange | None = None,
+    date_range: _DateRange | None = None,
     **extra_parameters: object,
 ) -> Sequence[Row[Any]]:
     """Fill in and run a listing statement. `collect` gathers the advertiser's ads first."""
-    span = span or _date_range(query)
-    period, until = query.period, span.until or "infinity"
+    date_range = date_range or _date_range(query)
+    until = date_range.until or "infinity"
+    formats = sorted(FORMATS_BY_CODE) if query.format is None else [FORMAT_CODES[query.format]]
     parameters = {
         "domain": query.domain.name,
         "advertiser": query.advertiser_id,
-        "formats": sorted(FORMATS_BY_CODE)
-        if query.format is None
-        else [FORMAT_CODES[query.format]],
+        "formats": formats,
         "count": count,
         **extra_parameters,
         # Without a token, all ads qualify. After an undated token, only undated ads do.
         "dated": token is None or token.shown is not None,
         "shown": until if token is None else token.shown or "-infinity",
-        "since": span.since or "-infinity",
+        "since": date_range.since or "-infinity",
         "until": until,
-        "with_undated": span.with_undated,
+        "with_undated": date_range.with_undated,
         "platform": query.platform,
-        **period.values,
+        **query.period.values,
         "after": token.advertiser_id if token else "",
         "creative": token.creative_id if token else "",
     }
-    with_clause = _PLATFORM_ADS_SQL if query.platform else _ADVERTISER_ADS_SQL if collect else ""
-    conditions = "true" if query.advertiser_id is None else "advertiser_id = :advertiser"
-    if listing := query.bounds.listing:
-        conditions, parameters = f"{conditions} AND {IS_LISTED}", parameters | listing.values
-    select = statement.format(
-        source="mine" if with_clause else "ads",
-        chosen=f"{conditions} AND {IN_PERIOD_SQL}" if period else conditions,
+    if query.bounds.listing:
+        parameters |= query.bounds.listing.values
+    sql = _listing_sql(statement, query, collect=collect)
+    return connection.execute(_cached_text(sql), parameters).all()
+
+
+def _listing_sql(statement: str, query: AdQuery, *, collect: bool) -> str:
+    with_clause = ""
+    if query.platform:
+        with_clause = _PLATFORM_ADS_SQL
+    elif collect:
+        with_clause = _ADVERTISER_ADS_SQL
+    conditions = ["true" if query.advertiser_id is None else "advertiser_id = :advertiser"]
+    if query.bounds.listing:
+        conditions.append(IS_LISTED)
+    if query.period:
+        conditions.append(IN_PERIOD_SQL)
+    return with_clause + statement.format(
+        source="collected" if with_clause else "ads",
+        conditions=" AND ".join(conditions),
         shown=query.sort.value,
         content=CONTENT_COLUMNS,
         with_content=JOIN_CONTENT_SQL,
     )
-    return connection.execute(_cached_text(with_clause + select), parameters).all()
 
 
-def _is_small_advertiser(connection: Connection, query: AdQuery, few: int) -> bool:
-    """Return whether the query's advertiser has at most `few` ads, and no majority of all ads."""
+def _is_small_advertiser(connection: Connection, query: AdQuery, max_collected: int) -> bool:
+    """Return whether the query's advertiser has at most `max_collected` ads, and no majority."""
     if query.advertiser_id is None:
         return False
-    parameters = {"domain": query.domain.name, "advertiser": query.advertiser_id, "few": few}
+    parameters = {
+        "domain": query.domain.name,
+        "advertiser": query.advertiser_id,
+        "few": max_collected,
+    }
     return connection.scalar(_SELECT_IS_SMALL_ADVERTISER, parameters) is not False
 
 

@@ -31,25 +31,25 @@ WHERE unread NOT IN ('{UNCLEAR}', '{UNSUPPORTED}') AND picture IS NOT NULL
 GROUP BY unread ORDER BY pictures DESC, unread
 """)  # noqa: S608 -- our own names
 
-# One row about the domains that match {chosen}. `ads` wait for a download; `pictures` and `scripts`
-# are the most downloads of each kind that any one domain needs. `words` counts the ads that wait
-# for OCR, and `untranscribed` their distinct pictures.
+# One row about the domains that match {conditions}.
 _BACKLOG_SQL = """
 SELECT * FROM (
+    -- The ads that wait for a download, and the most downloads of each kind that one domain needs.
     SELECT coalesce(sum(ads), 0) AS ads, coalesce(max(pictures), 0) AS pictures,
         coalesce(max(scripts), 0) AS scripts
-    FROM preview_backlog WHERE {chosen}
+    FROM preview_backlog WHERE {conditions}
 ) previews, (
+    -- The ads that wait for OCR, and their distinct pictures.
     SELECT count(*) AS words, count(DISTINCT picture) AS untranscribed FROM ad_content
-    WHERE to_transcribe AND picture IS NOT NULL AND {chosen}
+    WHERE to_transcribe AND picture IS NOT NULL AND {conditions}
 ) words, (
     SELECT clock_timestamp() AS now,
         (SELECT value FROM facts WHERE name = :transcriber) AS transcriber
 ) facts
 """
-_COUNT_TOTAL_BACKLOG = text(_BACKLOG_SQL.format(chosen="true"))
+_COUNT_TOTAL_BACKLOG = text(_BACKLOG_SQL.format(conditions="true"))
 _COUNT_DOMAINS_BACKLOG = planned_once(
-    _BACKLOG_SQL.format(chosen="domain = ANY(CAST(:domains AS text[]))")
+    _BACKLOG_SQL.format(conditions="domain = ANY(CAST(:domains AS text[]))")
 )
 
 # Counts the downloads, over all domains, until a domain with :pictures and :scripts is finished.
@@ -117,14 +117,15 @@ def read_backlog(connection: Connection, domains: Collection[str] | None = None)
     ocr_time = timedelta(seconds=transcriber.seconds if transcriber else 0)
     if not counts.ads:
         return Backlog(
-            0, counts.words, ocr_time * counts.untranscribed, None, transcriber is not None
+            words=counts.words,
+            time=ocr_time * counts.untranscribed,
+            is_transcribing=transcriber is not None,
         )
     queue = connection.execute(
         _COUNT_QUEUED_REQUESTS, {"pictures": counts.pictures, "scripts": counts.scripts}
     ).one()
-    picture_pace, script_pace = (
-        _read_request_rate(connection, lane) for lane in (Lane.PICTURES, Lane.SCRIPTS)
-    )
+    picture_pace = _read_request_rate(connection, Lane.PICTURES)
+    script_pace = _read_request_rate(connection, Lane.SCRIPTS)
     resumes_at = picture_pace.continues_at or queue.resumes_at
     # Picture downloads, script downloads and OCR run in parallel, so the slowest decides. The
     # `wait` until requests resume is subtracted here, because it is added once below.
@@ -133,16 +134,17 @@ def read_backlog(connection: Connection, domains: Collection[str] | None = None)
         script_pace.time_for(queue.scripts) - script_pace.wait,
         ocr_time * (counts.untranscribed + queue.pictures),
     )
+    delay = resumes_at - counts.now if resumes_at else timedelta(0)
+    picture_outage = picture_pace.outage if counts.pictures else ""
+    script_outage = script_pace.outage if counts.scripts else ""
     return Backlog(
         previews=counts.ads,
         words=counts.words,
-        time=work_time + ((resumes_at or counts.now) - counts.now),
+        time=work_time + delay,
         resumes_at=resumes_at,
         is_transcribing=transcriber is not None,
         is_paused=queue.is_paused,
-        outage=(counts.pictures and picture_pace.outage)
-        or (counts.scripts and script_pace.outage)
-        or "",
+        outage=picture_outage or script_outage or "",
     )
 
 

@@ -48,9 +48,10 @@ class Cohort:
     @classmethod
     def parse(cls, arguments: Mapping[str, str]) -> "Cohort | None":
         """Parse `started=2026-12-15..2026-12-21`, or `ended=…`. Raises: InvalidFilter."""
-        name, *conflicting = [key for key in _EXCLUSIVE_FILTERS if arguments.get(key)] or [""]
-        if name not in {"started", "ended"}:
+        used = [name for name in _EXCLUSIVE_FILTERS if arguments.get(name)]
+        if "started" not in used and "ended" not in used:
             return None
+        name, *conflicting = used
         if conflicting:
             raise InvalidFilter(
                 _("“{}” cannot be combined with “{}”.").format(name, conflicting[0])

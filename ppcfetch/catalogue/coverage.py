@@ -35,7 +35,7 @@ GROUP BY format
 # Per format: the ads in the period, among a limited number of scanned ads.
 _SCAN_FOR_PERIOD = f"""
 SELECT format, count(*) FILTER (WHERE {IN_PERIOD_SQL}) AS ads, count(*) AS looked_at
-FROM (SELECT * FROM ads WHERE domain = :domain AND {{chosen}} LIMIT {MAX_SCANNED_ADS + 1}) ads
+FROM (SELECT * FROM ads WHERE domain = :domain AND {{conditions}} LIMIT {MAX_SCANNED_ADS + 1}) ads
 GROUP BY format
 """  # noqa: S608 -- our own text
 
@@ -99,7 +99,7 @@ def read_coverage(connection: Connection, query: DomainQuery, as_of: AsOf) -> Co
     if query.platform is None:
         return Coverage(ad_count, ad_count, None, undated, is_cut)
     conditions, parameters = ad_filter_sql(query, as_of)
-    statement = text(_COUNT_ON_PLATFORM.format(chosen=conditions))
+    statement = text(_COUNT_ON_PLATFORM.format(conditions=conditions))
     row = connection.execute(statement, {**parameters, "platform": query.platform}).one()
     absences = read_absences(connection, query, as_of)
     return Coverage(row.matching, max(ad_count, row.known), row.known, undated, is_cut, absences)
@@ -118,15 +118,13 @@ def count_by_format(
         return {ad_format: counts.of(query.shown) for ad_format, counts in figures.items()}, False
     if query.shown is Shown.ALL and query.on is None:
         days = {"first": query.period.first or date.min, "last": query.period.last or date.max}
-        rows, is_cut = (
-            connection.execute(_COUNT_IN_PERIOD, {**_counter_key(query), **days}).all(),
-            False,
-        )
+        rows = connection.execute(_COUNT_IN_PERIOD, {**_counter_key(query), **days}).all()
+        is_cut = False
     else:
         # The daily counters cannot combine a period with another time filter, so scan the ads.
         without_period = DomainQuery(query.domain, query.shown, advertiser_id=query.advertiser_id)
         conditions, parameters = ad_filter_sql(without_period, as_of)
-        statement = text(_SCAN_FOR_PERIOD.format(chosen=conditions))
+        statement = text(_SCAN_FOR_PERIOD.format(conditions=conditions))
         rows = connection.execute(statement, {**parameters, **query.period.values}).all()
         is_cut = sum(row.looked_at for row in rows) > MAX_SCANNED_ADS
     return {FORMATS_BY_CODE.get(row.format, AdFormat.UNKNOWN): row.ads for row in rows}, is_cut

@@ -1,7 +1,7 @@
 """List the domains that visitors can browse on the start page, the index page and the sitemap.
 
 A domain appears if it has ads and no operator has unlisted it. Its running ads (shown within three
-days) are counted after each complete check, which is an update from Google's ad archive.
+days) are counted after each complete check.
 
 Lists use keyset pagination, so the last page costs no more than the first. Lists by name read
 `domain_advertisers`, which has no rows for the many imported domains that are unchecked or have no
@@ -117,15 +117,15 @@ class _IndexRow:
 
 
 def read_by_running_ads(
-    connection: Connection, count: int, after: tuple[int, str] | None = None, *, least: int = 0
+    connection: Connection, count: int, after: tuple[int, str] | None = None, *, min_ads: int = 0
 ) -> Sequence[str]:
-    """Return a page of the domains with `least` or more running ads, the busiest first.
+    """Return a page of the domains with `min_ads` or more running ads, the busiest first.
 
     `after` is the (running ads, name) of the previous page's last domain. Domains whose running ads
     have not been counted yet are omitted.
     """
     running, domain = after or (_MAX_BIGINT, "")
-    parameters = {"running": running, "after": domain, "least": least, "count": count}
+    parameters = {"running": running, "after": domain, "least": min_ads, "count": count}
     return connection.scalars(_SELECT_BY_RUNNING_ADS, parameters).all()
 
 
@@ -135,7 +135,7 @@ def read_busiest_listed(connection: Connection, count: int, today: date) -> Sequ
     recent = connection.scalars(_SELECT_RECENT_BY_RUNNING_ADS, parameters).all()
     if len(recent) == count:
         return recent
-    of_any_age = read_by_running_ads(connection, count, least=1)
+    of_any_age = read_by_running_ads(connection, count, min_ads=1)
     return list(dict.fromkeys([*recent, *of_any_age]))[:count]
 
 

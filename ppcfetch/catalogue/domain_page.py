@@ -1,8 +1,7 @@
 """Load the statistics, advertisers and ads that the site shows on a domain's page.
 
 `Catalogue.domain_page` calls this. Numbers come from daily counters and refer to the last complete
-check (an update of the domain's ads from Google's ad archive). The cost grows only with the ads
-whose content was downloaded, not with all stored ads.
+check. The cost grows only with the ads whose content was downloaded, not with all stored ads.
 """
 
 from collections.abc import Sequence
@@ -55,10 +54,10 @@ ORDER BY last_shown DESC, advertiser_id
 """)
 
 _SELECT_LARGEST_ADVERTISERS = text("""
-SELECT held.advertiser_id, advertisers.name, held.ads
-FROM domain_advertisers held LEFT JOIN advertisers USING (advertiser_id)
-WHERE held.domain = :domain
-ORDER BY held.ads DESC, held.advertiser_id LIMIT :count
+SELECT payer.advertiser_id, advertisers.name, payer.ads
+FROM domain_advertisers payer LEFT JOIN advertisers USING (advertiser_id)
+WHERE payer.domain = :domain
+ORDER BY payer.ads DESC, payer.advertiser_id LIMIT :count
 """)
 
 
@@ -74,11 +73,8 @@ def fill_domain_page(
 
     With `outlined`, most ads of a large domain are loaded only as lightweight `Outline` records.
     """
-    domain, as_of = page.domain, as_of_page(page, query.on)
-    if query.on is None:
-        # Only the current view knows which ads are running, and which the archive has removed.
-        as_of = replace(read_as_of(connection, domain), day=as_of.day, until=as_of.until)
-        as_of = with_running(connection, domain, as_of)
+    domain = page.domain
+    as_of = _read_page_as_of(connection, page, query.on)
     # List the largest advertisers ("payers"), plus those with the newest or most running ads.
     newest_query = AdQuery(domain, sort=AdSort.FIRST_SHOWN)
     newest = newest_ads(connection, newest_query, MAX_NEWEST_ADS, before=end_of(as_of.until))
@@ -89,31 +85,38 @@ def fill_domain_page(
     advertisers = read_domain_advertisers(
         connection, domain, as_of, count=max_advertisers, also=extra_ids
     )
-    # `page.complete` is the last complete check. Until there is one, the extent has an early count.
-    # `held` counts all ads that had started by the page's day.
-    figures = read_figures(connection, domain, as_of)
-    page = replace(
+    new_ads = [stored for stored in newest if as_of.is_new(stored.ad.first_shown)]
+    with_figures = replace(
         page,
         as_of=as_of,
-        figures=figures,
+        figures=read_figures(connection, domain, as_of),
+        # `held` counts all ads that had started by the page's day.
         payers=tuple(advertiser for advertiser in advertisers if advertiser.figures.held),
         active_payers=count_active_payers(connection, domain, as_of, advertisers),
         months=read_months(connection, domain, as_of) if page.complete else {},
         activity=read_activity(connection, [domain]).get(domain.name),
+        # Until a check is complete, the extent has an early count.
         extent=page.extent if page.complete else read_extent(connection, domain),
         newest=tuple(newest),
-        repeats=read_repeats(
-            connection,
-            (stored for stored in newest if as_of.is_new(stored.ad.first_shown)),
-            start_of(as_of.recent + timedelta(days=1)),
-        ),
+        repeats=read_repeats(connection, new_ads, start_of(as_of.recent + timedelta(days=1))),
     )
+    named = page.named
     if domain.advertiser_id:
-        page = replace(page, named=read_named_domains(connection, domain.advertiser_id, as_of))
-    # Finally, load the ads that match the user's filters into `choice`.
+        named = read_named_domains(connection, domain.advertiser_id, as_of)
     read_matching = read_matching_outlines if outlined else read_matching_ads
-    matching = read_matching(connection, page, query, count)
-    return replace(page, choice=replace(matching, absences=read_absences(connection, query, as_of)))
+    matching = read_matching(connection, with_figures, query, count)
+    absences = read_absences(connection, query, as_of)
+    return replace(with_figures, named=named, choice=replace(matching, absences=absences))
+
+
+def _read_page_as_of(connection: Connection, page: DomainPage, past_day: date | None) -> AsOf:
+    page_as_of = as_of_page(page, past_day)
+    if past_day is not None:
+        return page_as_of
+    # Only the current view knows which ads are running, and which the archive has removed.
+    stored = read_as_of(connection, page.domain)
+    current = replace(stored, day=page_as_of.day, until=page_as_of.until)
+    return with_running(connection, page.domain, current)
 
 
 def read_extra_third_parties(
@@ -132,7 +135,9 @@ def read_extra_third_parties(
         "count": MAX_PAGE_ADVERTISERS,
     }
     ids = connection.scalars(_SELECT_MARKED_AS_OTHER, parameters).all()
-    advertisers = ids and read_domain_advertisers(
+    if not ids:
+        return []
+    advertisers = read_domain_advertisers(
         connection, page.domain, as_of, count=0, also=ids, viewer=viewer
     )
     return [

@@ -209,8 +209,7 @@ COLUMNS = (
 
 # Joins each ad's content and details, and applies an `ExportSelection`. The driver inlines the
 # parameters, so a condition whose parameter is NULL costs nothing. `IS NOT TRUE` lets unknown dates
-# pass. The `checks` condition drops ads that have left Google's archive: `width_bucket` finds the
-# first download that missed the ad, and `reaches` says how far back it or a later one looked.
+# pass.
 _FILTER_SQL = f"""
 LEFT JOIN ad_content said ON said.domain = ads.domain
     AND said.advertiser_id = ads.advertiser_id AND said.creative_id = ads.creative_id
@@ -222,6 +221,8 @@ WHERE (%(domain)s::text IS NULL AND {_IS_DOMAIN} OR ads.domain = %(domain)s)
     AND (%(first_after)s::timestamptz IS NULL OR ads.first_shown > %(first_after)s)
     AND (%(last_after)s::timestamptz IS NULL OR ads.last_shown > %(last_after)s)
     AND (%(last_until)s::timestamptz IS NULL OR (ads.last_shown > %(last_until)s) IS NOT TRUE)
+    -- Drop the ads that have left the archive. width_bucket finds the first check that missed the
+    -- ad, and the array of reaches says how far back that check or a later one looked.
     AND (%(checks)s::bigint[] IS NULL OR ads.advertiser_id <> ALL(%(vanished)s::text[]) AND (
         ads.last_shown >= (%(reaches)s::timestamptz[])[
             width_bucket(ads.last_fetch_id, %(checks)s::bigint[]) + 1

@@ -2,7 +2,7 @@
 
 Pages, reports, notifications, downloads, the API and the commands all take this from an `Extent`,
 so that none of them presents a part as the whole. `ppcfetch.checks.lifecycle.reading` explains how
-a check (one update of the target's ads) comes to miss ads.
+a check comes to miss ads.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -124,11 +124,12 @@ class Extent:
         """Two sentences on why ads may be missing, and what will change that; or nothing."""
         if self.reason is None:
             return ""
-        template = _("The counts are minimums, because {}.")
         if not self.is_lower_bound:
             template = _("Some ads may be missing, because {}.")
         elif not self.is_running_lower_bound:
             template = _("Only the count of running ads is exact, because {}.")
+        else:
+            template = _("The counts are minimums, because {}.")
         return f"{template.format(self.cause)} {_REMEDIES[self.reason]}"
 
     def running_ads(self, counted: int | None) -> int | None:
@@ -162,8 +163,12 @@ class Extent:
 
 
 EXTENT_FIELDS = (
-    *("is_partial", "partial_reason", "is_running_ads_minimum", "early_count_on"),
-    *("archive_total_min", "archive_total_max"),
+    "is_partial",
+    "partial_reason",
+    "is_running_ads_minimum",
+    "early_count_on",
+    "archive_total_min",
+    "archive_total_max",
 )
 """The keys and columns with which the API, webhooks, files and commands describe an extent."""
 

@@ -1,9 +1,9 @@
 """Count a domain's active, new and quiet ads, for pages, reports and the API.
 
-Counts refer to one day, usually that of the last complete check (an update from Google's ad
-archive). An ad is *active* if it was shown in the 30 days before, *new* if it was first shown in
-the last 7, and *gone quiet* if it stopped being active in the last 7 (say, last shown 33 days ago).
-So last week's active ads, plus the new, minus the quiet, give today's active ads.
+Counts refer to one day, usually that of the last complete check. An ad is *active* if it was shown
+in the 30 days before, *new* if it was first shown in the last 7, and *gone quiet* if it stopped
+being active in the last 7 (say, last shown 33 days ago). So last week's active ads, plus the new,
+minus the quiet, give today's active ads.
 
 In a *takedown*, almost all running ads leave the archive early. Until they return, only ads shown
 after the takedown are active or new. Ads taken down in their first week count as gone quiet
@@ -190,28 +190,28 @@ class AsOf:
         day = archive_day(last_shown) if last_shown else date.min
         return day < self.day - ARCHIVE_LAG or day <= (self.removed_on or date.min)
 
-    def kinds(self, ad: Ad) -> Sequence[Shown]:
+    def categories(self, ad: Ad) -> Sequence[Shown]:
         """Return all categories that an ad belongs to, except `RUNNING` (see `is_running`)."""
         first = archive_day(ad.first_shown) if ad.first_shown else None
         last = archive_day(ad.last_shown) if ad.last_shown else date.min
         if first is not None and first > self.until:
             return ()
         if last <= self.quieter:
-            return _EARLIER_KINDS
+            return _EARLIER_CATEGORIES
         if last <= self.quiet:
-            return _QUIET_KINDS
-        return _NEW_KINDS if first is not None and first > self.recent else _ACTIVE_KINDS
+            return _QUIET_CATEGORIES
+        return _NEW_CATEGORIES if first is not None and first > self.recent else _ACTIVE_CATEGORIES
 
-    def is_running(self, ad: Ad, last_fetch_id: int) -> bool:
-        """Return whether an ad is running. `last_fetch_id` is the last check that found it."""
+    def is_running(self, ad: Ad, last_check_id: int) -> bool:
+        """Return whether an ad is running. `last_check_id` is the last check that found it."""
         running, last = self.running, ad.last_shown
         if running is None or last is None or last < running.since:
             return False
         # The archive must also still have listed the ad when the running ads were counted.
-        return running.listing.has(ad, last_fetch_id)
+        return running.listing.has(ad, last_check_id)
 
     def bounds(self, shown: Shown) -> Bounds:
-        """Return the date filter that selects a category's ads, consistently with `kinds`."""
+        """Return the date filter that selects a category's ads, consistently with `categories`."""
         match shown:
             case Shown.RUNNING:
                 running = self.running or RunningAds(start_of(self.day - ARCHIVE_LAG))
@@ -240,10 +240,10 @@ class AsOf:
         return {name: getattr(self, name) for name in names}
 
 
-_EARLIER_KINDS = (Shown.EARLIER, Shown.ALL)
-_QUIET_KINDS = (Shown.QUIET, *_EARLIER_KINDS)
-_ACTIVE_KINDS = (Shown.ACTIVE, Shown.ALL)
-_NEW_KINDS = (Shown.NEW, *_ACTIVE_KINDS)
+_EARLIER_CATEGORIES = (Shown.EARLIER, Shown.ALL)
+_QUIET_CATEGORIES = (Shown.QUIET, *_EARLIER_CATEGORIES)
+_ACTIVE_CATEGORIES = (Shown.ACTIVE, Shown.ALL)
+_NEW_CATEGORIES = (Shown.NEW, *_ACTIVE_CATEGORIES)
 
 
 def read_as_of(connection: Connection, domain: DomainName) -> AsOf:

@@ -1,6 +1,6 @@
 """Summarise many domains in a table with one row each, for the CLI and the API.
 
-A check is an update of a domain's ads. `figures` defines active, new and gone quiet.
+`figures` defines active, new and gone quiet.
 """
 
 from collections.abc import Sequence
@@ -8,7 +8,7 @@ from dataclasses import dataclass, fields
 from datetime import date, datetime
 from typing import Any
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.extent import EXTENT_COLUMNS, EXTENT_FIELDS, Extent, extents_of
 from ppcfetch.catalogue.figures import Figures
@@ -23,31 +23,31 @@ OVERVIEW_BATCH_SIZE = 500
 # One row per requested domain, in the given order. `range` has its dates and active advertisers.
 # The advertiser is taken from the last check's `summary`, or else is the one with the most ads.
 _SELECT_OVERVIEW_ROWS = text(f"""
-SELECT asked.domain, date_trunc('second', domains.checked_at) AS checked_at, domains.ads,
+SELECT requested.domain, date_trunc('second', domains.checked_at) AS checked_at, domains.ads,
     domains.advertisers, {EXTENT_COLUMNS},
     {archive_day_sql("range.first_shown")} AS first_shown,
     {archive_day_sql("range.last_shown")} AS last_shown,
     range.active,
-    (SELECT running_ads FROM domain_activity WHERE domain = asked.domain) AS running_ads,
+    (SELECT running_ads FROM domain_activity WHERE domain = requested.domain) AS running_ads,
     coalesce(advertisers.name, summary.advertiser_id, largest.advertiser) AS advertiser
-FROM unnest(CAST(:domains AS text[])) WITH ORDINALITY AS asked (domain, place)
-LEFT JOIN domains ON domains.domain = asked.domain
+FROM unnest(CAST(:domains AS text[])) WITH ORDINALITY AS requested (domain, position_in_list)
+LEFT JOIN domains ON domains.domain = requested.domain
 LEFT JOIN domain_summaries summary
-    ON summary.domain = asked.domain AND summary.fetch_id = domains.complete_fetch_id
+    ON summary.domain = requested.domain AND summary.fetch_id = domains.complete_fetch_id
 LEFT JOIN advertisers ON advertisers.advertiser_id = summary.advertiser_id
 LEFT JOIN LATERAL (
     SELECT min(first_shown) AS first_shown, max(last_shown) AS last_shown,
         count(*) FILTER (
             WHERE {archive_day_sql("last_shown")} > {ACTIVE_AFTER}
         ) AS active
-    FROM domain_advertisers WHERE domain = asked.domain
+    FROM domain_advertisers WHERE domain = requested.domain
 ) range ON true
 LEFT JOIN LATERAL (
     SELECT coalesce(name, advertiser_id) AS advertiser
     FROM domain_advertisers LEFT JOIN advertisers USING (advertiser_id)
-    WHERE domain = asked.domain AND ads > 0 ORDER BY ads DESC, advertiser_id LIMIT 1
+    WHERE domain = requested.domain AND ads > 0 ORDER BY ads DESC, advertiser_id LIMIT 1
 ) largest ON true
-ORDER BY asked.place
+ORDER BY requested.position_in_list
 """)  # noqa: S608 -- our own text
 
 _SELECT_CHECKED_ADVERTISERS = text(f"""
@@ -102,24 +102,30 @@ def read_domain_overviews(
     ).all()
     extents = extents_of(connection, rows)
     return [
-        DomainOverview(
-            domain=domain.name,
-            checked_at=row.checked_at,
-            active=counts.active if row.checked_at else None,
-            new=counts.new if row.checked_at else None,
-            gone_quiet=extent.gone_quiet(counts.quiet) if row.checked_at else None,
-            ads=row.ads if row.checked_at else None,
-            advertisers=row.advertisers if row.checked_at else None,
-            largest_advertiser=row.advertiser,
-            first_shown=row.first_shown,
-            last_shown=row.last_shown,
-            active_advertisers=row.active if row.checked_at else None,
-            running_ads=extent.running_ads(row.running_ads),
-            extent=extent,
-        )
+        _build_overview(domain, row, figures.get(domain, Figures()), extents[domain.name])
         for domain, row in zip(domains, rows, strict=True)
-        for counts, extent in [(figures.get(domain, Figures()), extents[domain.name])]
     ]
+
+
+def _build_overview(
+    domain: DomainName, row: Row[Any], counts: Figures, extent: Extent
+) -> DomainOverview:
+    is_checked = row.checked_at is not None
+    return DomainOverview(
+        domain=domain.name,
+        checked_at=row.checked_at,
+        active=counts.active if is_checked else None,
+        new=counts.new if is_checked else None,
+        gone_quiet=extent.gone_quiet(counts.quiet) if is_checked else None,
+        ads=row.ads if is_checked else None,
+        advertisers=row.advertisers if is_checked else None,
+        largest_advertiser=row.advertiser,
+        first_shown=row.first_shown,
+        last_shown=row.last_shown,
+        active_advertisers=row.active if is_checked else None,
+        running_ads=extent.running_ads(row.running_ads),
+        extent=extent,
+    )
 
 
 def checked_domains(connection: Connection, after: str = "") -> Sequence[DomainName]:

@@ -1,8 +1,7 @@
 """Read the live part of a domain's page: its totals, latest checks and position in the queue.
 
-The page polls this during a check (`Fetch` in code), an update of its ads from Google's ad archive.
-A check runs as a job in the interactive or the bulk pool of workers. `lease` is how long a worker
-may go without a heartbeat before it counts as gone.
+The page polls this during a check, which runs as a job in the interactive or the bulk pool of
+workers. `lease` is how long a worker may go without a heartbeat before it counts as gone.
 """
 
 from collections.abc import Mapping, Sequence
@@ -27,7 +26,7 @@ from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.pool import Pool
 from ppcfetch.verdicts.store import verdicts_version_sql
 
-MAX_LISTED_FETCHES = 10
+MAX_LISTED_CHECKS = 10
 
 # A revision is a string that changes with a domain's data, like an ETag. Storing a page of ads
 # updates the domain's row, and so its `xmin` (PostgreSQL's row version). Triggers record other
@@ -43,22 +42,23 @@ SELECT domain, {_REVISION_SQL} FROM domains WHERE domain = ANY(CAST(:domains AS 
 """)  # noqa: S608 -- our own text
 
 # One row: the domain's totals, revision and pending jobs. The left join returns the time even for
-# an unknown domain. Pages link to other domains, so the revision has a checksum of unlisted ones.
-# 'previews' jobs download ad texts and pictures; 'countries' jobs look up where ads ran, and count
-# only if a user asked. The redundant `kind <> 'walk'` matches a partial index.
+# an unknown domain. The redundant `kind <> 'walk'` matches a partial index.
 _SELECT_DOMAIN = planned_once(f"""
 SELECT clock.now, domains.domain, checked_at, attempted_at, complete_fetch_id, ads, advertisers,
     {EXTENT_COLUMNS},
+    -- Pages link to other domains, so the revision includes a checksum of the unlisted ones.
     concat(
         {_REVISION_SQL}, (SELECT sum(hashtextextended(domain, 0)) FROM unlisted_domains)
     ) AS revision,
     (
+        -- The job that downloads the texts and pictures of the ads.
         SELECT pool FROM jobs
         WHERE kind = 'previews' AND subject = :domain AND state IN ('queued', 'running')
             AND kind <> 'walk'
         LIMIT 1
     ) AS previews_pool,
     EXISTS (
+        -- A job that looks up where ads ran counts only if a user has requested it.
         SELECT FROM jobs
         WHERE kind = 'countries' AND subject = :domain AND state IN ('queued', 'running')
             AND kind <> 'walk' AND task -> 'person' IS NOT NULL
@@ -72,7 +72,7 @@ FROM (SELECT clock_timestamp() AS now) clock
 LEFT JOIN domains ON domain = :domain
 """)  # noqa: S608 -- our own text
 
-_SELECT_LATEST_FETCHES = planned_once(f"""
+_SELECT_LATEST_CHECKS = planned_once(f"""
 SELECT {FETCH_COLUMNS} FROM fetches WHERE domain = :domain ORDER BY id DESC LIMIT :count
 """)  # noqa: S608 -- our own names
 
@@ -95,11 +95,10 @@ WHERE id = :id AND (state = 'queued' OR (
 ))
 """)
 
-# Counts the queued jobs before job :id. Admitted jobs (released to the workers) come first, by due
-# time. The others follow by `turn`, their position in the round-robin among requesters. Those that
-# wait for the rate limiter (`needs_permit`) are not competing for a worker.
+# Counts the queued jobs before job :id.
 _COUNT_JOBS_AHEAD = text("""
 SELECT (
+    -- Admitted jobs, which are released to the workers, come first, by due time.
     SELECT count(*) FROM (
         SELECT id, due_at, state FROM jobs
         WHERE pool = :pool AND state IN ('queued', 'running') AND admitted
@@ -107,6 +106,8 @@ SELECT (
     ) ready
     WHERE state = 'queued' AND (NOT :admitted OR (due_at, id) < (:due_at, :id))
 ) + (
+    -- The others follow by turn, their position in the round-robin among requesters. Jobs that need
+    -- a permit wait for the rate limiter, and are not competing for a worker.
     SELECT count(*) FROM (
         SELECT FROM jobs
         WHERE NOT :admitted AND pool = :pool AND state = 'queued' AND NOT admitted
@@ -171,14 +172,14 @@ def read_state(connection: Connection, domain: DomainName, lease: timedelta) -> 
     advertiser = read_profiles(connection, advertiser_ids).get(domain.name)
     if row.domain is None:
         return DomainPage(domain, row.now, known=False, advertiser=advertiser)
-    fetch_rows = connection.execute(
-        _SELECT_LATEST_FETCHES, {"domain": domain.name, "count": MAX_LISTED_FETCHES}
+    check_rows = connection.execute(
+        _SELECT_LATEST_CHECKS, {"domain": domain.name, "count": MAX_LISTED_CHECKS}
     )
     # Sort by end time: a retried check has an older ID, but is the one that users want to see.
-    fetches = sorted(
-        map(fetch_of, fetch_rows), key=lambda fetch: fetch.finished_at or row.now, reverse=True
+    checks = sorted(
+        map(fetch_of, check_rows), key=lambda check: check.finished_at or row.now, reverse=True
     )
-    complete = next((fetch for fetch in fetches if fetch.id == row.complete_fetch_id), None)
+    complete = next((check for check in checks if check.id == row.complete_fetch_id), None)
     if complete is None and row.complete_fetch_id is not None:
         older_rows = connection.execute(SELECT_FETCH, {"id": row.complete_fetch_id})
         complete = next(map(fetch_of, older_rows), None)
@@ -190,9 +191,9 @@ def read_state(connection: Connection, domain: DomainName, lease: timedelta) -> 
         extent=extent_of(row),
         ads=row.ads,
         advertiser_count=row.advertisers,
-        fetches=tuple(fetches),
+        fetches=tuple(checks),
         complete=complete,
-        waiting=_read_wait_status(connection, fetches[0] if fetches else None, row.now, lease),
+        waiting=_read_wait_status(connection, checks[0] if checks else None, row.now, lease),
         previews=PreviewProgress(
             pool=row.previews_pool and Pool(row.previews_pool), is_looking_up=row.is_looking_up
         ),
@@ -210,27 +211,27 @@ def read_revisions(connection: Connection, domains: Sequence[str]) -> Mapping[st
 
 
 def _read_wait_status(
-    connection: Connection, fetch: Fetch | None, now: datetime, lease: timedelta
+    connection: Connection, check: Fetch | None, now: datetime, lease: timedelta
 ) -> WaitStatus:
-    """Return what a check waits for: a user's consent to spend more, a retry, or a worker."""
-    if fetch and fetch.needs_consent:
+    """Return what a check waits for: a user's agreement to spend more, a retry, or a worker."""
+    if check and check.needs_consent:
         pace = read_pace(connection, pool=Pool.INTERACTIVE)
-        return WaitStatus(for_consent=True, stored_at=fetch.finished_at, pace=pace)
-    if fetch is None or fetch.state is not FetchState.ACTIVE:
+        return WaitStatus(for_consent=True, stored_at=check.finished_at, pace=pace)
+    if check is None or check.state is not FetchState.ACTIVE:
         return WaitStatus()
     job_row = (
-        connection.execute(_SELECT_WAITING_JOB, {"id": fetch.job_id, "lease": lease})
+        connection.execute(_SELECT_WAITING_JOB, {"id": check.job_id, "lease": lease})
         .mappings()
         .one_or_none()
     )
-    forecast = read_forecast(connection, fetch.job_id) if fetch.job_id else None
+    forecast = read_forecast(connection, check.job_id) if check.job_id else None
     if job_row is None:  # the job is not waiting for a worker
         return WaitStatus(pace=read_pace(connection, pool=Pool.INTERACTIVE), forecast=forecast)
     job = dict(job_row)
     pause = read_any_pause(connection, Pool(job["pool"]))
-    is_automatic = fetch.reason is FetchReason.SCHEDULE and job["requester"].startswith("schedule")
+    is_automatic = check.reason is FetchReason.SCHEDULE and job["requester"].startswith("schedule")
     pace = read_pace(connection, pool=Pool(job["pool"]), is_automatic=is_automatic)
-    is_promotable = job["pool"] == Pool.BULK and awaits_visit(connection, fetch.id)
+    is_promotable = job["pool"] == Pool.BULK and awaits_visit(connection, check.id)
     if job["due_at"] > now:  # the job was postponed, for example for a retry
         return WaitStatus(
             resumes_at=job["due_at"],

@@ -25,7 +25,7 @@ from ppcfetch.infrastructure.database.reading import planned_once
 
 MAX_DISTINCT_ADS = 10_000
 """A page counts at most this many distinct ads, the most recently shown first."""
-_MAX_FETCH_ID = 2**63 - 1
+_MAX_CHECK_ID = 2**63 - 1
 """Makes a placeholder ad count as still in the archive; the query already excluded removed ads."""
 _NO_PREVIEW = Preview(PreviewKind.NONE)
 
@@ -39,7 +39,7 @@ It is measured from the domain's newest ad, not from today. The extra day allows
 # The same join in two orders: starting from `ads`, and from `ad_content`. OFFSET 0 keeps the
 # planner from reordering it. Both end in a WHERE clause, so that callers can append `AND …`.
 _FROM_ADS_SQL = """
-(SELECT * FROM ads WHERE domain = :domain AND {chosen} OFFSET 0) ad
+(SELECT * FROM ads WHERE domain = :domain AND {conditions} OFFSET 0) ad
 CROSS JOIN LATERAL (
     SELECT * FROM ad_content
     WHERE domain = :domain AND advertiser_id = ad.advertiser_id AND creative_id = ad.creative_id
@@ -55,24 +55,25 @@ CROSS JOIN LATERAL (
         AND creative_id = content.creative_id
     OFFSET 0
 ) ad
-WHERE domain = :domain AND {chosen}
+WHERE domain = :domain AND {conditions}
 """
-"""Joins `ad_content` to `ads`. Fill in `{chosen}` with the SQL from `ad_filter_sql`."""
+"""Joins `ad_content` to `ads`. Fill in `{conditions}` with the SQL from `ad_filter_sql`."""
 
 # One row per group of duplicate ads, with the fields of `Outline` as its columns. Duplicates have
 # the same text (`wording`) or, without text, the same picture hash (`look`), and agree on format,
-# advertiser, landing page, countries and platforms. The first of `ids` represents the group: its
-# most recently shown ad, preferably one with a picture. `first` is NULL if any start is unknown.
-# `named` is the domain in the ad's URL, for ads stored under an advertiser instead of a domain.
+# advertiser, landing page, countries and platforms.
 _SELECT_OUTLINES = """
 SELECT content.advertiser_id,
+    -- The first ID represents the group. It is the most recently shown, preferably with a picture.
     string_agg(
         content.creative_id, ' '
         ORDER BY picture IS NULL, last_shown DESC NULLS LAST, content.creative_id
     ) AS ids,
+    -- The start of the group is NULL if any start is unknown.
     format, CASE WHEN count(first_shown) = count(*) THEN min(first_shown) END AS first,
     max(last_shown) AS last, max(days_shown) AS days, state, wording, headline COLLATE "C",
     CASE WHEN wording IS NULL THEN look END AS wordless_look, count(picture) > 0 AS has_picture,
+    -- For an ad that is stored under its advertiser, this is the domain in its URL.
     CASE WHEN content.domain = content.advertiser_id THEN named_domain END AS named,
     split_part(landing_url, '?', 1) COLLATE "C" AS landing, countries, platforms, looked_up,
     NULL AS stored, max(first_shown) AS newest_start,
@@ -111,19 +112,18 @@ _CONDITION_BY_FILTER = {
 
 
 def read_outlines(
-    connection: Connection, query: DomainQuery, as_of: AsOf, *, is_short: bool
+    connection: Connection, query: DomainQuery, as_of: AsOf, *, has_few_matches: bool
 ) -> Sequence[Outline]:
     """Return an outline per group of duplicates within the query's time, format and advertiser.
 
-    Pass `is_short` if fewer ads match the time filter than the domain has read ads. The join can
-    then start from the recent ads and skip older ones.
+    `has_few_matches` means that fewer ads match the time filter than the domain has read ads. The
+    join can then start from the recent ads and skip older ones.
     """
     conditions, parameters = ad_filter_sql(query, as_of)
     has_lower_bound = parameters["first_after"] or parameters["last_after"]
-    source = (
-        _FROM_ADS_SQL if is_short and query.on is None and has_lower_bound else FROM_CONTENT_SQL
-    )
-    statement = text(_SELECT_OUTLINES.format(source=source.format(chosen=conditions)))
+    starts_from_ads = has_few_matches and query.on is None and has_lower_bound
+    source = _FROM_ADS_SQL if starts_from_ads else FROM_CONTENT_SQL
+    statement = text(_SELECT_OUTLINES.format(source=source.format(conditions=conditions)))
     rows = connection.execute(statement, parameters | {"most": MAX_DISTINCT_ADS}).all()
     return [Outline(advertiser, ids.split(" "), *fields) for advertiser, ids, *fields in rows]
 
@@ -151,14 +151,15 @@ def read_full_ads(
 def placeholder_ad(domain: DomainName, outline: Outline) -> StoredAd:
     """Build a placeholder ad from an outline. It is fit for counting, but not for display."""
     creative_id, *copies = outline.ids
-    dates = outline.first_shown, outline.last_shown, outline.days_shown
     ad = Ad(
-        outline.advertiser_id,
-        creative_id,
-        None,
-        FORMATS_BY_CODE[outline.format],
-        *dates,
-        _NO_PREVIEW,
+        advertiser_id=outline.advertiser_id,
+        creative_id=creative_id,
+        advertiser_name=None,
+        format=FORMATS_BY_CODE[outline.format],
+        first_shown=outline.first_shown,
+        last_shown=outline.last_shown,
+        days_shown=outline.days_shown,
+        preview=_NO_PREVIEW,
     )
     content = StoredContent(
         state=ContentState(outline.state),
@@ -168,7 +169,7 @@ def placeholder_ad(domain: DomainName, outline: Outline) -> StoredAd:
         platforms=None if outline.platforms is None else tuple(outline.platforms),
         looked_up=tuple(outline.looked_up),
     )
-    return StoredAd(domain, ad, 0, _MAX_FETCH_ID, None, content, tuple(copies))
+    return StoredAd(domain, ad, 0, _MAX_CHECK_ID, None, content, tuple(copies))
 
 
 def ad_filter_sql(query: DomainQuery, as_of: AsOf) -> tuple[str, dict[str, Any]]:

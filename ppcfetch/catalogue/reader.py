@@ -1,7 +1,6 @@
 """`Catalogue`, through which the site and the CLI read stored domains, advertisers and ads.
 
-It never writes. The ads are stored by checks (`Fetch` in code), each of which updates one domain or
-advertiser from Google's ad archive.
+It never writes. The ads are stored by checks.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -44,7 +43,7 @@ _DOMAINS_SQL = f"domains WHERE {is_domain_sql('domain')}"
 # One row with the numbers of domains, advertisers and ads. Small tables are counted. For large ones
 # the planner's estimate is good enough; in a partitioned table only the partitions have one.
 _SELECT_TOTALS = text(f"""
-WITH guessed AS MATERIALIZED (
+WITH estimated AS MATERIALIZED (
     SELECT
         (SELECT reltuples FROM pg_class WHERE oid = CAST('domains' AS regclass)) AS domains,
         (SELECT reltuples FROM pg_class WHERE oid = CAST('advertisers' AS regclass)) AS advertisers,
@@ -62,7 +61,7 @@ SELECT
         THEN (SELECT count(*) FROM advertisers) ELSE advertisers END AS advertisers,
     CASE WHEN domains < :small
         THEN (SELECT coalesce(sum(ads), 0) FROM {_DOMAINS_SQL}) ELSE ads END AS ads
-FROM guessed
+FROM estimated
 """)  # noqa: S608 -- our own names
 
 # Only pictures in use are served. Hiding an advertiser's name detaches a picture from its ads
@@ -95,11 +94,14 @@ class Catalogue:
         self._window = window
 
     def read(
-        self, look: Callable[Concatenate[Connection, P], R], *args: P.args, **kwargs: P.kwargs
+        self,
+        query_function: Callable[Concatenate[Connection, P], R],
+        *args: P.args,
+        **kwargs: P.kwargs,
     ) -> R:
         """Run a query function in one snapshot: `read(f, x)` returns `f(connection, x)`."""
         with snapshot(self._engine) as connection:
-            return look(connection, *args, **kwargs)
+            return query_function(connection, *args, **kwargs)
 
     def domain_page(self, query: DomainQuery, *, outlined: bool = False) -> DomainPage:
         """Return the data for a domain's page, with the newest ads that match the query.
@@ -133,16 +135,15 @@ class Catalogue:
 
     def export_gaps(self, selections: Iterable[ExportSelection]) -> Sequence[str]:
         """Return warnings about ads that lack the dates or platforms that exports filter by."""
-        # Without a platform filter, all ads count as known, so that they cause no warning.
         ads = known_ads = undated = 0
         for selection in selections:
-            if selection.period or selection.platform:
-                gaps = export_gaps(self._engine, selection)
-                ads, known_ads = (
-                    ads + gaps.ads,
-                    known_ads + (gaps.known if selection.platform else gaps.ads),
-                )
-                undated += gaps.undated if selection.period else 0
+            if not (selection.period or selection.platform):
+                continue
+            gaps = export_gaps(self._engine, selection)
+            ads += gaps.ads
+            # Without a platform filter, all ads count as known, so that they cause no warning.
+            known_ads += gaps.known if selection.platform else gaps.ads
+            undated += gaps.undated if selection.period else 0
         return describe_gaps(undated, platform=(known_ads, ads))
 
     def progress(self, domain: DomainName) -> DomainPage:

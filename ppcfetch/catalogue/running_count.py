@@ -34,7 +34,8 @@ def running_count(activity: Activity | None, extent: Extent, today: date) -> Run
     if activity:
         is_lower_bound = compare_last_30_days(activity, today).is_lower_bound
         return RunningCount(activity.running_ads, activity.checked_on, is_lower_bound)
-    if early := extent.early_count:
+    early = extent.early_count
+    if early:
         return RunningCount(early.ads, early.day, extent.is_running_lower_bound)
     return None
 

@@ -21,10 +21,8 @@ MAX_SIMILAR_ADS = 10
 
 # Selects the older ads that may have the same wording as `asked`, which is one `WordingQuery`.
 # `wording` is an ad's normalised headline and description, numbers masked, and `asked.key` such a
-# headline alone. A candidate's wording must begin with the key (chr(1114111) is the highest
-# character); without a description, it must be the whole key or have the same headline. The
-# headlines' digits must match too, so that "20% off" differs from "30% off". The lengths 40 and 100
-# are those of the index `ad_content_by_wording`, whose expressions these must repeat exactly.
+# headline alone. The lengths 40 and 100 are those of the index `ad_content_by_wording`, whose
+# expressions these must repeat exactly.
 _CANDIDATES_SQL = """
 SELECT old.* FROM ad_content worded
 CROSS JOIN LATERAL (
@@ -34,9 +32,12 @@ CROSS JOIN LATERAL (
     OFFSET 0
 ) old
 WHERE worded.domain = asked.domain AND worded.wording IS NOT NULL
+    -- The digits of the headlines must match, so that "Save 20" differs from "Save 30".
     AND left(regexp_replace(coalesce(worded.headline, ''), '[^0-9]+', '', 'g'), 40) = asked.digits
+    -- The wording must begin with the key. chr(1114111) is the highest character.
     AND left(worded.wording, 100) BETWEEN left(asked.key, 100)
         AND left(asked.key, 100) || chr(1114111)
+    -- Without a description, the wording must be the whole key, or the headlines must be equal.
     AND (worded.description IS NOT NULL OR worded.wording = asked.key
         OR worded.headline = asked.headline)
     AND (old.first_fetch_id <= asked.known OR (old.first_shown >= asked.before) IS NOT true)
@@ -79,13 +80,13 @@ class WordingQuery:
     """If set, only ads that were still shown after this time count."""
 
 
-def read_older(connection: Connection, questions: Collection[WordingQuery]) -> Sequence[StoredAd]:
+def read_older(connection: Connection, queries: Collection[WordingQuery]) -> Sequence[StoredAd]:
     """Return a few older ads per query. Callers must drop those whose text only begins alike."""
-    if not questions:
+    if not queries:
         return ()
-    contents = [query.ad.content for query in questions]
+    contents = [query.ad.content for query in queries]
     parameters = {
-        "domains": [query.ad.domain.name for query in questions],
+        "domains": [query.ad.domain.name for query in queries],
         "headlines": [content.words.headline for content in contents],
         "keys": [
             wording_key(content.words.headline, None) or content.wording for content in contents
@@ -93,9 +94,9 @@ def read_older(connection: Connection, questions: Collection[WordingQuery]) -> S
         "digits": [
             _NON_DIGITS_PATTERN.sub("", content.words.headline or "")[:40] for content in contents
         ],
-        "known": [query.known for query in questions],
-        "before": [query.before for query in questions],
-        "after": [query.after for query in questions],
+        "known": [query.known for query in queries],
+        "before": [query.before for query in queries],
+        "after": [query.after for query in queries],
     }
     return [stored_ad(row) for row in connection.execute(_SELECT_OLDER_ADS, parameters)]
 
@@ -107,9 +108,9 @@ def read_repeats(
     groups = wordings(ads)
     older = read_older(connection, [WordingQuery(group.ads[0], before) for group in groups])
     # Regroup with the older ads. A group whose first ad is old or undated is a repeat.
-    return frozenset(
-        creative_id
-        for wording in wordings((*(stored for group in groups for stored in group.ads), *older))
-        if wording.first_shown is None or wording.first_shown < before
-        for creative_id in wording.ids
-    )
+    grouped_ads = [stored for group in groups for stored in group.ads]
+    repeat_ids: set[str] = set()
+    for group in wordings([*grouped_ads, *older]):
+        if group.first_shown is None or group.first_shown < before:
+            repeat_ids.update(group.ids)
+    return frozenset(repeat_ids)

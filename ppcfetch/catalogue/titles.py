@@ -95,11 +95,11 @@ def read_brand_names(connection: Connection, domains: Collection[DomainName]) ->
     """
     titles = {target.name: title for target, title in read_titles(connection, domains).items()}
     keys = [target.name for target in domains if not target.advertiser_id]
+    rows = connection.execute(_SELECT_TOP_ADVERTISERS, {"domains": keys}) if keys else ()
     names: dict[str, str] = {}
-    for domain, advertiser in (
-        connection.execute(_SELECT_TOP_ADVERTISERS, {"domains": keys}) if keys else ()
-    ):
-        if name := brand_name(advertiser, DomainName(domain)):
+    for domain, advertiser_name in rows:
+        name = brand_name(advertiser_name, DomainName(domain))
+        if name:
             names.setdefault(domain, name)
     uses = Counter(name.casefold() for name in names.values())
     return titles | {domain: name for domain, name in names.items() if uses[name.casefold()] == 1}

@@ -42,7 +42,9 @@ from ppcfetch.domains.domain_name import DomainName
 MAX_PAGE_ADVERTISERS = 50
 MAX_HISTORY_ADVERTISERS = 15
 """Replaces `MAX_PAGE_ADVERTISERS` when each advertiser needs the counters of many days."""
-_CURRENT_KINDS = frozenset({Shown.RUNNING, Shown.ACTIVE})
+_CURRENT_CATEGORIES = frozenset({Shown.RUNNING, Shown.ACTIVE})
+_CONTENT_FACETS = (Facet.COUNTRY, Facet.PLATFORM, Facet.PLACE)
+"""The daily counters know nothing of these, so they are counted from the ads' content."""
 
 
 def read_matching_ads(
@@ -70,71 +72,81 @@ def _select_ads(
     """Load and filter the ads. `is_outlined` means that the caller needs few ads in full."""
     as_of = page.as_of or AsOf(archive_day(page.now))
     undated = count_undated(connection, query)
-    if page.ads <= count:
-        all_ads = newest_ads(connection, AdQuery(page.domain), count)
-        filtered = filter_ads(all_ads, query, as_of)
-        return MatchingAds(
-            tuple(filtered.matching),
-            at_other_times=tuple(filtered.at_other_times),
-            counts=filtered.counts,
-            known=_count_known_values(all_ads, filtered, query, as_of),
-            undated=undated,
-        )
-    # A large domain takes its totals from the database, since not all ads are loaded.
+    if page.ads > count:
+        reader = _NewestAdsReader(connection, query, as_of, count)
+        matches = _select_from_large_domain(connection, page, reader, is_outlined=is_outlined)
+        return replace(matches, undated=undated)
+    all_ads = newest_ads(connection, AdQuery(page.domain), count)
+    filtered = filter_ads(all_ads, query, as_of)
+    return MatchingAds(
+        tuple(filtered.matching),
+        at_other_times=tuple(filtered.at_other_times),
+        counts=filtered.counts,
+        known=_count_known_values(all_ads, filtered, query, as_of),
+        undated=undated,
+    )
+
+
+def _select_from_large_domain(
+    connection: Connection, page: DomainPage, reader: "_NewestAdsReader", *, is_outlined: bool
+) -> MatchingAds:
+    """Load one batch of ads in full and the others as outlines, and take totals from counters."""
+    query, as_of = reader.query, reader.as_of
     if query.period:
         counters, is_undercounted = _read_period_counts(connection, query, as_of)
     else:
         counters, is_undercounted = _read_facet_counts(connection, page, query, as_of), False
-    # Load a batch of ads in full. `is_complete` says whether it contains every match.
-    reader = _NewestAdsReader(connection, query, as_of, count)
-    is_current = query.shown in _CURRENT_KINDS and query.on is None and not query.period
-    if is_outlined and is_current and counters[Facet.SHOWN][query.shown] >= count:
-        ads = recent = reader.notable(page)
+    total = counters[Facet.SHOWN][query.shown]
+
+    # `is_complete` says whether the batch contains every match.
+    is_current = query.shown in _CURRENT_CATEGORIES and query.on is None and not query.period
+    if is_outlined and is_current and total >= reader.batch_size:
+        batch = recent = reader.unread_or_new(page)
         is_complete = False
     elif query.period:
         recent = reader.recent()
-        has_ads = is_undercounted or counters[Facet.SHOWN][query.shown]
-        ads, is_complete = reader.in_period() if has_ads else ((), True)
+        batch, is_complete = reader.in_period() if total or is_undercounted else ((), True)
     else:
         recent = reader.recent()
-        ads, is_complete = reader.matching(recent)
-    newest = filtered = filter_ads(ads, query, as_of)
-    filtered_recent = newest if ads is recent else filter_ads(recent, query, as_of)
-    groups: Sequence[Outline] = ()
-    outlined = None
-    # Older ads may match too, so filter the outlines of all read ads.
-    if not is_complete:
-        shown_count = sum(figures.of(query.shown) for figures in page.figures.values())
-        groups = read_outlines(connection, query, as_of, is_short=shown_count < page.previews.read)
-        unread = [stored for stored in ads if is_blank(stored.content)]
-        ads = (*_merge_for_filtering(page.domain, groups), *unread)
-        filtered = filter_ads(ads, query, as_of)
-        matching_ids = {key for stored in filtered.matching for key in stored.ids}
-        outlined = tuple(
-            outline
-            for outline in (*groups, *map(Outline.of, unread))
-            if outline.ids[0] in matching_ids
+        batch, is_complete = reader.matching(recent)
+    filtered_batch = filter_ads(batch, query, as_of)
+    filtered_recent = filtered_batch if batch is recent else filter_ads(recent, query, as_of)
+
+    counted_ads, filtered = batch, filtered_batch
+    outlines: Sequence[Outline] = ()
+    matching_outlines = None
+    if not is_complete:  # Older ads may match too, so filter the outlines of all read ads.
+        category_size = sum(figures.of(query.shown) for figures in page.figures.values())
+        has_few_matches = category_size < page.previews.read
+        outlines = read_outlines(connection, query, as_of, has_few_matches=has_few_matches)
+        unread = [stored for stored in batch if is_blank(stored.content)]
+        counted_ads = (*_merge_for_filtering(page.domain, outlines), *unread)
+        filtered = filter_ads(counted_ads, query, as_of)
+        matching_outlines = _outlines_among(
+            [*outlines, *map(Outline.of, unread)], filtered.matching
         )
+
     counts: dict[Facet, Mapping[str, int]] = {
-        facet: filtered.counts[facet] for facet in (Facet.COUNTRY, Facet.PLATFORM, Facet.PLACE)
+        facet: filtered.counts[facet] for facet in _CONTENT_FACETS
     }
-    # The daily counters know nothing of countries, platforms and landing pages.
     if not query.needs_content:
         counts.update(counters)
     return MatchingAds(
-        tuple(newest.matching),
-        is_complete,
+        tuple(filtered_batch.matching),
+        is_whole=is_complete,
         at_other_times=tuple(filtered_recent.at_other_times),
         counts=counts,
         grouped=None if is_complete else (),
-        outlined=outlined,
-        is_cut=len(groups) >= MAX_DISTINCT_ADS,
-        known=_count_known_values(
-            ads, filtered, query, as_of, total=counters[Facet.SHOWN][query.shown]
-        ),
-        undated=undated,
+        outlined=matching_outlines,
+        is_cut=len(outlines) >= MAX_DISTINCT_ADS,
+        known=_count_known_values(counted_ads, filtered, query, as_of, total=total),
         is_undercounted=is_undercounted,
     )
+
+
+def _outlines_among(outlines: Iterable[Outline], ads: Iterable[StoredAd]) -> tuple[Outline, ...]:
+    ad_ids = {ad_id for stored in ads for ad_id in stored.ids}
+    return tuple(outline for outline in outlines if outline.ids[0] in ad_ids)
 
 
 def _merge_for_filtering(domain: DomainName, outlines: Iterable[Outline]) -> Sequence[StoredAd]:
@@ -144,12 +156,11 @@ def _merge_for_filtering(domain: DomainName, outlines: Iterable[Outline]) -> Seq
         countries = None if outline.countries is None else tuple(outline.countries)
         platforms = None if outline.platforms is None else tuple(outline.platforms)
         groups[outline.landing_url, countries, platforms, *outline.looked_up].append(outline)
-    return [
-        placeholder_ad(
-            domain, group[0]._replace(ids=[key for outline in group for key in outline.ids])
-        )
-        for group in groups.values()
-    ]
+    placeholders = []
+    for group in groups.values():
+        ad_ids = [ad_id for outline in group for ad_id in outline.ids]
+        placeholders.append(placeholder_ad(domain, group[0]._replace(ids=ad_ids)))
+    return placeholders
 
 
 def _count_known_values(
@@ -180,13 +191,12 @@ def _count_known_values(
             Facet.PLACE: landing_page(stored),
             **{facet: content.was_shown_in(code) for facet, code in placements.items() if code},
         }
-        known_counts.update(
-            {facet: stored.count for facet, value in values.items() if value is not None}
-        )
+        for facet, value in values.items():
+            if value is not None:
+                known_counts[facet] += stored.count
     total = len(candidates) if total is None else total
     return {
-        facet: (known_counts[facet], max(total, known_counts[facet]))
-        for facet in (Facet.COUNTRY, Facet.PLATFORM, Facet.PLACE)
+        facet: (known_counts[facet], max(total, known_counts[facet])) for facet in _CONTENT_FACETS
     }
 
 
@@ -205,7 +215,8 @@ class FilteredAds:
 
 def filter_ads(ads: Iterable[StoredAd], query: DomainQuery, as_of: AsOf) -> FilteredAds:
     """Apply the query's filters to the ads, and count the matches for each facet value."""
-    filters = [(facet, value) for facet in Facet if (value := getattr(query, facet.value))]
+    selected = {facet: getattr(query, facet.value) for facet in Facet}
+    filters = [(facet, value) for facet, value in selected.items() if value]
     result = FilteredAds()
     counts = result.counts
     counts[Facet.SHOWN].update(dict.fromkeys(Shown, 0))
@@ -226,7 +237,7 @@ def filter_ads(ads: Iterable[StoredAd], query: DomainQuery, as_of: AsOf) -> Filt
             result.at_other_times.append(stored)
         # A match counts for every facet. An ad that fails one filter counts only for that facet.
         if len(failed) <= 1:
-            for facet in failed or counts:
+            for facet in failed or Facet:
                 for value in values[facet]:
                     counts[facet][value] += stored.count
         if failed in ([], [Facet.PLATFORM]):
@@ -236,49 +247,58 @@ def filter_ads(ads: Iterable[StoredAd], query: DomainQuery, as_of: AsOf) -> Filt
 
 
 def _categories(stored: StoredAd, as_of: AsOf) -> Sequence[Shown]:
-    kinds = as_of.kinds(stored.ad)
-    return (Shown.RUNNING, *kinds) if as_of.is_running(stored.ad, stored.last_fetch_id) else kinds
+    categories = as_of.categories(stored.ad)
+    return (
+        (Shown.RUNNING, *categories)
+        if as_of.is_running(stored.ad, stored.last_fetch_id)
+        else categories
+    )
 
 
 class _NewestAdsReader:
-    """Reads the newest ads of a large domain, at most `count` at once."""
+    """Reads the newest ads of a large domain, at most `batch_size` at once."""
 
-    def __init__(self, connection: Connection, query: DomainQuery, as_of: AsOf, count: int) -> None:
+    def __init__(
+        self, connection: Connection, query: DomainQuery, as_of: AsOf, batch_size: int
+    ) -> None:
         self._connection = connection
-        self._query = query
-        self._as_of = as_of
-        self._count = count
+        self.query = query
+        self.as_of = as_of
+        self.batch_size = batch_size
 
     def recent(self) -> tuple[StoredAd, ...]:
         """Return the most recently shown ads; for a past day, those that had just started."""
-        if self._query.on is None:
+        if self.query.on is None:
             return self._newest(AdSort.LAST_SHOWN)
-        return self._newest(AdSort.FIRST_SHOWN, until=self._as_of.until)
+        return self._newest(AdSort.FIRST_SHOWN, until=self.as_of.until)
 
-    def notable(self, page: DomainPage) -> tuple[StoredAd, ...]:
+    def unread_or_new(self, page: DomainPage) -> tuple[StoredAd, ...]:
         """Return the recent ads that outlines cannot replace: unread, or new in a listed check."""
         oldest_check = min(
-            filter(None, (fetch.finished_at for fetch in page.fetches)), default=page.now
+            filter(None, (check.finished_at for check in page.fetches)), default=page.now
         )
         query = self._list_query(AdSort.LAST_SHOWN)
         return tuple(
-            unread_or_young_ads(self._connection, query, self._count, new_ad_cutoff(oldest_check))
+            unread_or_young_ads(
+                self._connection, query, self.batch_size, new_ad_cutoff(oldest_check)
+            )
         )
 
     def matching(self, recent: tuple[StoredAd, ...]) -> tuple[tuple[StoredAd, ...], bool]:
         """Return ads beginning with the matches, and whether all matches are among them."""
-        shown, ads = self._query.shown, recent
-        if self._query.on is None and shown is Shown.NEW:
+        shown, ads = self.query.shown, recent
+        if self.query.on is None and shown is Shown.NEW:
             ads = self._newest(AdSort.FIRST_SHOWN)
-        elif self._query.on is None and shown in {Shown.QUIET, Shown.EARLIER}:
-            ads = self._newest(AdSort.LAST_SHOWN, until=self._as_of.quiet)
-        if len(ads) < self._count:
+        elif self.query.on is None and shown in {Shown.QUIET, Shown.EARLIER}:
+            ads = self._newest(AdSort.LAST_SHOWN, until=self.as_of.quiet)
+        if len(ads) < self.batch_size:
             return ads, True
-        return ads, self._query.on is None and shown not in _categories(ads[-1], self._as_of)
+        # The matches come first, so all are loaded if the batch's last ad is outside the category.
+        return ads, self.query.on is None and shown not in _categories(ads[-1], self.as_of)
 
     def in_period(self) -> tuple[tuple[StoredAd, ...], bool]:
         """Return the period's ads from a bounded scan, and whether these are all of them."""
-        filters, bounds = self._query, self._as_of.bounds(self._query.shown)
+        filters, bounds = self.query, self.as_of.bounds(self.query.shown)
         sort = AdSort.natural(filters.shown, filters.period)
         query = AdQuery(
             filters.domain,
@@ -288,16 +308,16 @@ class _NewestAdsReader:
             bounds,
             period=filters.period,
         )
-        ad_list = list_ads(self._connection, query, self._count)
+        ad_list = list_ads(self._connection, query, self.batch_size)
         return ad_list.ads, ad_list.older is None
 
     def _newest(self, sort: AdSort, *, until: date = date.max) -> tuple[StoredAd, ...]:
         query = self._list_query(sort)
-        return tuple(newest_ads(self._connection, query, self._count, before=end_of(until)))
+        return tuple(newest_ads(self._connection, query, self.batch_size, before=end_of(until)))
 
     def _list_query(self, sort: AdSort) -> AdQuery:
-        filters = self._query
-        bounds = self._as_of.bounds(filters.shown) if filters.shown is Shown.RUNNING else Bounds()
+        filters = self.query
+        bounds = self.as_of.bounds(filters.shown) if filters.shown is Shown.RUNNING else Bounds()
         return AdQuery(filters.domain, filters.format, filters.advertiser_id, sort, bounds)
 
 
@@ -306,7 +326,7 @@ def _read_period_counts(
 ) -> tuple[Mapping[Facet, Mapping[str, int]], bool]:
     """Return a large domain's facet counts for a period, and whether they may be too low."""
     by_format, is_cut = count_by_format(connection, query, as_of)
-    ads = sum(count for kind, count in by_format.items() if query.format in {None, kind})
+    ads = sum(count for ad_format, count in by_format.items() if query.format in {None, ad_format})
     return {Facet.SHOWN: {query.shown: ads}, Facet.FORMAT: dict(by_format.items())}, is_cut
 
 
@@ -318,7 +338,7 @@ def _read_facet_counts(
     if query.advertiser_id is not None:
         figures = read_figures(connection, page.domain, as_of, query.advertiser_id)
     if query.format is not None:
-        is_recent = query.shown in {*_CURRENT_KINDS, Shown.NEW, Shown.QUIET}
+        is_recent = query.shown in {*_CURRENT_CATEGORIES, Shown.NEW, Shown.QUIET}
         advertisers = tuple(
             read_domain_advertisers(
                 connection,
@@ -329,12 +349,14 @@ def _read_facet_counts(
                 only_recent=is_recent,
             )
         )
-    selected = [figures.get(kind) for kind in AdFormat if query.format in {None, kind}]
+    selected = [
+        figures.get(ad_format) for ad_format in AdFormat if query.format in {None, ad_format}
+    ]
     return {
         Facet.SHOWN: {
             shown: sum(counts.of(shown) for counts in selected if counts) for shown in Shown
         },
-        Facet.FORMAT: {kind: counts.of(query.shown) for kind, counts in figures.items()},
+        Facet.FORMAT: {ad_format: counts.of(query.shown) for ad_format, counts in figures.items()},
         Facet.ADVERTISER: {
             advertiser.advertiser_id: advertiser.figures.of(query.shown)
             for advertiser in advertisers

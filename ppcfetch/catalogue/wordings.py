@@ -26,9 +26,8 @@ ALIKE_BITS = 4
 _HASH_MASK = 2**64 - 1
 MAX_LANDING_LENGTH = 60
 _NUMBER_PATTERN = re.compile(r"\d+")
-_WORD_PATTERN = re.compile(
-    r"\s*[\u3040-\u30ff\u3400-\u9fff]|\s*[^\s\u3040-\u30ff\u3400-\u9fff]+\s*"
-)
+_CJK = r"\u3040-\u30ff\u3400-\u9fff"
+_WORD_PATTERN = re.compile(rf"\s*[{_CJK}]|\s*[^\s{_CJK}]+\s*")
 """Matches a word with the space around it. Each Chinese or Japanese character counts as a word."""
 _DASHES_TO_HYPHEN = dict.fromkeys(range(0x2010, 0x2016), "-")
 
@@ -225,10 +224,10 @@ def _numbers_in(headline: str | None) -> tuple[str, ...]:
     return tuple(_NUMBER_PATTERN.findall(headline or ""))
 
 
-def is_same_picture(look: int, other: int) -> bool:
+def is_same_picture(picture_hash: int, other: int) -> bool:
     """Return whether two perceptual hashes are close enough to be of the same picture."""
     # Count the differing bits. The mask is needed because hashes are stored as signed integers.
-    return ((look ^ other) & _HASH_MASK).bit_count() <= ALIKE_BITS
+    return ((picture_hash ^ other) & _HASH_MASK).bit_count() <= ALIKE_BITS
 
 
 def _find_or_add_hash(known_hashes: list[int], picture_hash: int) -> int:

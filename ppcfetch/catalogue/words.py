@@ -1,7 +1,6 @@
 """User-facing labels and sentences about ads and checks, shared by the site and the CLI.
 
-A check (`Fetch` in code) updates the ads of a domain or advertiser from Google's ad archive. A full
-check reads the archive's whole listing; a short one (`is_refresh`) only the recently shown ads.
+A full check reads the archive's whole listing, and a short check only the recently shown ads.
 """
 
 import re
@@ -80,8 +79,9 @@ def advise_on_check(page: DomainPage) -> str:
 
 def describe_disorder(page: DomainPage) -> str:
     """Explain that an unsorted listing rules out short checks; return "" if it is sorted."""
-    checks = filter(None, (page.latest, page.complete)) if page.complete else ()
-    if not any(check.is_out_of_order for check in checks):
+    if page.complete is None:
+        return ""
+    if not any(check and check.is_out_of_order for check in (page.latest, page.complete)):
         return ""
     return _(
         "The archive lists these ads out of order. While that lasts, each check has to read all of"
@@ -89,33 +89,33 @@ def describe_disorder(page: DomainPage) -> str:
     )
 
 
-def describe_state(fetch: Fetch, *, is_job_queued: bool = False) -> str:
+def describe_state(check: Fetch, *, is_job_queued: bool = False) -> str:
     """Return a check's status label. A started check may be queued again between its runs."""
-    if fetch.state is not FetchState.ACTIVE:
-        return CHECK_STATE_LABELS[fetch.state]
-    if not fetch.started_at:
+    if check.state is not FetchState.ACTIVE:
+        return CHECK_STATE_LABELS[check.state]
+    if not check.started_at:
         return _("queued")
     return _("waiting for its next turn") if is_job_queued else _("running")
 
 
-def describe_scope(fetch: Fetch) -> str:
+def describe_scope(check: Fetch) -> str:
     """Describe which ads a check reads: all, or those shown since a date."""
-    if fetch.is_refresh:
+    if check.is_refresh:
         # A check reads backwards in time, so `until` is the oldest time that it covers.
-        return _("ads shown since {}").format(shown_day(fetch.until))
-    if fetch.in_order:
+        return _("ads shown since {}").format(shown_day(check.until))
+    if check.in_order:
         return _("all ads")
     return _("all ads, because the archive’s list was not in order")
 
 
-def describe_changes(fetch: Fetch) -> str:
+def describe_changes(check: Fetch) -> str:
     """Summarise a check's changes, such as "14 new, 3 changed, 5 not seen"."""
     parts = [
-        _("{} new").format(number(fetch.new)),
-        _("{} changed").format(number(fetch.changed)),
+        _("{} new").format(number(check.new)),
+        _("{} changed").format(number(check.changed)),
     ]
-    if fetch.unseen is not None:
-        parts.append(_("{} not seen").format(number(fetch.unseen)))
+    if check.unseen is not None:
+        parts.append(_("{} not seen").format(number(check.unseen)))
     return ", ".join(parts)
 
 
@@ -148,18 +148,13 @@ def describe_gaps(
 
     `undated` counts ads with a missing date. Each pair is (ads with a known value, all ads).
     """
-    templates_and_counts = (
-        (
-            _("This platform is known for {} of {}. The others are left out, but may match."),
-            platform,
-        ),
-        (_("This country is known for {} of {}. The others are left out, but may match."), country),
-    )
-    gaps = [
-        sentence.format(number(counts[0]), count_ads(counts[1]))
-        for sentence, counts in templates_and_counts
-        if counts and counts[0] < counts[1]
-    ]
+    gaps = []
+    platform_gap = _("This platform is known for {} of {}. The others are left out, but may match.")
+    country_gap = _("This country is known for {} of {}. The others are left out, but may match.")
+    for template, counts in ((platform_gap, platform), (country_gap, country)):
+        known, total = counts or (0, 0)
+        if known < total:
+            gaps.append(template.format(number(known), count_ads(total)))
     if undated:
         gaps.append(
             plural(

@@ -1,13 +1,13 @@
 """Load the data for an ad's page: its text, earlier versions, details and related ads.
 
-An ad is stored once for each domain or advertiser whose check (an update from Google's ad archive,
-`fetch` in code) found it. Its details, such as impressions, come from its own page in the archive,
-which a job downloads on request.
+An ad is stored once for each domain or advertiser whose check found it. Its details, such as
+impressions, come from its own page in the archive, which a job downloads on request.
 """
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from typing import Any
 
 from sqlalchemy import Connection, text
 
@@ -109,13 +109,16 @@ def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdP
     """Load everything that an ad's page shows. Raises: NotFound."""
     records = read_ad_records(connection, advertiser_id, creative_id)
     newest = max(records, key=lambda record: record.last_fetch_id)
-    fetch_ids = {
-        fetch_id for record in records for fetch_id in (record.first_fetch_id, record.last_fetch_id)
+    check_ids = {
+        check_id for record in records for check_id in (record.first_fetch_id, record.last_fetch_id)
     }
     key = {"advertiser": advertiser_id, "creative": creative_id, "domain": newest.domain.name}
     details_row = connection.execute(_SELECT_DETAILS, key).one()
     content = connection.execute(_SELECT_CONTENT, key).one_or_none()
     lacks_words = bool(content and content.lacks_words and read_transcriber(connection))
+    # Opening an ad sets `asked_at` for the download, and priority 0 for OCR.
+    has_download_priority = content and content.asked_at
+    has_ocr_priority = content and lacks_words and content.priority == 0
     query = AdQuery(newest.domain, advertiser_id=advertiser_id)
     recent_ads = newest_ads(connection, query, MAX_RELATED_ADS)
     # Group duplicates. This ad is passed first, so the first group is its own.
@@ -127,21 +130,10 @@ def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdP
         newest=newest,
         checks={
             row.id: row.finished_at
-            for row in connection.execute(_SELECT_CHECK_TIMES, {"ids": list(fetch_ids)})
+            for row in connection.execute(_SELECT_CHECK_TIMES, {"ids": list(check_ids)})
             if row.finished_at
         },
-        earlier=[
-            EarlierWords(
-                version["headline"],
-                version["description"],
-                datetime.fromisoformat(version["until"]),
-                version.get("landing_url"),
-                " · ".join(
-                    filter(None, [*map(version.get, _EXTRA_FIELDS), *version.get("sitelinks", ())])
-                ),
-            )
-            for version in (content.earlier if content else ())
-        ],
+        earlier=[_earlier_words(version) for version in content.earlier] if content else [],
         same=same,
         looked_at=len(recent_ads),
         others=others,
@@ -150,9 +142,17 @@ def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdP
         old_details_at=details_row.old_at,
         details_failure=public_error(details_row.failure).rstrip("."),
         lacks_words=lacks_words,
-        # Opening an ad sets `asked_at` for the download, and priority 0 for OCR.
-        awaits_content=bool(
-            content and (content.asked_at or (lacks_words and content.priority == 0))
-        ),
+        awaits_content=bool(has_download_priority or has_ocr_priority),
         advertiser=read_profiles(connection, [advertiser_id]).get(advertiser_id),
+    )
+
+
+def _earlier_words(version: Mapping[str, Any]) -> EarlierWords:
+    extras = [*map(version.get, _EXTRA_FIELDS), *version.get("sitelinks", ())]
+    return EarlierWords(
+        headline=version["headline"],
+        description=version["description"],
+        until=datetime.fromisoformat(version["until"]),
+        landing_url=version.get("landing_url"),
+        extras=" · ".join(filter(None, extras)),
     )

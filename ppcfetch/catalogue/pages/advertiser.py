@@ -1,7 +1,7 @@
 """Load the data for an advertiser's page: the domains that it advertises, and sample ads.
 
 `Catalogue.advertiser` calls this. An ad is active if it was shown in the 30 days before its
-domain's last check (an update from Google's ad archive). A wording is a text that ads share.
+domain's last check. A wording is a text that ads share.
 """
 
 from collections.abc import Sequence
@@ -29,36 +29,34 @@ MAX_PAID_DOMAINS = 50
 """At most this many domains are listed."""
 SAMPLE_ADS_PER_DOMAIN = 100
 """This many ads per domain are sampled to find the most frequent wording and the countries."""
-DOMAINS_WITH_NEWEST, MAX_LATEST_ADS = 4, 60
-"""From how many domains the newest ads are shown, and how many are read altogether."""
+MAX_LATEST_ADS = 60
+DOMAINS_WITH_NEWEST = 4
+"""The latest ads are taken from this many domains."""
 MAX_NAMESAKES = 10
 
 # One row: the advertiser's name, and its totals over all domains. The `domain` column can also hold
 # an advertiser's ID, which `is_domain_sql` excludes. OFFSET 0 forces one index look-up per row.
 _SELECT_ADVERTISER = text(f"""
-SELECT of_all.advertiser_id, of_all.name, CAST(coalesce(sum(held.ads), 0) AS bigint) AS ads,
-    count(held.domain) AS domains,
-    count(held.domain) FILTER (
-        WHERE {archive_day_sql("held.last_shown")} > {ACTIVE_AFTER}
+SELECT advertiser.advertiser_id, advertiser.name, CAST(coalesce(sum(paid.ads), 0) AS bigint) AS ads,
+    count(paid.domain) AS domains,
+    count(paid.domain) FILTER (
+        WHERE {archive_day_sql("paid.last_shown")} > {ACTIVE_AFTER}
     ) AS active_domains,
     bool_or(domains.is_partial) IS true AS is_partial,
     clock_timestamp() AS now
-FROM advertisers of_all
-LEFT JOIN domain_advertisers held ON held.advertiser_id = of_all.advertiser_id
-    AND {is_domain_sql("held.domain")}
+FROM advertisers advertiser
+LEFT JOIN domain_advertisers paid ON paid.advertiser_id = advertiser.advertiser_id
+    AND {is_domain_sql("paid.domain")}
 LEFT JOIN LATERAL (
     SELECT domain, checked_at, {IS_PARTIAL_SQL} AS is_partial FROM domains
-    WHERE domain = held.domain OFFSET 0
+    WHERE domain = paid.domain OFFSET 0
 ) domains ON true
-WHERE of_all.advertiser_id = :advertiser
-GROUP BY of_all.advertiser_id
+WHERE advertiser.advertiser_id = :advertiser
+GROUP BY advertiser.advertiser_id
 """)  # noqa: S608 -- our own names
 
-# One row for each of the :count domains on which the advertiser has the most ads (`paid`). From a
-# sample of :looked_at ads, `places` collects the countries, `usual` finds the most frequent
-# wording, and `kept` loads one ad with that wording. `undated` says whether any ad lacks a start
-# date; the daily counters file those under '-infinity'. `running_ads` sums the per-format counts in
-# the JSON `running`, and is NULL if that JSON is left over from an older check (`fetch_id`).
+# One row for each of the :count domains on which the advertiser has the most ads. The wording and
+# the countries come from a sample of :looked_at ads.
 _SELECT_PAID_DOMAINS = text(f"""
 WITH paid AS MATERIALIZED (
     SELECT domain, ads, first_shown, last_shown FROM domain_advertisers
@@ -67,9 +65,11 @@ WITH paid AS MATERIALIZED (
 )
 SELECT paid.domain AS paid_domain, paid.ads AS paid_ads, paid.first_shown AS since,
     paid.last_shown AS until, EXISTS (
+        -- The daily counters file ads without a start date under minus infinity.
         SELECT FROM ad_days WHERE domain = paid.domain AND advertiser_id = :advertiser
             AND day = '-infinity' AND started > 0
     ) AS undated, (
+        -- The sum of the counts per format, or NULL if the JSON is left over from an older check.
         SELECT (
             SELECT coalesce(sum(CAST(value AS integer)), 0)
             FROM json_each_text(running -> 'ads' -> CAST(:advertiser AS text))
@@ -78,6 +78,7 @@ SELECT paid.domain AS paid_domain, paid.ads AS paid_ads, paid.first_shown AS sin
     ) AS running_ads, places.found AS places, kept.*, advertisers.name, {CONTENT_COLUMNS}
 FROM paid
 LEFT JOIN LATERAL (
+    -- The most frequent wording.
     SELECT wording, min(creative_id) AS creative_id FROM (
         SELECT wording, creative_id FROM ad_content
         WHERE domain = paid.domain AND advertiser_id = :advertiser LIMIT :looked_at
@@ -85,12 +86,14 @@ LEFT JOIN LATERAL (
     WHERE wording IS NOT NULL GROUP BY wording ORDER BY count(*) DESC, wording LIMIT 1
 ) usual ON true
 LEFT JOIN LATERAL (
+    -- The countries.
     SELECT array_agg(DISTINCT place) AS found FROM (
         SELECT countries FROM ad_content
         WHERE domain = paid.domain AND advertiser_id = :advertiser LIMIT :looked_at
     ) newest CROSS JOIN LATERAL unnest(countries) AS place
 ) places ON true
 LEFT JOIN LATERAL (
+    -- One ad with the most frequent wording.
     SELECT * FROM ads WHERE domain = paid.domain AND advertiser_id = :advertiser
         AND creative_id = usual.creative_id
     OFFSET 0
@@ -206,16 +209,11 @@ def _read_newest_ads(
     busiest = sorted(
         domains, key=lambda entry: (entry.figures.new, entry.figures.active), reverse=True
     )[:DOMAINS_WITH_NEWEST]
-    ads = [
-        stored
-        for entry in busiest
-        for stored in newest_ads(
-            connection,
-            AdQuery(entry.domain, None, advertiser_id, AdSort.FIRST_SHOWN),
-            MAX_LATEST_ADS // len(busiest),
-        )
-        if stored.ad.first_shown is not None
-    ]
+    ads: list[StoredAd] = []
+    for entry in busiest:
+        query = AdQuery(entry.domain, advertiser_id=advertiser_id, sort=AdSort.FIRST_SHOWN)
+        newest = newest_ads(connection, query, MAX_LATEST_ADS // len(busiest))
+        ads += [stored for stored in newest if stored.ad.first_shown is not None]
     visible = [stored for stored in ads if stored.content.picture or stored.content.wording]
     return sorted(visible or ads, key=attrgetter("ad.first_shown"), reverse=True)
 

@@ -1,7 +1,6 @@
 """Load the data for a check's page: its result, and the ads that were new or changed.
 
-A check (`Fetch` in code) is one update of a domain's ads from Google's ad archive. It is compared
-with the previous complete check, meaning the last one that did not stop or fail midway.
+A check is compared with the previous complete check: the last one that did not stop or fail midway.
 """
 
 from collections.abc import Mapping, Sequence
@@ -117,38 +116,38 @@ class CheckPage:
     """Ads whose most recent change was found by this check."""
 
 
-def read_check(connection: Connection, domain: DomainName, fetch_id: int) -> CheckPage:
+def read_check(connection: Connection, domain: DomainName, check_id: int) -> CheckPage:
     """Load a check with its new and changed ads. Raises: NotFound."""
-    row = connection.execute(SELECT_FETCH, {"id": fetch_id}).one_or_none()
+    row = connection.execute(SELECT_FETCH, {"id": check_id}).one_or_none()
     if row is None or row.domain != domain.name:
-        raise NotFound(f"there is no check {fetch_id} of {domain}")
-    fetch = fetch_of(row)
+        raise NotFound(f"there is no check {check_id} of {domain}")
+    check = fetch_of(row)
     previous = connection.execute(
-        _SELECT_PREVIOUS_CHECK, {"domain": domain.name, "id": fetch_id}
+        _SELECT_PREVIOUS_CHECK, {"domain": domain.name, "id": check_id}
     ).one_or_none()
     if previous is None:
-        return CheckPage(fetch, None)
-    new_parameters = _new_ads_parameters(fetch, previous) | {"count": MAX_ADS_PER_FORMAT}
+        return CheckPage(check, None)
+    new_parameters = _new_ads_parameters(check, previous) | {"count": MAX_ADS_PER_FORMAT}
     changed_parameters = new_parameters | {
-        "first_id": fetch.id,
+        "first_id": check.id,
         "start": "-infinity",
         "until": "infinity",
     }
     return CheckPage(
-        fetch=fetch,
+        fetch=check,
         before=previous.checked_at,
         new=_read_check_ads(connection, _SELECT_NEW, new_parameters),
         changed=_read_check_ads(connection, _SELECT_CHANGED, changed_parameters),
     )
 
 
-def read_outcome(connection: Connection, fetch: Fetch) -> CheckOutcome:
+def read_outcome(connection: Connection, check: Fetch) -> CheckOutcome:
     """Count the ads that the page of a check lists as new."""
-    check = {"domain": fetch.domain.name, "id": fetch.id}
-    previous = connection.execute(_SELECT_PREVIOUS_CHECK, check).one_or_none()
+    key = {"domain": check.domain.name, "id": check.id}
+    previous = connection.execute(_SELECT_PREVIOUS_CHECK, key).one_or_none()
     if previous is None:
         return CheckOutcome()
-    parameters = _new_ads_parameters(fetch, previous)
+    parameters = _new_ads_parameters(check, previous)
     added_count = connection.scalar(_COUNT_ADDED, parameters)
     if not added_count:
         return CheckOutcome(previous.checked_at)
@@ -158,20 +157,20 @@ def read_outcome(connection: Connection, fetch: Fetch) -> CheckOutcome:
     return CheckOutcome(previous.checked_at, new_ads, reached_limit and new_ads < added_count)
 
 
-def _new_ads_parameters(fetch: Fetch, previous: Row[Any]) -> dict[str, object]:
+def _new_ads_parameters(check: Fetch, previous: Row[Any]) -> dict[str, object]:
     """Return the SQL parameters that select the ads new since the previous complete check.
 
     A complete check includes the ads that stopped or failed checks found in between. Otherwise it
     would report "no new ads" for a period that had some.
     """
-    ended_at = fetch.finished_at or fetch.asked_at
+    ended_at = check.finished_at or check.asked_at
     first_day = first_new_day(
         archive_day(ended_at), archive_day(previous.checked_at), after_gap=previous.had_gap
     )
     return {
-        "domain": fetch.domain.name,
-        "first_id": previous.id + 1 if fetch.state is FetchState.DONE else fetch.id,
-        "id": fetch.id,
+        "domain": check.domain.name,
+        "first_id": previous.id + 1 if check.state is FetchState.DONE else check.id,
+        "id": check.id,
         "formats": sorted(FORMATS_BY_CODE),
         "looked_at": MAX_SCANNED_PER_FORMAT,
         "start": start_of(first_day),

@@ -27,7 +27,7 @@ MAX_MATCHES = 2_000
 MAX_CANDIDATE_ADS = 10_000
 """At most this many candidates (all words, in any order) are tested for phrases and exclusions."""
 
-# One row per candidate: an ad that may have all the words (`nearly`) and has no :unwanted word. If
+# One row per candidate: an ad that may have all the words and has no :unwanted word. If
 # it also matches the stricter query :certain, it is a definite match and `texts` is NULL. Otherwise
 # `texts` has its text for the test in Python.
 _SELECT_CANDIDATES = """
@@ -39,7 +39,7 @@ SELECT domain, advertiser_id, creative_id,
             NULL
         )
     END AS texts
-FROM (SELECT * FROM ad_content WHERE {conditions} LIMIT :looked_at) nearly
+FROM (SELECT * FROM ad_content WHERE {conditions} LIMIT :looked_at) candidates
 WHERE CAST(:unwanted AS text) = '' OR NOT search @@ CAST(:unwanted AS tsquery)
 LIMIT :most
 """
@@ -76,7 +76,7 @@ SELECT count(*) AS ads, count(*) FILTER (WHERE length(search) > 0) AS with_words
     ) AS with_countries
 FROM (
     SELECT countries, looked_up, search FROM ad_content WHERE {{conditions}} LIMIT :looked_at
-) nearly
+) candidates
 """  # noqa: S608 -- our own names
 _ESTIMATE_ROWS_TO_COUNT = text("""
 SELECT max(reltuples) FROM pg_class
@@ -85,7 +85,7 @@ WHERE oid IN (CAST('ad_content' AS regclass), CAST('domain_advertisers' AS regcl
 """)
 _COUNT_STORED = f"""
 SELECT CAST(coalesce(sum(ads), 0) AS bigint) FROM (
-    SELECT {ads_once_sql("held")} AS ads FROM domain_advertisers held WHERE {{conditions}}
+    SELECT {ads_once_sql("paid")} AS ads FROM domain_advertisers paid WHERE {{conditions}}
     GROUP BY advertiser_id
 ) counted
 """  # noqa: S608 -- our own names
@@ -131,32 +131,31 @@ class AdHits:
 
 
 def find_ads(
-    connection: Connection, search: SearchWords, count: int, most: int = MAX_MATCHES
+    connection: Connection, search: SearchWords, count: int, max_matches: int = MAX_MATCHES
 ) -> AdHits:
     """Return up to `count` ads that have all the words of a search and pass its filters.
 
-    `most` limits the matches from which the most recently shown are picked.
+    `max_matches` limits the matches from which the most recently shown are picked.
     """
     if not search.is_specific:
         return AdHits()
     with without_table_scans(connection):
-        matches = _find_matches(connection, search, most)
+        matches = _find_matches(connection, search, max_matches)
     # The `in:text` filter is applied in Python, so all matches have to be loaded for it.
     only_text = IN_TEXT in search.filters
     parameters = {
         "domains": [row.domain for row in matches],
         "advertisers": [row.advertiser_id for row in matches],
         "creatives": [row.creative_id for row in matches],
-        "count": most if only_text else count,
+        "count": max_matches if only_text else count,
     }
-    ads = (
-        [stored_ad(row) for row in connection.execute(_SELECT_NEWEST_MATCHES, parameters)]
-        if matches
-        else []
-    )
+    rows = connection.execute(_SELECT_NEWEST_MATCHES, parameters) if matches else ()
+    ads = [stored_ad(row) for row in rows]
+    match_count = len(matches)
     if only_text:
         ads = [stored for stored in ads if ad_text_matches(stored, search)]
-    return AdHits(ads[:count], len(ads) if only_text else len(matches), is_cut=len(matches) >= most)
+        match_count = len(ads)
+    return AdHits(ads[:count], match_count, is_cut=len(matches) >= max_matches)
 
 
 def _find_matches(
@@ -217,11 +216,9 @@ def read_gaps(
     """
     parameters = _query_parameters(search, resolved)
     # Exclusions, signs (%, €) and phrases are tested on a limited number of candidates.
-    if not is_cut and (
-        search.excluded
-        or signs_in(search.typed)
-        or any(len(phrase) > 1 for phrase in search.phrases)
-    ):
+    has_phrase = any(len(phrase) > 1 for phrase in search.phrases)
+    needs_text_test = search.excluded or signs_in(search.typed) or has_phrase
+    if needs_text_test and not is_cut:
         candidates = _count_searchable(connection, parameters, parameters)
         if candidates.ads >= MAX_CANDIDATE_ADS:
             note = _("Only {} ads with these words were looked at. Add a word or a filter.")

@@ -8,7 +8,7 @@ from sqlalchemy import Connection
 
 from ppcfetch.archive.regions import parse_country
 from ppcfetch.catalogue.search.names import find_advertisers, find_domains
-from ppcfetch.catalogue.search.query import FILTERS, SearchWords
+from ppcfetch.catalogue.search.query import FILTERS, Filter, SearchWords
 from ppcfetch.catalogue.search.reference import ArchiveReference
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, InvalidFilter
@@ -45,16 +45,9 @@ def resolve_filters(connection: Connection, search: SearchWords) -> ResolvedFilt
     for filter_ in search.filters:
         if filter_.name not in FILTERS:
             continue
-        find = _resolve_domain if filter_.name == "domain" else _resolve_advertiser
-        matches = (
-            _resolve_country(filter_.value)
-            if filter_.name == "country"
-            else find(connection, filter_.value)
-        )
-        if filter_.name == "domain" and filter_.excludes and not matches:
-            with suppress(InvalidDomain):  # never looked up, but an advertiser's ads may name it
-                matches = [DomainName.parse(filter_.value).name]
-        values.setdefault("not_" * filter_.excludes + filter_.name, []).extend(matches[:MAX_NAMED])
+        matches = _resolve_filter(connection, filter_)
+        key = f"not_{filter_.name}" if filter_.excludes else filter_.name
+        values.setdefault(key, []).extend(matches[:MAX_NAMED])
         if not matches:
             notes.append(_NO_MATCH_NOTES[filter_.name].format(filter_))
         elif len(matches) > MAX_NAMED:
@@ -67,6 +60,18 @@ def resolve_filters(connection: Connection, search: SearchWords) -> ResolvedFilt
     if search.unlisted:
         values.setdefault("not_domain", []).extend(search.unlisted)
     return ResolvedFilters(values, notes)
+
+
+def _resolve_filter(connection: Connection, filter_: Filter) -> Sequence[str]:
+    if filter_.name == "country":
+        return _resolve_country(filter_.value)
+    if filter_.name == "advertiser":
+        return _resolve_advertiser(connection, filter_.value)
+    domains = _resolve_domain(connection, filter_.value)
+    if filter_.excludes and not domains:
+        with suppress(InvalidDomain):  # never looked up, but an advertiser's ads may name it
+            return [DomainName.parse(filter_.value).name]
+    return domains
 
 
 def _resolve_domain(connection: Connection, name: str) -> Sequence[str]:

@@ -31,7 +31,7 @@ LONG_NAME = 9
 
 @dataclass(frozen=True, slots=True)
 class DomainHit:
-    """A domain in search results, with its number of ads and the time of its last update."""
+    """A domain in search results. `checked_at` is the time of its last complete check."""
 
     domain: DomainName
     ads: int
@@ -65,12 +65,11 @@ class AdvertiserHit:
         return _("at least {}").format(ads) if self.is_partial else ads
 
 
-# One row per domain whose label is :part, or whose name begins with or contains it. The first two
-# cases are index ranges: '/' is the character after '.', and :last is the highest character. The
-# third is materialised, because the planner would otherwise read all names in order to feed the
-# UNION. `title` is the Unicode form of an international name.
+# One row per domain whose label is :part, or whose name begins with or contains it. `title` is the
+# Unicode form of an international name, and :last the highest character.
 _SEARCH_DOMAINS = text(f"""
 WITH containing AS MATERIALIZED (
+    -- Without materialising, the planner would read all names in order to feed the UNION.
     SELECT domain, title, ads, checked_at FROM domains
     WHERE pieces(coalesce(title, domain)) @> CAST(:pieces AS text[])
         AND strpos(lower(coalesce(title, domain)), :part) > 0 AND {is_domain_sql("domain")}
@@ -79,6 +78,7 @@ WITH containing AS MATERIALIZED (
 SELECT domain, ads, checked_at FROM (
     (
         SELECT domain, title, ads, checked_at FROM domains
+        -- The index range of this label. The slash is the character after the dot.
         WHERE domain > CAST(:part AS text) || '.' AND domain < CAST(:part AS text) || '/'
         ORDER BY domain LIMIT :most
     ) UNION (
@@ -101,11 +101,11 @@ WHERE shortened(split_part(domain, '.', 1)) && shortened(:label) AND ads > 0
 
 # One row per advertiser whose name contains all :parts. The trigrams only narrow the candidates.
 _SEARCH_ADVERTISERS = text(f"""
-SELECT named.advertiser_id, named.name, {ads_once_sql("held")} AS ads,
-    count(*) FILTER (WHERE {is_domain_sql("held.domain")}) AS domains,
-    max(held.last_shown) AS last_shown,
+SELECT named.advertiser_id, named.name, {ads_once_sql("own")} AS ads,
+    count(*) FILTER (WHERE {is_domain_sql("own.domain")}) AS domains,
+    max(own.last_shown) AS last_shown,
     EXISTS (
-        SELECT FROM unnest(array_agg(held.domain)) AS paid (name)
+        SELECT FROM unnest(array_agg(own.domain)) AS paid (name)
         WHERE (SELECT {IS_PARTIAL_SQL} FROM domains WHERE domain = paid.name)
     ) AS is_partial
 FROM (
@@ -115,7 +115,7 @@ FROM (
             SELECT FROM unnest(CAST(:parts AS text[])) AS part WHERE strpos(lower(name), part) = 0
         )
     LIMIT :most
-) named LEFT JOIN domain_advertisers held USING (advertiser_id)
+) named LEFT JOIN domain_advertisers own USING (advertiser_id)
 GROUP BY 1, 2 ORDER BY ads DESC, 1 LIMIT :count
 """)  # noqa: S608 -- our own names
 
@@ -138,17 +138,17 @@ def find_domains(connection: Connection, words: str, count: int) -> Sequence[Dom
 def find_advertisers(connection: Connection, words: str, count: int) -> Sequence[AdvertiserHit]:
     """Return advertisers with all these words in their name, those with the most ads first."""
     parts = words.lower().split()
+    if not parts:
+        return []
     trigrams = {trigram for part in parts for trigram in _trigrams(part)}
+    # Words under three letters are used for the index only if there is no longer word.
+    full_trigrams = [trigram for trigram in trigrams if len(trigram) == TRIGRAM_LENGTH]
     parameters = {
         "parts": parts,
-        # Words under three letters are used for the index only if there is no longer word.
-        "pieces": [trigram for trigram in trigrams if len(trigram) == TRIGRAM_LENGTH]
-        or list(trigrams),
+        "pieces": full_trigrams or list(trigrams),
         "most": MAX_CANDIDATES,
         "count": count,
     }
-    if not parts:
-        return []
     with without_table_scans(connection):
         return [AdvertiserHit(*row) for row in connection.execute(_SEARCH_ADVERTISERS, parameters)]
 
@@ -191,10 +191,8 @@ def _with_extents(connection: Connection, hits: Sequence[DomainHit]) -> Sequence
 
 def _domains_containing(connection: Connection, part: str, count: int) -> Iterator[DomainHit]:
     with without_table_scans(connection):
-        return map(
-            _hit_from_row,
-            connection.execute(_SEARCH_DOMAINS, _domain_parameters(part, count)).all(),
-        )
+        rows = connection.execute(_SEARCH_DOMAINS, _domain_parameters(part, count)).all()
+    return map(_hit_from_row, rows)
 
 
 def _domain_parameters(part: str, count: int) -> dict[str, object]:

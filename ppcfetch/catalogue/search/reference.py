@@ -32,16 +32,16 @@ class ArchiveReference:
         An ID counts only by itself, or in a link to the archive or to this site (`own_host`).
         Anywhere else it may be a shop's article number, as in `oak.example/p?sku=AR20240001`.
         """
-        words, domain = re.findall(r"\w+", typed.upper()), None
-        if link := _find_link(typed, [_ARCHIVE_HOST, own_host.lower().removeprefix("www.")]):
-            words = re.findall(r"\w+", link["path"].upper())
-            domain = _DOMAIN_PARAMETER_PATTERN.search(link["query"])
-        elif not all(map(_ID_PATTERN.fullmatch, words)):
+        link = _find_link(typed, [_ARCHIVE_HOST, own_host.lower().removeprefix("www.")])
+        words = re.findall(r"\w+", (link["path"] if link else typed).upper())
+        if not link and not all(map(_ID_PATTERN.fullmatch, words)):
             return None
+        domain_match = _DOMAIN_PARAMETER_PATTERN.search(link["query"]) if link else None
+        domain = unquote(domain_match[1]) if domain_match else None
         ids = {word[:2]: word for word in words if _ID_PATTERN.fullmatch(word)}
         if not (ids or domain):
             return None
-        return cls(ids.get("AR"), ids.get("CR"), domain and unquote(domain[1]))
+        return cls(ids.get("AR"), ids.get("CR"), domain)
 
 
 def _find_link(typed: str, hosts: Sequence[str]) -> re.Match[str] | None:

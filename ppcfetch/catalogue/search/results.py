@@ -98,13 +98,13 @@ def look_up_words(connection: Connection, search: SearchWords, count: int) -> Re
         )
     return Results(
         search,
-        [hit for hit in domains if filters.allows("domain", hit.domain.name)],
-        [hit for hit in advertisers if filters.allows("advertiser", hit.advertiser_id)],
-        ads,
-        similar,
-        rephrased,
-        notes,
-        read_coverage(connection, filters) if search.is_specific else None,
+        domains=[hit for hit in domains if filters.allows("domain", hit.domain.name)],
+        advertisers=[hit for hit in advertisers if filters.allows("advertiser", hit.advertiser_id)],
+        ads=ads,
+        meant=similar,
+        rephrased=rephrased,
+        notes=notes,
+        coverage=read_coverage(connection, filters) if search.is_specific else None,
     )
 
 
@@ -131,7 +131,9 @@ def suggest(connection: Connection, typed: str) -> Completions:
     search = SearchWords.parse(typed)
     name = "" if search.filters else typed  # no name contains a filter
     name_hits = _search_names(connection, name, SUGGESTED_DOMAINS, SUGGESTED_ADVERTISERS)
-    ad_hits = find_ads(connection, search, MAX_COMPLETION_MATCHES, most=MAX_COMPLETION_MATCHES)
+    ad_hits = find_ads(
+        connection, search, MAX_COMPLETION_MATCHES, max_matches=MAX_COMPLETION_MATCHES
+    )
     # `wordings` groups ads with the same text, and a group's `face` is its representative ad.
     return Completions(*name_hits, [group.face for group in wordings(ad_hits.ads)[:SUGGESTED_ADS]])
 
@@ -180,6 +182,5 @@ def _search_names(
         domain_text = DomainName.parse(name).unicode
     except InvalidDomain:
         domain_text = name
-    return find_domains(connection, domain_text, max_domains), find_advertisers(
-        connection, name, max_advertisers
-    )
+    domains = find_domains(connection, domain_text, max_domains)
+    return domains, find_advertisers(connection, name, max_advertisers)

@@ -109,7 +109,7 @@ QUERIES = [
 def test_every_ad_is_listed_once_in_order_and_back_again(engine: Engine, few: int) -> None:
     def read(query: AdQuery) -> AdList:
         with snapshot(engine) as connection:
-            return list_ads(connection, query, LIMIT, few=few)
+            return list_ads(connection, query, LIMIT, max_collected=few)
 
     ads = any_ads(seed=1)
     fetched(engine, *ads)

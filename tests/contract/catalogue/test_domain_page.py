@@ -125,12 +125,12 @@ def test_counters_agree_with_the_ads_on_every_day(
 
     def kinds(one):
         is_running = day is None and one.last_shown and not as_of.has_ended(one.last_shown)
-        return [*as_of.kinds(one), *([Shown.RUNNING] if is_running else [])]
+        return [*as_of.categories(one), *([Shown.RUNNING] if is_running else [])]
 
     by_rows = Counter(kind for one in ads for kind in kinds(one))
     assert {kind: total.of(kind) for kind in Shown if total.of(kind)} == by_rows
     assert total.before + total.new - total.quiet == total.active
-    active = {one.advertiser_id for one in ads if Shown.ACTIVE in as_of.kinds(one)}
+    active = {one.advertiser_id for one in ads if Shown.ACTIVE in as_of.categories(one)}
     assert found.active_payers == len(active)
     for payer in found.payers:
         own = [one for one in ads if one.advertiser_id == payer.advertiser_id]
