@@ -27,9 +27,9 @@ MAX_MATCHES = 2_000
 MAX_CANDIDATE_ADS = 10_000
 """At most this many candidates (all words, in any order) are tested for phrases and exclusions."""
 
-# One row per candidate: an ad that may have all the words and has no :unwanted word. If
-# it also matches the stricter query :certain, it is a definite match and `texts` is NULL. Otherwise
-# `texts` has its text for the test in Python.
+# One row per candidate: an ad that may have all the words and has no :unwanted word. If it also
+# matches the stricter query :certain, it is a definite match and `texts` is NULL. Otherwise `texts`
+# has its text for the test in Python.
 _SELECT_CANDIDATES = """
 SELECT domain, advertiser_id, creative_id,
     CASE WHEN CAST(:certain AS text) <> '' AND (search @@ CAST(:certain AS tsquery)) IS NOT TRUE
