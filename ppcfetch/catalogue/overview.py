@@ -12,7 +12,7 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.extent import EXTENT_COLUMNS, EXTENT_FIELDS, Extent, extents_of
 from ppcfetch.catalogue.figures import Figures
-from ppcfetch.catalogue.several import ACTIVE_AFTER, figures_of_all
+from ppcfetch.catalogue.several import ACTIVE_AFTER, read_figures_by_domain
 from ppcfetch.days import archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
@@ -96,7 +96,7 @@ def read_domain_overviews(
     connection: Connection, domains: Sequence[DomainName]
 ) -> Sequence[DomainOverview]:
     """Return a row for each domain in the same order, also for those never checked."""
-    figures = figures_of_all(connection, domains)
+    figures = read_figures_by_domain(connection, domains)
     rows = connection.execute(
         _SELECT_OVERVIEW_ROWS, {"domains": [domain.name for domain in domains]}
     ).all()

@@ -80,7 +80,7 @@ class WordingQuery:
     """If set, only ads that were still shown after this time count."""
 
 
-def read_older(connection: Connection, queries: Collection[WordingQuery]) -> Sequence[StoredAd]:
+def read_older_ads(connection: Connection, queries: Collection[WordingQuery]) -> Sequence[StoredAd]:
     """Return a few older ads per query. Callers must drop those whose text only begins alike."""
     if not queries:
         return ()
@@ -106,7 +106,7 @@ def read_repeats(
 ) -> frozenset[str]:
     """Return the IDs of the ads whose wording predates `before`, and of their older matches."""
     groups = wordings(ads)
-    older = read_older(connection, [WordingQuery(group.ads[0], before) for group in groups])
+    older = read_older_ads(connection, [WordingQuery(group.ads[0], before) for group in groups])
     # Regroup with the older ads. A group whose first ad is old or undated is a repeat.
     grouped_ads = [stored for group in groups for stored in group.ads]
     repeat_ids: set[str] = set()

@@ -47,7 +47,7 @@ JOIN domains ON domains.domain = asked.domain
 """)  # noqa: S608 -- our own names
 
 
-def figures_of_all(
+def read_figures_by_domain(
     connection: Connection, domains: Iterable[DomainName], advertiser_id: str = ALL_ADVERTISERS
 ) -> Mapping[DomainName, Figures]:
     """Return each domain's counts, optionally for one advertiser. The total (`held`) stays 0."""

@@ -77,7 +77,7 @@ def advise_on_check(page: DomainPage) -> str:
     return advice.sentence if advice else ""
 
 
-def describe_disorder(page: DomainPage) -> str:
+def describe_unsorted_listing(page: DomainPage) -> str:
     """Explain that an unsorted listing rules out short checks; return "" if it is sorted."""
     if page.complete is None:
         return ""

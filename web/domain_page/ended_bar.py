@@ -32,7 +32,7 @@ from web.rendering.formatting import time_tag
 JUST_NOW = timedelta(minutes=1)
 
 
-def consent_bar(
+def agreement_bar(
     page: DomainPage, check: Fetch, user: User | None, remaining_cost: RemainingCost | None
 ) -> FreshnessBar:
     """Return the bar of a check that stopped at its spending limit, with the cost of finishing.

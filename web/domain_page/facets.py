@@ -69,7 +69,7 @@ class FacetGroup:
     facet: Facet | None = None
 
 
-def facets_of(
+def build_facets(
     page: DomainPage, selection: PageSelection, *, can_look_up: bool = True
 ) -> Sequence[FacetGroup]:
     """Return the main facets, and any other facet that offers a choice or is in use.
@@ -112,7 +112,7 @@ def _is_worth_showing(group: FacetGroup) -> bool:
     return bool(group.note) or group.facet is Facet.PLATFORM or group.options[0].is_on
 
 
-def filters_of(groups: Sequence[FacetGroup]) -> Sequence[Option]:
+def selected_options(groups: Sequence[FacetGroup]) -> Sequence[Option]:
     """Return the selected options as removal links, skipping the first facet ("Period")."""
     return [option for group in groups[1:] for option in group.options if option.is_on]
 
@@ -152,7 +152,7 @@ def needs_look_up(page: DomainPage, selection: PageSelection, facet: str) -> boo
     return is_incomplete or placement in outdated
 
 
-def heading_of(page: DomainPage, selection: PageSelection) -> str:
+def gallery_heading(page: DomainPage, selection: PageSelection) -> str:
     """Return the heading, such as "12 running ads" or "Germany, at some time: 5 of 12 ads"."""
     heading = _format_count(page, selection)
     placements = _placement_names(selection)

@@ -40,18 +40,16 @@ class _NewsCard:
     """Whether the event is significant news of the last 30 days."""
 
 
-def is_rival_of(viewer_id: int | None, domain: DomainName) -> bool:
+def is_rival_of(viewer: int | None, domain: DomainName) -> bool:
     """Return whether a user follows the domain only as a rival, and not as a client.
 
-    `viewer_id` is the user's ID, or None for an anonymous visitor, who follows nothing.
+    `viewer` is the user's ID, or None for an anonymous visitor, who follows nothing.
     """
-    return viewer_id is not None and bool(
-        services().catalogue.read(read_rivals, viewer_id, [domain])
-    )
+    return viewer is not None and bool(services().catalogue.read(read_rivals, viewer, [domain]))
 
 
 def latest_news_cards(
-    page: DomainPage, past_day: date | None, viewer_id: int | None, chart_events: Sequence[Event]
+    page: DomainPage, past_day: date | None, viewer: int | None, chart_events: Sequence[Event]
 ) -> tuple[Sequence[_NewsCard], int]:
     """Return the cards, and the number of events left out.
 
@@ -59,13 +57,9 @@ def latest_news_cards(
     """
     if not page.ads:
         return (), 0
+    is_rival = is_rival_of(viewer, page.domain)
     events, omitted = services().catalogue.read(
-        read_latest,
-        page,
-        past_day,
-        viewer_id,
-        marks=chart_events,
-        is_rival=is_rival_of(viewer_id, page.domain),
+        read_latest, page, past_day, viewer, marks=chart_events, is_rival=is_rival
     )
     cards = [_event_card(page, event) for event in events]
     has_takedown = any(event.kind is Kind.TAKEN_DOWN for event in events)

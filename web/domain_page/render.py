@@ -39,14 +39,14 @@ from ppcfetch.verdicts.words import VERDICT_LABELS
 from web.domain_page.bar import EMPTY_HTML, BarAction, BarState, FreshnessBar, join_details
 from web.domain_page.cache import data_version, page_cache
 from web.domain_page.facets import (
+    build_facets,
     count_matching_ads,
-    facets_of,
     filter_caveats,
-    filters_of,
+    gallery_heading,
     has_unknown_placement,
-    heading_of,
     needs_look_up,
     period_filter,
+    selected_options,
 )
 from web.domain_page.freshness import bar_for, with_price, without_preview_progress
 from web.domain_page.latest import latest_news_cards
@@ -359,13 +359,13 @@ def _watch_context(page: DomainPage, user: User | None) -> dict[str, object]:
 def _filter_context(
     page: DomainPage, selection: PageSelection, user: User | None
 ) -> dict[str, object]:
-    facets = facets_of(page, selection, can_look_up=user is not None)
+    facets = build_facets(page, selection, can_look_up=user is not None)
     return {
-        "heading": heading_of(page, selection),
+        "heading": gallery_heading(page, selection),
         "matching_count": count_matching_ads(page, selection),
         "orders": ORDERS,
         "facets": facets,
-        "filters": [*period_filter(selection), *filters_of(facets)],
+        "filters": [*period_filter(selection), *selected_options(facets)],
         "gaps": filter_caveats(page, selection),
         "has_unknown_placement": has_unknown_placement(page, selection),
         "needs_look_up": partial(needs_look_up, page, selection),

@@ -87,8 +87,9 @@ def _describe_running(
 
 def _latest_count(page: DomainPage) -> RunningCount | None:
     """Return the number of running ads that the page shows above its chart, if there is one."""
-    if page.running_count:
-        return page.running_count
+    count = page.running_count
+    if count:
+        return count
     # No worker has counted the ads yet.
     if page.as_of and page.as_of.running and page.as_of.running.total:
         return RunningCount(page.as_of.running.total, page.as_of.day, is_lower_bound=True)

@@ -12,7 +12,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter, NotFound
 from ppcfetch.news.queries.history import describe_wording_limit, start_of_30_days
 from ppcfetch.news.queries.timeline import read_check_events, read_timeline
-from web.domain_page.history import checks_of
+from web.domain_page.history import check_rows
 from web.domain_page.latest import is_rival_of
 from web.http.visitor import current_user, services, site
 
@@ -56,6 +56,6 @@ def render_history(domain: DomainName) -> Response:
         page_link=lambda page: history_url(period.first, period.last, page),
         earlier=earlier_url,
         later=later_url,
-        checks=checks_of(state, viewer, read(read_check_events, state)),
+        checks=check_rows(state, viewer, read(read_check_events, state)),
     )
     return make_response(html, HTTPStatus.BAD_REQUEST if problem else HTTPStatus.OK)

@@ -17,7 +17,7 @@ from ppcfetch.catalogue.extent import IS_PARTIAL_SQL, Extent, read_extents
 from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.payers import has_name_of
 from ppcfetch.catalogue.search.names import AdvertiserHit, find_advertisers
-from ppcfetch.catalogue.several import ACTIVE_AFTER, figures_of_all
+from ppcfetch.catalogue.several import ACTIVE_AFTER, read_figures_by_domain
 from ppcfetch.catalogue.views import AdQuery, AdSort, StoredAd
 from ppcfetch.days import archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
@@ -157,7 +157,7 @@ def read_advertiser(connection: Connection, advertiser_id: str) -> AdvertiserPag
         raise NotFound(f"there is no advertiser {advertiser_id} here")
     rows = connection.execute(_SELECT_PAID_DOMAINS, parameters).all()
     names = [DomainName(row.paid_domain) for row in rows]
-    figures = figures_of_all(connection, names, advertiser_id)
+    figures = read_figures_by_domain(connection, names, advertiser_id)
     extents = read_extents(connection, names)
     domains = sorted(
         (

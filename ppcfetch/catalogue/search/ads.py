@@ -168,7 +168,7 @@ def _find_matches(
     matches: list[Row[Any]] = []
     for limit in (max_matches, MAX_CANDIDATE_ADS):  # the smaller limit is usually enough
         rows = connection.execute(statement, {**parameters, "most": limit}).all()
-        confirmed = (row for row in rows if row.texts is None or search.is_said_in(row.texts))
+        confirmed = (row for row in rows if row.texts is None or search.matches_texts(row.texts))
         matches = list(islice(confirmed, max_matches))
         if len(matches) == max_matches or len(rows) < limit:
             break
@@ -179,7 +179,7 @@ def ad_text_matches(stored: StoredAd, search: SearchWords) -> bool:
     """Return whether an ad's text matches, ignoring its display URL and business name."""
     words = stored.content.words
     texts = (words.headline, words.description, words.call_to_action, *words.sitelinks)
-    return search.is_said_in([*filter(None, (*texts, stored.content.picture_text))])
+    return search.matches_texts([*filter(None, (*texts, stored.content.picture_text))])
 
 
 def read_coverage(
