@@ -248,11 +248,9 @@ def filter_ads(ads: Iterable[StoredAd], query: DomainQuery, as_of: AsOf) -> Filt
 
 def _categories(stored: StoredAd, as_of: AsOf) -> Sequence[Shown]:
     categories = as_of.categories(stored.ad)
-    return (
-        (Shown.RUNNING, *categories)
-        if as_of.is_running(stored.ad, stored.last_fetch_id)
-        else categories
-    )
+    if as_of.is_running(stored.ad, stored.last_fetch_id):
+        return (Shown.RUNNING, *categories)
+    return categories
 
 
 class _NewestAdsReader:

@@ -159,9 +159,9 @@ def _checked_bar(
     checked_time_tag = time_tag(checked_at, age)
     headline = Markup(_("Checked {}.")).format(checked_time_tag)  # noqa: S704 - our catalogue
     if page.ads == 0 and page.extent.is_lower_bound:
-        unlisted_notice = _("The archive reports ads, but has listed none of them.")
+        empty_listing_notice = _("The archive reports ads, but has listed none of them.")
         detail = join_details(_describe_broken_listing(complete), headline)
-        return FreshnessBar(BarState.PARTIAL, unlisted_notice, detail, is_warning=True)
+        return FreshnessBar(BarState.PARTIAL, empty_listing_notice, detail, is_warning=True)
     if page.ads == 0:
         return _no_ads_bar(page, headline)
     # Almost all known ads were missing (`shrunk`), or their removal is confirmed (`lost`).

@@ -115,12 +115,12 @@ def _polling_context(
 ) -> dict[str, object]:
     """Return the template variables for requesting missing previews, and polling for them."""
     preview_form = reading_form(state, ad_list.ads)
-    awaits_previews = preview_form or state.backlog or state.previews.pool
-    page_url = _list_url(url_args, after=query.after, before=query.before)
+    should_poll = preview_form or state.backlog or state.previews.pool
+    poll_url = _list_url(url_args, after=query.after, before=query.before) if should_poll else None
     return {
         "reading_form": preview_form,
         "backlog": describe_ad_backlog(state.backlog) if state.backlog else None,
-        "poll_url": page_url if awaits_previews else None,
+        "poll_url": poll_url,
         "poll_interval": page_poll_interval(state, awaits_previews=preview_form is not None),
         "is_update": "HX-Request" in request.headers,
     }

@@ -160,7 +160,7 @@ def _read_remaining_cost(unfinished: Fetch | None, user: User | None) -> Remaini
 
 
 def _read_promotion_refusal(check: Fetch, user: User) -> NotAllowedNow | None:
-    """Return why the user may not move a waiting check to the faster pool, if there is a reason."""
+    """Return the error for a limit that keeps the user from promoting or taking over a check."""
     limits = {"at_once": site().fetches_at_once, "per_day": site().pages_per_day}
     return services().catalogue.read(promotion_refusal, check.id, user.id, **limits)
 

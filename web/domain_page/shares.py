@@ -45,13 +45,13 @@ def shares_of(page: DomainPage, *, is_signed_in: bool) -> _Shares:
     if running:
         ad_counts = running.by_advertiser
         total = running.total
-        running_payer_count = len(running.by_advertiser)
+        paying_count = len(running.by_advertiser)
     else:
         ad_counts = {
             advertiser.advertiser_id: advertiser.figures.active for advertiser in page.payers
         }
         total = sum(figures.active for figures in page.figures.values())
-        running_payer_count = page.active_payers
+        paying_count = page.active_payers
 
     paying = [advertiser for advertiser in page.payers if ad_counts.get(advertiser.advertiser_id)]
     paying.sort(
@@ -70,7 +70,7 @@ def shares_of(page: DomainPage, *, is_signed_in: bool) -> _Shares:
     active = [advertiser for advertiser in page.payers if advertiser.figures.active]
     stopped = [advertiser for advertiser in active if not ad_counts.get(advertiser.advertiser_id)]
     # `page.payers` is limited in size, so it may lack some advertisers whose ads have stopped.
-    unloaded_count = max(page.active_payers - running_payer_count - len(stopped), 0)
+    unloaded_count = max(page.active_payers - paying_count - len(stopped), 0)
     idle = [
         advertiser
         for advertiser in stopped
@@ -88,7 +88,7 @@ def shares_of(page: DomainPage, *, is_signed_in: bool) -> _Shares:
     return _Shares(
         total=total,
         rows=rows,
-        other_payers=running_payer_count - len(rows),
+        other_payers=paying_count - len(rows),
         other_ads=total - sum(ad_count for _advertiser, ad_count in rows),
         other_warnings=sum(advertiser not in selected for advertiser in warnings),
         idle=idle[:_MAX_IDLE],

@@ -29,9 +29,10 @@ MAX_PAID_DOMAINS = 50
 """At most this many domains are listed."""
 SAMPLE_ADS_PER_DOMAIN = 100
 """This many ads per domain are sampled to find the most frequent wording and the countries."""
-MAX_LATEST_ADS = 60
 DOMAINS_WITH_NEWEST = 4
-"""The latest ads are taken from this many domains."""
+"""The newest ads are taken from this many domains."""
+MAX_LATEST_ADS = 60
+"""At most this many newest ads are read from those domains together."""
 MAX_NAMESAKES = 10
 
 # One row: the advertiser's name, and its totals over all domains. The `domain` column can also hold
