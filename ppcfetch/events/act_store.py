@@ -1,9 +1,9 @@
-"""Store a domain's acts in the table `events`, after `events.activity` has counted its ads.
+"""Store a domain's volume changes in `events`, after `events.activity` has counted its ads.
 
-An act is a launch, stop or similar change in the number of ads (see `ppcfetch.ad_volume`). Recent
-acts are stored as *news*, of which users are notified; older acts are only history. An act's `day`
-is an index into the daily counts, in which `TODAY_INDEX` is the day of the check that updated the
-ads.
+A volume change is a launch, stop or similar change in the number of ads (see `ppcfetch.ad_volume`).
+Recent ones are stored as *news*, of which users are notified; older ones are only history. The
+`day` of a `DatedAct` is an index into the daily counts, in which `TODAY_INDEX` is the day of the
+check.
 """
 
 from collections.abc import Collection
@@ -22,13 +22,13 @@ from ppcfetch.ad_volume.thresholds import LOOKBACK_DAYS, MAX_NEWS_DAYS, WEEK
 from ppcfetch.events.kinds import ACT_KINDS, MAX_AD_IDS
 from ppcfetch.news_kinds import Kind
 
-_SELECT_ACTS = text("""
+_SELECT_CHANGES = text("""
 SELECT id, kind, day, act, fetch_id FROM events
 WHERE domain = :domain AND kind = ANY(CAST(:kinds AS text[])) AND act IS NOT NULL
     AND NOT is_withdrawn
 """)
 
-_INSERT_ACT = text("""
+_INSERT_CHANGE = text("""
 INSERT INTO events (domain, kind, fetch_id, day, is_news, ads, act, advertiser_id, creative_ids)
 VALUES (
     :domain, :kind, :fetch, :day, :is_news, :ads, CAST(:act AS jsonb), :advertiser,
@@ -36,13 +36,13 @@ VALUES (
 )
 """)
 
-_UPDATE_ACT = text("""
+_UPDATE_CHANGE = text("""
 UPDATE events SET day = :day, ads = :ads, act = CAST(:act AS jsonb), advertiser_id = :advertiser,
     creative_ids = CAST(:creatives AS text[])
 WHERE id = :id
 """)
 
-_WITHDRAW_ACT = text("""
+_WITHDRAW_CHANGE = text("""
 UPDATE events SET is_withdrawn = true, is_superseded = true WHERE id = :id AND NOT is_withdrawn
 """)
 
@@ -52,7 +52,7 @@ class CountedCheck:
     """The check as of which a domain's ads were counted."""
 
     domain: str
-    fetch_id: int
+    id: int
     day: date
     tracked_from: date
     """The day of the domain's first complete check."""
@@ -61,13 +61,16 @@ class CountedCheck:
     news_from: date | None
     """The first day that no earlier check has covered; None if nobody is to be notified."""
     has_earlier_rules: bool = False
-    """Whether the stored acts were written by an earlier version of the counting rules."""
+    """Whether an earlier version of the counting rules wrote the stored volume changes."""
     complete_from: date = date.min
     """The first day whose count no gap affects."""
     fills_past: bool = False
     """Whether this is the first count since a gap in the past was filled."""
     reviews_from_id: int | None = None
-    """After a whole, full check: the earliest check whose acts are withdrawn if contradicted."""
+    """The earliest check whose volume changes are withdrawn if this count contradicts them.
+
+    Set only if no gap is left, and a full check has ended or the previous count was a minimum.
+    """
 
     def index_of(self, day: date) -> int:
         """Return the index of a day in the series of this check."""
@@ -75,11 +78,10 @@ class CountedCheck:
 
 
 def write_acts(connection: Connection, check: CountedCheck, counts: ActivityCounts) -> None:
-    """Add the new acts of a domain, and correct the stored ones without making them news again."""
-    rows = connection.execute(
-        _SELECT_ACTS, {"domain": check.domain, "kinds": list(map(str, ACT_KINDS))}
-    ).all()
-    stored_acts = {
+    """Add a domain's new volume changes, and correct stored ones without making them news again."""
+    parameters = {"domain": check.domain, "kinds": list(map(str, ACT_KINDS))}
+    rows = connection.execute(_SELECT_CHANGES, parameters).all()
+    stored = {
         row.id: DatedAct(Kind(row.kind), check.index_of(row.day), msgspec.convert(row.act, Act))
         for row in rows
     }
@@ -87,46 +89,49 @@ def write_acts(connection: Connection, check: CountedCheck, counts: ActivityCoun
     contradicted: Collection[int] = ()
     if check.reviews_from_id is not None:
         reviewed = [row.id for row in rows if row.fetch_id >= check.reviews_from_id]
-        contradicted = find_contradicted(counts.by_format, stored_acts, reviewed, since)
-    kept, withdrawn, new_acts = revise_acts(
-        counts.by_format,
-        {event_id: act for event_id, act in stored_acts.items() if event_id not in contradicted},
-        0 if check.fills_past else since,
+        contradicted = find_contradicted(counts.by_format, stored, reviewed, since)
+    valid = {event_id: dated for event_id, dated in stored.items() if event_id not in contradicted}
+    revised, withdrawn, new_changes = revise_acts(
+        counts.by_format, valid, 0 if check.fills_past else since
     )
     if check.complete_from > date.min:
         first = check.index_of(check.complete_from)
-        new_acts = [dated for dated in new_acts if baseline_start(dated) >= first]
+        new_changes = [dated for dated in new_changes if baseline_start(dated) >= first]
     for event_id in (*contradicted, *withdrawn):
-        connection.execute(_WITHDRAW_ACT, {"id": event_id})
-    # A recount also refreshes the advertisers and example ads of acts whose figures are unchanged.
+        connection.execute(_WITHDRAW_CHANGE, {"id": event_id})
+    # A recount also updates the advertisers and example ads where the figures are unchanged.
     rewrites_all = check.news_from is None or check.has_earlier_rules
-    for event_id, corrected in kept.items():
-        if corrected != stored_acts[event_id] or (rewrites_all and corrected.day > 0):
-            connection.execute(
-                _UPDATE_ACT, {**_act_columns(connection, check, corrected), "id": event_id}
-            )
-    stop = ongoing_stop(kept.values())
-    for dated in new_acts:
+    for event_id, corrected in revised.items():
+        if corrected != stored[event_id] or (rewrites_all and corrected.day > 0):
+            columns = _event_columns(connection, check, corrected)
+            connection.execute(_UPDATE_CHANGE, {**columns, "id": event_id})
+    _insert_changes(connection, check, new_changes, known_stop=ongoing_stop(revised.values()))
+
+
+def _insert_changes(
+    connection: Connection,
+    check: CountedCheck,
+    changes: Collection[DatedAct],
+    *,
+    known_stop: DatedAct | None,
+) -> None:
+    new_stop = ongoing_stop(changes)
+    for dated in changes:
         # Late-listed ads can reveal a cutback before a stop that users already know of.
-        is_redundant = dated.kind is Kind.ADS_CUT_BACK and stop is not None and dated.day < stop.day
-        is_news = not is_redundant and _is_news(
-            check, dated, is_lasting_stop=dated is ongoing_stop(new_acts)
-        )
+        precedes_known_stop = known_stop is not None and dated.day < known_stop.day
+        is_redundant = dated.kind is Kind.ADS_CUT_BACK and precedes_known_stop
+        is_news = not is_redundant and _is_news(check, dated, is_lasting_stop=dated is new_stop)
         # News is confirmed today. A first count instead keeps the days on which regular checks
-        # would have confirmed its acts.
-        days_to_confirm = (
-            TODAY_INDEX - dated.day
-            if is_news and check.counted_before
-            else dated.act.established_after
-        )
-        to_store = dated._replace(act=replace(dated.act, established_after=days_to_confirm))
-        connection.execute(
-            _INSERT_ACT, {**_act_columns(connection, check, to_store), "is_news": is_news}
-        )
+        # would have confirmed its volume changes.
+        is_confirmed_today = is_news and check.counted_before is not None
+        wait_days = TODAY_INDEX - dated.day if is_confirmed_today else dated.act.established_after
+        confirmed = dated._replace(act=replace(dated.act, established_after=wait_days))
+        columns = _event_columns(connection, check, confirmed)
+        connection.execute(_INSERT_CHANGE, {**columns, "is_news": is_news})
 
 
 def _is_news(check: CountedCheck, dated: DatedAct, *, is_lasting_stop: bool) -> bool:
-    """Return whether to notify users of a new act: mainly if it is recent or an ongoing stop."""
+    """Return whether to notify users of a new change: mainly if it is recent or an ongoing stop."""
     if check.news_from is None:
         return False
     if check.counted_before:
@@ -137,13 +142,15 @@ def _is_news(check: CountedCheck, dated: DatedAct, *, is_lasting_stop: bool) -> 
     return dated.day + dated.act.established_after >= check.index_of(check.news_from)
 
 
-def _act_columns(connection: Connection, check: CountedCheck, dated: DatedAct) -> dict[str, object]:
+def _event_columns(
+    connection: Connection, check: CountedCheck, dated: DatedAct
+) -> dict[str, object]:
     day = check.day - timedelta(days=TODAY_INDEX - dated.day)
     ads = read_act_ads(connection, check.domain, dated, day, examples=MAX_AD_IDS)
     return {
         "domain": check.domain,
         "kind": dated.kind.value,
-        "fetch": check.fetch_id,
+        "fetch": check.id,
         "day": day,
         "ads": dated.ads,
         "act": msgspec.json.encode(replace(dated.act, shares=ads.shares)).decode(),

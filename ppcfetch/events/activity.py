@@ -1,8 +1,8 @@
-"""Count a domain's ads by day after a complete check, and store its acts (launches, stops etc.).
+"""Count a domain's ads by day after a complete check, and store its volume changes, such as stops.
 
-The end of a check (an update of the domain's ads) only queues this work, so that ending costs the
-same for any number of ads. A sweep, a worker's periodic maintenance round, calls `count_queued`.
-The whole year is counted again, since late-listed and removed ads change the past too.
+The end of a check only queues this work, so that ending costs the same for any number of ads. A
+sweep, a worker's periodic maintenance round, calls `count_queued`. The whole year is counted again,
+since late-listed and removed ads change the past too.
 
 Each count records the version of its rules. Sweeps recount domains with an earlier version, and
 notify nobody.
@@ -26,7 +26,7 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.news_kinds import Kind
 
 COUNTING_RULES = 1
-"""The version of the rules. Increment it to have stored counts and acts recomputed."""
+"""The version of the rules. Increment it to have stored counts and volume changes recomputed."""
 
 _TASK = "activity"
 MAX_INLINE_ADS = 10_000
@@ -104,7 +104,7 @@ def count_if_awaited(connection: Connection, domain: str) -> None:
 
 
 def record_activity(connection: Connection, domain: str, news_from: date | None = None) -> None:
-    """Store a domain's daily counts and acts as of its last complete, trusted check.
+    """Store a domain's daily counts and volume changes as of its last complete, trusted check.
 
     `news_from` is the first day that no earlier check has covered; if None, nobody is notified.
     """
@@ -115,18 +115,21 @@ def record_activity(connection: Connection, domain: str, news_from: date | None 
 
 
 def _count_and_store(
-    connection: Connection, domain: str, row: Row[Any], news_from: date | None
+    connection: Connection, domain: str, last_check: Row[Any], news_from: date | None
 ) -> None:
-    today, previous = archive_day(row.checked_at), read_activity(connection, [domain]).get(domain)
-    tracked_from, judged_on = row.tracked_from or today, _last_judged_day(previous)
-    counts = count_by_day(connection, domain, today, max((today - (judged_on or today)).days, 0))
-    gaps = Gaps(row.stays_short, row.gap_before, row.gap_after)
-    completeness = _completeness(gaps, was_exact=row.was_exact)
+    today = archive_day(last_check.checked_at)
+    tracked_from = last_check.tracked_from or today
+    previous = read_activity(connection, [domain]).get(domain)
+    judged_on = _last_judged_day(previous)
+    days_since_judged = max((today - judged_on).days, 0) if judged_on else 0
+    counts = count_by_day(connection, domain, today, days_since_judged)
+    gaps = Gaps(last_check.stays_short, last_check.gap_before, last_check.gap_after)
+    completeness = _completeness(gaps, was_exact=last_check.was_exact)
     store_activity(
         connection,
         domain,
         counts,
-        fetch_id=row.id,
+        fetch_id=last_check.id,
         checked_on=today,
         tracked_from=tracked_from,
         completeness=completeness,
@@ -134,23 +137,23 @@ def _count_and_store(
     if gaps.gap_after:
         return  # The missing running ads could turn a steady shop into a launch or a cutback.
 
-    complete_from, ended_on = completeness.first_day, archive_day(row.finished_at)
+    complete_from, ended_on = completeness.first_day, archive_day(last_check.finished_at)
     if judged_on is None and ended_on > today:
         # While the check was delayed, the archive has dropped the oldest ads of its year.
         complete_from = max(complete_from, ended_on - timedelta(days=HORIZON))
     earlier = previous.completeness if previous else completeness
-    is_whole = not gaps.exist and (row.follows_full_check or earlier.is_lower_bound)
+    is_whole = not gaps.exist and (last_check.follows_full_check or earlier.is_lower_bound)
     check = CountedCheck(
-        domain,
-        row.id,
-        today,
-        tracked_from,
-        judged_on,
-        news_from,
-        has_earlier_rules=row.has_earlier_rules,
+        domain=domain,
+        id=last_check.id,
+        day=today,
+        tracked_from=tracked_from,
+        counted_before=judged_on,
+        news_from=news_from,
+        has_earlier_rules=last_check.has_earlier_rules,
         complete_from=complete_from,
         fills_past=completeness.first_day < earlier.first_day,
-        reviews_from_id=row.previous_whole_id if is_whole else None,
+        reviews_from_id=last_check.previous_whole_id if is_whole else None,
     )
     write_acts(connection, check, counts)
 
@@ -170,7 +173,7 @@ def _completeness(gaps: Gaps, *, was_exact: bool) -> Completeness:
 
 
 def _last_judged_day(previous: Activity | None) -> date | None:
-    """Return the day of the last count in which acts were looked for; None if there was none."""
+    """Return the day of the last count that looked for volume changes; None if there was none."""
     if previous is None or previous.completeness.last_day == date.min:
         return None
     return min(previous.checked_on, previous.completeness.last_day)

@@ -1,4 +1,4 @@
-"""Write the events of a check (an update of a domain's ads), in the transaction that ends it.
+"""Write the events of a check, in the transaction that ends it.
 
 The events are new ads, advertisers that arrive or go quiet (no ad for 30 days), and *takedowns*, in
 which almost all running ads leave Google's archive. Users are notified of events with `is_news`.
@@ -40,22 +40,26 @@ PHRASE_END_AGE = timedelta(days=7)
 
 _DAY = timedelta(days=1)
 
-# Returns the time of the previous complete check without a recent gap, the days on which tracking
-# and any ongoing takedown began, the number of ads first found since, and whether removed ads may
-# have reappeared.
-# `fetches` has one row per check. The empty `(SELECT)` yields a row even without a previous check.
+# One row about the domain's earlier checks. `fetches` has one row per check.
 _SELECT_PREVIOUS_STATE = f"""
-SELECT previous.checked_at AS compared_at, (
-    SELECT day FROM events
-    WHERE domain = %(domain)s AND advertiser_id IS NULL AND kind = '{Kind.TRACKING_BEGAN}' LIMIT 1
-) AS tracked_from, (SELECT max(day) FROM takedowns WHERE domain = %(domain)s) AS taken_down_on, (
-    SELECT CAST(sum(new) AS bigint) FROM fetches
-    WHERE domain = %(domain)s AND id > coalesce(previous.id, 0)
-) AS new, EXISTS (
-    SELECT FROM removals, fetches
-    WHERE removals.domain = %(domain)s AND fetches.id = %(fetch)s AND fetches.kind = 'full'
-) AS may_find_removed
-FROM (SELECT) one LEFT JOIN (
+SELECT previous.checked_at AS compared_at,
+    (
+        SELECT day FROM events
+        WHERE domain = %(domain)s AND advertiser_id IS NULL AND kind = '{Kind.TRACKING_BEGAN}'
+        LIMIT 1
+    ) AS tracked_from,
+    -- The day on which an ongoing takedown began.
+    (SELECT max(day) FROM takedowns WHERE domain = %(domain)s) AS taken_down_on,
+    (
+        SELECT CAST(sum(new) AS bigint) FROM fetches
+        WHERE domain = %(domain)s AND id > coalesce(previous.id, 0)
+    ) AS new,  -- The ads first found since the previous check.
+    EXISTS (
+        SELECT FROM removals, fetches
+        WHERE removals.domain = %(domain)s AND fetches.id = %(fetch)s AND fetches.kind = 'full'
+    ) AS may_find_removed  -- Whether removed ads may have reappeared.
+FROM (SELECT) single_row  -- Yields a row even without a previous check.
+LEFT JOIN (
     SELECT id, checked_at FROM complete_checks
     WHERE domain = %(domain)s AND id < %(fetch)s AND NOT has_recent_gap
     ORDER BY id DESC LIMIT 1
@@ -70,17 +74,17 @@ VALUES (%(domain)s, %(kind)s, %(fetch)s, %(known_at)s, %(day)s, %(ads)s, %(away_
 # Marks the advertisers that this check missed. If seen again they count as having returned, however
 # short the gap.
 _REMOVE_ADVERTISERS = b"""
-UPDATE domain_advertisers held SET is_removed = true, state = 'removed', away_since = last_shown
+UPDATE domain_advertisers SET is_removed = true, state = 'removed', away_since = last_shown
 WHERE domain = %(domain)s AND seen_in IS DISTINCT FROM %(fetch)s
 """
 
 # Counts the ads that advertisers have regained since the ongoing takedown. `ads_left` is how many
 # the takedown left them (NULL if they lost none), and `seen_in` the last check that found them.
 _COUNT_RETURNED_ADS = b"""
-SELECT CAST(coalesce(sum(listed.ads - held.ads_left), 0) AS bigint) AS ads
-FROM takedowns JOIN domain_advertisers held USING (domain), LATERAL (
+SELECT CAST(coalesce(sum(listed.ads - account.ads_left), 0) AS bigint) AS ads
+FROM takedowns JOIN domain_advertisers account USING (domain), LATERAL (
     SELECT count(*) AS ads FROM ads
-    WHERE domain = held.domain AND advertiser_id = held.advertiser_id
+    WHERE domain = account.domain AND advertiser_id = account.advertiser_id
         AND last_fetch_id >= takedowns.fetch_id
 ) listed
 WHERE takedowns.domain = %(domain)s AND ads_left IS NOT NULL AND seen_in > takedowns.fetch_id
@@ -106,13 +110,14 @@ UPDATE domain_advertisers SET ads_left = NULL WHERE domain = %(domain)s AND ads_
 # Removed ads count again once the returned ads outnumber the active ads that are still missing.
 # This runs only in a full check, and in the check that ends the takedown.
 _UNDO_REMOVAL = f"""
-UPDATE events down SET is_undone = true
+UPDATE events takedown SET is_undone = true
 WHERE domain = %(domain)s AND kind = '{Kind.TAKEN_DOWN}' AND advertiser_id IS NULL
     AND NOT is_undone AND (
-        SELECT count(*) FILTER (WHERE last_fetch_id > down.fetch_id) > count(*) FILTER (
-            WHERE last_fetch_id < down.fetch_id AND last_shown > down.day - {ACTIVE_PERIOD.days}
+        SELECT count(*) FILTER (WHERE last_fetch_id > takedown.fetch_id) > count(*) FILTER (
+            WHERE last_fetch_id < takedown.fetch_id
+                AND last_shown > takedown.day - {ACTIVE_PERIOD.days}
         )
-        FROM ads WHERE domain = down.domain AND first_fetch_id < down.fetch_id
+        FROM ads WHERE domain = takedown.domain AND first_fetch_id < takedown.fetch_id
     )
 """.encode()
 
@@ -139,12 +144,12 @@ WHERE domain = %(domain)s AND NOT is_removed AND (
 _SELECT_NEWCOMERS = b"""
 SELECT advertiser_id, state, first_shown, last_shown, away_since,
     true AS has_come, true AS was_active, true AS is_active
-FROM domain_advertisers held, (
+FROM domain_advertisers account, (
     SELECT max(id) AS id FROM fetches WHERE domain = %(domain)s AND id < %(fetch)s AND needs_consent
 ) earlier
 WHERE domain = %(domain)s AND state IS NULL AND last_shown >= %(active_from)s
     AND earlier.id IS NOT NULL AND NOT EXISTS (
-        SELECT FROM ads WHERE domain = held.domain AND advertiser_id = held.advertiser_id
+        SELECT FROM ads WHERE domain = account.domain AND advertiser_id = account.advertiser_id
             AND first_fetch_id <= earlier.id
     )
 """
@@ -160,24 +165,24 @@ WHERE domain = %(domain)s AND advertiser_id = ANY(CAST(%(advertisers)s AS text[]
 # its ads are, so an undated ad ('-infinity') rules it out.
 _INSERT_ARRIVALS = f"""
 INSERT INTO events (domain, kind, fetch_id, known_at, advertiser_id, day, away_since, ads, is_news)
-SELECT %(domain)s, '{Kind.ADVERTISER_ACTIVE}', %(fetch)s, %(known_at)s, came.advertiser_id,
-    least(came.day, resumed.day), away_since, counted.ads, is_news
+SELECT %(domain)s, '{Kind.ADVERTISER_ACTIVE}', %(fetch)s, %(known_at)s, arrived.advertiser_id,
+    least(arrived.day, resumed.day), away_since, counted.ads, is_news
 FROM unnest(
     CAST(%(advertisers)s AS text[]), CAST(%(days)s AS date[]), CAST(%(away)s AS date[]),
     CAST(%(news)s AS boolean[])
-) AS came (advertiser_id, day, away_since, is_news)
+) AS arrived (advertiser_id, day, away_since, is_news)
 CROSS JOIN LATERAL (
     SELECT coalesce(sum(ended) FILTER (WHERE day > %(quiet_until)s), 0) AS ads,
         bool_or(day = '-infinity' AND started > 0) AS is_undated
-    FROM ad_days WHERE domain = %(domain)s AND advertiser_id = came.advertiser_id
+    FROM ad_days WHERE domain = %(domain)s AND advertiser_id = arrived.advertiser_id
 ) counted
 CROSS JOIN LATERAL (
     SELECT min(day) AS day FROM ad_days
-    WHERE domain = %(domain)s AND advertiser_id = came.advertiser_id AND started > 0
-        AND day > came.away_since
+    WHERE domain = %(domain)s AND advertiser_id = arrived.advertiser_id AND started > 0
+        AND day > arrived.away_since
 ) resumed
 WHERE (%(is_first)s AND is_undated) IS NOT true
-ORDER BY came.advertiser_id
+ORDER BY arrived.advertiser_id
 """.encode()
 
 _INSERT_QUIET_EVENTS = f"""
@@ -255,12 +260,11 @@ def write_events(raw: RawConnection, check: CompleteCheck, *, is_partial: bool =
     values: dict[str, Any] = {"domain": check.domain, "fetch": check.fetch_id}
     previous = run_prepared(raw, _SELECT_PREVIOUS_STATE, values).fetchall()[0]
     is_first = previous.tracked_from is None and not is_partial
-    values |= _date_limits(check, previous, is_first=is_first)
+    values |= _shared_parameters(check, previous, is_first=is_first)
     if is_partial:
-        changed = run_prepared(
-            raw, _SELECT_STATE_CHANGES if previous.tracked_from else _SELECT_NEWCOMERS, values
-        )
-        _write_advertiser_events(raw, values, [row for row in changed.fetchall() if row.is_active])
+        query = _SELECT_STATE_CHANGES if previous.tracked_from else _SELECT_NEWCOMERS
+        active_rows = [row for row in run_prepared(raw, query, values).fetchall() if row.is_active]
+        _write_advertiser_events(raw, values, active_rows)
         run_prepared(raw, _INSERT_NEW_AD_EVENTS, values)
         return
     _write_domain_events(raw, check, previous, values)
@@ -280,10 +284,10 @@ def write_events(raw: RawConnection, check: CompleteCheck, *, is_partial: bool =
         run_prepared(raw, _QUEUE_PHRASE_ENDINGS, values)
 
 
-def _date_limits(check: CompleteCheck, previous: Any, *, is_first: bool) -> dict[str, Any]:
+def _shared_parameters(check: CompleteCheck, previous: Any, *, is_first: bool) -> dict[str, Any]:
     """Return the parameters that the statements share. `previous` is `_SELECT_PREVIOUS_STATE`."""
     today = archive_day(check.as_of or check.finished_at)
-    # Retention may have deleted the previous fetch, and the clock may have been set back.
+    # Retention may have deleted the previous check, and the clock may have been set back.
     compared_at = None if is_first else previous.compared_at or check.checked_before
     previous_day = min(archive_day(compared_at), today) if compared_at else today
     if is_first:
@@ -311,9 +315,8 @@ def _write_domain_events(
 
     def write(kind: Kind, **columns: object) -> None:
         defaults = {"day": values["today"], "ads": check.found, "away_since": None}
-        run_prepared(
-            raw, _INSERT_DOMAIN_EVENT, {**values, **defaults, "kind": kind.value, **columns}
-        )
+        event = {**defaults, "kind": kind.value, **columns}
+        run_prepared(raw, _INSERT_DOMAIN_EVENT, values | event)
 
     if values["is_first"]:
         write(Kind.TRACKING_BEGAN)
@@ -322,10 +325,8 @@ def _write_domain_events(
         first_missed = archive_day(check.checked_before or check.finished_at)
         write(Kind.TAKEN_DOWN, ads=check.lost, day=min(first_missed, values["today"]))
     elif previous.taken_down_on:
-        returned, moved = (
-            run_prepared(raw, query, values).fetchall()[0].ads
-            for query in (_COUNT_RETURNED_ADS, _COUNT_MOVED_ADS)
-        )
+        returned = run_prepared(raw, _COUNT_RETURNED_ADS, values).fetchall()[0].ads
+        moved = run_prepared(raw, _COUNT_MOVED_ADS, values).fetchall()[0].ads
         if ads := returned + moved:
             run_prepared(raw, _END_TAKEDOWN, values)
             run_prepared(raw, _UNDO_REMOVAL, values)
@@ -338,21 +339,23 @@ def _write_domain_events(
 def _write_advertiser_events(
     raw: RawConnection, values: dict[str, Any], changed: list[Any]
 ) -> None:
+    """Store the state of the `changed` advertisers, and record who has arrived or gone quiet."""
     for state, is_active in (("active", True), ("quiet", False)):
         if advertisers := [row.advertiser_id for row in changed if row.is_active == is_active]:
             run_prepared(raw, _SET_STATE, {**values, "state": state, "advertisers": advertisers})
-    if arrivals := [row for row in changed if row.has_come and _is_arrival(row, values)]:
+    arrivals = [row for row in changed if row.has_come and _is_arrival(row, values)]
+    if arrivals:
+        known_on = archive_day(values["known_at"])
         columns = {
             "advertisers": [row.advertiser_id for row in arrivals],
-            "days": [
-                min(_arrived_on(row, values), archive_day(values["known_at"])) for row in arrivals
-            ],
+            "days": [min(_arrived_on(row, values), known_on) for row in arrivals],
             "away": [row.away_since and archive_day(row.away_since) for row in arrivals],
             # An advertiser that came and went between two checks is not news.
             "news": [row.is_active for row in arrivals],
         }
         run_prepared(raw, _INSERT_ARRIVALS, values | columns)
-    if gone := [row for row in changed if row.was_active and row.last_shown and not row.is_active]:
+    gone = [row for row in changed if row.was_active and row.last_shown and not row.is_active]
+    if gone:
         columns = {
             "advertisers": [row.advertiser_id for row in gone],
             "away": [archive_day(row.last_shown) for row in gone],
@@ -369,12 +372,16 @@ def _is_arrival(row: Any, values: dict[str, Any]) -> bool:
     """
     if row.away_since is not None:
         return True
+    if row.advertiser_id == values["domain"]:
+        return False
     is_recent = row.first_shown and archive_day(row.first_shown) > values["old_until"]
-    return row.advertiser_id != values["domain"] and bool(is_recent or not values["may_find_old"])
+    return bool(is_recent or not values["may_find_old"])
 
 
 def _arrived_on(row: Any, values: dict[str, Any]) -> date:
     """Return the day by which an advertiser had arrived. A new ad may prove an earlier day."""
     if row.state == "removed":
         return archive_day(values["known_at"])
-    return archive_day(row.last_shown if row.away_since else row.first_shown or row.last_shown)
+    if row.away_since:
+        return archive_day(row.last_shown)
+    return archive_day(row.first_shown or row.last_shown)

@@ -103,7 +103,8 @@ def process_day_queue(
     to be retried later. Return the number of steps that made progress.
     Raises: DatabaseUnavailable; at the end, the first error of a step.
     """
-    deadline, step_count = time.monotonic() + length.total_seconds(), 0
+    deadline = time.monotonic() + length.total_seconds()
+    step_count = 0
     with translate_db_errors(), DeferredErrors() as failures, engine.connect() as connection:
         with connection.begin():
             parameters = {"task": task, "until": connection.scalar(_SELECT_NOW)}
@@ -129,7 +130,10 @@ def take_step(
     A row that another worker has locked is skipped.
     """
     row = connection.execute(_LOCK_ROW, key).one_or_none()
-    if row is None or (done_from := step(connection, QueuedDays(*row))) is None:
+    if row is None:
+        return False
+    done_from = step(connection, QueuedDays(*row))
+    if done_from is None:
         return False
     if done_from > row.first_day:
         connection.execute(_SHORTEN_RANGE, {**key, "last_day": done_from - timedelta(days=1)})

@@ -1,8 +1,8 @@
 """Backfill a domain's history with events for new ads and advertisers, from the ads' dates.
 
-Normally a check (an update of the domain's ads) writes these events. Workers call `backfill_events`
-for what no check reported: the year before the first check, and old ads that a later check finds.
-Only missing events are written, so the backfill is idempotent. Nobody is notified of them.
+Normally a check writes these events. Workers call `backfill_events` for what no check reported: the
+year before the first check, and old ads that a later check finds. Only missing events are written,
+so the backfill is idempotent. Nobody is notified of them.
 
 `ad_days` counts the ads that started and ended on each day; an empty advertiser ID is the total.
 """
@@ -45,24 +45,22 @@ ORDER BY advertiser_id
 """)
 
 # If an advertiser started 10 ads on a day and events cover 7, this inserts an event for the other
-# 3. `reported` has the ads in events or waiting for one, `missing` the differences, and `started`
-# the example ad IDs. The final UNION and GROUP BY join the last two. `OFFSET 0` stops the planner
-# from flattening the subquery, which stays one index look-up per day and format.
+# 3. The final UNION and GROUP BY join the `missing` counts with the `started` ads.
 _INSERT_NEW_AD_EVENTS = text(f"""
-WITH reported AS MATERIALIZED (
+WITH reported AS MATERIALIZED (  -- The ads that are in an event, or are waiting for one.
     SELECT advertiser_id, day, ads, creative_ids FROM events
     WHERE domain = :domain AND kind = '{Kind.NEW_ADS}' AND day BETWEEN :first_day AND :last_day
     UNION ALL
     SELECT advertiser_id, {archive_day_sql("first_shown")}, 1, ARRAY[creative_id] FROM pending_ads
     WHERE domain = :domain
-), missing AS MATERIALIZED (
+), missing AS MATERIALIZED (  -- How many started ads no event covers, by advertiser and day.
     SELECT advertiser_id, day, CAST(sum(ads) AS integer) AS ads FROM (
         SELECT advertiser_id, day, started AS ads FROM ad_days
         WHERE domain = :domain AND advertiser_id <> '' AND day BETWEEN :first_day AND :last_day
         UNION ALL SELECT advertiser_id, day, -ads FROM reported
     ) counted
     GROUP BY advertiser_id, day HAVING sum(ads) > 0
-), started AS (
+), started AS (  -- The candidates for example ads.
     SELECT advertiser_id, day, creative_id, first_shown, first_fetch_id
     FROM (SELECT DISTINCT day FROM missing) days
     CROSS JOIN unnest(CAST(:formats AS smallint[])) AS wanted (format)
@@ -70,7 +68,7 @@ WITH reported AS MATERIALIZED (
         SELECT * FROM ads
         WHERE format = wanted.format AND domain = :domain
             AND first_shown >= {start_of_sql("day")} AND first_shown < {start_of_sql("day + 1")}
-        OFFSET 0
+        OFFSET 0  -- Stops the planner from flattening this index look-up per day and format.
     ) found
     WHERE creative_id NOT IN (SELECT unnest(creative_ids) FROM reported)
 )
@@ -82,40 +80,36 @@ SELECT :domain, '{Kind.NEW_ADS}', :fetch, false, advertiser_id, day, max(ads), c
 FROM (
     SELECT advertiser_id, day, ads, NULL, NULL, NULL FROM missing
     UNION ALL SELECT advertiser_id, day, NULL, creative_id, first_shown, first_fetch_id FROM started
-) every (advertiser_id, day, ads, creative_id, first_shown, first_fetch_id)
+) combined (advertiser_id, day, ads, creative_id, first_shown, first_fetch_id)
 GROUP BY day, advertiser_id HAVING max(ads) > 0 ORDER BY day, advertiser_id
 """)
 
 # Inserts an event whenever an advertiser's number of active ads leaves or reaches zero.
-# - `changes` adds each ad on its first day, and subtracts it 30 days after its last. Ads without a
-#   last day ('-infinity' in `ad_days`) were never active, so the second half cancels them out.
-# - `counted` has the running total, and `turns` the days on which it became or had been zero.
-# - `reported` has the existing events. From the first of them on, checks report these changes.
-# An advertiser that is tracked directly (its ID is `:domain`) gets no event for its first arrival.
 _INSERT_ADVERTISER_EVENTS = text(f"""
 WITH changes AS (
+    -- An ad counts from its first day until 30 days after its last.
     SELECT advertiser_id, turn.*
     FROM ad_days,
         LATERAL (VALUES (day, started), (day + {ACTIVE_PERIOD.days}, -ended)) AS turn (day, change)
     WHERE domain = :domain AND advertiser_id = ANY(:advertisers) AND change <> 0
-    UNION ALL
+    UNION ALL  -- Cancels out the ads without a last day (-infinity in ad_days), as never active.
     SELECT advertiser_id, coalesce(turn.day, '-infinity'), change
     FROM ads,
         LATERAL (VALUES ({archive_day_sql("first_shown")}, -1), (NULL, 1)) AS turn (day, change)
     WHERE format = ANY(CAST(:formats AS smallint[])) AND domain = :domain AND last_shown IS NULL
         AND advertiser_id = ANY(:advertisers)
-), counted AS (
+), counted AS (  -- The running total.
     SELECT advertiser_id, day, sum(change) AS change,
         sum(sum(change)) OVER (PARTITION BY advertiser_id ORDER BY day) AS active
     FROM changes GROUP BY advertiser_id, day
-), turns AS (
+), turns AS (  -- The days on which the total reached or left zero.
     SELECT advertiser_id, day, active,
         CASE active WHEN 0 THEN '{Kind.ADVERTISER_QUIET}' ELSE '{Kind.ADVERTISER_ACTIVE}' END
             AS kind,
         CASE active WHEN 0 THEN day ELSE lag(day) OVER (PARTITION BY advertiser_id ORDER BY day) END
             - {ACTIVE_PERIOD.days} AS away_since
     FROM counted WHERE change <> 0 AND active IN (0, change)
-), reported AS (
+), reported AS (  -- The existing events. From the first of them on, checks report the turns.
     SELECT advertiser_id, min(day) AS day, array_agg(concat(kind, away_since)) AS turns FROM events
     WHERE domain = :domain AND kind IN ('{Kind.ADVERTISER_ACTIVE}', '{Kind.ADVERTISER_QUIET}')
         AND advertiser_id = ANY(:advertisers)
@@ -127,6 +121,7 @@ FROM turns LEFT JOIN reported USING (advertiser_id)
 WHERE turns.day BETWEEN :first_day
         AND (SELECT {archive_day_sql("checked_at")} FROM domains WHERE domain = :domain)
     AND (turns.day >= reported.day OR concat(kind, away_since) = ANY(reported.turns)) IS NOT true
+    -- An advertiser that is tracked directly gets no event for its first arrival.
     AND (advertiser_id <> :domain OR away_since IS NOT NULL)
 ORDER BY turns.day, advertiser_id
 """)
@@ -143,11 +138,10 @@ def backfill_events(engine: Engine, length: timedelta) -> int:
 def _backfill_batch(connection: Connection, queued: QueuedDays) -> date:
     """Backfill the latest queued days, and return the earliest day covered."""
     days = {"domain": queued.domain, "first_day": queued.first_day, "last_day": queued.last_day}
-    first: date = (
-        connection.scalar(_SELECT_BATCH_START, {**days, "step": _AD_BATCH_SIZE}) or queued.first_day
-    )
-    fetch_id = connection.scalar(_SELECT_FIRST_CHECK, days)
-    parameters = {**days, "first_day": first, "fetch": fetch_id, "formats": sorted(FORMATS_BY_CODE)}
+    batch_start = connection.scalar(_SELECT_BATCH_START, {**days, "step": _AD_BATCH_SIZE})
+    first: date = batch_start or queued.first_day
+    check_id = connection.scalar(_SELECT_FIRST_CHECK, days)
+    parameters = {**days, "first_day": first, "fetch": check_id, "formats": sorted(FORMATS_BY_CODE)}
     connection.execute(_INSERT_NEW_AD_EVENTS, parameters)
     # Advertisers are backfilled once, with the final batch.
     if first == queued.first_day:
