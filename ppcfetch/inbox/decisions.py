@@ -40,7 +40,7 @@ SELECT asked.place, {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS}
 FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[]), CAST(:creatives AS text[]))
     WITH ORDINALITY AS asked (domain, id, creative, place)
 CROSS JOIN LATERAL (
-    SELECT one.* FROM (
+    SELECT candidate.* FROM (
         (
             SELECT domain, creative_id, 0 AS choice FROM ad_content
             WHERE advertiser_id = asked.id AND creative_id = asked.creative LIMIT {AD_CANDIDATES}
@@ -59,8 +59,8 @@ CROSS JOIN LATERAL (
         WHERE domain = offered.domain AND advertiser_id = asked.id
             AND creative_id = offered.creative_id
         OFFSET 0
-    ) one
-    ORDER BY choice, last_shown DESC NULLS LAST, one.creative_id LIMIT 1
+    ) candidate
+    ORDER BY choice, last_shown DESC NULLS LAST, candidate.creative_id LIMIT 1
 ) kept
 LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
 {JOIN_CONTENT_SQL}
@@ -92,11 +92,8 @@ class ReviewQuestion:
             return Review(first.account.verdict or suggest_verdict(first.account.record, 0))
         if self.is_namesake:
             return Review.UNRELATED
-        return (
-            Review.OTHER
-            if any(finding.ads or finding.stored_ads for finding in self.findings)
-            else None
-        )
+        has_ads = any(finding.ads or finding.stored_ads for finding in self.findings)
+        return Review.OTHER if has_ads else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,8 +125,8 @@ class Decision:
     @property
     def suggested(self) -> Review | None:
         """The suggested answer if all questions agree on it, otherwise None."""
-        first, *others = {question.suggested for question in self.questions}
-        return None if others else first
+        suggestions = {question.suggested for question in self.questions}
+        return suggestions.pop() if len(suggestions) == 1 else None
 
 
 def group_by_advertiser(
@@ -166,11 +163,11 @@ def merge_decisions(suspects: Sequence[Decision], payers: Sequence[Decision]) ->
     """Return the suspects' rows, then the advertisers'. A company in both gets one combined row."""
     rows = {row.company: row for row in suspects}
     for row in payers:
-        questions = {question.domain: question for question in rows.get(row.company, row).questions}
+        existing = rows.get(row.company, row)
+        questions = {question.domain: question for question in existing.questions}
         for question in row.questions:
-            questions[question.domain] = replace(
-                questions.get(question.domain, question), payer=question.payer
-            )
+            combined = questions.get(question.domain, question)
+            questions[question.domain] = replace(combined, payer=question.payer)
         rows[row.company] = replace(row, questions=list(questions.values()))
     return list(rows.values())
 
@@ -180,10 +177,8 @@ def with_example_ads(connection: Connection, rows: Sequence[Decision]) -> Sequen
     if not rows:
         return rows
     domains, advertiser_ids, creatives = map(list, zip(*map(_example_ad_key, rows), strict=True))
-    ad_rows = connection.execute(
-        _SELECT_EXAMPLE_ADS, {"domains": domains, "ids": advertiser_ids, "creatives": creatives}
-    )
-    ads = {row.place: stored_ad(row) for row in ad_rows}
+    parameters = {"domains": domains, "ids": advertiser_ids, "creatives": creatives}
+    ads = {row.place: stored_ad(row) for row in connection.execute(_SELECT_EXAMPLE_ADS, parameters)}
     advertised = {
         row.advertiser_id: row.domains
         for row in connection.execute(_SELECT_ADVERTISED_DOMAINS, {"ids": advertiser_ids})
@@ -231,7 +226,6 @@ def _example_ad_key(row: Decision) -> tuple[str, str, str | None]:
 
 
 def _other_domains(row: Decision, domains: Iterable[str]) -> Sequence[DomainName]:
-    in_row = {question.domain for question in row.questions if question.payer} | {
-        finding.target for finding in row.findings
-    }
+    in_row = {question.domain for question in row.questions if question.payer}
+    in_row |= {finding.target for finding in row.findings}
     return [domain for domain in map(DomainName, domains) if domain not in in_row]

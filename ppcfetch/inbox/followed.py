@@ -1,7 +1,6 @@
 """Read which domains a user follows and how up to date they are, for the inbox.
 
-Users follow domains through watches, lists and brand alerts. A *check* (a "fetch" in the database)
-is one update of a domain's ads from Google's ad archive.
+Users follow domains through watches, lists and brand alerts. The table `fetches` has the checks.
 """
 
 from collections.abc import Sequence
@@ -22,26 +21,25 @@ MAX_UNCHECKED_NAMES = 20
 _MAX_STALEST = 100
 
 # One row with the fields of `FollowedDomains`.
-# - `followed` has a row per domain, with the time of its last complete or else partial check.
-# - `whole` aggregates those rows. Its `doubted` array is a cheap preselection for `failed`.
-# - `failed` has each domain's latest incomplete check, if no complete check came after it.
 _SELECT_CHECK_STATUS = planned_once(f"""
 WITH followed AS MATERIALIZED (
+    -- One row per domain, with the time of its last complete or else partial check.
     SELECT domain, coalesce(checked_at, partly_read_at) AS checked_at, partly_read_at, early_count,
         {MAY_BE_FAILING} AS may_be_failing
     FROM ({followed_domains_sql(":viewer")}) own LEFT JOIN domains USING (domain)
-), whole AS MATERIALIZED (
+), totals AS MATERIALIZED (
     SELECT coalesce(string_agg(domain, ' '), '') AS domains,
         min(coalesce(checked_at, 'epoch')) AS oldest,
         count(*) FILTER (WHERE checked_at > :since) AS checked,
         array_agg(domain) FILTER (WHERE checked_at IS NULL OR checked_at <= :outdated) AS unchecked,
-        array_agg(domain) FILTER (WHERE may_be_failing) AS doubted,
+        array_agg(domain) FILTER (WHERE may_be_failing) AS suspected,  -- A cheap preselection.
         array_agg(domain ORDER BY early_count DESC NULLS LAST, domain)
             FILTER (WHERE partly_read_at IS NOT NULL) AS partly_read
     FROM followed
 ), failed AS MATERIALIZED (
+    -- The latest incomplete check of each domain, if no complete check came after it.
     SELECT domains.domain, id, finished_at, error
-    FROM (SELECT unnest(doubted) AS domain FROM whole) domains CROSS JOIN LATERAL (
+    FROM (SELECT unnest(suspected) AS domain FROM totals) domains CROSS JOIN LATERAL (
         SELECT * FROM incomplete_checks
         WHERE domain = domains.domain AND id > (
             SELECT coalesce(max(id), 0) FROM complete_checks WHERE domain = domains.domain
@@ -61,7 +59,7 @@ SELECT domains, checked, partly_read, now() - oldest AS longest_unchecked,
         SELECT jsonb_build_array(domain, id, finished_at, error) FROM failed
         ORDER BY finished_at DESC, domain LIMIT {MAX_FAILED_NAMES}
     ) AS failures
-FROM whole
+FROM totals
 """)
 
 _SELECT_DOMAINS = planned_once(f"""
@@ -72,7 +70,7 @@ FROM ({followed_domains_sql(":viewer", "CAST(:list AS bigint)")}) followed
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """A domain's latest check, which ended before all ads were fetched."""
+    """A domain's latest check, which ended before all ads were read."""
 
     domain: DomainName
     fetch_id: int
@@ -124,8 +122,8 @@ def read_followed_domains(
         longest_unchecked=row.longest_unchecked or timedelta(0),
         partly_read=row.partly_read or (),
         failures=[
-            Failure(DomainName(domain), fetch_id, datetime.fromisoformat(at), error)
-            for domain, fetch_id, at, error in row.failures
+            Failure(DomainName(domain), check_id, datetime.fromisoformat(at), error)
+            for domain, check_id, at, error in row.failures
         ],
     )
 

@@ -8,6 +8,7 @@ events are ranked before pagination, so the most important appear on the first p
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
+from math import ceil
 
 from sqlalchemy import Connection
 
@@ -37,9 +38,13 @@ _UNLISTED = 0
 _EVENTS_PER_PAGE = 50
 """The page size if all news belongs to a single list."""
 _LISTS_PER_PAGE = 10
-_ROWS_PER_LIST, _MAX_ROWS_WITH_WARNINGS, _MAX_ROUTINE = 6, 20, 8
-"""Limits per list on a page with several: rows, rows if warnings need more, and routine rows."""
-_LONG_ABSENCE, _MAX_OLD_EVENTS = timedelta(days=30), 5_000  # Thresholds of `bound_unread`.
+# The limits for each list on a page with several lists.
+_ROWS_PER_LIST = 6
+_MAX_ROWS_WITH_WARNINGS = 20
+_MAX_ROUTINE = 8
+# The thresholds of `bound_unread`.
+_LONG_ABSENCE = timedelta(days=30)
+_MAX_OLD_EVENTS = 5_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,7 +110,7 @@ def bound_unread(
     list_id = selection.list_id
     domains = read_domains(connection, user_id, list_id) if list_id else followed
     span = replace(selection.span, counted_from=archive_day(now) - RECENT_PERIOD)
-    is_slow = skips_more_than(connection, domains, span, user_id, most=_MAX_OLD_EVENTS)
+    is_slow = skips_more_than(connection, domains, span, user_id, limit=_MAX_OLD_EVENTS)
     return replace(selection, span=span) if is_slow else selection
 
 
@@ -121,9 +126,8 @@ def read_inbox_news(
         if list_id:
             by_domain = dict.fromkeys(domains, (list_id, ""))
         else:
-            by_domain = dict(
-                read_lists_of(connection, user_id, {event.domain.name for event in events})
-            )
+            event_domains = {event.domain.name for event in events}
+            by_domain = dict(read_lists_of(connection, user_id, event_domains))
         return lambda event: by_domain.get(event.domain.name, (_UNLISTED, ""))
 
     def filter_and_add_roles(events: Sequence[Event]) -> Sequence[Event]:
@@ -137,10 +141,8 @@ def read_inbox_news(
     query = AllEvents(domains, span, summed=True)
     findings = read_brand_events(connection, user_id, span)
     news = read_ranked_news(connection, query, user_id, beside=findings, adapt=filter_and_add_roles)
-    lists = [
-        _build_list_news(*entry)
-        for entry in group_events(news.rows, read_list_lookup(news.rows)).items()
-    ]
+    rows_by_list = group_events(news.rows, read_list_lookup(news.rows))
+    lists = [_build_list_news(id_and_name, rows) for id_and_name, rows in rows_by_list.items()]
     shown, later, pages = _paginate(lists, selection.page)
     detailed = news.detailed(*(section.events for section in shown))
     last_position = read_last_position(connection)
@@ -173,31 +175,28 @@ def _paginate(lists: Sequence[ListNews], page: int) -> tuple[list[ListNews], Seq
     A single list is paginated by event. Several lists are paginated by list, and each is truncated.
     """
     if len(lists) == 1:
-        events, end = lists[0].events, page * _EVENTS_PER_PAGE
-        # Subtract the biggest events that earlier pages have shown.
-        biggest = max(0, lists[0].biggest - end + _EVENTS_PER_PAGE)
-        shown = [replace(lists[0], events=events[end - _EVENTS_PER_PAGE : end], biggest=biggest)]
-        return shown, events[end:], -(-len(events) // _EVENTS_PER_PAGE)
-    end = page * _LISTS_PER_PAGE
+        events = lists[0].events
+        start, end = (page - 1) * _EVENTS_PER_PAGE, page * _EVENTS_PER_PAGE
+        biggest = max(0, lists[0].biggest - start)  # Without those that earlier pages have shown.
+        shown = [replace(lists[0], events=events[start:end], biggest=biggest)]
+        return shown, events[end:], ceil(len(events) / _EVENTS_PER_PAGE)
+    start, end = (page - 1) * _LISTS_PER_PAGE, page * _LISTS_PER_PAGE
+    shown = [_truncate(news) for news in lists[start:end]]
     later = [event for news in lists[end:] for event in news.events]
-    return (
-        list(map(_truncate, lists[end - _LISTS_PER_PAGE : end])),
-        later,
-        -(-len(lists) // _LISTS_PER_PAGE),
-    )
+    return shown, later, ceil(len(lists) / _LISTS_PER_PAGE)
 
 
 def _truncate(news: ListNews) -> ListNews:
-    """Move a list's excess events to `more`. The row limit is raised to fit warnings."""
+    """Put a list's excess events into `more`. The row limit is raised to fit warnings."""
     routine = [event for event in news.events if is_routine(event)]
     rows = [event for event in news.events if not is_routine(event)]
     last_warning = max(
         (index for index, event in enumerate(rows, 1) if is_warning(event)), default=0
     )
     limit = max(_ROWS_PER_LIST, min(_MAX_ROWS_WITH_WARNINGS, last_warning))
-    news = replace(news, biggest=min(limit, news.biggest))
     return replace(
         news,
+        biggest=min(limit, news.biggest),
         events=[*rows[:limit], *routine[:_MAX_ROUTINE]],
         more=[*rows[limit:], *routine[_MAX_ROUTINE:]],
     )

@@ -5,6 +5,7 @@ On these pages a user classifies companies, for example as a partner; `decisions
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from math import ceil
 
 from sqlalchemy import Connection
 
@@ -13,6 +14,7 @@ from ppcfetch.brand_alerts.findings import Review
 from ppcfetch.inbox.decisions import (
     REVIEW_PAGE_SIZE,
     Decision,
+    ReviewQuestion,
     group_by_advertiser,
     read_suspects,
     with_example_ads,
@@ -38,9 +40,8 @@ def read_review(
     by_review = {status: read_companies(connection, user_id, status, alert_id) for status in Review}
     page_slice, page, pages = _paginate(len(by_review[review]), page)
     rows = with_example_ads(connection, read_suspects(connection, by_review[review][page_slice]))
-    return Page(
-        rows, page, pages, {status: len(companies) for status, companies in by_review.items()}
-    )
+    counts = {status: len(companies) for status, companies in by_review.items()}
+    return Page(rows, page, pages, counts)
 
 
 def read_list_review(
@@ -64,23 +65,18 @@ def _with_active_ads(
         (domain, advertiser.advertiser_id): advertiser
         for domain, advertiser in read_advertisers_by_key(connection, keys, viewer)
     }
+
+    def reload(question: ReviewQuestion, company: str) -> ReviewQuestion:
+        return replace(question, payer=advertisers.get((question.domain, company), question.payer))
+
     return [
-        replace(
-            row,
-            questions=[
-                replace(
-                    question,
-                    payer=advertisers.get((question.domain, row.company.name), question.payer),
-                )
-                for question in row.questions
-            ],
-        )
+        replace(row, questions=[reload(question, row.company.name) for question in row.questions])
         for row in rows
     ]
 
 
 def _paginate(count: int, requested_page: int) -> tuple[slice, int, int]:
     """Return (the slice of rows, the page number clamped to a valid page, the number of pages)."""
-    pages = max(1, -(-count // REVIEW_PAGE_SIZE))
+    pages = max(1, ceil(count / REVIEW_PAGE_SIZE))
     page = min(max(1, requested_page), pages)
     return slice((page - 1) * REVIEW_PAGE_SIZE, page * REVIEW_PAGE_SIZE), page, pages

@@ -32,38 +32,34 @@ from ppcfetch.lists.summary import (
 from ppcfetch.verdicts.store import has_verdict_sql
 
 # Finds the third-party advertisers of the user's client domains that the user has not classified.
-# - `summed` has each domain with the `strangers` from its stored summary. Duplicates are removed
-#   last, because after grouping the planner always expects 200 domains.
-# - `unreviewed` has a row per domain and advertiser. Where a summary is missing, the caller
-#   computes those pairs and passes them as `:domains` and `:ids` in a second run.
-# - `companies` groups them by advertiser. `is_minor` means at most half of a domain's ads.
 # The one result row has the domains whose summary is `missing`, the number of advertisers that are
-# not suspects (`others`), and the most urgent `companies` as (advertiser ID, domains). Partly
-# checked domains never get a stored summary, so the limit on `missing` exempts them.
+# not suspects (`others`), and the most urgent `companies` as (advertiser ID, domains).
 _SELECT_UNREVIEWED = planned_once(f"""
-WITH summed AS MATERIALIZED (
+WITH clients AS MATERIALIZED (  -- Each domain, with the third parties in its stored summary.
+    -- Duplicates are removed last, because after grouping the planner always expects 200 domains.
     SELECT DISTINCT domains.domain, domains.ads, strangers, partly_read_at,
         {LACKS_SUMMARY_SQL} OR partly_read_at IS NOT NULL AS is_missing
     FROM ({clients_of(":viewer")}) own JOIN domains USING (domain) {WITH_SUMMARY}
     WHERE {is_domain_sql("domains.domain")}
         AND (strangers <> '{{}}' OR {LACKS_SUMMARY_SQL} OR partly_read_at IS NOT NULL)
-), unreviewed AS (
-    SELECT domain, ads, unnest(strangers) AS advertiser_id FROM summed WHERE NOT is_missing
-    UNION ALL
+), unreviewed AS (  -- One row per domain and advertiser.
+    SELECT domain, ads, unnest(strangers) AS advertiser_id FROM clients WHERE NOT is_missing
+    UNION ALL  -- Where a summary is missing, the caller computes the pairs for a second run.
     SELECT domain, ads, advertiser_id
     FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[])) AS fresh (domain, advertiser_id)
-    JOIN summed USING (domain)
+    JOIN clients USING (domain)
 ), companies AS MATERIALIZED (
-    SELECT advertiser_id, array_agg(domain) AS domains, max(held.first_shown) AS newest,
-        bool_or(held.ads * 2 <= unreviewed.ads) AS is_minor,
+    SELECT advertiser_id, array_agg(domain) AS domains, max(account.first_shown) AS newest,
+        bool_or(account.ads * 2 <= unreviewed.ads) AS is_minor,  -- At most half of the ads.
         advertiser_id = ANY(CAST(:suspects AS text[])) AS is_suspect
-    FROM unreviewed JOIN domain_advertisers held USING (domain, advertiser_id)
-    WHERE NOT {has_verdict_sql("held.domain", "held.advertiser_id", ":viewer")}
+    FROM unreviewed JOIN domain_advertisers account USING (domain, advertiser_id)
+    WHERE NOT {has_verdict_sql("account.domain", "account.advertiser_id", ":viewer")}
     GROUP BY advertiser_id
 )
 SELECT ARRAY(
-        (SELECT domain FROM summed WHERE is_missing ORDER BY 1 LIMIT {SUMMARY_BATCH_SIZE})
-        UNION SELECT domain FROM summed WHERE partly_read_at IS NOT NULL
+        (SELECT domain FROM clients WHERE is_missing ORDER BY 1 LIMIT {SUMMARY_BATCH_SIZE})
+        -- Partly checked domains never get a stored summary, so the limit exempts them.
+        UNION SELECT domain FROM clients WHERE partly_read_at IS NOT NULL
     ) AS missing,
     (SELECT count(*) FROM companies WHERE NOT is_suspect) AS others,
     ARRAY(
@@ -99,10 +95,10 @@ def read_pending_decisions(connection: Connection, user_id: int, rows: int = 0) 
         replace(row, more=len(domains_by_advertiser[row.company.name][MAX_QUESTIONS:]))
         for row in group_by_advertiser(read_advertisers_by_key(connection, keys, user_id))
     ]
-    shown = merge_decisions(read_suspects(connection, companies[:rows]), advertiser_rows)[:rows]
-    return PendingDecisions(
-        len(companies) + unreviewed.others, len(companies), with_example_ads(connection, shown)
-    )
+    suspect_rows = read_suspects(connection, companies[:rows])
+    shown = merge_decisions(suspect_rows, advertiser_rows)[:rows]
+    count = len(companies) + unreviewed.others
+    return PendingDecisions(count, len(companies), with_example_ads(connection, shown))
 
 
 def _read_unreviewed(

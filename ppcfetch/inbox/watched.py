@@ -45,7 +45,7 @@ class WatchedDomainNews:
     more: int
     """The number of events that did not fit into `events`."""
     began: date | None
-    """The day on which the domain's ads were first fetched completely."""
+    """The day of the domain's first complete check."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,7 +83,8 @@ def read_news_page(
     `since` is the baseline for changes in ad counts. `also_since` adds the backfilled events from
     that day on, unless the selection starts at a position.
     """
-    span, list_id, page_end = selection.span, selection.list_id, selection.page * _PAGE_SIZE
+    span, list_id = selection.span, selection.list_id
+    page_end = selection.page * _PAGE_SIZE
     domains = read_domains(connection, user_id, list_id)
     events = read_events(connection, domains, span, user_id)
     if also_since and span.after is None:
@@ -139,24 +140,22 @@ def _read_by_domain(
     began = read_tracking_began(connection, domains)
     # `folds_moves=False` keeps changed offers as separate rows, not grouped under a launch.
     merged = group_events(merge(events, folds_moves=False), lambda event: event.domain)
-    detailed = with_details(
-        connection, [event for rows in merged.values() for event in rows[:_MAX_DOMAIN_EVENTS]]
-    )
-    shown = group_events(detailed, lambda event: event.domain)
+    top_rows = [row for rows in merged.values() for row in rows[:_MAX_DOMAIN_EVENTS]]
+    shown = group_events(with_details(connection, top_rows), lambda event: event.domain)
     ranks = {domain: index for index, domain in enumerate(merged)}
-    return [
-        WatchedDomainNews(
-            replace(status, new=sum(event.new_ads for event in merged.get(status.domain, ()))),
-            shown.get(status.domain, ()),
-            sum(event.count for event in merged.get(status.domain, ())[_MAX_DOMAIN_EVENTS:]),
-            began.get(status.domain.name),
+
+    def sort_key(status: DomainStatus) -> tuple[int, bool, str]:
+        return ranks.get(status.domain, len(ranks)), not status.failing_since, status.title
+
+    news = []
+    for status in sorted(statuses, key=sort_key):
+        rows = merged.get(status.domain, [])
+        news.append(
+            WatchedDomainNews(
+                status=replace(status, new=sum(row.new_ads for row in rows)),
+                events=shown.get(status.domain, ()),
+                more=sum(row.count for row in rows[_MAX_DOMAIN_EVENTS:]),
+                began=began.get(status.domain.name),
+            )
         )
-        for status in sorted(
-            statuses,
-            key=lambda status: (
-                ranks.get(status.domain, len(ranks)),
-                not status.failing_since,
-                status.title,
-            ),
-        )
-    ]
+    return news

@@ -1,11 +1,13 @@
 """`Event`: one item of news about a domain's ads, such as "Oak cut a price from $80 to $60".
 
-A change to a phrase or offer, like that cut, is a *move*. A launch, stop or similar change in the
-number of ads is an *act*. Related events are folded into one *row*, which is also an `Event`:
+A change to a phrase or offer, like that cut, is a *copy change*, and is in the field `move`. A
+launch, stop or similar change in the number of ads is a *volume change*, and is in the field `act`.
+Related events are merged into one *row*, which is also an `Event`:
 
 - `parts` are events that share the row's sentence, such as the same cut in the ads for 42 towns.
-- `steps` are one offer's successive moves: $80 to $60, and then back to $80.
-- `under` has the moves listed beneath an act, such as a launch's new offers, the biggest first.
+- `steps` are one offer's successive changes: $80 to $60, and then back to $80.
+- `under` has the copy changes listed beneath a volume change, such as a launch's new offers, the
+  biggest first.
 """
 
 from collections.abc import Iterator, Sequence
@@ -61,6 +63,7 @@ class Event:
     position: int | None = None
     """The serial number among all news; None for backfilled events."""
     fetch_id: int = 0
+    """The ID of the check with which the event was stored."""
     advertiser_id: str | None = None
     ads: int = 0
     creative_ids: Sequence[str] = ()
@@ -94,7 +97,7 @@ class Event:
 
     move: Move | None = None
     is_owners: bool = True
-    """Whether the move or act came from an account advertising for the domain's owner."""
+    """Whether the `move` or `act` came from an account advertising for the domain's owner."""
     # For display. `with_details` loads the six fields from `phrase` to `phrases`.
     phrase: str = ""
     old_phrase: str = ""
@@ -109,14 +112,14 @@ class Event:
 
     steps: Sequence["Event"] = ()
     has_rough_day: bool = False
-    """Whether the move is an edit that was made at some time between two checks days apart."""
+    """Whether the `move` is an edit that was made at some time between two checks days apart."""
     unread: int = 0
     """In a summary of many price changes, how many more were counted but not loaded."""
 
     act: Act | None = None
     is_explained: bool = False
-    """Whether an act implies this event: an ending in a stop, or a new phrase in a launch."""
-    # For display. `with_details` loads these four fields for acts.
+    """Whether a volume change implies this: an ending in a stop, or a new phrase in a launch."""
+    # For display. `with_details` loads these four fields for volume changes.
     shared_words: str = ""
     """The text that most ads of a launch have in common."""
     running_ads: int | None = None
@@ -129,8 +132,8 @@ class Event:
     under: Sequence["Event"] = ()
     more_under: int = 0
     """How many more rows belong in `under`, but were not loaded."""
-    net_reach_of_rest: float = 0
-    """What the `unread` changes add to the ranking score: cuts add to it, and rises subtract."""
+    unloaded_net_impact: float = 0
+    """The impact of the price cuts that `unread` counts, minus that of the rises."""
     is_at_rival: bool = False
     """Whether the viewer follows the domain only as a rival of a client."""
     is_known: bool = False
@@ -140,11 +143,11 @@ class Event:
     message_quote: str = ""
     """A new phrase, quoted with its ad's headline or opening. Set by `with_details`."""
     is_only_listed: bool = False
-    """Whether the act must not be the top story: a stop confirmed in June cannot lead in May."""
+    """Whether the `act` must not be the top story: a stop confirmed in June cannot lead in May."""
     later_ads: int = 0
     """In the row of a third-party advertiser's arrival, the number of ads that it started later."""
     payer: str = ""
-    """The name of the account that made a move for the owner, if it differs from the owner's."""
+    """The name of the account that made a copy change for the owner, unless it is the owner's."""
     may_be_reseller: bool = False
     """Whether it is only a guess that the `payer` works for the owner."""
     is_past: bool = False
@@ -165,7 +168,7 @@ class Event:
 
     @property
     def changed_on(self) -> date:
-        """The first day with a move's new words or, for an ending, without its old words."""
+        """The first day with the new ad text or, for an ending, without the old text."""
         return self.away_since + timedelta(days=1) if self.away_since else self.day
 
     @property
@@ -195,7 +198,7 @@ class Event:
 
     @property
     def row(self) -> NewsKind:
-        """The weight, label and sentence template of this kind of event (not a folded row)."""
+        """This kind's entry in `NEWS`, with its weight, label and sentence. Not a news row."""
         return NEWS[self.move.kind if self.move else self.kind]
 
     @property

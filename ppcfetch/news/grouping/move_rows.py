@@ -1,13 +1,12 @@
-"""Fold similar moves into one news row. These are steps of `ranking.merge`.
+"""Fold similar copy changes into one news row. These are steps of `ranking.merge`.
 
-A *move* is a change to a phrase or offer in a domain's ads. One price cut may appear in 42
-*wordings* ("Tents in Leeds $60", "Tents in York $60"), and a product feed changes many prices a
-day; each case should be one row. A row is an `Event` with the merged events as its `parts`. *Reach*
-is a move's size times the fraction of ads affected.
+One price cut may appear in 42 *wordings* ("Tents in Leeds $60", "Tents in York $60"), and a product
+feed changes many prices a day. Each case should be one row: an `Event` with the merged events as
+its `parts`.
 """
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date
 
@@ -20,27 +19,31 @@ from ppcfetch.news_kinds import Kind, MoveKind
 
 
 def fold_wordings(events: Sequence[Event]) -> Iterator[Event]:
-    """Yield the events, merging moves that make the same change in different wordings."""
-    change_ids, groups = assign_change_ids(events), defaultdict[Hashable, list[Event]](list)
+    """Yield the events, merging those that make the same change in different wordings."""
+    change_ids = assign_change_ids(events)
+    groups = defaultdict[Hashable, list[Event]](list)
     for event in join_steps(_without_redundant_spreads(events)):
-        move, steps = event.move, event.steps or (event,)
-        if move is None or event.parts:
+        if event.move is None or event.parts:
             yield event
-            continue
-        # Group a changed amount by its change ID, an ending by its last day (`away_since`), and any
-        # other move by its family of similar phrases or its topic.
-        key: Hashable = next((change_ids[step.id] for step in steps if step.id in change_ids), None)
-        if key is None and event.away_since:
-            key = move.kind, event.away_since
-        elif key is None:
-            key = move.family or move.topic, move.old_topic, event.latest.away_since
-        groups[event.domain.name, event.is_owners, key].append(event)
+        else:
+            key = _same_change_key(event, event.move, change_ids)
+            groups[event.domain.name, event.is_owners, key].append(event)
     for group in groups.values():
-        yield _as_one_row(group) if group[1:] else group[0]
+        yield _as_one_row(group) if len(group) > 1 else group[0]
+
+
+def _same_change_key(event: Event, change: Move, change_ids: Mapping[int, int]) -> Hashable:
+    """Return a key that is equal for all wordings of one change."""
+    for step in event.steps or (event,):
+        if step.id in change_ids:  # An amount has changed.
+            return change_ids[step.id]
+    if event.away_since:  # Endings belong together if they have the same last day.
+        return change.kind, event.away_since
+    return change.family or change.topic, change.old_topic, event.latest.away_since
 
 
 def fold_price_feeds(rows: Iterable[Event]) -> Iterator[Event]:
-    """Yield the rows, summarising a domain's price changes of little reach if there are many."""
+    """Yield the rows, summarising a domain's price changes of little impact if there are many."""
     feeds = defaultdict[tuple[str, bool], list[Event]](list)
     for row in rows:
         if row.move and row.move.changes_price and has_little_reach(row):
@@ -48,19 +51,22 @@ def fold_price_feeds(rows: Iterable[Event]) -> Iterator[Event]:
         else:
             yield row
     for group in feeds.values():
-        moves = (event for row in group for event in row.members)
-        changes = biggest_first(event for event in moves if event.move and event.move.changes_price)
-        top = changes[0]
+        members = (event for row in group for event in row.members)
+        changes = biggest_first(
+            event for event in members if event.move and event.move.changes_price
+        )
+        biggest = changes[0].move
         # `unread` counts further changes that were not loaded, which only a summary can report.
-        if top.move is None or (len(group) < MANY and not any(event.unread for event in changes)):
+        needs_summary = len(group) >= MANY or any(event.unread for event in changes)
+        if biggest and needs_summary:
+            summary = replace(biggest, kind=MoveKind.SMALL_CHANGES, old_phrase_id=None)
+            yield replace(_as_one_row(changes), move=summary)
+        else:
             yield from group
-            continue
-        move = replace(top.move, kind=MoveKind.SMALL_CHANGES, old_phrase_id=None)
-        yield replace(_as_one_row(changes), move=move)
 
 
 def fold_earlier_phrases(events: Iterable[Event]) -> Iterator[Event]:
-    """Yield the events, summarising a domain's backfilled minor moves, except offers, if many."""
+    """Yield the events, summarising a domain's minor backfilled phrases (not offers) if many."""
     backfilled = defaultdict[tuple[str, bool], list[Event]](list)
     for event in events:
         if event.move and event.move.is_minor and not event.is_offer and event.position is None:
@@ -71,12 +77,13 @@ def fold_earlier_phrases(events: Iterable[Event]) -> Iterator[Event]:
         if len(group) < MANY:
             yield from group
             continue
-        first, *_ = parts = biggest_first(group)
-        move = first.move and Move(MoveKind.EARLIER_PHRASES, first.move.phrase_id, first.move.topic)
+        parts = biggest_first(group)
+        first, example = parts[0], parts[0].move
+        summary = example and Move(MoveKind.EARLIER_PHRASES, example.phrase_id, example.topic)
         # An ending is dated a week after its last showing, when no ad may have been running.
         day = max(event.away_since or event.day for event in group)
         yield replace(
-            first, kind=Kind.WORDING_NEW, parts=parts, move=move, day=day, away_since=None
+            first, kind=Kind.WORDING_NEW, parts=parts, move=summary, day=day, away_since=None
         )
 
 
@@ -88,20 +95,19 @@ def without_doubted_parts(row: Event) -> Event:
     return replace(_as_one_row(confirmed), move=row.move)
 
 
-def biggest_first(moves: Iterable[Event]) -> list[Event]:
-    """Sort moves with the best to quote first: not minor, confirmed, and of the greatest reach."""
+def biggest_first(events: Iterable[Event]) -> list[Event]:
+    """Sort copy changes with the best to quote first: not minor, confirmed, of the most impact."""
 
     def sort_key(event: Event) -> tuple[bool, bool, float, int, int]:
         is_minor = event.move is not None and event.move.is_minor
         return is_minor, event.is_doubted, -reach_of(event), -event.ads, event.id
 
-    return sorted(moves, key=sort_key)
+    return sorted(events, key=sort_key)
 
 
 def _without_redundant_spreads(events: Sequence[Event]) -> Sequence[Event]:
     """Drop "offer is in more ads" events within a week of the offer's row, which has those ads."""
-    spreads = [event for event in events if event.move and event.move.kind is MoveKind.OFFER_SPREAD]
-    if not spreads:
+    if not any(event.move and event.move.kind is MoveKind.OFFER_SPREAD for event in events):
         return events
     # When each offer (`topic`) began or changed. Endings and non-offers have no `level`.
     start_days = {
@@ -110,18 +116,18 @@ def _without_redundant_spreads(events: Sequence[Event]) -> Sequence[Event]:
         if event.move and event.move.level and event.move.kind is not MoveKind.OFFER_SPREAD
         if not has_little_reach(event)
     }
-    redundant_ids = {
-        event.id
-        for event in spreads
-        if event.move
-        and abs(event.day - start_days.get((event.domain, event.move.topic), date.min))
-        <= RECENT_PERIOD
-    }
-    return [event for event in events if event.id not in redundant_ids]
+
+    def is_redundant(event: Event) -> bool:
+        if event.move is None or event.move.kind is not MoveKind.OFFER_SPREAD:
+            return False
+        start_day = start_days.get((event.domain, event.move.topic), date.min)
+        return abs(event.day - start_day) <= RECENT_PERIOD
+
+    return [event for event in events if not is_redundant(event)]
 
 
 def _as_one_row(members: Sequence[Event]) -> Event:
-    """Merge moves into a row that is led by the biggest, counting each ad once."""
+    """Merge copy changes into a row that is led by the biggest, counting each ad once."""
     parts = biggest_first(members)
     ad_keys = {key for part in parts for key in part.ad_keys}
     # An event stores only its first ad IDs. Assume that events with equal IDs share the others too.

@@ -1,9 +1,8 @@
 """Merge related events into news rows and rank them, for all pages, notifications and reports.
 
-Rows are ordered by `Weight`, where *lower* is more urgent, and then by *reach*, a change's size
-times the fraction of ads affected. An *act* is a launch, stop or similar change in the number of
-ads; a *move* is a change to a phrase or offer; an *arrival* is an advertiser becoming active; a
-*takedown* is the removal of almost all ads from Google's archive.
+Rows are ordered by `Weight`, where *lower* is more urgent, and then by *impact*, a change's size
+times the fraction of ads affected. An *arrival* is an advertiser becoming active, and a *takedown*
+the removal of almost all ads from Google's archive. `news.event` explains the other terms.
 
 The order depends on the viewer, who follows a domain as a client or as a rival, and whose *verdict*
 says whether an advertiser is the domain's own account, a partner or "somebody else".
@@ -23,8 +22,8 @@ from ppcfetch.news.grouping.act_rows import (
     fold_corrections,
     fold_returns,
     fold_stops,
-    fold_third_party_acts,
-    put_under_acts,
+    fold_third_party_launches,
+    nest_copy_changes,
     without_launching_accounts,
 )
 from ppcfetch.news.grouping.move_rows import (
@@ -78,11 +77,8 @@ def is_minor(event: Event) -> bool:
 def is_pause_or_return(event: Event) -> bool:
     """Return whether one of a domain's accounts has gone quiet, or is back without a warning."""
     if event.kind is Kind.ADVERTISER_ACTIVE:
-        return (
-            bool(event.away_since)
-            and event.verdict is not WARNING_VERDICT
-            and not event.domain.advertiser_id
-        )
+        is_return = event.away_since is not None and event.verdict is not WARNING_VERDICT
+        return is_return and not event.domain.advertiser_id
     return event.kind is Kind.ADVERTISER_QUIET and not event.domain.advertiser_id
 
 
@@ -92,7 +88,7 @@ def is_price_feed(event: Event) -> bool:
 
 
 def is_summary(event: Event) -> bool:
-    """Return whether a row summarises many moves, and quotes one only as an example."""
+    """Return whether a row summarises many copy changes, and quotes one only as an example."""
     return is_price_feed(event) or (
         event.move is not None and event.move.kind is MoveKind.EARLIER_PHRASES
     )
@@ -131,7 +127,7 @@ def is_routine(event: Event) -> bool:
 
 
 def rank(events: Iterable[Event]) -> list[Event]:
-    """Return the events, warnings and new advertisers first, then acts and moves by their reach.
+    """Return the events, warnings and new advertisers first, then changes by their impact.
 
     Of the advertisers that are somebody else, the newcomers lead, the latest first.
     """
@@ -139,14 +135,10 @@ def rank(events: Iterable[Event]) -> list[Event]:
     def sort_key(event: Event) -> tuple[object, ...]:
         weight, newest_first = weigh(event), -event.day.toordinal()
         is_newcomer = event.kind is Kind.ADVERTISER_ACTIVE and event.away_since is None
-        priority = (
-            newest_first if is_newcomer and weight is Weight.SOMEBODY_ELSE else -reach_of(event)
-        )
-        urgency = (
-            not event.concerns_client,
-            *_tier(event, weight),
-            bool(event.is_doubted and event.move),
-        )
+        is_ranked_by_day = is_newcomer and weight is Weight.SOMEBODY_ELSE
+        is_unconfirmed = event.is_doubted and event.move is not None
+        urgency = not event.concerns_client, *_tier(event, weight), is_unconfirmed
+        priority = newest_first if is_ranked_by_day else -reach_of(event)
         return *urgency, priority, weight, -event.ads, newest_first, event.domain.name, event.id
 
     return sorted(events, key=sort_key)
@@ -159,40 +151,23 @@ def merge(events: Iterable[Event], *, folds_moves: bool = True) -> list[Event]:
       All other new ads become one row per domain.
     - The end of a takedown absorbs the advertisers that returned with it.
     - With `folds_moves`, all events of one change become one row; see `move_rows` and `act_rows`.
-    - Backfilled minor moves are summarised even without `folds_moves`.
+    - Backfilled minor copy changes are summarised even without `folds_moves`.
     - Events that a stop or a return implies are dropped; see `act_rows`.
 
     Call this only once, and before `selection.with_details`, as `read_ranked_news` does.
     """
     events = fold_returns(fold_corrections(list(events)))
-    events = without_launching_accounts(events) if folds_moves else events
-    latest_first = sorted(
-        _fold_takedown_ends(events), key=lambda event: (event.day, event.id), reverse=True
-    )
-    # Set aside each advertiser's latest arrival, and assign the new ads to their rows.
-    arrivals: dict[tuple[str, str | None], list[Event]] = {}
-    new_ads: dict[tuple[str, str | None], list[Event]] = defaultdict(list)
-    merged = []
-    for event in latest_first:
-        key = event.domain.name, event.advertiser_id
-        if event.kind is Kind.ADVERTISER_ACTIVE and key not in arrivals:
-            arrivals[key] = [event]
-        elif event.kind is not Kind.NEW_ADS:
-            merged.append(event)
-    for event in latest_first:
-        if event.kind is Kind.NEW_ADS:
-            key = event.domain.name, event.advertiser_id
-            if key in arrivals and _shares_row(arrivals[key][0], event):
-                arrivals[key].append(event)
-            else:
-                new_ads[key if is_warning(event) else (key[0], None)].append(event)
-    # Fold the other events, then add the rows of arrivals and new ads.
-    merged = list(fold_earlier_phrases(merged))
     if folds_moves:
-        merged = list(fold_price_feeds(put_under_acts(list(fold_wordings(fold_stops(merged))))))
-    merged = [row for row in merged if (row.move and not folds_moves) or not _is_explained(row)]
-    merged += map(_merge_new_ads, (*arrivals.values(), *new_ads.values()))
-    return rank(_fold_findings(fold_third_party_acts(merged)) if folds_moves else merged)
+        events = without_launching_accounts(events)
+    new_ad_rows, rows = _fold_new_ads(_fold_takedown_ends(events))
+    rows = list(fold_earlier_phrases(rows))
+    if not folds_moves:
+        rows = [row for row in rows if row.move or not _is_explained(row)]
+        return rank(rows + new_ad_rows)
+    rows = list(fold_wordings(fold_stops(rows)))
+    rows = list(fold_price_feeds(nest_copy_changes(rows)))
+    rows = [row for row in rows if not _is_explained(row)]
+    return rank(_fold_findings(fold_third_party_launches(rows + new_ad_rows)))
 
 
 def split_minor(ranked: Sequence[Event]) -> tuple[list[Event], list[Event]]:
@@ -217,14 +192,19 @@ def split_biggest(
     """
     top, overflow, counts = list[Event](), list[Event](), Counter[str]()
     for row in filter(is_update, ranked):
-        is_limited = _tier(row, weigh(row))[0] >= Weight.CHANGED
-        counts[row.domain.name] += is_limited
-        (overflow if is_limited and counts[row.domain.name] > limit else top).append(row)
+        weight_class, _ranks_last = _tier(row, weigh(row))
+        if weight_class < Weight.CHANGED:
+            top.append(row)
+        elif counts[row.domain.name] < limit:
+            counts[row.domain.name] += 1
+            top.append(row)
+        else:
+            overflow.append(row)
     return top, overflow
 
 
 def biggest_move(events: Iterable[Event]) -> Event | None:
-    """Return the top non-minor move or act, for the opening sentence of a page."""
+    """Return the top copy or volume change that is not minor, for a page's opening sentence."""
     return next(iter(rank(filter(_is_major, events))), None)
 
 
@@ -255,10 +235,10 @@ def _is_account_reshuffle(event: Event) -> bool:
 
 
 def _tier(event: Event, weight: Weight) -> tuple[Weight, bool]:
-    """Return the sort key that precedes reach: (weight class, whether to rank last in it).
+    """Return the sort key that precedes impact: (weight class, whether to rank last in it).
 
-    Acts, moves and a rival's new advertisers share one class, so that they compete by reach. Rivals
-    come first in that class, because a client already knows what it did itself.
+    Volume changes, copy changes and a rival's new advertisers share one class, so that they compete
+    by impact. Rivals come first in that class, because a client already knows what it did itself.
     """
     is_rivals_account = event.is_at_rival and event.kind is Kind.ADVERTISER_ACTIVE
     min_weight = Weight.UNREVIEWED_ADVERTISER if is_rivals_account else Weight.CHANGED
@@ -269,52 +249,73 @@ def _tier(event: Event, weight: Weight) -> tuple[Weight, bool]:
 
 def _fold_findings(rows: Sequence[Event]) -> Sequence[Event]:
     """Merge the two rows of a third party that both advertises a domain and uses its brand."""
-    findings = {
-        (row.domain, row.finding.target.name): row
-        for row in rows
+    finding_indexes = {
+        (row.domain, row.finding.target.name): index
+        for index, row in enumerate(rows)
         if row.finding and not row.finding.quotation
     }
-    if not findings:
+    if not finding_indexes:
         return rows
-    merged, absorbed = [], set()
-    for row in rows:
-        advertises = row.kind is Kind.ADVERTISER_ACTIVE or (
-            row.kind is Kind.NEW_ADS and is_warning(row)
-        )
-        finding = findings.pop((row.domain, row.advertiser_id or ""), None) if advertises else None
-        absorbed.add(id(finding))
-        merged.append(replace(row, parts=[*(row.parts or [row]), finding]) if finding else row)
-    return [row for row in merged if id(row) not in absorbed]
+    merged = dict(enumerate(rows))
+    for index, row in enumerate(rows):
+        warns_of_new_ads = row.kind is Kind.NEW_ADS and is_warning(row)
+        advertises = row.kind is Kind.ADVERTISER_ACTIVE or warns_of_new_ads
+        key = row.domain, row.advertiser_id or ""
+        if advertises and key in finding_indexes:
+            finding = merged.pop(finding_indexes.pop(key))
+            merged[index] = replace(row, parts=[*(row.parts or [row]), finding])
+    return list(merged.values())
 
 
 def _fold_takedown_ends(events: Iterable[Event]) -> Iterator[Event]:
     """Yield the events, folding advertisers that return after a takedown into its end event."""
-    for check_events in group_events(
-        events, lambda event: (event.domain.name, event.fetch_id)
-    ).values():
+    by_check = group_events(events, lambda event: (event.domain.name, event.fetch_id))
+    for check_events in by_check.values():
         end = next((event for event in check_events if event.ends_takedown), None)
         if end is None:
             yield from check_events
             continue
         returned = [event for event in check_events if _has_returned_with(end, event)]
         yield replace(end, parts=[end, *returned]) if returned else end
-        yield from (
-            event
-            for event in check_events
-            if event is not end and not _has_returned_with(end, event)
-        )
+        for event in check_events:
+            if event is not end and not _has_returned_with(end, event):
+                yield event
 
 
 def _has_returned_with(takedown_end: Event, event: Event) -> bool:
     """Return whether an event is about an advertiser that was active until the takedown."""
     if event.kind is not Kind.ADVERTISER_ACTIVE or is_warning(event):
         return False
-    taken_down, last_shown = takedown_end.away_since, event.away_since
-    return (
-        taken_down is not None
-        and last_shown is not None
-        and last_shown > taken_down - ACTIVE_PERIOD
-    )
+    taken_down_on, last_shown = takedown_end.away_since, event.away_since
+    if taken_down_on is None or last_shown is None:
+        return False
+    return last_shown > taken_down_on - ACTIVE_PERIOD
+
+
+def _fold_new_ads(events: Iterable[Event]) -> tuple[list[Event], list[Event]]:
+    """Return (the rows of new ads and of each advertiser's latest arrival, the other events)."""
+    latest_first = sorted(events, key=lambda event: (event.day, event.id), reverse=True)
+    arrivals: dict[tuple[str, str | None], list[Event]] = {}
+    new_ads, others = [], []
+    for event in latest_first:
+        key = event.domain.name, event.advertiser_id
+        if event.kind is Kind.ADVERTISER_ACTIVE and key not in arrivals:
+            arrivals[key] = [event]
+        elif event.kind is Kind.NEW_ADS:
+            new_ads.append(event)
+        else:
+            others.append(event)
+
+    groups = defaultdict[tuple[str, str | None], list[Event]](list)
+    for event in new_ads:
+        key = event.domain.name, event.advertiser_id
+        if key in arrivals and _shares_row(arrivals[key][0], event):
+            arrivals[key].append(event)
+        elif is_warning(event):
+            groups[key].append(event)
+        else:
+            groups[event.domain.name, None].append(event)
+    return [_merge_new_ads(parts) for parts in (*arrivals.values(), *groups.values())], others
 
 
 def _is_counted_in(arrival: Event, new_ads: Event) -> bool:

@@ -1,7 +1,7 @@
-"""Join the successive moves (changes) of one offer into a *story*, such as $80, $60, $80.
+"""Join the successive changes of one offer into a *story*, such as $80, $60, $80.
 
 A story becomes one news row. Stories are built when events are read, so that they fit any period. A
-move's `topic` identifies the offer's terms, and its `wording` the text around the amount.
+copy change's `topic` identifies the offer's terms, and its `wording` the text around the amount.
 """
 
 from collections import defaultdict
@@ -22,24 +22,24 @@ def assign_change_ids(events: Iterable[Event]) -> dict[int, int]:
 
     Events between the same two amounts share a change ID if each is within a week of the last.
     """
-    change_ids, latest = dict[int, int](), dict[Hashable, Event]()
-    for event in sorted(
-        (event for event in events if event.move), key=lambda event: (event.day, event.id)
-    ):
-        # Only a move that says something about an amount has a `level`.
-        if event.move and event.move.old_topic and event.move.level:
-            key = event.domain.name, event.is_owners, event.move.old_topic, event.move.topic
-            previous, latest[key] = latest.get(key), event
-            change_ids[event.id] = (
-                change_ids[previous.id]
-                if previous and event.day - previous.day <= RECENT_PERIOD
-                else event.id
-            )
+    change_ids, latest_by_amounts = dict[int, int](), dict[Hashable, Event]()
+    copy_changes = [event for event in events if event.move]
+    for event in sorted(copy_changes, key=lambda event: (event.day, event.id)):
+        # Only a copy change that says something about an amount has a `level`.
+        if not (event.move and event.move.old_topic and event.move.level):
+            continue
+        key = event.domain.name, event.is_owners, event.move.old_topic, event.move.topic
+        previous = latest_by_amounts.get(key)
+        if previous and event.day - previous.day <= RECENT_PERIOD:
+            change_ids[event.id] = change_ids[previous.id]
+        else:
+            change_ids[event.id] = event.id
+        latest_by_amounts[key] = event
     return change_ids
 
 
 def join_steps(events: Iterable[Event]) -> Iterator[Event]:
-    """Yield the events, with the moves that continue each other as the `steps` of one.
+    """Yield the events, with the copy changes that continue each other as the `steps` of one.
 
     A cut in 42 towns that is undone in five is two stories, so that the cut stays one row.
     """
@@ -49,7 +49,8 @@ def join_steps(events: Iterable[Event]) -> Iterator[Event]:
             steps.append(event)
         else:
             yield event
-    change_ids, wordings = assign_change_ids(steps), defaultdict[int, set[int]](set)
+    change_ids = assign_change_ids(steps)
+    wordings = defaultdict[int, set[int]](set)
     for step in steps:
         if step.move and step.id in change_ids:
             wordings[change_ids[step.id]].add(step.move.wording)
@@ -61,35 +62,37 @@ def join_steps(events: Iterable[Event]) -> Iterator[Event]:
             if wording_sets and wording_sets[0] != wording_sets[-1]:
                 stories.append([])
             stories[-1].append(pair[1])
-        yield from (_build_story(story) if story[1:] else story[0] for story in stories)
+        yield from (_build_story(story) if len(story) > 1 else story[0] for story in stories)
 
 
 def chain_moves(events: Iterable[Event]) -> list[list[Event]]:
-    """Group moves into chains, in which each starts from the previous move's amount and wording.
+    """Group copy changes into chains, in which each starts from the last one's amount and wording.
 
     "Tents $80" to "Tents $60" is continued by "Tents $60" to "Tents $80", but not by "Maps $60".
     """
     chains: list[list[Event]] = []
     open_chains: dict[tuple[str, str | None, int, int | None], list[Event]] = {}
     for event in sorted(events, key=lambda event: (event.day, event.id)):
-        if not (move := event.move):
+        change = event.move
+        if change is None:
             continue
-        wording_key = event.domain.name, event.advertiser_id, move.wording
-        replaced = move.old_topic if move.kind in REPLACING_KINDS else None
+        wording_key = event.domain.name, event.advertiser_id, change.wording
+        replaced_topic = change.old_topic if change.kind in REPLACING_KINDS else None
         # An ending (`away_since`) continues its own offer's chain, a change the replaced offer's.
-        chain = open_chains.pop((*wording_key, move.topic if event.away_since else replaced), [])
+        continued_topic = change.topic if event.away_since else replaced_topic
+        chain = open_chains.pop((*wording_key, continued_topic), [])
         if not chain:
             chains.append(chain)
         chain.append(event)
         if not event.away_since:
-            open_chains[*wording_key, move.topic] = chain
+            open_chains[*wording_key, change.topic] = chain
     return chains
 
 
-def _may_be_step(event: Event, move: Move) -> bool:
-    """Return False for minor moves, possible misreadings, and offers that only spread."""
-    is_unclear = event.is_doubted and move.kind is MoveKind.OFFER_CHANGED
-    return not (move.is_minor or is_unclear or move.kind is MoveKind.OFFER_SPREAD)
+def _may_be_step(event: Event, change: Move) -> bool:
+    """Return False for minor copy changes, possible misreadings, and offers that only spread."""
+    is_unclear = event.is_doubted and change.kind is MoveKind.OFFER_CHANGED
+    return not (change.is_minor or is_unclear or change.kind is MoveKind.OFFER_SPREAD)
 
 
 def _build_story(steps: list[Event]) -> Event:

@@ -10,6 +10,7 @@ from ppcfetch.catalogue.wordings import group_into_cards
 from ppcfetch.formatting import sanitise_text
 
 _MAX_EXAMPLES = 3
+_MIN_WORD_LENGTH = 3
 _MIN_WORDS, _MAX_WORDS = 2, 20
 """An excerpt has at least `_MIN_WORDS` words, all among its phrase's first `_MAX_WORDS`."""
 
@@ -17,15 +18,14 @@ _MIN_WORDS, _MAX_WORDS = 2, 20
 def distinct_ads(ads: Sequence[StoredAd]) -> Sequence[StoredAd]:
     """Return up to three ads whose words or pictures differ, the most common first."""
     groups = group_into_cards(ad for ad in ads if ad.content.picture or ad.content.wording)
-    return [
-        group.face for group in sorted(groups, key=lambda group: -len(group.ads))[:_MAX_EXAMPLES]
-    ]
+    largest_first = sorted(groups, key=lambda group: -len(group.ads))
+    return [group.face for group in largest_first[:_MAX_EXAMPLES]]
 
 
-def shared_words(ads: Sequence[StoredAd], brand: str, share: float) -> str:
+def shared_words(ads: Sequence[StoredAd], brand: str, fraction: float) -> str:
     """Return the longest run of words that over half of a launch's ads have, or "".
 
-    `ads` is a sample from one advertiser, which has the fraction `share` of the launch. Headlines
+    `ads` is a sample from one advertiser, who has this `fraction` of the launch's ads. Headlines
     are preferred to descriptions, and the brand's name alone does not count. An ellipsis marks an
     excerpt: "Winter Sale: Sofas" and "Winter Sale: Beds" share "Winter Sale…".
     """
@@ -34,13 +34,12 @@ def shared_words(ads: Sequence[StoredAd], brand: str, share: float) -> str:
     descriptions = [split_ad(None, text.description, (), is_exact=True) for text in ad_texts]
     brand_words = brand.casefold().split()
     for phrases_by_ad in (headlines, descriptions):
-        counts = Counter(
-            run
-            for phrases in phrases_by_ad
-            for run in {run for phrase in phrases for run in _excerpts(phrase.text, brand_words)}
-        )
-        repeated = (run for run, count in counts.items() if count > 1)
-        if shared := [run for run in repeated if 2 * share * counts[run] > len(ads)]:
+        counts = Counter[str]()  # How many ads have each run of words.
+        for phrases in phrases_by_ad:
+            runs = {run for phrase in phrases for run in _excerpts(phrase.text, brand_words)}
+            counts.update(runs)
+        shared = [run for run, n in counts.items() if n > 1 and fraction * n > len(ads) / 2]
+        if shared:
             return sanitise_text(max(shared, key=lambda run: (len(run.split()), counts[run], run)))
     return ""
 
@@ -51,12 +50,13 @@ def _excerpts(phrase: str, brand_words: Sequence[str]) -> Iterator[str]:
     is_non_brand = [word.casefold().strip(".,:®™") not in brand_words for word in words]
     if any(is_non_brand):
         yield phrase
-    # Here `_MIN_WORDS` also serves as a length in characters.
     is_significant = [
-        non_brand and len(word) > _MIN_WORDS
+        non_brand and len(word) >= _MIN_WORD_LENGTH
         for word, non_brand in zip(words, is_non_brand, strict=True)
     ]
     for start, end in combinations(range(min(len(words), _MAX_WORDS) + 1), 2):
         if end - start < len(words) and sum(is_significant[start:end]) >= _MIN_WORDS:
             excerpt = " ".join(words[start:end]).rstrip(",:;")
-            yield "…" * (start > 0) + excerpt + "…" * (end < len(words))
+            opening = "…" if start > 0 else ""
+            closing = "…" if end < len(words) else ""
+            yield opening + excerpt + closing

@@ -1,9 +1,8 @@
-"""Add the facts about acts that depend on the viewer or on later checks, as `selection` reads.
+"""Add what depends on the viewer or on later checks to the volume changes that `selection` reads.
 
-An act is a launch, stop or similar change in the number of a domain's ads (see
-`ppcfetch.ad_volume`). Whether it is the domain owner's depends on the viewer's verdicts on the
-advertisers. An act can also *explain* other events, which then need no news row of their own: when
-all ads stop, every offer ends too.
+Whether a volume change (see `ppcfetch.ad_volume`) is the domain owner's depends on the viewer's
+verdicts on the advertisers. A volume change can also *explain* other events, which then need no
+news row of their own: when all ads stop, every offer ends too.
 """
 
 from collections import defaultdict
@@ -33,7 +32,7 @@ from ppcfetch.verdicts.store import read_given_verdicts
 
 _ENDING_KINDS = frozenset({Kind.ADVERTISER_QUIET, Kind.WORDING_ENDED})
 _DOMAIN_WIDE_KINDS = frozenset({Kind.ADS_STOPPED, Kind.ADS_RESUMED})
-"""These acts say whether the domain has any ads at all, whoever the advertiser is."""
+"""These kinds say whether the domain has any ads at all, whoever the advertiser is."""
 
 # One row per stored stop, plus a row without a day for each domain whose last ads ended recently.
 _SELECT_STOPS = planned_once(f"""
@@ -57,20 +56,22 @@ FROM domain_activity JOIN domains USING (domain) WHERE domain = ANY(CAST(:domain
 """)
 
 
-def attribute_acts(connection: Connection, events: list[Event], viewer: int | None) -> list[Event]:
-    """Attribute each act that is mostly not the owner's to its largest third-party advertiser."""
-    acts = [(event.id, event.domain.name, event.act) for event in events if event.act]
-    if not acts:
+def attribute_volume_changes(
+    connection: Connection, events: list[Event], viewer: int | None
+) -> list[Event]:
+    """Attribute each volume change that is mostly not the owner's to its largest third party."""
+    changes = [(event.domain.name, event.act) for event in events if event.act]
+    if not changes:
         return events
-    keys = {(domain, share.advertiser_id) for _id, domain, act in acts for share in act.shares}
+    keys = {(domain, share.advertiser_id) for domain, change in changes for share in change.shares}
     verdicts = defaultdict[str, dict[str, Verdict | None]](dict)
     for (domain, advertiser), verdict in read_given_verdicts(connection, keys, viewer).items():
         verdicts[domain][advertiser] = verdict
-    third_parties = {
-        event_id: main_third_party(act.shares, verdicts[domain]) for event_id, domain, act in acts
-    }
 
-    def attribute_to(event: Event, account: str) -> Event:
+    def attribute(event: Event) -> Event:
+        account = event.act and main_third_party(event.act.shares, verdicts[event.domain.name])
+        if not account:
+            return event
         return replace(
             event,
             is_owners=False,
@@ -79,14 +80,11 @@ def attribute_acts(connection: Connection, events: list[Event], viewer: int | No
             creative_ids=event.creative_ids if event.advertiser_id == account else (),
         )
 
-    return [
-        attribute_to(event, account) if (account := third_parties.get(event.id)) else event
-        for event in events
-    ]
+    return [attribute(event) for event in events]
 
 
 def without_third_parties(events: Iterable[Event]) -> list[Event]:
-    """Drop third parties' acts, for a report that must not show them.
+    """Drop third parties' volume changes, for a report that must not show them.
 
     Stops and returns stay, but lose their advertiser and example ads.
     """
@@ -102,15 +100,16 @@ def read_stop_days(connection: Connection, domains: Sequence[str]) -> list[tuple
 
     Unconfirmed stops are included, since confirming takes two weeks and an offer ends after one.
     """
-    stops = connection.execute(_SELECT_STOPS, {"domains": domains}).all()
-    idle = [domain for domain, day, _is_news in stops if day is None]
-    unconfirmed = (
-        (domain, last, False)
-        for domain, activity in (read_activity(connection, idle) if idle else {}).items()
-        if (last := activity.last_shown_on)
-        and (activity.running_on(last - ARCHIVE_LAG) or 0) >= MIN_CHANGE_ADS
-    )
-    return [*((domain, day, is_news) for domain, day, is_news in stops if day), *unconfirmed]
+    rows = connection.execute(_SELECT_STOPS, {"domains": domains}).all()
+    stops = [(domain, day, is_news) for domain, day, is_news in rows if day]
+    idle_domains = [domain for domain, day, _is_news in rows if day is None]
+    if not idle_domains:
+        return stops
+    for domain, activity in read_activity(connection, idle_domains).items():
+        last_day = activity.last_shown_on
+        if last_day and (activity.running_on(last_day - ARCHIVE_LAG) or 0) >= MIN_CHANGE_ADS:
+            stops.append((domain, last_day, False))
+    return stops
 
 
 def with_running_ads(connection: Connection, events: list[Event]) -> list[Event]:
@@ -118,7 +117,8 @@ def with_running_ads(connection: Connection, events: list[Event]) -> list[Event]
     domains = list({event.domain.name for event in events if event.kind is Kind.ADVERTISER_QUIET})
     if not domains:
         return events
-    running = {row[0]: row[1] for row in connection.execute(_SELECT_STATUS, {"domains": domains})}
+    rows = connection.execute(_SELECT_STATUS, {"domains": domains})
+    running = {row.domain: row.running_ads for row in rows}
     return [
         replace(event, running_ads=running.get(event.domain.name))
         if event.kind is Kind.ADVERTISER_QUIET and not event.domain.advertiser_id
@@ -130,8 +130,10 @@ def with_running_ads(connection: Connection, events: list[Event]) -> list[Event]
 def with_explained_endings(connection: Connection, events: list[Event]) -> list[Event]:
     """Set `is_explained` where an advertiser or a phrase ended because all ads stopped."""
     domains = list({event.domain.name for event in events if event.kind in _ENDING_KINDS})
+    if not domains:
+        return events
     stops = defaultdict[str, list[tuple[date, bool]]](list)
-    for domain, day, is_news in read_stop_days(connection, domains) if domains else ():
+    for domain, day, is_news in read_stop_days(connection, domains):
         stops[domain].append((day, is_news))
     if not stops:
         return events
@@ -171,8 +173,8 @@ def with_explained_messages(connection: Connection, events: list[Event]) -> list
     ]
 
 
-def with_act_details(connection: Connection, events: Sequence[Event]) -> list[Event]:
-    """Add what the sentence about each act needs. The events' `shown` ads must be loaded."""
+def with_volume_change_details(connection: Connection, events: Sequence[Event]) -> list[Event]:
+    """Add what the sentence about each volume change needs. The `shown` ads must be loaded."""
     domains = list({event.domain.name for event in events if event.act})
     rows = connection.execute(_SELECT_STATUS, {"domains": domains}) if domains else ()
     status_by_domain = {domain: status for domain, *status in rows}
@@ -194,6 +196,6 @@ def with_act_details(connection: Connection, events: Sequence[Event]) -> list[Ev
 
 
 def _sampled_fraction(event: Event) -> float:
-    """Return the fraction of an act's ads that belongs to the advertiser of its example ads."""
+    """Return the fraction of a volume change's ads that the advertiser of its examples has."""
     ads = {share.advertiser_id: share.ads for share in event.act.shares} if event.act else {}
     return ads.get(event.advertiser_id or "", 0) / max(sum(ads.values()), 1)

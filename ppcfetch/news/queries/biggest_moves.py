@@ -1,9 +1,9 @@
-"""Load only each domain's most important moves, and count the others, for lists and reports.
+"""Load only each domain's most important copy changes, and count the others, for lists and reports.
 
-A *move* is a change to a phrase or offer in ads, such as a price cut; a retailer makes thousands a
-month. Its *reach* is its size times the fraction of ads affected. SQL groups the moves that may
-share a news row, and returns the groups of most reach. `ranking.merge` then builds and ranks the
-rows. Moves that came with an *act* (a launch, stop or the like) are grouped under that act.
+A retailer makes thousands of copy changes, such as price cuts, in a month. SQL groups the changes
+that may share a news row, and returns the groups of most impact (see `grouping.reach`).
+`ranking.merge` then builds and ranks the rows. Copy changes that came with a volume change, such as
+a launch, are grouped under it.
 """
 
 from collections import Counter
@@ -13,7 +13,7 @@ from datetime import date
 from typing import Any
 
 import msgspec
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row, text
 
 from ppcfetch.ad_copy.moves import (
     CAPPED,
@@ -44,34 +44,25 @@ AND day BETWEEN first_day AND CAST(:last AS date) + {ACTIVE_PERIOD.days}
     AND NOT is_superseded AND NOT is_withdrawn
 """
 
-# One row per domain and advertiser with moves in the period, with the days of those moves.
+# One row per domain and advertiser with copy changes in the period, with the days of those changes.
 _SELECT_ADVERTISERS = text(f"""
 SELECT name, advertiser_id, days
 FROM unnest(CAST(:domains AS text[]), CAST(:first_days AS date[])) AS asked (name, first_day)
 CROSS JOIN LATERAL (
     SELECT advertiser_id, array_agg(DISTINCT coalesce(away_since, day)) AS days FROM events
     WHERE {_IN_PERIOD_SQL} GROUP BY advertiser_id
-) paying
+) advertisers
 WHERE advertiser_id IS NOT NULL
 """)
 
 
-# Ranks each domain's *stories*: the moves of one offer, such as a price cut and its end. Each of
+# Ranks each domain's *stories*: the changes of one offer, such as a price cut and its end. Each of
 # the top stories gets a row with its event `ids`. Rows without `ids` count the remaining stories.
-# - `moves` unpacks the owner's moves. A `topic` identifies an offer ($60), `old_topic` the offer
-#   before a change ($80), `wording` the text around the amount, and `family` similar phrases.
-#   `share` is the fraction of ads affected. Only an offer's ending has `away_since`.
-# - `measured` adds the reach, and the act in whose days the move falls. `same_move` is a grouping
-#   key. For endings it is the negated day number, which cannot collide with a topic.
-# - `grouped` sums the reach of the same move in all wordings, such as one cut in 42 towns within a
-#   week. A beginning or ending that is only a step of its wording's story is not summed.
-# - `steps` assigns each move to a story, and `stories` aggregates them. `fall` is the reach of the
-#   price cuts minus that of the rises.
-# - `placed` gives each story a section: its 'own' row, 'under' an act, among the many price changes
-#   of a product 'feed', or 'minor' (dropped). `is_read` marks the top stories of each section.
+# A `topic` identifies an offer ($60), `old_topic` the offer before a change ($80), `wording` the
+# text around the amount, and `family` similar phrases. Only an offer's ending has `away_since`.
 # `IS NOT false` lets NULL pass. `OFFSET 0` stops the planner from inlining, and thus repeating, the
 # expressions of a CTE.
-_SELECT_BIGGEST_MOVES = text(f"""
+_SELECT_BIGGEST_CHANGES = text(f"""
 SELECT name AS domain, chosen.*
 FROM unnest(
     CAST(:domains AS text[]), CAST(:first_days AS date[]), CAST(:owners AS text[]),
@@ -79,7 +70,7 @@ FROM unnest(
 ) AS asked (name, first_day, accounts, windows)
 CROSS JOIN string_to_array(accounts, ' ') AS owners
 CROSS JOIN LATERAL (
-    WITH moves AS (
+    WITH copy_changes AS (  -- One row per copy change of the owner, with its JSON unpacked.
         SELECT id, day, ads, is_doubted, away_since, creative_ids, move ->> 'kind' AS kind,
             CAST(move -> 'topic' AS bigint) AS topic,
             CAST(move ->> 'old_topic' AS bigint) AS old_topic,
@@ -91,18 +82,20 @@ CROSS JOIN LATERAL (
             CASE WHEN CAST(move -> 'is_single_day' AS boolean) THEN 0 ELSE greatest(
                 CAST(move -> 'share' AS float),
                 CASE WHEN read_ads > 0 THEN least(1, CAST(ads AS float) / read_ads) ELSE 0 END
-            ) END AS share
+            ) END AS ad_fraction
         FROM events WHERE {_IN_PERIOD_SQL} AND advertiser_id = ANY(owners) IS NOT false OFFSET 0
     ), measured AS (
         SELECT id, day, ads, is_doubted, away_since, kind, wording, old_topic, is_lower,
             kind = ANY(CAST(:major AS text[])) AS is_major,
             kind = ANY(CAST(:of_prices AS text[])) AND size IS NOT NULL AS changes_price,
             size <= {SMALL_CHANGE} AS is_small,
+            -- An ending is keyed by its negated day number, which cannot collide with a topic.
             CASE WHEN away_since IS NOT NULL THEN date 'epoch' - away_since
-                WHEN old_topic IS NULL THEN coalesce(family, topic) ELSE topic END AS same_move,
-            share * CASE WHEN is_perk THEN least(fixed_size, {PERK_SIZE})
+                WHEN old_topic IS NULL THEN coalesce(family, topic) ELSE topic END AS change_key,
+            ad_fraction * CASE WHEN is_perk THEN least(fixed_size, {PERK_SIZE})
                 WHEN kind = ANY(CAST(:capped AS text[])) THEN least(fixed_size, size)
-                ELSE least(1, coalesce(size, fixed_size)) END AS reach,
+                ELSE least(1, coalesce(size, fixed_size)) END AS impact,
+            -- The volume change or takedown in whose days the copy change falls.
             CASE WHEN old_topic IS NULL OR kind = '{MoveKind.ALSO_ADVERTISED}' THEN (
                 SELECT max(act_id) FROM jsonb_to_recordset(windows) AS days (
                     act_id bigint, of_endings boolean, first date, last date, only_ads text[]
@@ -111,56 +104,61 @@ CROSS JOIN LATERAL (
                     AND coalesce(away_since, day) BETWEEN first AND last
                     AND creative_ids && only_ads IS NOT false
             ) END AS act_id
-        FROM moves, LATERAL (SELECT CAST(CAST(:sizes AS jsonb) -> kind AS float) AS fixed_size) own
+        FROM copy_changes,
+            LATERAL (SELECT CAST(CAST(:sizes AS jsonb) -> kind AS float) AS fixed_size) defaults
         WHERE kind = ANY(CAST(:major AS text[])) OR family IS NOT NULL AND old_topic IS NULL
         OFFSET 0
     ), grouped AS (
         SELECT *, min(wording) OVER same AS first_wording,
-            CASE WHEN old_topic IS NULL THEN sum(reach) OVER same ELSE sum(reach) OVER (
+            -- The impact of the same change in all wordings, such as one cut in 42 towns in a week.
+            CASE WHEN old_topic IS NULL THEN sum(impact) OVER same ELSE sum(impact) OVER (
                 same ORDER BY day
                 RANGE BETWEEN '{RECENT_PERIOD.days} days' PRECEDING
                     AND '{RECENT_PERIOD.days} days' FOLLOWING
-            ) END AS whole_reach
+            ) END AS total_impact
         FROM measured, LATERAL (
+            -- A beginning or ending that is only a step in the story of its wording is not summed.
             SELECT CASE WHEN away_since IS NOT NULL
                 THEN wording IN (SELECT wording FROM measured WHERE away_since IS NULL)
                 WHEN old_topic IS NULL
                 THEN wording IN (SELECT wording FROM measured WHERE old_topic IS NOT NULL)
             END AS is_step
         ) role
-        WINDOW same AS (PARTITION BY same_move, old_topic, CASE WHEN is_step THEN id END)
-    ), steps AS (
+        WINDOW same AS (PARTITION BY change_key, old_topic, CASE WHEN is_step THEN id END)
+    ), steps AS (  -- Assigns each copy change to a story.
         SELECT *, coalesce(
             CASE WHEN old_topic IS NOT NULL THEN first_wording END,
-            min(first_wording) FILTER (WHERE old_topic IS NOT NULL) OVER words,
-            min(first_wording) FILTER (WHERE away_since IS NULL) OVER words,
+            min(first_wording) FILTER (WHERE old_topic IS NOT NULL) OVER same_wording,
+            min(first_wording) FILTER (WHERE away_since IS NULL) OVER same_wording,
             first_wording
         ) AS story
-        FROM grouped WINDOW words AS (PARTITION BY wording)
-    ), stories AS (
+        FROM grouped WINDOW same_wording AS (PARTITION BY wording)
+    ), stories AS (  -- One row per story with a step that is not minor.
         SELECT array_agg(id) AS ids, min(id) AS id, min(kind COLLATE "C") AS kind,
-            max(whole_reach) AS reach, sum(ads) AS ads, max(day) AS day,
+            max(total_impact) AS impact, sum(ads) AS ads, max(day) AS day,
             bool_and(is_doubted) AS is_doubted, count(*) FILTER (WHERE changes_price) AS changes,
             bool_and(changes_price AND is_small) AS is_small,
-            sum(CASE WHEN NOT changes_price THEN 0 WHEN is_lower THEN reach ELSE -reach END)
-                AS fall,
+            sum(CASE WHEN NOT changes_price THEN 0 WHEN is_lower THEN impact ELSE -impact END)
+                AS fall,  -- The impact of the price cuts minus that of the rises.
             CASE WHEN bool_and(away_since IS NOT NULL) THEN max(act_id)
                 WHEN bool_and(act_id IS NOT NULL) FILTER (WHERE away_since IS NULL AND is_major)
                 THEN max(act_id) FILTER (WHERE away_since IS NULL) END AS act_id
         FROM steps GROUP BY story HAVING bool_or(is_major)
-    ), placed AS (
+    ), placed AS (  -- Marks the top stories of each section.
         SELECT *, row_number() OVER (
-            PARTITION BY act_id, section ORDER BY is_doubted, reach DESC, ads DESC, day DESC, id
+            PARTITION BY act_id, section ORDER BY is_doubted, impact DESC, ads DESC, day DESC, id
         ) <= CASE section WHEN 'own' THEN :of_each WHEN 'feed' THEN :of_feed
-            WHEN 'under' THEN {MAX_EXPANDED} ELSE 0 END AS is_read
+            WHEN 'under' THEN {MAX_EXPANDED} ELSE 0 END AS is_top
         FROM stories, LATERAL (
+            -- A story goes under a volume change, in its own row, among the many price changes of a
+            -- product feed, or is dropped as minor.
             SELECT CASE WHEN act_id IS NOT NULL THEN 'under'
-                WHEN reach >= {MIN_REACH} OR :of_any_reach AND NOT is_small THEN 'own'
+                WHEN impact >= {MIN_REACH} OR :of_any_reach AND NOT is_small THEN 'own'
                 WHEN changes > 0 THEN 'feed' ELSE 'minor' END COLLATE "C" AS section
         ) sorted
-        WHERE act_id IS DISTINCT FROM 0
+        WHERE act_id IS DISTINCT FROM 0  -- The ID 0 hides the endings that a stop explains.
     )
-    SELECT section, act_id, kind, CASE WHEN is_read THEN ids END AS ids, count(*) AS stories,
+    SELECT section, act_id, kind, CASE WHEN is_top THEN ids END AS ids, count(*) AS stories,
         CAST(sum(changes) AS bigint) AS changes, sum(fall) AS fall
     FROM placed WHERE section <> 'minor' GROUP BY 1, 2, 3, 4
 ) chosen
@@ -168,13 +166,13 @@ CROSS JOIN LATERAL (
 
 
 @dataclass(frozen=True, slots=True)
-class _BiggestMoves:
+class _BiggestChanges:
     events: list[Event]
-    """The loaded moves and the events passed as `beside`, unordered and not yet merged."""
+    """The loaded copy changes and the events passed as `beside`, unordered and not yet merged."""
     further: Counter[tuple[str, str]] = field(default_factory=Counter)
-    """How many non-minor news rows were not loaded, by (domain, kind of move)."""
+    """How many non-minor news rows were not loaded, by (domain, kind of copy change)."""
     changed: frozenset[str] = frozenset()
-    """The domains that have made any move, if only a minor one."""
+    """The domains that have made any copy change, if only a minor one."""
 
 
 def read_biggest_moves(  # noqa: PLR0913 - options with defaults
@@ -187,54 +185,67 @@ def read_biggest_moves(  # noqa: PLR0913 - options with defaults
     with_explained: bool = False,
     beside: Sequence[Event] = (),
     of_any_reach: bool = False,
-) -> _BiggestMoves:
-    """Return the domain owners' biggest moves from `first_days` to `last_day`, confirmed first.
+) -> _BiggestChanges:
+    """Return the owners' biggest copy changes from `first_days` to `last_day`, confirmed first.
 
-    - `of_each`: for how many news rows per domain to load moves.
+    - `of_each`: for how many news rows per domain to load copy changes.
     - `with_explained`: include offers that ended only because all ads stopped.
-    - `beside`: events already loaded. Moves under their acts do not count towards `of_each`.
-    - `of_any_reach`: include moves of little reach too, except small price changes.
+    - `beside`: events already loaded. What is listed beneath them does not count for `of_each`.
+    - `of_any_reach`: include copy changes of little impact too, except small price changes.
     """
     names = list(map(str, first_days))
     values = {"domains": names, "first_days": list(first_days.values()), "last": last_day}
     advertisers = connection.execute(_SELECT_ADVERTISERS, values).all() if first_days else ()
     if not advertisers:
-        return _BiggestMoves([*beside])
+        return _BiggestChanges([*beside])
     owners = _read_owner_accounts(connection, names, advertisers, viewer)
-    values |= {"owners": owners, "of_each": of_each, "of_feed": MANY, **_kind_parameters()}
-    values["of_any_reach"] = of_any_reach
-    values["windows"] = _read_act_windows(connection, names, beside, with_explained=with_explained)
-    rows = connection.execute(_SELECT_BIGGEST_MOVES, values).all()
-    moves = read_events_by_id(
-        connection, [event_id for row in rows for event_id in row.ids or ()], viewer
-    )
-    events = {event.id: event for event in moves}
-    # A product feed's many price changes become one row. Its biggest change is the example, and
-    # carries the totals of the changes that were not loaded.
-    feed_moves = (
-        events[event_id] for row in rows if row.section == "feed" for event_id in row.ids or ()
-    )
-    changes = biggest_first(
-        event for event in feed_moves if event.move and event.move.changes_price
-    )
-    example_ids = {event.domain.name: event.id for event in reversed(changes)}
-    unloaded_by_kind, unloaded_by_act = Counter[tuple[str, str]](), Counter[int]()
-    for row in (row for row in rows if not row.ids):
-        if row.section == "feed":
-            example = events[example_ids[row.domain]]
-            unread, net_reach = example.unread + row.changes, example.net_reach_of_rest + row.fall
-            events[example.id] = replace(example, unread=unread, net_reach_of_rest=net_reach)
-        elif row.section == "under":
-            unloaded_by_act[row.act_id] += row.stories
-        else:
+    values |= {
+        "owners": owners,
+        "windows": _read_windows(connection, names, beside, with_explained=with_explained),
+        "of_each": of_each,
+        "of_feed": MANY,
+        "of_any_reach": of_any_reach,
+        **_kind_parameters(),
+    }
+    rows = connection.execute(_SELECT_BIGGEST_CHANGES, values).all()
+    top_ids = [event_id for row in rows for event_id in row.ids or ()]
+    loaded = read_events_by_id(connection, top_ids, viewer)
+    loaded = _with_feed_totals(loaded, [row for row in rows if row.section == "feed"])
+
+    unloaded_by_kind, unloaded_by_parent = Counter[tuple[str, str]](), Counter[int]()
+    for row in rows:
+        if not row.ids and row.section == "under":
+            unloaded_by_parent[row.act_id] += row.stories
+        elif not row.ids and row.section == "own":
             unloaded_by_kind[row.domain, row.kind] += row.stories
-    others = (
-        replace(event, more_under=unloaded_by_act[event.id]) if unloaded_by_act[event.id] else event
+    parents = [
+        replace(event, more_under=unloaded_by_parent[event.id])
+        if event.id in unloaded_by_parent
+        else event
         for event in beside
-    )
-    return _BiggestMoves(
-        [*others, *events.values()], unloaded_by_kind, frozenset(row[0] for row in advertisers)
-    )
+    ]
+    changed = frozenset(row.name for row in advertisers)
+    return _BiggestChanges(parents + loaded, unloaded_by_kind, changed)
+
+
+def _with_feed_totals(loaded: Sequence[Event], feed_rows: Sequence[Row[Any]]) -> list[Event]:
+    """Add the totals of a product feed's unloaded price changes to its biggest loaded change.
+
+    The feed's changes become one news row, which quotes that change as its example.
+    """
+    events = {event.id: event for event in loaded}
+    in_feeds = (events[event_id] for row in feed_rows for event_id in row.ids or ())
+    changes = biggest_first(event for event in in_feeds if event.move and event.move.changes_price)
+    example_ids = {event.domain.name: event.id for event in reversed(changes)}
+    for row in feed_rows:
+        if not row.ids:
+            example = events[example_ids[row.domain]]
+            events[example.id] = replace(
+                example,
+                unread=example.unread + row.changes,
+                unloaded_net_impact=example.unloaded_net_impact + row.fall,
+            )
+    return list(events.values())
 
 
 def _read_owner_accounts(
@@ -246,30 +257,31 @@ def _read_owner_accounts(
     """Return, per domain, the space-separated IDs of the accounts that advertise for its owner."""
     days = {(domain, account): dates for domain, account, dates in advertisers if account != domain}
     verdicts, _main = read_verdicts_and_owners(connection, days, viewer)
-    moves = [(key, day) for key, dates in days.items() for day in dates]
+    change_days = [(key, day) for key, dates in days.items() for day in dates]
     # An advertiser that is followed directly has its ID in `domain`, and is its own owner.
     owners = {domain: domain for domain in domains}
-    for domain, account in read_move_advertisers(connection, moves, verdicts, viewer):
+    for domain, account in read_move_advertisers(connection, change_days, verdicts, viewer):
         owners[domain] += f" {account}"
     return list(owners.values())
 
 
-def _read_act_windows(
-    connection: Connection, domains: Sequence[str], acts: Iterable[Event], *, with_explained: bool
+def _read_windows(
+    connection: Connection, domains: Sequence[str], events: Iterable[Event], *, with_explained: bool
 ) -> list[str]:
-    """Return each domain's `ActWindow`s as JSON. Act ID 0 hides endings that a stop explains."""
+    """Return each domain's `ActWindow`s as JSON. The ID 0 hides endings that a stop explains."""
     windows: dict[str, list[ActWindow]] = {name: [] for name in domains}
-    for act in acts:
-        if act.domain.name in windows and (window := act_window(act)):
-            windows[act.domain.name].append(window)
-    for name, day, _is_news in () if with_explained else read_stop_days(connection, domains):
-        windows[name].append(ActWindow(0, day - ARCHIVE_LAG, day, of_endings=True))
+    for event in events:
+        if event.domain.name in windows and (window := act_window(event)):
+            windows[event.domain.name].append(window)
+    if not with_explained:
+        for name, day, _is_news in read_stop_days(connection, domains):
+            windows[name].append(ActWindow(0, day - ARCHIVE_LAG, day, of_endings=True))
     return [msgspec.json.encode(domain_windows).decode() for domain_windows in windows.values()]
 
 
 def _kind_parameters() -> Mapping[str, object]:
     return {
-        # Default sizes, for moves without an amount. `capped` kinds never exceed theirs.
+        # Default sizes, for copy changes without an amount. `capped` kinds never exceed theirs.
         "sizes": msgspec.json.encode({kind: NEWS[kind].size for kind in MoveKind}).decode(),
         "major": [kind.value for kind in MoveKind if NEWS[kind].weight < Weight.OTHER],
         "capped": list(map(str, CAPPED)),

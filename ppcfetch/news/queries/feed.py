@@ -63,22 +63,16 @@ def read_feed_page(
 ) -> FeedPage:
     """Return one page of the events' feed, with up to `ads` example ads per row."""
     entries = into_entries(events)
-    merged = [
-        merge(entry) for entry in entries[(page - 1) * FEED_PAGE_SIZE : page * FEED_PAGE_SIZE]
-    ]
-    detailed = iter(
-        with_details(connection, [row for entry in merged for row in entry[:_MAX_ROWS]], ads)
-    )
-    return FeedPage(
-        entries=[
-            FeedEntry(
-                [next(detailed) for _ in entry[:_MAX_ROWS]],
-                sum(row.count for row in entry[_MAX_ROWS:]),
-            )
-            for entry in merged
-        ],
-        rest=[event for entry in entries[page * FEED_PAGE_SIZE :] for event in entry],
-    )
+    start, end = (page - 1) * FEED_PAGE_SIZE, page * FEED_PAGE_SIZE
+    rows_by_entry = [merge(entry) for entry in entries[start:end]]
+    # Load the details of all entries in one batch, then split it by entry again.
+    shown = [row for rows in rows_by_entry for row in rows[:_MAX_ROWS]]
+    detailed = iter(with_details(connection, shown, ads))
+    page_entries = []
+    for rows in rows_by_entry:
+        omitted = sum(row.count for row in rows[_MAX_ROWS:])
+        page_entries.append(FeedEntry([next(detailed) for _ in rows[:_MAX_ROWS]], omitted))
+    return FeedPage(page_entries, rest=[event for entry in entries[end:] for event in entry])
 
 
 def read_url_id_cutoff(connection: Connection) -> datetime | None:

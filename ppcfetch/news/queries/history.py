@@ -2,8 +2,7 @@
 
 The *headline* is the one event to show first, such as "Oak launched 25 video ads". *Warnings*
 outrank other events: ads by an advertiser marked as "somebody else", use of a client's brand, or a
-*takedown* (almost all ads have left Google's archive). An event's `act` is a launch, stop or
-similar change in the number of ads, and its `move` a change to their text, such as a price cut.
+*takedown* (almost all ads have left Google's archive).
 """
 
 from collections.abc import Iterable, Sequence
@@ -76,17 +75,14 @@ def headline_among(events: Iterable[Event], takedowns: Sequence[Event], on: date
     """
     if takedowns:
         return takedowns[0]
-    recent = [
-        event
-        for event in _recent_events(list(events), on)
-        if not (event.move and event.move.is_minor)
-    ]
+    recent = _recent_events(list(events), on)
+    major = [event for event in recent if not (event.move and event.move.is_minor)]
     # Merge related events, the most important first, and drop unconfirmed amounts.
-    ranked = merge(event for event in recent if event.kind is not Kind.TAKEN_DOWN)
+    ranked = merge(event for event in major if event.kind is not Kind.TAKEN_DOWN)
     ranked = [event for event in ranked if not event.is_doubted]
-    # The ID of the check (a fetch) that found the ads to be back. Later checks have higher IDs.
-    ads_back_in = max((event.fetch_id for event in ranked if event.ends_takedown), default=0)
-    eligible = (event for event in ranked if event.fetch_id >= ads_back_in or is_warning(event))
+    # The ID of the check that found the ads to be back. Later checks have higher IDs.
+    return_check_id = max((event.fetch_id for event in ranked if event.ends_takedown), default=0)
+    eligible = (row for row in ranked if row.fetch_id >= return_check_id or is_warning(row))
     # Lower weights are more important. A headline must matter at least as much as a price change.
     return next((event for event in eligible if weigh(event) <= Weight.CHANGED), None)
 
@@ -139,17 +135,14 @@ def describe_wording_limit(previews: int, active: int) -> str:
 
 
 def _recent_events(events: Sequence[Event], on: date) -> Iterable[Event]:
-    """Return the events recent enough for a headline, without acts that a later act outdates.
-
-    Cutbacks and stops qualify for longer, because they take weeks to confirm.
-    """
-    last_act_day = max((event.day for event in events if event.act), default=on)
-    return (
-        event
-        for event in events
-        if on - _news_day(event) < (ACTIVE_PERIOD if event.kind in FALL_KINDS else MAX_HEADLINE_AGE)
-        and not (event.act and event.day < last_act_day)
-    )
+    """Yield the events recent enough for a headline, but of volume changes only the latest."""
+    last_volume_change = max((event.day for event in events if event.act), default=on)
+    for event in events:
+        # Cutbacks and stops qualify for longer, because they take weeks to confirm.
+        max_age = ACTIVE_PERIOD if event.kind in FALL_KINDS else MAX_HEADLINE_AGE
+        is_outdated = event.act is not None and event.day < last_volume_change
+        if on - _news_day(event) < max_age and not is_outdated:
+            yield event
 
 
 def _news_day(event: Event) -> date:

@@ -22,7 +22,7 @@ CROSS JOIN LATERAL (
         WHERE domain = events.domain AND advertiser_id = events.advertiser_id
             AND creative_id = events.creative_ids[1]
         OFFSET 0
-    ) own
+    ) versions
     WHERE message.phrase_id = ANY(phrase_ids) ORDER BY id LIMIT 1
 ) version
 WHERE events.id = ANY(CAST(:ids AS bigint[]))
@@ -32,13 +32,14 @@ WHERE events.id = ANY(CAST(:ids AS bigint[]))
 def read_message_quotes(connection: Connection, events: Iterable[Event]) -> Mapping[int, str]:
     """Return the quotation of each new message whose ad is still stored, by event ID."""
     ids = [event.id for event in events if event.move and event.move.kind is MoveKind.NEW_PHRASE]
-    rows = connection.execute(_SELECT_FIRST_VERSIONS, {"ids": ids}).all() if ids else ()
+    if not ids:
+        return {}
+    rows = connection.execute(_SELECT_FIRST_VERSIONS, {"ids": ids}).all()
     keys = {(row.domain, phrase_id) for row in rows for phrase_id in row.phrase_ids}
     phrases = read_phrases_by_key(connection, keys) if keys else {}
     quotes = {}
     for row in rows:
         ad_phrases = [phrases[row.domain, phrase_id] for phrase_id in row.phrase_ids]
-        quotes[row.id] = sanitise_text(
-            quote_message(phrases[row.domain, row.phrase_id], ad_phrases)
-        )
+        message = phrases[row.domain, row.phrase_id]
+        quotes[row.id] = sanitise_text(quote_message(message, ad_phrases))
     return quotes

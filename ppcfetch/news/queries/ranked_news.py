@@ -2,9 +2,6 @@
 
 It selects events, folds related events into rows, and ranks the rows. Folding needs every event of
 a row, so callers paginate afterwards, and then load details only for the rows that they show.
-
-An *act* is a launch, stop or similar change in the number of a domain's ads. A *move* is a change
-to a phrase or offer in the ads, such as a price cut.
 """
 
 from collections import Counter
@@ -46,21 +43,21 @@ class AllEvents:
 
 @dataclass(frozen=True, slots=True)
 class BiggestEvents:
-    """A request for a period's events without routine new ads, and with only the biggest moves."""
+    """A request for a period's events without routine new ads, and only the top copy changes."""
 
-    moves_of_each: Mapping[DomainName, int]
-    """Maps each domain to the maximum number of rows that its moves may get."""
+    max_copy_rows: Mapping[DomainName, int]
+    """Maps each domain to the maximum number of rows that its copy changes may get."""
     first_day: date
     last_day: date
     kinds: Collection[Kind] = REPORTED_KINDS
-    """The kinds that are wanted besides moves and acts."""
+    """The kinds that are wanted besides copy changes and volume changes."""
 
     # Only report links without a stored page override these defaults.
     with_acts: bool = True
     with_payers: bool = True
-    """Whether to include the acts of third-party advertisers."""
+    """Whether to include the volume changes of third-party advertisers."""
     of_any_reach: bool = False
-    """Whether to include moves that affect very few ads."""
+    """Whether to include copy changes that affect very few ads."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,11 +79,11 @@ class RankedNews:
     began: Sequence[Event]
     """The "tracking began" events, which are not among the rows."""
     stored: Sequence[Event]
-    """The selected events before folding, unordered. For `BiggestEvents`, moves are omitted."""
+    """The selected events before folding, unordered. For `BiggestEvents`, without copy changes."""
     further: Counter[tuple[str, str]]
-    """For `BiggestEvents`: how many rows of moves were not loaded, by (domain, kind)."""
+    """For `BiggestEvents`: how many rows of copy changes were not loaded, by (domain, kind)."""
     changed: frozenset[str]
-    """For `BiggestEvents`: the domains with any move, even a minor one."""
+    """For `BiggestEvents`: the domains with any copy change, even a minor one."""
 
     def detailed(self, *sections: Sequence[Event], ads: int = 1) -> list[list[Event]]:
         """Load the details for several lists of rows in one batch, with `ads` examples per row."""
@@ -94,7 +91,7 @@ class RankedNews:
         return [list(islice(rows, len(section))) for section in sections]
 
     def opening(self, among: Iterable[Event]) -> Event | None:
-        """Return the biggest move or act of the given rows, with details, to open a page with."""
+        """Return the rows' biggest copy or volume change, with details, to open a page with."""
         biggest = biggest_move(among)
         return biggest and with_details(self._connection, [biggest])[0]
 
@@ -139,11 +136,11 @@ def _select_all(
     events_in_span = read_events(
         connection, wanted.domains, span, viewer, kinds=kinds, summed=wanted.summed
     )
-    stored = [
-        event
-        for event in events_in_span
-        if (until := wanted.skipped_until.get(event.domain.name)) is None or event.known_at > until
-    ]
+    stored = []
+    for event in events_in_span:
+        skipped_until = wanted.skipped_until.get(event.domain.name)
+        if skipped_until is None or event.known_at > skipped_until:
+            stored.append(event)
     # Demote events that only continue earlier news. Here `adapt` is applied to that earlier news.
     events = with_follow_ups(connection, [*stored, *extra_events], span.after, viewer, adapt=adapt)
     return _Selected(stored, events)
@@ -152,27 +149,22 @@ def _select_all(
 def _select_biggest(
     connection: Connection, wanted: BiggestEvents, viewer: int, extra_events: Sequence[Event]
 ) -> _Selected:
-    """Select moves last, because a move that is grouped under an act needs no row of its own."""
-    row_limits, first, last = wanted.moves_of_each, wanted.first_day, wanted.last_day
-    span, kinds = (
-        EventFilter(first_day=first, last_day=last, with_move=False),
-        {*wanted.kinds} - ACT_KINDS,
-    )
+    """Select copy changes last, because those listed beneath a volume change need no rows."""
+    row_limits, first, last = wanted.max_copy_rows, wanted.first_day, wanted.last_day
+    span = EventFilter(first_day=first, last_day=last, with_move=False)
+    kinds = set(wanted.kinds) - ACT_KINDS
     stored = read_events(
         connection, row_limits, span, viewer, kinds=kinds, summed=True, routine=False
     )
     if wanted.with_acts:
-        acts = read_acts(connection, row_limits, first, last, viewer=viewer)
-        stored += acts if wanted.with_payers else without_third_parties(acts)
-    events, unloaded, changed = (
-        [*stored, *extra_events],
-        Counter[tuple[str, str]](),
-        frozenset[str](),
-    )
+        changes = read_acts(connection, row_limits, first, last, viewer=viewer)
+        stored += changes if wanted.with_payers else without_third_parties(changes)
+    events = [*stored, *extra_events]
+    unloaded, changed = Counter[tuple[str, str]](), frozenset[str]()
     # Domains with the same limit are loaded together. Each call returns the events passed as
-    # `beside` plus the moves that it loaded, so `events` grows with every pass.
+    # `beside` plus the copy changes that it loaded, so `events` grows with every pass.
     for row_limit in set(row_limits.values()):
-        moves = read_biggest_moves(
+        biggest = read_biggest_moves(
             connection,
             {domain: first for domain in row_limits if row_limits[domain] == row_limit},
             last,
@@ -182,7 +174,9 @@ def _select_biggest(
             beside=events,
             of_any_reach=wanted.of_any_reach,
         )
-        events, unloaded, changed = moves.events, unloaded + moves.further, changed | moves.changed
+        events = biggest.events
+        unloaded += biggest.further
+        changed |= biggest.changed
     # Stops are not shown, so the endings that a stop would explain need their own rows.
     if not wanted.with_acts:
         events = [

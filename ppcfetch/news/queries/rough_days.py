@@ -21,12 +21,12 @@ AdKey = tuple[str, str, str]
 
 # One row per rough day of a requested ad.
 _SELECT_ROUGH_DAYS = planned_once(f"""
-SELECT name, payer, creative, edited_on
+SELECT name, advertiser, creative, edited_on
 FROM unnest(CAST(:domains AS text[]), CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
-    AS asked (name, payer, creative)
+    AS asked (name, advertiser, creative)
 CROSS JOIN LATERAL (
     SELECT edited_on, fetch_id FROM ad_versions
-    WHERE domain = name AND creative_id = creative AND advertiser_id = payer
+    WHERE domain = name AND creative_id = creative AND advertiser_id = advertiser
         AND edited_on IS NOT NULL
     OFFSET 0  -- One index lookup per ad.
 ) edit
@@ -54,7 +54,7 @@ def read_rough_days(connection: Connection, ads: Collection[AdKey]) -> Mapping[A
 
 
 def with_rough_days(connection: Connection, events: list[Event]) -> list[Event]:
-    """Set `has_rough_day` on the moves that an edit of their quoted ad made on a rough day."""
+    """Set `has_rough_day` on the copy changes whose quoted ad was edited on a rough day."""
     quoted_ads = {
         event.id: (event.domain.name, event.advertiser_id or "", event.creative_ids[0])
         for event in events

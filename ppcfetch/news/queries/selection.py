@@ -3,9 +3,8 @@
 `read_events` returns all matching events without names or ad text, so that they can be ranked
 before pagination. `with_details` then completes the events that are shown.
 
-Events carry the viewer's *verdict* on their advertiser: own account, partner or "somebody else". An
-*act* is a launch, stop or similar change in the number of ads, and a *move* a change to a phrase or
-offer. *News* is the events with a *position*, a serial number that backfilled events lack.
+Events carry the viewer's *verdict* on their advertiser: own account, partner or "somebody else".
+*News* is the events with a *position*, a serial number that backfilled events lack.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -31,11 +30,11 @@ from ppcfetch.events.kinds import ACT_KINDS, MAX_AD_IDS, MAX_EXPANDED
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.news.event import Event
 from ppcfetch.news.queries.act_reading import (
-    attribute_acts,
-    with_act_details,
+    attribute_volume_changes,
     with_explained_endings,
     with_explained_messages,
     with_running_ads,
+    with_volume_change_details,
 )
 from ppcfetch.news.queries.message_quotes import read_message_quotes
 from ppcfetch.news.queries.rough_days import AdKey, with_rough_days
@@ -48,8 +47,8 @@ from ppcfetch.verdicts.store import MARKED_OTHER, AdvertiserKey, viewer_verdicts
 REPORTED_KINDS = frozenset(Kind) - {Kind.TRACKING_BEGAN, Kind.BRAND}
 """The stored kinds that are worth reporting."""
 _KINDS_BY_VALUE = {kind.value: kind for kind in Kind}
-_MOVE_DECODER = msgspec.json.Decoder(Move)
-_ACT_DECODER = msgspec.json.Decoder(Act)
+_COPY_CHANGE_DECODER = msgspec.json.Decoder(Move)
+_VOLUME_CHANGE_DECODER = msgspec.json.Decoder(Act)
 _MAX_VARIANTS = 5
 """The maximum number of phrases that a news row names besides its first."""
 
@@ -57,8 +56,8 @@ _MAX_VARIANTS = 5
 # longer to send and to plan with than to look up.
 _OF_DOMAINS = "domain = ANY(CAST((SELECT string_to_array(:domains, ' ')) AS text[]))"
 # Indexes into a row of `_SELECT_SQL`, whose columns are the first fields of `Event` and then the
-# JSON of a move or act. Access by index takes a third of the time.
-_DOMAIN, _DAY, _ADVERTISER, _AWAY_SINCE, _PAYLOAD = 1, 2, 7, 11, 15
+# JSON of `move` or `act`. Access by index takes a third of the time.
+_KIND, _DOMAIN, _DAY, _ADVERTISER, _AWAY_SINCE, _PAYLOAD = 0, 1, 2, 7, 11, 15
 _SELECT_SQL = """
 SELECT kind, domain, day, known_at, id, position, fetch_id, advertiser_id, ads, creative_ids,
     old_creative_id, away_since, read_ads, is_doubted, is_offer, CAST(coalesce(move, act) AS text)
@@ -67,8 +66,8 @@ FROM events
 _SELECT_EVENTS = f"""
 {_SELECT_SQL} WHERE {_OF_DOMAINS} AND kind = ANY(CAST(:kinds AS text[])) AND {{limits}}
 """
-# Acts are few and have an index of their own, so one query plan suits every domain.
-_SELECT_ACTS = f"""
+# Volume changes are few and have an index of their own, so one query plan suits every domain.
+_SELECT_VOLUME_CHANGES = f"""
 {_SELECT_SQL} WHERE {_OF_DOMAINS} AND {{limits}}
     AND kind IN ({", ".join(f"'{kind}'" for kind in sorted(ACT_KINDS))})
 """
@@ -123,7 +122,7 @@ _SPAN_CONDITIONS = {
 }
 # The new ads that `EventFilter.counted_from` skips. Arriving advertisers and "somebody else" are
 # exempt, because `ranking.merge` reports their ads by name.
-_SKIP_SQL = f"""
+_IS_SKIPPED_SQL = f"""
 kind = '{Kind.NEW_ADS}' AND day < :counted_from AND (domain, advertiser_id) NOT IN (
     {_SOMEBODY_ELSE_SQL}
     UNION ALL
@@ -132,7 +131,9 @@ kind = '{Kind.NEW_ADS}' AND day < :counted_from AND (domain, advertiser_id) NOT 
 )
 """
 _HAS_MORE_SKIPPED = f"""
-SELECT EXISTS (SELECT FROM events WHERE {_OF_DOMAINS} AND {{limits}} AND {_SKIP_SQL} OFFSET :most)
+SELECT EXISTS (
+    SELECT FROM events WHERE {_OF_DOMAINS} AND {{limits}} AND {_IS_SKIPPED_SQL} OFFSET :most
+)
 """
 
 _SELECT_TRACKING_BEGAN = text(f"""
@@ -177,7 +178,7 @@ class EventFilter:
     warned_from: date | None = None
     """Like `first_day`, but also selects the older ads of somebody else that were found since."""
     with_move: bool | None = None
-    """False excludes moves, for callers that load them through `biggest_moves`."""
+    """False excludes copy changes, for callers that load them through `biggest_moves`."""
 
 
 def read_events(
@@ -199,7 +200,10 @@ def read_events(
     limits = _span_limits(span)
     values = {"domains": " ".join(map(str, domains)), "kinds": list(map(str, kinds)), **limits}
     values |= {"viewer": viewer, "counted_from": span.counted_from}
-    template = _SELECT_SUMMED if summed else _SELECT_ACTS if kinds == ACT_KINDS else _SELECT_EVENTS
+    if summed:
+        template = _SELECT_SUMMED
+    else:
+        template = _SELECT_VOLUME_CHANGES if kinds == ACT_KINDS else _SELECT_EVENTS
     statement = _build_query(template, *limits, routine=routine, skips_old=bool(span.counted_from))
     rows = connection.execute(statement, values).all() if values["domains"] else ()
     return _build_events(connection, rows, viewer, summed=summed)
@@ -225,21 +229,23 @@ def _build_events(
     accounts = [(domain, account) for domain, account in keys if account not in {None, domain}]
     # Only a user's verdict can make a warning, so summed new ads need no inferred verdict.
     keys_with_other_events = {
-        (row[_DOMAIN], row[_ADVERTISER]) for row in rows if row[0] != Kind.NEW_ADS
+        (row[_DOMAIN], row[_ADVERTISER]) for row in rows if row[_KIND] != Kind.NEW_ADS
     }
     user_verdict_only = keys - keys_with_other_events if summed else ()
     verdicts, _main = read_verdicts_and_owners(connection, accounts, viewer, user_verdict_only)
-    moves = {
+    change_days = {
         ((row[_DOMAIN], row[_ADVERTISER]), row[_AWAY_SINCE] or row[_DAY])
         for row in rows
-        if row[_PAYLOAD] and row[0] not in ACT_KINDS
+        if row[_PAYLOAD] and row[_KIND] not in ACT_KINDS
     }
-    owners = read_move_advertisers(connection, moves, verdicts, viewer)
+    owners = read_move_advertisers(connection, change_days, verdicts, viewer)
     domain_names = {domain: DomainName(domain) for domain, _account in keys}
     events = [_build_event(row, domain_names, verdicts, owners) for row in rows]
-    events = with_explained_endings(connection, attribute_acts(connection, events, viewer))
+    events = attribute_volume_changes(connection, events, viewer)
+    events = with_explained_endings(connection, events)
     events = with_explained_messages(connection, events)
-    return with_rough_days(connection, with_running_ads(connection, events))
+    events = with_running_ads(connection, events)
+    return with_rough_days(connection, events)
 
 
 def read_acts(
@@ -250,9 +256,9 @@ def read_acts(
     *,
     viewer: int | None,
 ) -> list[Event]:
-    """Return the acts that happened in a period, or were only confirmed in it.
+    """Return the volume changes that happened in a period, or were only confirmed in it.
 
-    An act that thus belongs to two periods may open the report of only one, and has
+    A volume change that thus belongs to two periods may open the report of only one, and has
     `is_only_listed` set in the other.
     """
 
@@ -264,25 +270,25 @@ def read_acts(
     candidates = read_events(
         connection, domains, EventFilter(last_day=last), viewer, kinds=ACT_KINDS
     )
-    acts = list(filter(is_within, candidates))
-    began = read_tracking_began(connection, {event.domain for event in acts}) if acts else {}
+    changes = [event for event in candidates if is_within(event)]
+    began = read_tracking_began(connection, {event.domain for event in changes}) if changes else {}
 
     def may_open_report(event: Event) -> bool:
         tracked_from = began.get(event.domain.name, date.min)
         day = lead_day(event.kind, event.day, event.act, tracked_from) if event.act else event.day
         return first <= day <= last
 
-    return [replace(event, is_only_listed=not may_open_report(event)) for event in acts]
+    return [replace(event, is_only_listed=not may_open_report(event)) for event in changes]
 
 
 def skips_more_than(
-    connection: Connection, domains: Iterable[str], span: EventFilter, viewer: int, *, most: int
+    connection: Connection, domains: Iterable[str], span: EventFilter, viewer: int, *, limit: int
 ) -> bool:
-    """Return whether a span's `counted_from` leaves out more than `most` events."""
+    """Return whether a span's `counted_from` leaves out more than `limit` events."""
     limits = _span_limits(span)
     values = {"domains": " ".join(domains), "viewer": viewer, "counted_from": span.counted_from}
     statement = _build_query(_HAS_MORE_SKIPPED, *limits)
-    return bool(connection.scalar(statement, {**values, **limits, "most": most}))
+    return bool(connection.scalar(statement, {**values, **limits, "most": limit}))
 
 
 def read_last_position(connection: Connection) -> int:
@@ -302,11 +308,12 @@ def read_tracking_began(
 def with_details(connection: Connection, events: Sequence[Event], ads: int = 1) -> list[Event]:
     """Return the events with their names, phrases and up to `ads` example ads each.
 
-    Unless `ads` is 0, an act gets up to three distinct examples.
+    Unless `ads` is 0, a volume change gets up to three distinct examples.
     """
-    # Load the events and their steps (one offer's successive moves) together, then nest them again.
+    # Load the events and their steps (an offer's successive changes) together, then nest them.
     steps = [step for event in events for step in event.steps]
-    detailed = with_act_details(connection, _with_names_and_ads(connection, [*events, *steps], ads))
+    named = _with_names_and_ads(connection, [*events, *steps], ads)
+    detailed = with_volume_change_details(connection, named)
     detailed_steps = iter(detailed[len(events) :])
     rows = [
         replace(event, steps=[next(detailed_steps) for _ in event.steps]) if event.steps else event
@@ -342,11 +349,7 @@ def _with_phrases(event: Event, phrases: Mapping[tuple[str, int], Phrase]) -> Ev
 
 
 def _with_names_and_ads(connection: Connection, events: Sequence[Event], ads: int) -> list[Event]:
-    keys_by_event = [
-        [(event.domain.name, *key) for key in islice(dict.fromkeys(event.ad_keys), max_ads)]
-        for event in events
-        for max_ads in [MAX_AD_IDS if event.act and ads else ads]
-    ]
+    keys_by_event = [_example_ad_keys(event, ads) for event in events]
     old_keys = {key for key in map(_old_ad_key, events) if key}
     ads_by_key = read_ads_by_key(connection, old_keys.union(*keys_by_event))
     labels = _read_labels(connection, events)
@@ -371,6 +374,13 @@ def _with_names_and_ads(connection: Connection, events: Sequence[Event], ads: in
     ]
 
 
+def _example_ad_keys(event: Event, max_ads: int) -> list[AdKey]:
+    """Return the keys of the ads to load. A volume change needs all, to choose distinct ones."""
+    limit = MAX_AD_IDS if event.act and max_ads else max_ads
+    distinct_keys = dict.fromkeys(event.ad_keys)
+    return [(event.domain.name, *key) for key in islice(distinct_keys, limit)]
+
+
 def _span_limits(span: EventFilter) -> dict[str, object]:
     return {name: value for name in _SPAN_CONDITIONS if (value := getattr(span, name)) is not None}
 
@@ -381,18 +391,19 @@ def _build_query(
 ) -> TextClause:
     """Fill a template's `{limits}` with the conditions for the named fields of `EventFilter`."""
     where = " AND ".join(_SPAN_CONDITIONS[name] for name in limits) or "true"
-    # A query by days skips the stored events about whole headlines (`is_superseded`). A query for
-    # news includes ads found too late to be new (`only_warns`) only if they are somebody else's.
-    if not {"after", "known_after"}.intersection(limits):
-        where += " AND NOT is_superseded"
-    else:
+    is_for_news = "after" in limits or "known_after" in limits
+    if is_for_news:
+        # Ads that were found too late to be new (`only_warns`) are news only if somebody else's.
         where += f" AND (NOT only_warns OR (domain, advertiser_id) IN ({_SOMEBODY_ELSE_SQL}))"
+    else:
+        where += " AND NOT is_superseded"  # Skips the stored events about whole headlines.
     where += " AND NOT is_withdrawn"
     if skips_old:
-        where += f" AND ({_SKIP_SQL.format(limits=where)}) IS NOT true"
+        where += f" AND ({_IS_SKIPPED_SQL.format(limits=where)}) IS NOT true"
     if not routine:
         where += f" AND {_NOT_ROUTINE_SQL.format(limits=where)}"
-    return (planned_once if template is _SELECT_ACTS else text)(template.format(limits=where))
+    sql = template.format(limits=where)
+    return planned_once(sql) if template is _SELECT_VOLUME_CHANGES else text(sql)
 
 
 def _build_event(
@@ -408,16 +419,16 @@ def _build_event(
         return Event(_KINDS_BY_VALUE[kind], names[domain], *fields)
     extra_fields: dict[str, Any]
     if kind in ACT_KINDS:
-        extra_fields = {"act": _ACT_DECODER.decode(row[_PAYLOAD])}
+        extra_fields = {"act": _VOLUME_CHANGE_DECODER.decode(row[_PAYLOAD])}
     elif key in owners and owners[key].is_shown_on(row[_AWAY_SINCE] or row[_DAY]):
         extra_fields = {
-            "move": _MOVE_DECODER.decode(row[_PAYLOAD]),
+            "move": _COPY_CHANGE_DECODER.decode(row[_PAYLOAD]),
             "payer": owners[key].name,
             "may_be_reseller": owners[key].may_be_reseller,
         }
     else:
         extra_fields = {
-            "move": _MOVE_DECODER.decode(row[_PAYLOAD]),
+            "move": _COPY_CHANGE_DECODER.decode(row[_PAYLOAD]),
             # A key is absent only if the advertiser is unknown or is followed directly.
             "is_owners": key not in verdicts,
         }
@@ -428,8 +439,8 @@ def _phrase_keys(event: Event) -> list[tuple[str, int]]:
     """Return the keys of an event's phrase, of its first variants, and of its old phrase."""
     if event.move is None:
         return []
-    moves = [part.move for part in (event.parts or [event])[: _MAX_VARIANTS + 1] if part.move]
-    ids = [*(move.phrase_id for move in moves), event.move.old_phrase_id]
+    changes = [part.move for part in (event.parts or [event])[: _MAX_VARIANTS + 1] if part.move]
+    ids = [*(change.phrase_id for change in changes), event.move.old_phrase_id]
     return [(event.domain.name, phrase_id) for phrase_id in ids if phrase_id]
 
 

@@ -70,17 +70,18 @@ SELECT asked.domain, advertiser_id
 FROM unnest(
     CAST(:domains AS text[]), CAST(:least AS bigint[]), CAST(:firsts AS date[]),
     CAST(:lasts AS date[])
-) AS asked (domain, least_ads, first_day, last_day)
+) AS asked (domain, min_ads, first_day, last_day)
 CROSS JOIN LATERAL (SELECT advertisers FROM domains WHERE domain = asked.domain OFFSET 0) whole
 CROSS JOIN LATERAL (
-    SELECT advertiser_id FROM domain_advertisers held
-    WHERE domain = asked.domain AND ads >= least_ads AND last_shown >= first_day - 1
-        AND (whole.advertisers <= :few OR least_ads <= (
+    SELECT advertiser_id FROM domain_advertisers account
+    WHERE domain = asked.domain AND ads >= min_ads AND last_shown >= first_day - 1
+        AND (whole.advertisers <= :few OR min_ads <= (
             SELECT sum(ended - CASE WHEN day > last_day THEN started ELSE 0 END) FROM ad_days
-            WHERE domain = held.domain AND advertiser_id = held.advertiser_id AND day >= first_day
+            WHERE domain = account.domain AND advertiser_id = account.advertiser_id
+                AND day >= first_day
         ))
     OFFSET 0
-) paying
+) large_enough
 UNION
 SELECT name, advertiser_id FROM unnest(CAST(:names AS text[])) AS name
 CROSS JOIN LATERAL (
@@ -106,7 +107,7 @@ class _Threshold(NamedTuple):
     """The minimum ads that an account must have shown in a date range to be significant."""
 
     domain: str
-    least_ads: int
+    min_ads: int
     first: date
     last: date
 
@@ -138,40 +139,41 @@ def read_period_advertisers(
 
     Verdicts are read only for `keys`, but any account with a large fraction may be returned.
     """
+    first, last = period
     # An advertiser that is followed directly has its ID in place of the domain, and always counts.
-    (first, last), followed = period, {key for key in keys if key[0] == key[1]}
+    followed = {(domain, advertiser) for domain, advertiser in keys if domain == advertiser}
     verdicts, _main = read_verdicts_and_owners(connection, {*keys} - followed, viewer)
     # Cover the period with 30-day ranges, counting back from its end, and evaluate each range.
     months = range((last - first) // ACTIVE_PERIOD + 1)
     month_ends = {max(last - month * ACTIVE_PERIOD, min(first + _MONTH, last)) for month in months}
     days = {domain: month_ends for domain, _advertiser in verdicts}
     fractions = _read_large_fractions(connection, days, [key for key in verdicts if verdicts[key]])
-    shown = _select_accounts(connection, verdicts, fractions, viewer, clients=clients)
-    return dict.fromkeys(followed, "") | {key: account.name for key, account in shown.items()}
+    owners = _select_accounts(connection, verdicts, fractions, viewer, clients=clients)
+    return dict.fromkeys(followed, "") | {key: account.name for key, account in owners.items()}
 
 
 def read_move_advertisers(
     connection: Connection,
-    moves: Collection[tuple[AdvertiserKey, date]],
+    change_days: Collection[tuple[AdvertiserKey, date]],
     verdicts: Mapping[AdvertiserKey, Verdict | None],
     viewer: int | None,
 ) -> Mapping[AdvertiserKey, OwnerAdvertiser]:
-    """Return the accounts whose moves (changes to ad text or offers) count as the owner's.
+    """Return the accounts whose copy changes count as the owner's.
 
-    `moves` has the account and day of each move.
+    `change_days` has the account and day of each copy change.
     """
-    move_verdicts = {key: verdicts[key] for key, _day in moves if key in verdicts}
+    relevant = {key: verdicts[key] for key, _day in change_days if key in verdicts}
+    unreviewed = {key for key, verdict in relevant.items() if verdict is None}
     days: dict[str, set[date]] = {}
-    for key, day in moves:
-        if key in move_verdicts and move_verdicts[key] is None:
-            days.setdefault(key[0], set()).add(day)
-    unreviewed = {key for key, verdict in move_verdicts.items() if verdict is None}
+    for (domain, advertiser), day in change_days:
+        if (domain, advertiser) in unreviewed:
+            days.setdefault(domain, set()).add(day)
     if len(unreviewed) <= _MAX_UNFILTERED_ACCOUNTS:
         fractions = _read_fractions(connection, days, unreviewed)
     else:
-        fractions = _read_large_fractions(connection, days, move_verdicts.keys() - unreviewed)
+        fractions = _read_large_fractions(connection, days, relevant.keys() - unreviewed)
     fractions = {key: fractions[key] for key in unreviewed.intersection(fractions)}
-    return _select_accounts(connection, move_verdicts, fractions, viewer, clients=None)
+    return _select_accounts(connection, relevant, fractions, viewer, clients=None)
 
 
 def _select_accounts(
@@ -199,12 +201,10 @@ def _select_accounts(
         for key, record in records.items()
         if (inferred := AdvertiserAccount(record).verdict)
     }
-    client_names = set(map(str, clients or ()))
-    domains = list({key[0] for key, record in records.items() if record.is_unfamiliar})
-    if clients is None and viewer is not None and domains:
-        client_names = set(
-            connection.scalars(_SELECT_CLIENTS, {"viewer": viewer, "domains": domains})
-        )
+    if clients is None:
+        client_names = _read_clients_with_unfamiliar_accounts(connection, records, viewer)
+    else:
+        client_names = set(map(str, clients))
     # A verdict, given or inferred, applies on all days (None). Otherwise the fractions decide.
     selected: dict[AdvertiserKey, Collection[date] | None] = {
         key: None
@@ -212,31 +212,40 @@ def _select_accounts(
         if advertises_for_owner(verdict, AccountRecord())
     }
     for key in candidates - reviewed.keys():
-        if owner_days := {
+        at_client = key[0] in client_names
+        owner_days = {
             day
             for day, on_day in fractions[key].items()
-            if advertises_for_owner(None, records[key], on_day, at_client=key[0] in client_names)
-        }:
+            if advertises_for_owner(None, records[key], on_day, at_client=at_client)
+        }
+        if owner_days:
             selected[key] = owner_days
-    names = _read_names(
-        connection, [key for key in selected if reviewed.get(key) is not Verdict.OWN]
-    )
-    main = {
+    named_keys = [key for key in selected if reviewed.get(key) is not Verdict.OWN]
+    names = _read_names(connection, named_keys)
+    not_resellers = reviewed.keys() | {
         key for key, record in records.items() if record.has_most_ads and not record.is_unfamiliar
     }
     return {
-        key: OwnerAdvertiser(names.get(key, ""), days, key not in reviewed and key not in main)
+        key: OwnerAdvertiser(names.get(key, ""), days, may_be_reseller=key not in not_resellers)
         for key, days in selected.items()
     }
+
+
+def _read_clients_with_unfamiliar_accounts(
+    connection: Connection, records: Mapping[AdvertiserKey, AccountRecord], viewer: int | None
+) -> set[str]:
+    domains = list({domain for (domain, _id), record in records.items() if record.is_unfamiliar})
+    if viewer is None or not domains:
+        return set()
+    return set(connection.scalars(_SELECT_CLIENTS, {"viewer": viewer, "domains": domains}))
 
 
 def _read_fractions(
     connection: Connection, days: Mapping[str, Collection[date]], keys: Collection[AdvertiserKey]
 ) -> _Fractions:
     """Return the given accounts' fractions on the `days` of their domains, in one query."""
-    rows = _read_counters(
-        connection, [*((domain, "") for domain in days), *keys], _first_days(days)
-    )
+    total_keys = [(domain, "") for domain in days]
+    rows = _read_counters(connection, [*total_keys, *keys], _first_days(days))
     totals = _domain_totals([counters for counters in rows if not counters.id], days)
     return _account_fractions([counters for counters in rows if counters.id], totals)
 
@@ -250,23 +259,21 @@ def _read_large_fractions(
     if not days:
         return {}
     since = _first_days(days)
-    totals = _domain_totals(
-        _read_counters(connection, [(domain, "") for domain in days], since), days
-    )
+    total_keys = [(domain, "") for domain in days]
+    totals = _domain_totals(_read_counters(connection, total_keys, since), days)
     thresholds = [
         threshold for domain in since for threshold in _thresholds(domain, totals[domain])
     ]
     values = {
         "names": list(since),
         "domains": [threshold.domain for threshold in thresholds],
-        "least": [threshold.least_ads for threshold in thresholds],
+        "least": [threshold.min_ads for threshold in thresholds],
         "firsts": [threshold.first for threshold in thresholds],
         "lasts": [threshold.last for threshold in thresholds],
         "few": _MAX_UNFILTERED_ACCOUNTS,
     }
-    large = set(map(tuple, connection.execute(_SELECT_LARGE_ACCOUNTS, values).all())).difference(
-        reviewed
-    )
+    rows = connection.execute(_SELECT_LARGE_ACCOUNTS, values).all()
+    large = {(row.domain, row.advertiser_id) for row in rows}.difference(reviewed)
     return _account_fractions(_read_counters(connection, large, since), totals)
 
 
@@ -321,20 +328,19 @@ def _totals_on(counters: Row[Any], day: date) -> Mapping[tuple[date, date], int]
 
 def _count_shown(counters: Row[Any], first: date, last: date) -> int:
     """Count the ads that had not ended before `first`, and had begun by `last`."""
-    days = counters.days
-    return int(
-        counters.ended[bisect_left(days, first)] - counters.started[bisect_right(days, last)]
-    )
+    ended_since_first = counters.ended[bisect_left(counters.days, first)]
+    started_after_last = counters.started[bisect_right(counters.days, last)]
+    return int(ended_since_first - started_after_last)
 
 
 def _read_names(
     connection: Connection, keys: Collection[AdvertiserKey]
 ) -> Mapping[AdvertiserKey, str]:
     """Return the names of those accounts that are not named after their domain."""
+    if not keys:
+        return {}
     ids = [advertiser for _domain, advertiser in keys]
-    names: dict[str, str] = (
-        dict(connection.execute(_SELECT_NAMES, {"ids": ids}).all()) if ids else {}
-    )
+    names: dict[str, str] = dict(connection.execute(_SELECT_NAMES, {"ids": ids}).all())
     return {
         (domain, advertiser): sanitise_text(names.get(advertiser))
         for domain, advertiser in keys

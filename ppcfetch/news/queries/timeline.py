@@ -1,13 +1,13 @@
 """Read the events for a domain's page: the short *Latest* section, and the paginated *History*.
 
-A *check* is one update of the domain's ads, and a *takedown* the removal of almost all of them from
-Google's archive. `is_rival` means that the viewer follows the domain only as a client's rival, so
-that changes among its advertiser accounts matter less.
+`is_rival` means that the viewer follows the domain only as a client's rival, so that changes among
+its advertiser accounts matter less.
 """
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import date
+from math import ceil
 
 from sqlalchemy import Connection
 
@@ -19,7 +19,7 @@ from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import MAX_AD_IDS
 from ppcfetch.news.event import Event
-from ppcfetch.news.grouping.act_rows import act_window, put_under_acts
+from ppcfetch.news.grouping.act_rows import act_window, nest_copy_changes
 from ppcfetch.news.grouping.ranking import (
     is_minor,
     is_pause_or_return,
@@ -90,24 +90,14 @@ def read_latest(
     span = (
         EventFilter(first_day=first_day, last_day=on) if on else EventFilter(warned_from=first_day)
     )
-    events = read_events(connection, [page.domain], span, viewer)
-    is_taken_down = page.as_of is not None and page.as_of.taken_down_on is not None
-    takedowns = read_takedowns(connection, [page.domain]) if is_taken_down else []
-    # Drop the takedowns from before the last check that found the ads to be back.
-    return_id = max((event.fetch_id for event in events if event.ends_takedown), default=0)
-    events = [
-        event
-        for event in events
-        if event.kind is not Kind.TAKEN_DOWN or event.fetch_id >= return_id
-    ]
-    by_id = {event.id: event for event in (*events, *takedowns)}
+    by_id = _read_events_and_takedowns(connection, page, span, viewer)
     # The page lists advertisers elsewhere, so rank their events low, as for a rival, and then
     # restore the viewer's real `is_at_rival`.
     merged = merge(with_clients(by_id.values(), [page.domain]))
     rows = [
         row if row.is_at_rival == is_rival else replace(row, is_at_rival=is_rival) for row in merged
     ]
-    # Move minor changes and routine new ads to the end, and choose the top rows.
+    # Put minor changes and routine new ads last, and choose the top rows.
     rows.sort(key=lambda row: not is_update(row))
     row_count = len(rows)
     rows = [row for row in rows if row.kind is not Kind.NEW_ADS or is_warning(row)] or rows
@@ -121,6 +111,22 @@ def read_latest(
         rows.insert(index, replace(last_marker, is_only_listed=is_old))
     rows = [*rows[:1], *sort_for_history(rows[1:_LATEST_ROWS])]
     return with_details(connection, rows, ads=MAX_AD_IDS) if rows else (), omitted_count
+
+
+def _read_events_and_takedowns(
+    connection: Connection, page: DomainPage, span: EventFilter, viewer: int | None
+) -> dict[int, Event]:
+    """Return by ID a span's events, less takedowns before its last return, plus an ongoing one."""
+    events = read_events(connection, [page.domain], span, viewer)
+    return_check_id = max((event.fetch_id for event in events if event.ends_takedown), default=0)
+    events = [
+        event
+        for event in events
+        if event.kind is not Kind.TAKEN_DOWN or event.fetch_id >= return_check_id
+    ]
+    if page.as_of is not None and page.as_of.taken_down_on is not None:
+        events += read_takedowns(connection, [page.domain])
+    return {event.id: event for event in events}
 
 
 def _top_rows_with_newest(ranked: Sequence[Event]) -> list[Event]:
@@ -145,18 +151,18 @@ def read_timeline(
     """Return one page of *History*. A page number out of range selects the nearest page."""
     span = EventFilter(first_day=period.first, last_day=period.last)
     events = _history_rows(read_events(connection, [domain], span, viewer))
-    page_count = max(-(-len(events) // _PAGE_SIZE), 1)  # Rounds up.
+    page_count = max(ceil(len(events) / _PAGE_SIZE), 1)
     page = min(max(page, 1), page_count)
     bounds = period.first or date.min, period.last or date.max
     earlier, later = read_neighbours(connection, domain, *bounds)
     figures = read_figures(connection, domain, read_as_of(connection, domain))
-    shown, entries, pauses = (
-        events[(page - 1) * _PAGE_SIZE : page * _PAGE_SIZE],
-        list[HistoryRow](),
-        list[HistoryRow](),
-    )
+    shown = events[(page - 1) * _PAGE_SIZE : page * _PAGE_SIZE]
+    entries, pauses = [], []
     for event, entry in zip(shown, read_entries(connection, shown), strict=True):
-        (pauses if is_rival and is_pause_or_return(event) else entries).append(entry)
+        if is_rival and is_pause_or_return(event):
+            pauses.append(entry)
+        else:
+            entries.append(entry)
     return Timeline(
         entries=entries,
         pauses=pauses,
@@ -176,10 +182,12 @@ def _history_rows(events: Sequence[Event]) -> list[Event]:
     # The stop may be unconfirmed, or lie before the period. Its endings then keep their rows.
     stops = [act_window(event) for event in events if event.kind is Kind.ADS_STOPPED]
     for event in events:
-        has_ended_with_stop = any(stop and stop.includes(event) for stop in stops)
-        (endings if has_ended_with_stop and event.is_explained else others).append(event)
+        if event.is_explained and any(stop and stop.includes(event) for stop in stops):
+            endings.append(event)
+        else:
+            others.append(event)
     rows = [
-        put_under_acts([row, *endings])[0] if row.kind is Kind.ADS_STOPPED else row
+        nest_copy_changes([row, *endings])[0] if row.kind is Kind.ADS_STOPPED else row
         for row in merge(others, folds_moves=False)
     ]
     return sort_for_history(rows)
@@ -187,5 +195,5 @@ def _history_rows(events: Sequence[Event]) -> list[Event]:
 
 def read_check_events(connection: Connection, page: DomainPage) -> Sequence[Event]:
     """Return the news since the oldest check listed on the domain's page was requested."""
-    since = min((fetch.asked_at for fetch in page.fetches), default=page.now)
+    since = min((check.asked_at for check in page.fetches), default=page.now)
     return read_events(connection, [page.domain], EventFilter(known_after=since))

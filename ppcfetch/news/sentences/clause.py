@@ -1,7 +1,8 @@
 """Sentences as trees of clauses, each of which records the facts that it depends on.
 
 A report that is shared by secret link is stored. If an event is later withdrawn, only the clauses
-that depend on it are removed. A *ground* is the key of such a fact, such as `event:12`.
+that depend on it are removed. A clause's `grounds` are its dependencies: the keys of those facts,
+such as `event:12`.
 """
 
 from collections.abc import Iterator, Sequence
@@ -16,11 +17,11 @@ from ppcfetch.news.event import Event
 
 @dataclass(frozen=True, slots=True)
 class Clause:
-    """A sentence or a part of one, which is false once any of its grounds is withdrawn."""
+    """A sentence or a part of one, which is false once any of its `grounds` is withdrawn."""
 
     parts: Sequence["str | Clause"] = ()
     grounds: Sequence[str] = ()
-    """Such as `event:12`. `reports.grounds` has all kinds."""
+    """Dependency keys, such as `event:12`. `reports.grounds` has all kinds."""
     is_shared: bool = False
     """If true, the clause instead stays valid until all of its events are withdrawn."""
     role: Literal["", "subject", "quotation", "series", "joint"] = ""
@@ -30,7 +31,7 @@ class Clause:
         return "".join(map(str, self.parts))
 
     def all_grounds(self) -> Iterator[str]:
-        """Yield the grounds of the clause and of the clauses within."""
+        """Yield the dependencies of the clause and of the clauses within."""
         yield from self.grounds
         for part in self.parts:
             if isinstance(part, Clause):
@@ -38,12 +39,12 @@ class Clause:
 
 
 def grounds_of(*events: Event) -> tuple[str, ...]:
-    """Return the ground key of each event."""
+    """Return the dependency key of each event."""
     return tuple(f"event:{event.id}" for event in events)
 
 
 def claim(event: Event, *parts: str | Clause) -> Clause:
-    """Return a clause that depends on an event. An empty clause gets no grounds."""
+    """Return a clause that depends on an event. An empty clause has no dependencies."""
     return Clause(parts, grounds_of(event)) if any(map(str, parts)) else Clause()
 
 
@@ -53,17 +54,21 @@ def quote_claim(event: Event, phrase: str) -> Clause:
 
 
 def wrap_clause(template: str, inner: Clause) -> Clause:
-    """Insert a clause at a template's `{}`. The surrounding text gets the same grounds."""
+    """Insert a clause at a template's `{}`. The surrounding text gets the same dependencies."""
     before, _place, after = template.partition("{}")
     return Clause((before, inner, after), inner.grounds, inner.is_shared)
 
 
 def series_of(items: Sequence[Clause]) -> Clause:
     """Join clauses as "A, B and C", so that each can be removed along with its separator."""
-    *joints, end = format_list(["|"] * len(items), locale=LOCALE).split("|")
-    joined = [
-        replace(item, parts=(Clause((joint,), role="joint"), item), role="") if joint else item
-        for joint, item in zip(joints, items, strict=True)
-    ]
+    # Let the locale join placeholders, and read the separators from the result.
+    *separators, end = format_list(["|"] * len(items), locale=LOCALE).split("|")
+    joined = []
+    for separator, item in zip(separators, items, strict=True):
+        if separator:
+            joint = Clause((separator,), role="joint")
+            joined.append(replace(item, parts=(joint, item), role=""))
+        else:
+            joined.append(item)
     grounds = tuple(ground for item in items for ground in item.grounds)
     return Clause((*joined, end), grounds, is_shared=True, role="series")

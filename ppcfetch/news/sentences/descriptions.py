@@ -1,10 +1,9 @@
 """Turn a news event into text and a link, for pages, feeds, notifications, exports and the API.
 
-`describe` is the entry point. It delegates acts (launches, stops and the like) to `act_words`, and
-moves (changes to a phrase or offer) to `move_words`. The other kinds are described here, as a
-prefix, a linked subject and a suffix: "New advertiser:", "Summit", ", 14 ads since Thursday".
-In an `EventText` (a `line`), these three are `event`, `subject` and `rest`.
-`event.row` supplies each kind's default template and label.
+`describe` is the entry point. It delegates volume changes to `act_words`, and copy changes to
+`move_words`. The other kinds are described here, as a prefix, a linked subject and a suffix: "New
+advertiser:", "Summit", ", 14 ads since Thursday". In an `EventText` (a `line`), these three are
+`event`, `subject` and `rest`. `event.row` supplies each kind's default template and label.
 """
 
 from collections.abc import Callable, Mapping
@@ -40,9 +39,8 @@ def describe(event: Event, now: datetime | None = None) -> EventText:
     if event.act:
         line = describe_act(event, event.act, today or archive_today(), path_of(event))
         return with_folded(line, event)
-    line = (_move_line if event.move else _LINE_BUILDERS.get(event.kind, _ad_count_line))(
-        event, today
-    )
+    build_line = _copy_change_line if event.move else _LINE_BUILDERS.get(event.kind, _ad_count_line)
+    line = build_line(event, today)
     return replace(
         line,
         is_warning=is_warning(event),
@@ -57,9 +55,9 @@ def name_day(when: date, today: date | None) -> str:
         return day(when)
     if when == today:
         return _("today")
-    is_recent = timedelta() < today - when <= MAX_WEEKDAY_AGE
-    pattern = "EEEE" if is_recent else "d MMMM" if when.year == today.year else "d MMMM y"
-    return format_date(when, pattern, locale=LOCALE)
+    if timedelta(0) < today - when <= MAX_WEEKDAY_AGE:
+        return format_date(when, "EEEE", locale=LOCALE)
+    return format_date(when, "d MMMM" if when.year == today.year else "d MMMM y", locale=LOCALE)
 
 
 def since_tracking_began(began: date, today: date | None) -> str:
@@ -108,7 +106,8 @@ def _advertiser_line(event: Event, prefix: str, suffix: str, label: str = "") ->
 
 
 def _arrival_line(event: Event, today: date | None) -> EventText:
-    ads, is_other = count_ads(event.ads), event.verdict is Verdict.OTHER
+    ads = count_ads(event.ads)
+    is_other = event.verdict is Verdict.OTHER
     if event.away_since:
         prefix = _("Somebody else pays again:") if is_other else _("Advertiser is back:")
         suffix = _(", {} after a pause since {}").format(ads, name_day(event.away_since, today))
@@ -130,6 +129,7 @@ def describe_later_ads(arrival: Event) -> str:
 def _gone_quiet_line(event: Event, _today: date | None) -> EventText:
     others = _(", while other accounts run ads") if event.running_ads else ""
     line = _advertiser_line(event, _default_prefix(event), _verdict_suffix(event) + others)
+    # A quiet advertiser has no active ads, so link to all of its ads.
     return replace(line, path=line.path.replace("?", "?shown=all&"))
 
 
@@ -160,7 +160,7 @@ def date_if_late(event: Event, today: date | None) -> str:
 
 
 def _wording_line(event: Event, prefix: str, suffix: str) -> EventText:
-    """Describe a stored event that is about an ad's whole headline, and has no move."""
+    """Describe a stored event that is about an ad's whole headline, and has no `move`."""
     suffix += f" ({_coverage_caveat(event)})" if event.read_ads is not None else ""
     quotation = quote(next(iter(event.shown), None)) or _("(its words are not stored)")
     return EventText(prefix, quotation, suffix, path=_path_of_ad(event))
@@ -175,7 +175,7 @@ def _path_of_ad(event: Event) -> str:
     return f"/ads/{ad.advertiser_id}/{ad.creative_id}" if ad else ""
 
 
-def _move_line(event: Event, today: date | None) -> EventText:
+def _copy_change_line(event: Event, today: date | None) -> EventText:
     line = describe_move(event, today or archive_today())
     # If only some ads were read, a seemingly new phrase may have run unnoticed in the others.
     if event.read_ads is not None and not event.old_phrase:
@@ -206,16 +206,14 @@ def _changed_wording_line(event: Event, _today: date | None) -> EventText:
 def _ended_wording_line(event: Event, today: date | None) -> EventText:
     last = event.away_since
     suffix = _(", last shown {}").format(name_day(last, today)) if last else ""
-    return _wording_line(
-        event, _("No longer advertises:") if event.is_offer else _default_prefix(event), suffix
-    )
+    prefix = _("No longer advertises:") if event.is_offer else _default_prefix(event)
+    return _wording_line(event, prefix, suffix)
 
 
 def _ad_count_line(event: Event, _today: date | None) -> EventText:
     line = fill_template(event.row.sentence, count_ads(event.ads), who=event.brand or event.title)
-    return replace(
-        with_folded(line, event), label=event.row.label, is_sentence="{who}" in event.row.sentence
-    )
+    names_brand = "{who}" in event.row.sentence
+    return replace(with_folded(line, event), label=event.row.label, is_sentence=names_brand)
 
 
 def _default_prefix(event: Event) -> str:

@@ -47,7 +47,7 @@ class EventText:
     """The first items of that list. `more_folded` counts the others."""
     more_folded: int = 0
     clause: Clause | None = None
-    """The sentence as clauses that record which events they depend on. Only for moves and acts."""
+    """For copy and volume changes: the sentence as clauses that record the events they need."""
     folded_clauses: Sequence[Clause] = ()
     """The same for `folded`."""
 
@@ -56,7 +56,7 @@ class EventText:
     ) -> "EventText":
         """Append `rest` to the text, and build `clause`.
 
-        `frame` has the grounds (event keys) of the whole sentence, `subject` those of the subject.
+        `frame` has the dependencies (event keys) of the sentence, `subject` those of the subject.
         """
         what = Clause((self.subject,), subject, role="subject")
         parts = (self.event and f"{self.event} ", what, self.rest, *rest)

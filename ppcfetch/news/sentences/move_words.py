@@ -1,11 +1,11 @@
-"""Write the news sentence for a *move*, a change to a phrase or offer in a domain's ads.
+"""Write the news sentence for a *copy change*, a change to a phrase or offer in a domain's ads.
 
 `descriptions.describe` calls this to get, for example, "Quillbase cut a price from $83 to $67". A
-news row may merge the same move in several wordings (`parts`, the first of which are loaded as
-`opened`), one offer's successive moves (`steps`), or a product *feed*'s many small price changes.
+news row may merge the same change in several wordings (`parts`, the first of which are loaded as
+`opened`), one offer's successive changes (`steps`), or a product *feed*'s many small price changes.
 
-Sentences are built from `Clause`s. Each records its *grounds*, the events that it depends on, so
-that a stored report can drop just that clause if an event is withdrawn.
+Sentences are built from `Clause`s. Each records the events that it depends on (`grounds`), so that
+a stored report can drop just that clause if an event is withdrawn.
 """
 
 import re
@@ -46,6 +46,7 @@ from ppcfetch.news_kinds import NEWS, MoveKind, NewsKind
 from ppcfetch.text.prices.roles import AmountRole
 from ppcfetch.text.prices.terms import OfferKind, OfferTerm, changed_terms, read_terms
 
+_NUMBER = re.compile(r"[\d.,]+")
 _MINUS = "\N{MINUS SIGN}"
 _BILLING_PERIODS = {"week": _("{} a week"), "month": _("{} a month"), "year": _("{} a year")}
 _SPELLED_DAYS = _(
@@ -63,7 +64,7 @@ _MAX_STEPS = 3
 
 
 def describe_move(event: Event, today: date) -> EventText:
-    """Describe a move whose details are loaded. The caller adds the link.
+    """Describe a copy change whose details are loaded. The caller adds the link.
 
     Dates include their year if it differs from that of `today`.
     """
@@ -80,19 +81,17 @@ def describe_move(event: Event, today: date) -> EventText:
     )
     # Append the ad's other text, the dates, the other wordings and the advertiser.
     also = _(" (the ad also says {})").format(_quoted(aside)) if aside else ""
-    details, others = (
-        claim(event, also, _older_ad_suffix(event, today), _describe_timing(event, today)),
-        _describe_others(event),
-    )
+    older_ad, timing = _older_ad_suffix(event, today), _describe_timing(event, today)
+    details = claim(event, also, older_ad, timing)
+    others = _describe_others(event)
     subject_grounds = () if is_summary(event) else grounds_of(event)
-    line = line.with_clauses(
-        _root_clause(event, others), subject_grounds, details, others, _paid_for(event)
-    )
+    frame = _root_clause(event, others)
+    line = line.with_clauses(frame, subject_grounds, details, others, _paid_for(event))
     return replace(
         with_folded(line, event),
         is_sentence=True,
         label=NEWS[MoveKind.RARE_PHRASE].label if _may_be_older(event) else event.row.label,
-        has_days=bool(str(_describe_timing(event, today)) or _older_ad_suffix(event, today)),
+        has_days=bool(str(timing) or older_ad),
         evidence=_quote_old_phrase(event) if "{now}" in template and event.old_phrase else "",
         note=_footnote(event),
         is_doubted=event.is_doubted and not is_summary(event),
@@ -107,16 +106,19 @@ def _root_clause(row: Event, others: Clause) -> Clause:
     """
     if is_summary(row):
         return Clause((), grounds_of(*row.members), is_shared=True)
-    moves = [part.move for part in row.parts if part.move]
-    names_amounts = "{now}" in row.row.sentence
     # The sentence fits all wordings if they have one kind and, where it names them, equal amounts.
-    claims = {(move.kind, names_amounts and (move.topic, move.old_topic)) for move in moves}
-    is_shared = row.is_offer and len(claims) == 1 and "{old}" not in row.row.sentence
-    return Clause((), (*grounds_of(row), *(others.grounds if is_shared else ())), is_shared)
+    changes = [part.move for part in row.parts if part.move]
+    sentence = row.row.sentence
+    has_one_kind = len({change.kind for change in changes}) == 1
+    has_equal_amounts = len({(change.topic, change.old_topic) for change in changes}) == 1
+    fits_all = has_one_kind and (has_equal_amounts or "{now}" not in sentence)
+    if row.is_offer and fits_all and "{old}" not in sentence:
+        return Clause((), (*grounds_of(row), *others.grounds), is_shared=True)
+    return Clause((), grounds_of(row))
 
 
 def _choose_template(event: Event) -> str:
-    """Return the template of the move's kind, unless "now advertises" would overstate it."""
+    """Return the template of the change's kind, unless "now advertises" would overstate it."""
     if _has_begun_and_ended(event):
         return _("{who} advertised {what}")
     if not _may_be_older(event):
@@ -132,11 +134,11 @@ def _may_be_older(event: Event) -> bool:
     Only the ads of the last 30 days are read. If a first check finds an offer in ads that began 45
     days ago, the ads that they replaced may have had the offer too.
     """
-    move = event.move
-    if move is None or move.kind not in _FIRST_SHOWINGS:
+    change = event.move
+    if change is None or change.kind not in _FIRST_SHOWINGS:
         return False
     read_from = archive_day(event.known_at) - ACTIVE_PERIOD
-    return move.is_earliest or (move.is_inferred and event.day - ARCHIVE_LAG < read_from)
+    return change.is_earliest or (change.is_inferred and event.day - ARCHIVE_LAG < read_from)
 
 
 def _in_tense(kind: NewsKind, event: Event) -> str:
@@ -153,10 +155,10 @@ def with_folded(line: EventText, row: Event) -> EventText:
     if not row.opened:
         return line
     count = row.count if row.move else len(row.under) + row.more_under
-    if row.move:
-        label = (
-            quote_move(row) if is_price_feed(row) else plural(count, "{} wording", "{} wordings")
-        )
+    if is_price_feed(row):
+        label = quote_move(row)
+    elif row.move:
+        label = plural(count, "{} wording", "{} wordings")
     elif row.opened[0].away_since:
         ended = sum(member.count for member in row.under) + row.more_under
         label = plural(ended, "{} wording ended with it", "{} wordings ended with it")
@@ -176,9 +178,9 @@ def with_folded(line: EventText, row: Event) -> EventText:
 def _count_quoted(row: Event) -> int:
     """Return how many of a row's first members its sentence quotes, so that none comes twice."""
     if row.move is None:
-        return int(bool(quoted_launch_move(row)))
+        return 1 if quoted_launch_move(row) else 0
     if is_price_feed(row):
-        return int(not (is_minor(row) or row.opened[0].is_doubted))
+        return 0 if is_minor(row) or row.opened[0].is_doubted else 1
     is_only_counted = row.old_phrase and row.count > 1 + _MAX_QUOTES
     return 1 + _MAX_QUOTES if row.is_offer and not is_only_counted else 1
 
@@ -192,9 +194,8 @@ def _unquoted_members(row: Event) -> Sequence[Event]:
 
 def _is_quoted_in(quotation: str, others: Iterable[str]) -> bool:
     """Return whether any of `others` contains all the phrases of `quotation`."""
-    return any(
-        set(quotation.split(QUOTE_JOINER)) <= set(other.split(QUOTE_JOINER)) for other in others
-    )
+    phrases = set(quotation.split(QUOTE_JOINER))
+    return any(phrases.issubset(other.split(QUOTE_JOINER)) for other in others)
 
 
 def _describe_member(member: Event, row: Event) -> Clause:
@@ -203,12 +204,13 @@ def _describe_member(member: Event, row: Event) -> Clause:
         parts.append(_(" (before: {})").format(isolate_bidi(amounts["was"])))
     if member.steps and member.latest.away_since:
         parts.append(claim(member.latest, _describe_timing(member.latest, row.day)))
-    others, doubt = _describe_others(member), _(" (unconfirmed)") if member.is_doubted else ""
+    others = _describe_others(member)
+    doubt = _(" (unconfirmed)") if member.is_doubted else ""
     return replace(_root_clause(member, others), parts=(claim(member, *parts), others, doubt))
 
 
 def move_sentence(event: Event) -> str:
-    """Return a move or an act as a page's opening sentence; "" for a minor move."""
+    """Return a copy or volume change as a page's opening sentence; "" for a minor copy change."""
     if event.act:
         return with_one_full_stop(f"{describe_act(event, event.act, archive_today()).sentence}.")
     if not event.move or is_minor(event):
@@ -225,7 +227,7 @@ def opening_sentence(biggest: Event | None, rows: Sequence[Event]) -> str:
 
 
 def quote_move(event: Event) -> str:
-    """Return a move's phrase or, for a summary row, a count such as "12 price changes"."""
+    """Return a copy change's phrase or, for a summary row, a count such as "12 price changes"."""
     if is_price_feed(event):
         return plural(event.count, "{} price change", "{} price changes")
     if is_summary(event):
@@ -234,12 +236,12 @@ def quote_move(event: Event) -> str:
 
 
 def format_price_change(event: Event) -> str:
-    """Return by how much a price has moved, such as "+28%"; nothing for other moves."""
-    move = event.move
-    if not move or move.kind not in PRICE_MOVES - {MoveKind.PRICE_RESTORED}:
+    """Return by how much a price has moved, such as "+28%"; nothing for other copy changes."""
+    change = event.move
+    if not change or change.kind not in PRICE_MOVES - {MoveKind.PRICE_RESTORED}:
         return ""
-    percent = round(100 * move.size)
-    return f"{_MINUS if move.kind in CUTS else '+'}{number(percent)}%" if percent else ""
+    percent = round(100 * change.size)
+    return f"{_MINUS if change.kind in CUTS else '+'}{number(percent)}%" if percent else ""
 
 
 def _actor_name(event: Event) -> str:
@@ -251,15 +253,15 @@ def _actor_name(event: Event) -> str:
 
 
 def _possible_reseller(row: Event) -> str:
-    """Return the name of a row's payer, unless the owner is known to be behind one of its moves."""
-    return row.payer if all(move.may_be_reseller for move in row.members) else ""
+    """Return a row's `payer`, unless the owner is known to be behind one of its changes."""
+    return row.payer if all(member.may_be_reseller for member in row.members) else ""
 
 
 def _paid_for(row: Event) -> str:
-    """Return ", paid for by X" if one account, not named like the owner, made all the moves."""
+    """Return ", paid for by X" if one account, not named like the owner, made all the changes."""
     if _possible_reseller(row):
         return ""  # The sentence begins with its name.
-    is_named = row.payer and all(move.payer == row.payer for move in row.members)
+    is_named = row.payer and all(member.payer == row.payer for member in row.members)
     return _(", paid for by {}").format(isolate_bidi(row.payer)) if is_named else ""
 
 
@@ -268,17 +270,21 @@ def _quoted(phrase: str) -> str:
 
 
 def _changed_amounts(event: Event) -> Mapping[str, str]:
-    """Return `was` and `now` for the amount that a move has changed; nothing if there is none."""
+    """Return the old and the new amount as `was` and `now`; nothing if no amount has changed."""
     # `phrases` has the new phrase and then the old one. Their `terms` are the parsed offers.
     terms = [phrase.terms for phrase in event.phrases if phrase.terms]
     # An ad that says "$60, was $80" supplies its own old price.
     if len(terms) == 1 and event.phrases[0].says_was and (former := terms[0].former):
         terms.append(replace(terms[0], amounts=(OfferTerm(AmountRole.PRICE, former),)))
-    if not (terms[1:] and (pairs := changed_terms(terms[1], terms[0]))):
+    if len(terms) < 2:  # noqa: PLR2004 - the new terms and the old
         return {}
     new, old = terms
-    was, now = (sanitise_text(term.amount.written) for term in pairs[0])
-    if pairs[0][0].role is AmountRole.DISCOUNT:
+    pairs = changed_terms(old, new)
+    if not pairs:
+        return {}
+    old_term, new_term = pairs[0]
+    was, now = sanitise_text(old_term.amount.written), sanitise_text(new_term.amount.written)
+    if old_term.role is AmountRole.DISCOUNT:
         was, now = _up_to(was, is_up_to=old.is_up_to), _up_to(now, is_up_to=new.is_up_to)
     elif new.detail in _BILLING_PERIODS and len(new.of_role(AmountRole.PRICE)) == 1:
         now = _BILLING_PERIODS[new.detail].format(now)
@@ -295,11 +301,10 @@ def _split_quotation(event: Event) -> tuple[str, str]:
     If only the delivery is new, "20% Off Tents - Free Delivery" is split between its two phrases.
     """
     parts = (event.message_quote or event.phrase).split(QUOTE_JOINER)
-    aside = (
-        _text_around_message(event, parts)
-        if event.message_quote
-        else _unrelated_offers(event, parts)
-    )
+    if event.message_quote:
+        aside = _text_around_message(event, parts)
+    else:
+        aside = _unrelated_offers(event, parts)
     relevant = [part for part in parts if part not in aside]
     return QUOTE_JOINER.join(relevant) or event.phrase, QUOTE_JOINER.join(dict.fromkeys(aside))
 
@@ -323,19 +328,22 @@ def _unrelated_offers(event: Event, parts: Sequence[str]) -> list[str]:
 
 def _older_ad_suffix(event: Event, today: date) -> str:
     """Quote the older ad and date both ads, if an amount differs without a proven cut or rise."""
-    move = event.move
-    if not (move and move.kind in UNDIRECTED and event.old_phrase):
+    change = event.move
+    if not (change and change.kind in UNDIRECTED and event.old_phrase):
         return ""
-    since = _(" (since {})").format(_format_day(event.day, today))
-    old, first, last = _quoted(event.old_phrase), move.old_first_day, move.old_last_day
+    old = _quoted(event.old_phrase)
     if event.has_rough_day:
-        since, last = _on_day(event, today), None
-    if move.kind is MoveKind.ALSO_ADVERTISED:
-        is_dated = first and first > RECORDS_BEGIN.date()
-        days = _(" (since {})").format(_format_day(first, today)) if first and is_dated else ""
-        return since + _(", beside {}").format(old) + days
-    days = _(" (until {})").format(_format_day(last, today)) if last else ""
-    return since + _(", and earlier said {}").format(old) + days
+        new_days = _on_day(event, today)
+    else:
+        new_days = _(" (since {})").format(_format_day(event.day, today))
+    old_days = ""
+    if change.kind is MoveKind.ALSO_ADVERTISED:
+        if change.old_first_day and change.old_first_day > RECORDS_BEGIN.date():
+            old_days = _(" (since {})").format(_format_day(change.old_first_day, today))
+        return new_days + _(", beside {}").format(old) + old_days
+    if change.old_last_day and not event.has_rough_day:
+        old_days = _(" (until {})").format(_format_day(change.old_last_day, today))
+    return new_days + _(", and earlier said {}").format(old) + old_days
 
 
 def _describe_timing(event: Event, today: date) -> str | Clause:
@@ -343,22 +351,21 @@ def _describe_timing(event: Event, today: date) -> str | Clause:
     if event.away_since and not event.has_rough_day:
         return _(", last seen on {}").format(_format_day(event.away_since, today))
     if not event.steps:
-        needs_day = event.has_rough_day and not (
-            is_summary(event) or _older_ad_suffix(event, today)
-        )
-        return _on_day(event, today) if needs_day else ""
+        if not event.has_rough_day or is_summary(event) or _older_ad_suffix(event, today):
+            return ""
+        return _on_day(event, today)
     first, *later = event.steps
     if first.id == event.id:
         return _describe_steps(event, later, today)
-    began = (
-        _("; those words began on {}")
-        if _older_ad_suffix(event, today)
-        else _("; the offer began on {}")
-    )
+    # The row leads with its second step, so mention the first, a new offer, at the end.
     if first.has_rough_day or _may_be_older(first):
-        began = _("; the offer was first seen on {}")
-    launch = began.format(_format_day(first.day, today))
-    return Clause((_describe_steps(event, later[1:], today), claim(first, launch)))
+        template = _("; the offer was first seen on {}")
+    elif _older_ad_suffix(event, today):
+        template = _("; those words began on {}")
+    else:
+        template = _("; the offer began on {}")
+    beginning = template.format(_format_day(first.day, today))
+    return Clause((_describe_steps(event, later[1:], today), claim(first, beginning)))
 
 
 def _describe_steps(event: Event, later: Sequence[Event], today: date) -> str | Clause:
@@ -374,14 +381,13 @@ def _describe_steps(event: Event, later: Sequence[Event], today: date) -> str | 
     if len(later) == 1 and has_exact_days and (is_restored or end.away_since):
         last = max(event.day, end.away_since or end.day - timedelta(days=1))
         duration = _format_duration(event.day, last, today)
-        if not (is_restored or _has_begun_and_ended(event)):
-            template = (
-                _("; the new words were advertised for {}")
-                if event.old_phrase
-                else _(", which was advertised for {}")
-            )
-            return claim(end, template.format(duration))
-        return claim(end, _(" for {}").format(duration))
+        if is_restored or _has_begun_and_ended(event):
+            template = _(" for {}")
+        elif event.old_phrase:
+            template = _("; the new words were advertised for {}")
+        else:
+            template = _(", which was advertised for {}")
+        return claim(end, template.format(duration))
     steps = [claim(step, _describe_step(step, today)) for step in later]
     if len(steps) > _MAX_STEPS:
         times = plural(len(steps) - 1, "changed it {} time", "changed it {} times")
@@ -402,7 +408,7 @@ def _describe_step(event: Event, today: date) -> str:
 
 
 def _on_day(event: Event, today: date) -> str:
-    """Return " on 3 May", or " (noticed on 3 May)" if the move may have been made much earlier."""
+    """Return " on 3 May", or " (noticed on 3 May)" if the change may be much older."""
     if event.has_rough_day:
         return _(" (noticed on {})").format(_format_day(event.changed_on, today))
     return _(" on {}").format(_format_day(event.away_since or event.day, today))
@@ -416,9 +422,8 @@ def _format_duration(first: date, last: date, today: date) -> str:
     )
     if first == last:
         return f"{length}, {_format_day(last, today)}"
-    start = (
-        str(first.day) if first.replace(day=1) == last.replace(day=1) else _format_day(first, last)
-    )
+    is_same_month = (first.year, first.month) == (last.year, last.month)
+    start = str(first.day) if is_same_month else _format_day(first, last)
     return _("{}, {} to {}").format(length, start, _format_day(last, today))
 
 
@@ -460,7 +465,8 @@ def _named_variants(row: Event) -> Clause:
         return Clause()
     items = [_shared_clause(isolate_bidi(name), parts) for name, parts in parts_by_name.items()]
     named_ids = [part.id for parts in parts_by_name.values() for part in parts]
-    if more := row.count - 1 - len(named_ids):
+    more = row.count - 1 - len(named_ids)
+    if more:
         unnamed = [part for part in row.parts[1:] if part.id not in named_ids]
         items.append(_shared_clause(_("{} more").format(number(more)), unnamed))
     return wrap_clause(_("; the same goes for {}"), series_of(items))
@@ -474,7 +480,7 @@ def _feed_example(feed: Event) -> Clause:
 
 
 def _also_in_template(change: Event) -> str:
-    """Return the template for a change's other wordings. "The same" needs moves of one kind."""
+    """Return the template for a change's other wordings: "the same" if all are of its kind."""
     is_same = all(part.row is change.row for part in change.parts)
     return _("; the same change is in {}") if is_same else _("; that amount is also new in {}")
 
@@ -492,10 +498,10 @@ def _further_quotes(event: Event) -> Clause:
     ]
     # Wordings that already appear within a quoted headline do not count towards "3 more".
     repeated = len(event.opened[1 + _MAX_QUOTES :]) - len(_unquoted_members(event))
-    if more := event.count - 1 - len(variants) - repeated:
-        quotes.append(
-            _shared_clause(_("{} more").format(number(more)), event.parts[1 + len(variants) :])
-        )
+    more = event.count - 1 - len(variants) - repeated
+    if more:
+        unquoted = event.parts[1 + len(variants) :]
+        quotes.append(_shared_clause(_("{} more").format(number(more)), unquoted))
     template = _also_in_template(event) if event.old_phrase else _("; also {}")
     return _after_first(event, template, series_of(quotes)) if quotes else Clause()
 
@@ -510,9 +516,8 @@ def _differing_words(phrase: str, variants: Iterable[str]) -> Sequence[str]:
 
 def _quote_old_phrase(event: Event) -> str:
     """Return the old ad's words, if they differ from the quoted ones in more than the amount."""
-    old, new = (
-        re.sub(r"[\d.,]+", "", text).casefold() for text in (event.old_phrase, event.phrase)
-    )
+    old = _NUMBER.sub("", event.old_phrase).casefold()
+    new = _NUMBER.sub("", event.phrase).casefold()
     return "" if old == new else _("Before: {}").format(_quoted(event.old_phrase))
 
 

@@ -41,8 +41,9 @@ def describe_row(event: Event, now: datetime | None = None) -> EventText:
     template = _TEMPLATE_BUILDERS[event.kind](event, archive_day(now) if now else None)
     sentence = fill_template(template, line.subject, domain=event.title, ads=count_ads(event.ads))
     suffix = sentence.rest + (line.rest if event.finding else "")
-    for finding in filter(None, (part.finding for part in event.parts)):
-        suffix += _(", and {}").format(isolate_bidi(finding.claim))
+    for part in event.parts:
+        if part.finding:
+            suffix += _(", and {}").format(isolate_bidi(part.finding.claim))
     suffix += describe_later_ads(event)
     has_days = event.kind is Kind.ADVERTISER_QUIET
     return replace(line, event=sentence.event, rest=suffix, is_sentence=True, has_days=has_days)
@@ -61,14 +62,16 @@ def count_rows(rows: Sequence[Event]) -> str:
 
 
 def _arrival_template(event: Event, today: date | None) -> str:
-    unknown = _("The advertiser {what}") if event.away_since else _("A new advertiser, {what},")
-    who = _SUBJECTS_BY_VERDICT[event.verdict] if event.verdict else unknown
+    unreviewed = _("The advertiser {what}") if event.away_since else _("A new advertiser, {what},")
+    who = _SUBJECTS_BY_VERDICT[event.verdict] if event.verdict else unreviewed
     where = "" if event.domain.advertiser_id else _(" for {domain}")
     if event.away_since:
         pause = _(" again, after a pause since {}").format(name_day(event.away_since, today))
         return who + _(" runs {ads}") + where + pause
-    if today is None or event.day == today:
-        return who + (_(" now runs {ads}") if today else _(" began to run {ads}")) + where
+    if today is None:
+        return who + _(" began to run {ads}") + where
+    if event.day == today:
+        return who + _(" now runs {ads}") + where
     return who + _(" has run {ads}") + where + _(" since {}").format(name_day(event.day, today))
 
 
