@@ -40,7 +40,8 @@ PHRASE_END_AGE = timedelta(days=7)
 
 _DAY = timedelta(days=1)
 
-# One row about the domain's earlier checks. `fetches` has one row per check.
+# One row about the domain's earlier checks. `previous` is the last complete one without a recent
+# gap. `fetches` has one row per check.
 _SELECT_PREVIOUS_STATE = f"""
 SELECT previous.checked_at AS compared_at,
     (

@@ -147,7 +147,7 @@ class Event:
     later_ads: int = 0
     """In the row of a third-party advertiser's arrival, the number of ads that it started later."""
     payer: str = ""
-    """The name of the account that made a copy change for the owner, unless it is the owner's."""
+    """The name of the account that made a copy change for the owner, unless the names match."""
     may_be_reseller: bool = False
     """Whether it is only a guess that the `payer` works for the owner."""
     is_past: bool = False

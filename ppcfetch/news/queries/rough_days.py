@@ -54,7 +54,7 @@ def read_rough_days(connection: Connection, ads: Collection[AdKey]) -> Mapping[A
 
 
 def with_rough_days(connection: Connection, events: list[Event]) -> list[Event]:
-    """Set `has_rough_day` on the copy changes whose quoted ad was edited on a rough day."""
+    """Set `has_rough_day` on copy changes that an edit of their quoted ad made on a rough day."""
     quoted_ads = {
         event.id: (event.domain.name, event.advertiser_id or "", event.creative_ids[0])
         for event in events

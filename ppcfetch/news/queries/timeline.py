@@ -1,7 +1,7 @@
 """Read the events for a domain's page: the short *Latest* section, and the paginated *History*.
 
-`is_rival` means that the viewer follows the domain only as a client's rival, so that changes among
-its advertiser accounts matter less.
+A *takedown* is the removal of almost all ads from Google's archive. `is_rival` means that the
+viewer follows the domain only as a client's rival, so that changes among its accounts matter less.
 """
 
 from collections.abc import Sequence
@@ -116,8 +116,9 @@ def read_latest(
 def _read_events_and_takedowns(
     connection: Connection, page: DomainPage, span: EventFilter, viewer: int | None
 ) -> dict[int, Event]:
-    """Return by ID a span's events, less takedowns before its last return, plus an ongoing one."""
+    """Return a span's events and any ongoing takedown, by ID."""
     events = read_events(connection, [page.domain], span, viewer)
+    # Drop the takedowns from before the last check that found the ads to be back.
     return_check_id = max((event.fetch_id for event in events if event.ends_takedown), default=0)
     events = [
         event
