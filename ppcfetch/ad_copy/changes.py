@@ -54,12 +54,10 @@ def classify_change(old: Terms, new: Terms) -> tuple[MoveKind, float]:
         return MoveKind.OFFER_CHANGED, 0  # A percentage of a percentage would only confuse.
     # Percentages change by points: from 20% off to 30% off has the size 0.1.
     size = float(abs(new_value - old_value) / (100 if after.amount.unit == PERCENT else old_value))
+    is_higher = new_value > old_value
     if after.role is AmountRole.DISCOUNT:
-        return (
-            MoveKind.BIGGER_DISCOUNT if new_value > old_value else MoveKind.SMALLER_DISCOUNT,
-            size,
-        )
-    return MoveKind.HIGHER_PRICE if new_value > old_value else MoveKind.LOWER_PRICE, size
+        return MoveKind.BIGGER_DISCOUNT if is_higher else MoveKind.SMALLER_DISCOUNT, size
+    return MoveKind.HIGHER_PRICE if is_higher else MoveKind.LOWER_PRICE, size
 
 
 def size_of_launch(terms: Terms) -> float:
@@ -118,5 +116,6 @@ def _ocr_corrections(value: Decimal, *, any_digit: bool) -> Iterator[Decimal]:
     yield from (value * 100, value / 100)
     text = f"{value:f}"
     for index, digit in enumerate(text):
-        for other in "0123456789" if any_digit and digit != "." else _LOOKALIKES.get(digit, ""):
+        others = "0123456789" if any_digit and digit != "." else _LOOKALIKES.get(digit, "")
+        for other in others:
             yield Decimal(text[:index] + other + text[index + 1 :])

@@ -1,8 +1,7 @@
 """Reconcile stored moves with what the rules detect after they have changed.
 
-A *move* is a change in ads' text, such as a price cut, and a *claim* is a move stored by earlier
-rules. `postgres.rules_upgrade` corrects, keeps or withdraws each claim. A correction reuses the
-claim's event, so users are not notified again. A `Sighting` is a phrase in one version of an ad.
+A *claim* is a move stored by earlier rules. `postgres.rules_upgrade` corrects, keeps or withdraws
+each claim. A correction reuses the claim's event, so users are not notified again.
 """
 
 from collections import defaultdict
@@ -36,16 +35,15 @@ def correct_claims(
     """
     claims_by_text: defaultdict[tuple[str, str, str], list[StoredClaim]] = defaultdict(list)
     # Endings, which have `away_since` (the last day shown), are left to `ClaimReview`.
-    for claim in (claim for claim in claims if not claim.finding.away_since):
-        for creative in claim.finding.creative_ids:
-            claims_by_text[claim.finding.advertiser_id, creative, claim.text].append(claim)
+    for claim in claims:
+        if not claim.finding.away_since:
+            for creative in claim.finding.creative_ids:
+                claims_by_text[claim.finding.advertiser_id, creative, claim.text].append(claim)
+    if not claims_by_text:
+        return []
     by_event_id: dict[int | None, DatedMove] = {}
-    # Each claim is matched once, so major moves choose first, and changes before launches.
-    for event in (
-        sorted(found, key=lambda event: (event.move.is_minor, not event.move.old_topic))
-        if claims_by_text
-        else ()
-    ):
+    # Each claim is matched once, so major events choose first, and changes before launches.
+    for event in sorted(found, key=lambda event: (event.move.is_minor, not event.move.old_topic)):
         move = event.move
         # Look for claims about the quoted ad, or about any other ad with the same phrase.
         ad_texts = [
@@ -55,7 +53,7 @@ def correct_claims(
         is_change = move.old_topic and move.wording
         key = variant_hash(history.phrases[move.phrase_id]) if is_change else move.topic
         ad_texts += ((*version.ad, phrase.text) for version, phrase in history.sightings[key])
-        candidates = (claim for key in ad_texts for claim in claims_by_text.get(key, ()))
+        candidates = (claim for ad_text in ad_texts for claim in claims_by_text.get(ad_text, ()))
         unmatched = [claim for claim in candidates if claim.finding.event_id not in by_event_id]
         nearest = min(unmatched, key=lambda claim: abs(claim.finding.day - event.day), default=None)
         if nearest and abs(nearest.finding.day - event.day) <= RECENT_PERIOD:
@@ -79,8 +77,8 @@ def _copy_observations(history: PhraseHistory, event: DatedMove, claim: StoredCl
 class ClaimReview:
     """Decides whether to keep the claims that the current rules have not detected again."""
 
-    def __init__(self, judge: MoveDetector, history: PhraseHistory, found: MoveLog) -> None:
-        self._judge, self._history, self._moves = judge, history, found
+    def __init__(self, detector: MoveDetector, history: PhraseHistory, found: MoveLog) -> None:
+        self._detector, self._history, self._moves = detector, history, found
 
     def uphold(self, claim: StoredClaim, versions: Sequence[AdVersion]) -> DatedMove | None:
         """Return a claim's move with current phrase IDs, or None if it is no longer valid.
@@ -118,7 +116,7 @@ class ClaimReview:
         was_shown = any(ad.first_day < stored.day and ad.last_day > since for ad in others)
         if was_shown or (end and abs(end.day - stored.day) < RECENT_PERIOD):
             return None
-        kind = self._judge.kind_of_ending(topic, final or [last])
+        kind = self._detector.kind_of_ending(topic, final or [last])
         if kind and last.phrase.is_offer and stored.move.kind is not MoveKind.PHRASE_ENDED:
             kind = stored.move.kind  # The ads may have been edited since.
         return build_move(kind, stored.day, [last]) if kind else None
@@ -134,7 +132,7 @@ class ClaimReview:
         """Confirm a change of amount that an older ad made by resuming."""
         is_resumed = new.version.first_day < stored.day
         is_change = is_resumed and new.phrase.terms and old.phrase.terms
-        return self._judge.offers.change_between(new, old, stored.day) if is_change else None
+        return self._detector.offers.change_between(new, old, stored.day) if is_change else None
 
     def _last_sighting(
         self, versions: Sequence[AdVersion], creatives: Sequence[str | None], text: str | None

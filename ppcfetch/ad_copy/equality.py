@@ -3,8 +3,7 @@
 `levels` uses this to tell a price change from another product's price. Every word, symbol and date
 counts, but case does not. If either text came from OCR, look-alike letters are equal too.
 
-A `Sighting` is one phrase (headline part, sentence or title) in one version of an ad. Phrases with
-the same meaning or amounts share a `topic`. A *bare* amount, like "From $80", names no product.
+A *bare* amount, like "From $80", names no product.
 """
 
 import re
@@ -33,28 +32,19 @@ def are_equal_ads(history: PhraseHistory, new: Sighting, old: Sighting) -> bool:
     if not _differ_in_one_amount(new.phrase, old.phrase):
         return False
     new_ad, old_ad = (history.phrases_in(sighting.version) for sighting in (new, old))
-    if terms_of(new.phrase).of_role(AmountRole.PRICE) and not any(
-        phrase.words for phrase in new_ad
-    ):
+    is_price = bool(terms_of(new.phrase).of_role(AmountRole.PRICE))
+    if is_price and not any(phrase.words for phrase in new_ad):
         return False  # Only the ad's image shows which product the price is for.
     # Truncation may have removed the model or town that distinguishes the ads.
-    if ends_in_ellipsis(new.phrase.text) or any(
-        map(ends_in_ellipsis, new.phrase.headline.split(QUOTE_JOINER))
-    ):
+    quoted_parts = [new.phrase.text, *new.phrase.headline.split(QUOTE_JOINER)]
+    if any(map(ends_in_ellipsis, quoted_parts)):
         return False
     if _may_be_reversed_route(new.phrase, new_ad, old_ad):
         return False
     # Ignore the order, unless it assigns prices to products: "Sofas - £399 - Beds - £199".
-    if (
-        len(
-            {
-                phrase.topic
-                for phrase in new_ad
-                if phrase.is_bare and phrase.place is new.phrase.place
-            }
-        )
-        <= 1
-    ):
+    place = new.phrase.place
+    bare_amounts = {phrase.topic for phrase in new_ad if phrase.is_bare and phrase.place is place}
+    if len(bare_amounts) <= 1:
         new_ad, old_ad = sorted(new_ad, key=_sort_key), sorted(old_ad, key=_sort_key)
     is_exact = new.version.picture is None and old.version.picture is None
     # Other phrases may repeat the offer's change of amount, but must not differ in anything else.
@@ -122,10 +112,10 @@ def _differ_in_one_amount(new: Phrase, old: Phrase) -> bool:
     return is_comparable and len(_changed_values(new, old)) == 1
 
 
-def is_same_wording(one: Phrase, other: Phrase) -> bool:
+def is_same_wording(first: Phrase, second: Phrase) -> bool:
     """Return whether two offers are equal except for their amounts and one misread letter."""
     return _is_nearly_same_text(
-        one.own_words, other.own_words, is_exact=one.is_exact and other.is_exact
+        first.own_words, second.own_words, is_exact=first.is_exact and second.is_exact
     )
 
 
@@ -179,12 +169,12 @@ def _is_same_text(first: str, second: str, *, is_exact: bool) -> bool:
 
 
 @lru_cache(maxsize=50_000)
-def _is_nearly_same_text(one: str, other: str, *, is_exact: bool) -> bool:
+def _is_nearly_same_text(first: str, second: str, *, is_exact: bool) -> bool:
     """Compare like `_is_same_text`, but allow OCR text one wrong letter outside its numbers."""
     if is_exact:
-        return one.casefold() == other.casefold()
-    first_key, second_key = ocr_key(one), ocr_key(other)
-    has_same_numbers = first_key == second_key or _NUMBER_PATTERN.findall(
-        one
-    ) == _NUMBER_PATTERN.findall(other)
-    return has_same_numbers and within_one_edit(first_key, second_key)
+        return first.casefold() == second.casefold()
+    first_key, second_key = ocr_key(first), ocr_key(second)
+    numbers = _NUMBER_PATTERN.findall
+    if first_key != second_key and numbers(first) != numbers(second):
+        return False
+    return within_one_edit(first_key, second_key)

@@ -1,7 +1,7 @@
 """Collect the ads to compare with a new amount: those that show other amounts in the same words.
 
-`offer_moves` uses the result to decide whether a price has changed. A `Sighting` is one phrase in
-one version of an ad. Offers with equal amounts share a `topic`; a *wording* ignores the amount.
+`offer_moves` uses the result to decide whether a price has changed. Offers with equal amounts share
+a `topic`; a *wording* ignores the amount.
 """
 
 from collections import defaultdict
@@ -92,10 +92,14 @@ def gather_evidence(
     other_amounts = group_by_amount(history, new, (), day - _DAY)
     other_amounts.pop(new[0].phrase.topic, None)
     old = [*dict.fromkeys([*old, *other_amounts.pop(old[0].phrase.topic, ())])]
-    # Put each third amount from otherwise equal ads in place of the old amount (or of the new, if
-    # it began on `day`). The change is disputed if that gives a different kind of move.
+
+    def kind_with(third: list[Sighting]) -> MoveKind:
+        """Put a third amount in place of the old amount, or of the new if it began on `day`."""
+        return (change_of(new, third) if first_seen(third) < day else change_of(third, old))[0]
+
+    # The change is disputed if a third amount from otherwise equal ads gives a different kind.
     is_disputed = any(
-        change_of(*((new, third) if first_seen(third) < day else (third, old)))[0] is not kind
+        kind_with(third) is not kind
         for third in other_amounts.values()
         if first_seen(third) <= day and not ad_keys.isdisjoint(map(history.rest_of, third))
     )

@@ -1,7 +1,6 @@
-"""Hold the moves detected for a domain, indexed so that the rules can consult earlier moves.
+"""A domain's copy changes with their days and ads, indexed so that rules can consult earlier ones.
 
-A *move* is a change in ads' text, such as a price cut or a new offer. Phrases with the same meaning
-or amounts share a *topic* ID; a *wording* is an offer's text without its amount ("Tents $…").
+The package's docstring explains *topic* and *wording*.
 """
 
 from collections import defaultdict
@@ -125,11 +124,10 @@ class MoveLog:
     def undoes_cut(self, rise: DatedMove) -> bool:
         """Return whether a rise only restores the price before a cut of the last 30 days."""
         move = rise.move
+        recent = self.changes_to(move.old_topic or 0, rise.advertiser_id, rise.day - ACTIVE_PERIOD)
         return any(
             (event.move.old_topic, event.move.wording) == (move.topic, move.wording)
-            for event in self.changes_to(
-                move.old_topic or 0, rise.advertiser_id, rise.day - ACTIVE_PERIOD
-            )
+            for event in recent
             if event.day <= rise.day
         )
 

@@ -58,7 +58,7 @@ class Sighting(NamedTuple):
 
 
 class PhraseHistory:
-    """A domain's sightings by topic, as of `today`, the day when its ads were last fetched."""
+    """A domain's sightings by topic, as of `today`, the day of its last check."""
 
     def __init__(
         self,
@@ -94,15 +94,13 @@ class PhraseHistory:
         self.latest[version.ad] = version
         self._versions.append(version)
         self.first_day = min(self.first_day, version.first_day)
-        if (
-            self._counts_active
-            and version.is_current
-            and version.last_day > self.today - ACTIVE_PERIOD
-        ):
+        is_active = version.is_current and version.last_day > self.today - ACTIVE_PERIOD
+        if self._counts_active and is_active:
             self.active[version.advertiser_id] += 1
         for topic, phrase in index_keys(version, self.phrases):
             if self._topics is None or topic in self._topics:
-                self.sightings[topic].append(sighting := Sighting(version, phrase))
+                sighting = Sighting(version, phrase)
+                self.sightings[topic].append(sighting)
                 sample = self._samples[topic].setdefault(version.advertiser_id, [])
                 insort(sample, sighting, key=lambda seen: (seen[0].last_day, seen[0].is_current))
                 del sample[:-MAX_SIGHTINGS]
@@ -188,7 +186,8 @@ def topics_of(version: AdVersion, phrases: Mapping[int, Phrase]) -> Mapping[int,
 
 def index_keys(version: AdVersion, phrases: Mapping[int, Phrase]) -> list[tuple[int, Phrase]]:
     """Return the (key, phrase) pairs that index a version: its topics and its `offer_keys`."""
-    ad, offers = ([phrases[key] for key in ids] for ids in (version.phrase_ids, version.named_ids))
+    ad = [phrases[key] for key in version.phrase_ids]
+    offers = [phrases[key] for key in version.named_ids]
     keys = [(key, offer) for offer in offers for key in offer_keys.offer_hashes(offer, ad)]
     mentioned = {
         key: phrase

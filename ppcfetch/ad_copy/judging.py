@@ -1,7 +1,6 @@
-"""Detect *moves* in a domain's ads: phrases and offers that appear, change or end.
+"""Detect copy changes in a domain's ads: phrases and offers that appear, change or end.
 
-`postgres.moves` feeds `MoveDetector` with *versions* (an ad's text over a range of days). A
-*sighting* is one phrase in a version, and phrases with the same meaning or amounts share a *topic*.
+`postgres.moves` feeds `MoveDetector` with versions of ads (see the package's docstring for terms).
 Moves are revised as more ads are read: "now also advertises" becomes a cut, or an OCR result is
 confirmed.
 
@@ -93,14 +92,15 @@ class MoveDetector:
             last, end = last_seen(sample), self._moves.ended.get(topic)
             day = max(last + unshown, day_of_end(sample) if sample[0].phrase.terms else last)
             is_reported = end is not None and (end.away_since or end.day) >= last
-            if self._first_day <= day <= history.today and not is_reported:
-                sightings = history.sightings[topic]
-                final = [seen for seen in sightings if seen.version.last_day > last - unshown]
-                if kind := self.kind_of_ending(topic, final):
-                    event = build_move(kind, day, final)
-                    event.away_since = last
-                    self._update_ad_count(event, final, final)
-                    endings.append(self._moves.note(event))
+            if is_reported or not self._first_day <= day <= history.today:
+                continue
+            sightings = history.sightings[topic]
+            final = [seen for seen in sightings if seen.version.last_day > last - unshown]
+            if kind := self.kind_of_ending(topic, final):
+                event = build_move(kind, day, final)
+                event.away_since = last
+                self._update_ad_count(event, final, final)
+                endings.append(self._moves.note(event))
         return endings
 
     def revise(self, topics: Collection[int] | None = None) -> list[DatedMove]:
@@ -148,11 +148,9 @@ class MoveDetector:
             # Say "ended" only if the text is certain and its ads stopped, or several dropped it.
             # Otherwise, and for a minor sale, say only that the offer is no longer seen.
             is_clear = is_sure and (has_stopped or len({seen.version.ad for seen in final}) > 1)
-            if phrase.is_sale and (
-                began.move.is_minor if began else phrase.place is not Place.HEADLINE
-            ):
-                is_clear = False
-            return MoveKind.OFFER_ENDED if is_clear else MoveKind.OFFER_UNSEEN
+            is_minor = began.move.is_minor if began else phrase.place is not Place.HEADLINE
+            is_minor_sale = phrase.is_sale and is_minor
+            return MoveKind.OFFER_ENDED if is_clear and not is_minor_sale else MoveKind.OFFER_UNSEEN
         is_headline = phrase.place is Place.HEADLINE and not ends_in_ellipsis(phrase.text)
         return MoveKind.PHRASE_ENDED if is_headline and has_stopped else None
 
@@ -170,9 +168,8 @@ class MoveDetector:
         history = self._history
         shown: defaultdict[int, list[Sighting]] = defaultdict(list)
         for version in versions:
-            for phrase in dict.fromkeys(
-                [*history.topics_in(version).values(), *history.offers_in(version)]
-            ):
+            phrases = [*history.topics_in(version).values(), *history.offers_in(version)]
+            for phrase in dict.fromkeys(phrases):
                 shown[phrase.topic].append(Sighting(version, phrase))
         # Look up what was known before this day, while the history still lacks the day's versions.
         offers = [
@@ -187,8 +184,31 @@ class MoveDetector:
         previous = {version.ad: history.latest.get(version.ad) for version in versions}
         for version in versions:
             self._add_version(version)
-        day_moves: list[DatedMove] = []
-        done_topics = set[int]()
+        events = self._detect_offers(day, offers, earlier, previous)
+        reported_ads = {ad for event in events for ad in _ads_of(shown[event.move.topic])}
+        # A new phrase is minor if the offers' events already quote it, or cover all its ads.
+        major = [event.move for event in events if not event.move.is_minor]
+        major_phrases = (history.phrases[move.phrase_id] for move in major)
+        quoted = {(phrase.advertiser_id, phrase.headline) for phrase in major_phrases}
+        for group in sorted(new_phrases, key=_prominence):
+            is_quoted = all((phrase.advertiser_id, phrase.text) in quoted for _, phrase in group)
+            is_reported = is_quoted or _ads_of(group) <= reported_ads
+            event = self._classify_phrase(day, group, is_reported=is_reported)
+            events.append(event)
+            if not event.move.is_minor:
+                reported_ads |= _ads_of(group)
+        self._index_words(sighting for group in shown.values() for sighting in group)
+        return events
+
+    def _detect_offers(
+        self,
+        day: date,
+        offers: Iterable[list[Sighting]],
+        earlier: Mapping[int, list[Sighting]],
+        previous: Mapping[tuple[str, str], AdVersion | None],
+    ) -> list[DatedMove]:
+        """Return a day's events of offers, given related sightings and each ad's last version."""
+        history, events, done_topics = self._history, list[DatedMove](), set[int]()
         # "20% Off Boots From $50" comes first, so that "20% Off" is not a second launch.
         for group in sorted(offers, key=_completeness, reverse=True):
             topic = group[0].phrase.topic
@@ -196,33 +216,13 @@ class MoveDetector:
                 seen for seen in history.related(group[:1]) if seen.phrase.topic in done_topics
             ]
             replaced = {old for seen in group if (old := previous[seen.version.ad])}
-            moves = self.offers.judge(day, group, earlier[topic] + same_day, replaced)
-            day_moves += without_misread_repeats(history, self._moves, moves)
+            detected = self.offers.judge(day, group, earlier[topic] + same_day, replaced)
+            events += without_misread_repeats(history, self._moves, detected)
             done_topics.add(topic)
-        # Flag likely OCR errors, then group the moves that belong in one row of news.
-        self.offers.doubt(day_moves)
-        self.offers.gather(day_moves)
-        reported_ads = {
-            ad
-            for topic in {event.move.topic for event in day_moves}
-            for ad in _ads_of(shown[topic])
-        }
-        # A new phrase is minor if the moves above already quote it, or cover all its ads.
-        major = (
-            history.phrases[event.move.phrase_id] for event in day_moves if not event.move.is_minor
-        )
-        quoted = {(phrase.advertiser_id, phrase.headline) for phrase in major}
-        for group in sorted(new_phrases, key=_prominence):
-            is_quoted = all((phrase.advertiser_id, phrase.text) in quoted for _, phrase in group)
-            day_moves.append(
-                self._classify_phrase(
-                    day, group, is_reported=is_quoted or _ads_of(group) <= reported_ads
-                )
-            )
-            if not day_moves[-1].move.is_minor:
-                reported_ads |= _ads_of(group)
-        self._index_words(sighting for group in shown.values() for sighting in group)
-        return day_moves
+        # Flag likely OCR errors, then group the events that belong in one row of news.
+        self.offers.doubt(events)
+        self.offers.gather(events)
+        return events
 
     def _add_version(self, version: AdVersion) -> None:
         history = self._history
@@ -256,7 +256,7 @@ class MoveDetector:
             launch.move = replace(launch.move, kind=MoveKind.RARE_PHRASE, is_inferred=True)
 
     def _revise_move(self, event: DatedMove) -> None:
-        """Recount a move's ads, and update its kind, family or doubt from the new sightings."""
+        """Recount a move's ads, and update its kind, family and `is_doubted`."""
         move, history, old_count = event.move, self._history, event.ads
 
         def showing(sightings: Iterable[Sighting]) -> list[Sighting]:
@@ -264,11 +264,11 @@ class MoveDetector:
             return [seen for seen in current if not variant or variant_hash(seen.phrase) == variant]
 
         # A change is about one wording of an offer, and a launch about all.
-        variant = move.old_topic and move.wording and variant_hash(history.phrases[move.phrase_id])
+        is_amount_change = move.old_topic and move.wording
+        variant = variant_hash(history.phrases[move.phrase_id]) if is_amount_change else None
         shown = showing(history.sightings[variant or move.topic])
-        self._update_ad_count(
-            event, showing(self._newly_shown[move.topic]) if event.event_id else shown, shown
-        )
+        added = showing(self._newly_shown[move.topic]) if event.event_id else shown
+        self._update_ad_count(event, added, shown)
         if move.old_topic and not variant:
             event.is_doubted = not all(
                 is_certain(history.sample(topic)) for topic in (move.topic, move.old_topic)
@@ -303,10 +303,8 @@ class MoveDetector:
             creatives = [
                 creative for advertiser, creative in ads if advertiser == event.advertiser_id
             ]
-            event.ads, event.creative_ids = (
-                count,
-                [*dict.fromkeys([*event.creative_ids, *creatives])],
-            )
+            event.ads = count
+            event.creative_ids = [*dict.fromkeys([*event.creative_ids, *creatives])]
             widen_share(self._history, event, shown, event.day + RECENT_PERIOD)
 
     def _index_words(self, sightings: Iterable[Sighting]) -> None:
@@ -322,15 +320,15 @@ def quote_offers(
     phrases: dict[int, Phrase], versions: Iterable[AdVersion], book: Phrasebook | None = None
 ) -> None:
     """Join each offer with the headline of its ad. Fills `named_ids` and adds to `phrases`."""
-    ads = {ad: [phrases[key] for key in ad.phrase_ids] for ad in versions if not ad.named_ids}
-    if ads := {
-        version: parts for version, parts in ads.items() if any(phrase.terms for phrase in parts)
-    }:
-        book = book or Phrasebook(phrases.values())
-        for version, offers in zip(ads, book.quote(list(ads.values())), strict=True):
-            version.named_ids[:] = [offer.id for offer in offers]
-            phrases.update({offer.id: offer for offer in offers})
-        phrases.update({phrase.id: phrase for phrase in book.added})
+    unquoted = {ad: [phrases[key] for key in ad.phrase_ids] for ad in versions if not ad.named_ids}
+    ads = {ad: parts for ad, parts in unquoted.items() if any(phrase.terms for phrase in parts)}
+    if not ads:
+        return
+    book = book or Phrasebook(phrases.values())
+    for version, offers in zip(ads, book.quote(list(ads.values())), strict=True):
+        version.named_ids[:] = [offer.id for offer in offers]
+        phrases.update({offer.id: offer for offer in offers})
+    phrases.update({phrase.id: phrase for phrase in book.added})
 
 
 def _completeness(shown: Sequence[Sighting]) -> tuple[bool, bool, int, bool]:

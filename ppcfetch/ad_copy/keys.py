@@ -43,11 +43,8 @@ def ocr_key(text: str) -> str:
 @lru_cache(maxsize=50_000)
 def shape_of(text: str, terms: Terms | None) -> str:
     """Return the key that "Tents $80, 3 Days Left" shares with "Tents $60, 2 Days Left"."""
-    return ocr_key(
-        _strip_vocabulary(
-            lower_unaccented(without_amounts(text, terms)), language_of(text), "countdowns"
-        )
-    )
+    masked = lower_unaccented(without_amounts(text, terms))
+    return ocr_key(_strip_vocabulary(masked, language_of(text), "countdowns"))
 
 
 @lru_cache(maxsize=50_000)
@@ -69,9 +66,8 @@ def sale_name(text: str, language: str) -> str:
 def content_words(text: str, language: str = "") -> frozenset[str]:
     """Return the keys of a text's words, except stop words. "Now only # a month" has none."""
     language = language or language_of(text) or OTHER_LANGUAGES
-    words = vocab_pattern(language, "per").sub(
-        "#", lower_unaccented(_LOST_SPACE_PATTERN.sub(" ", text))
-    )
+    spaced = lower_unaccented(_LOST_SPACE_PATTERN.sub(" ", text))
+    words = vocab_pattern(language, "per").sub("#", spaced)
     tokens = _WORD_PATTERN.findall(
         _strip_vocabulary(words, language, "countdowns", "stop_words", "discount_words")
     )
@@ -93,10 +89,8 @@ def may_be_stop_words(text: str, language: str) -> bool:
 
 def is_message(text: str, language: str = "") -> bool:
     """Return whether a phrase addresses the reader or announces something, unlike a name."""
-    words, language = (
-        lower_unaccented(text).strip(),
-        language or language_of(text) or OTHER_LANGUAGES,
-    )
+    words = lower_unaccented(text).strip()
+    language = language or language_of(text) or OTHER_LANGUAGES
     return words.endswith(("?", "!")) or bool(vocab_pattern(language, "message").search(words))
 
 
@@ -112,14 +106,15 @@ def ocr_word_keys(text: str) -> list[str]:
     return list(map(ocr_key, fold_text(text).split()))
 
 
-def within_one_edit(one: str, other: str) -> bool:
+def within_one_edit(first: str, second: str) -> bool:
     """Return whether two keys are equal or, unless both are short, one letter apart."""
-    shorter, longer = sorted((len(one), len(other)))
+    shorter, longer = sorted((len(first), len(second)))
     if longer - shorter > 1 or longer < _MIN_FUZZY_LENGTH:
-        return one == other
+        return first == second
     # The common prefix and the common suffix must together cover all letters but one.
-    prefix = _shared_prefix_length(one, other)
-    return prefix + _shared_prefix_length(one[prefix:][::-1], other[prefix:][::-1]) >= longer - 1
+    prefix = _shared_prefix_length(first, second)
+    suffix = _shared_prefix_length(first[prefix:][::-1], second[prefix:][::-1])
+    return prefix + suffix >= longer - 1
 
 
 def digits_of(text: str, terms: Terms | None) -> str:

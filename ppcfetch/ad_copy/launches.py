@@ -2,8 +2,7 @@
 
 An offer is identified by what it promises (its `topic`), not by its text. So "Only $6/month" is not
 a launch while another ad says "Protect your photos for $6/month", and has not ended while that ad
-runs. A known offer can still *spread* to many more ads. A `Sighting` is one phrase in one ad
-version.
+runs. A known offer can still *spread* to many more ads.
 """
 
 import re
@@ -52,9 +51,8 @@ def find_launch(
     if is_unnamed_perk(offer) or (offer.is_sale and _is_routine_sale(history, shown, day)):
         return build_move(MoveKind.VARIANT, day, shown)
     # Prefer to quote "Was $80, Now $60", which proves a cut without an older ad.
-    quoted = [sighting for sighting in shown if sighting.phrase.says_was] or [
-        sighting for sighting in shown if sighting.phrase is offer
-    ]
+    with_former_price = [sighting for sighting in shown if sighting.phrase.says_was]
+    quoted = with_former_price or [sighting for sighting in shown if sighting.phrase is offer]
     claim = strongest_claim(history, AmountSightings(day, quoted))
     # The only new amounts are neither prices nor discounts. In job ads, they may be wages.
     if _new_roles(offer, recent_keys) == {AmountRole.UNKNOWN}:
@@ -115,7 +113,9 @@ def _new_roles(offer: Phrase, recent_keys: set[int]) -> set[AmountRole]:
 
 def _accompanies_new_discount(history: PhraseHistory, offer: Phrase, day: date) -> bool:
     """Return whether an offer is a sale whose discount another ad launches on the same day."""
-    shown = history.sample(benefit_hashes(offer)[0], offer.advertiser_id) if offer.is_sale else ()
+    if not offer.is_sale:
+        return False
+    shown = history.sample(benefit_hashes(offer)[0], offer.advertiser_id)
     return any(
         terms_of(other).of_role(AmountRole.DISCOUNT)
         and all(ad.first_day == day for ad, _ in history.sample(other.topic))

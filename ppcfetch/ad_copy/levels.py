@@ -1,6 +1,6 @@
 """Decide what an old and a new ad prove about a price or discount.
 
-A *claim* is what we assert to users. It has one of three *claim levels*:
+A *claim* is what we assert to users. It has one of three *evidence levels*:
 
 1. "Tents From $80 - Oakly" has stopped, and "Tents From $60 - Oakly" has begun: a cut.
 2. The new ad is "Tents From $60 - For Kids", or both prices are still shown: both ads are quoted,
@@ -8,7 +8,7 @@ A *claim* is what we assert to users. It has one of three *claim levels*:
 3. The new ad is "Kids' Tents From $60": a new offer.
 
 No rule infers which product an amount is for, since a different town looks just like a different
-slogan. A `Sighting` is one phrase in one version of an ad.
+slogan.
 """
 
 from collections.abc import Sequence
@@ -60,7 +60,8 @@ def strongest_claim(history: PhraseHistory, evidence: AmountSightings) -> Statem
     )
     proof = next(proofs, None)
     comparable = (pair for pair in pairs if are_comparable(history, *pair))
-    if (pair := proof or next(comparable, None)) is None:
+    pair = proof or next(comparable, None)
+    if pair is None:
         return _standalone_claim(evidence.new[0])
     new, old = pair
     has_stopped = evidence.has_paused or _has_old_amount_stopped(history, evidence)
@@ -81,9 +82,8 @@ def _standalone_claim(new: Sighting) -> Statement:
     size = size_of_launch(terms_of(new.phrase))
     if new.phrase.says_was:
         return Statement(MoveKind.PRICE_CUT, new, size=size)
-    return Statement(
-        MoveKind.NEW_OFFER if new.phrase.is_offer else MoveKind.NEW_AMOUNT, new, size=size
-    )
+    kind = MoveKind.NEW_OFFER if new.phrase.is_offer else MoveKind.NEW_AMOUNT
+    return Statement(kind, new, size=size)
 
 
 def _has_old_amount_stopped(history: PhraseHistory, evidence: AmountSightings) -> bool:
@@ -110,6 +110,6 @@ def _is_direction_unsure(history: PhraseHistory, evidence: AmountSightings) -> b
     """Return whether other ads, or one misread digit, could reverse the direction."""
     return evidence.is_disputed or any(
         not history.is_confirmed(ocr_side)
-        and may_be_reversed(*(terms_of(side[0].phrase) for side in (ocr_side, other)))
+        and may_be_reversed(terms_of(ocr_side[0].phrase), terms_of(other[0].phrase))
         for ocr_side, other in ((evidence.new, evidence.old), (evidence.old, evidence.new))
     )

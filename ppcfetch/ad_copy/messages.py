@@ -1,7 +1,7 @@
 """Decide whether a new phrase in an ad is an ad message worth reporting.
 
 An *ad message* addresses the reader ("Sleep Better Outdoors"). Product names, places and rewordings
-of known messages do not count. A `Sighting` is one phrase in one version of an ad.
+of known messages do not count.
 """
 
 from collections.abc import Collection, Sequence
@@ -95,4 +95,5 @@ def _is_widespread(shown: Sequence[Sighting]) -> bool:
     is_headline = any(sighting.phrase.place is Place.HEADLINE for sighting in shown)
     ad_count = len({sighting.version.ad for sighting in shown})
     is_sentence = sum(map(str.isalpha, shown[0].phrase.text.split())) >= MANY
-    return is_certain(shown) and (ad_count > 1 if is_headline else ad_count >= MANY and is_sentence)
+    has_enough_ads = ad_count > 1 if is_headline else ad_count >= MANY and is_sentence
+    return is_certain(shown) and has_enough_ads

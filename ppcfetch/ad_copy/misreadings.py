@@ -1,8 +1,8 @@
 """Distinguish a changed amount in an ad from a digit that OCR has misread.
 
-An amount read from a single picture is *doubted* until another confirms it. One picture with "Tents
+An amount read from a single picture is *unconfirmed* until another shows it. One picture with "Tents
 From $30" beside ads with "Tents From $80" yields only `PERHAPS_CHANGED`; a second picture with $30
-has the amount evaluated again. A `Sighting` is one phrase in one version of an ad.
+has the amount evaluated again.
 """
 
 from collections.abc import Sequence
@@ -26,9 +26,8 @@ def is_misread(
         return False
     is_other_running = any(history.is_running(sighting.version) for sighting in other)
     is_edit = all(sighting.version.is_edit for sighting in read)
-    pictures, other_pictures = (
-        {sighting.version.picture for sighting in side} for side in (read, other)
-    )
+    pictures = {sighting.version.picture for sighting in read}
+    other_pictures = {sighting.version.picture for sighting in other}
     # Two pictures normally confirm an amount. But against four or more pictures with the other
     # amount (`MANY` is 3), two may well have the same OCR error.
     is_rare = (

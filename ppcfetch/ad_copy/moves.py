@@ -1,8 +1,7 @@
-"""Define and rank *moves*: changes in an advertiser's ad text, such as a cut from $80 to $60.
+"""Define and rank copy changes: changes in an advertiser's ad text, such as a cut from $80 to $60.
 
-Each move is stored in an event. News is ranked by *reach*: a move's size times the fraction of ads
-affected. A *family* of moves makes one change in similar phrases, such as a cut in 42 towns. A
-*topic* is the ID shared by phrases with the same meaning or amounts.
+Each is stored in an event. News is ranked by *impact*: a move's size times the fraction of ads
+affected. A *family* of moves makes one change in similar phrases, such as a cut in 42 towns.
 """
 
 from dataclasses import dataclass
@@ -123,14 +122,15 @@ def size_for_reach(move: Move) -> float:
     default = NEWS[move.kind].size
     if move.is_perk:
         return min(default, PERK_SIZE)
-    return min(move.size or default, default if move.kind in CAPPED else 1)
+    max_size = default if move.kind in CAPPED else 1
+    return min(move.size or default, max_size)
 
 
 def weigh_move(move: Move, ads: int = 0, read_ads: int | None = None) -> float:
     """Return a move's reach: its size times the fraction of the domain's ads that it affects.
 
     If only `read_ads` ads had their text read, the fraction is at least `ads / read_ads`.
-    `news.reading.biggest_moves` has the same rule in SQL.
+    `news.queries.biggest_moves` has the same rule in SQL.
     """
     if move.is_single_day:
         return 0

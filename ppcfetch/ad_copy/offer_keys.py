@@ -55,8 +55,12 @@ def mentioned_hashes(text: str, terms: Terms) -> frozenset[int]:
     """Return the keys of all benefits in a phrase: "Spring Sale: 20% Off" also shows the sale."""
     keys = _keys_of_terms(text, terms)
     # Amounts take precedence in parsing, so parse again without them to find a sale or a perk.
-    if terms.amounts and (extra := read_terms(words := without_amounts(text, terms))):
-        keys += _keys_of_terms(words, extra) if extra.amounts else mentioned_hashes(words, extra)
+    if terms.amounts:
+        words = without_amounts(text, terms)
+        if extra := read_terms(words):
+            keys += (
+                _keys_of_terms(words, extra) if extra.amounts else mentioned_hashes(words, extra)
+            )
     if not terms.detail:  # An amount of unknown role may be a discount, unless it is a deposit.
         unknown = terms.of_role(AmountRole.UNKNOWN)
         keys += [_amount_key(AmountRole.DISCOUNT, amount) for amount in unknown]

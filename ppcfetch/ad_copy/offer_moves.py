@@ -1,9 +1,9 @@
-"""Detect offers' *moves* for `MoveDetector`: new offers, and changed or restored amounts.
+"""Detect new offers, and changed or restored amounts, for `MoveDetector`.
 
 When "Tents $60" appears, it may be a cut from "Tents $80", a new offer, or an OCR error. This
-module finds the older ads to compare it with, and reports each move only once. A `Sighting` is one
-phrase in one version of an ad. "Tents $60" shares its `topic` with "Boots $60", and its *wording*
-with "Tents $80". A *claim* is what the ads prove; a move of `level` 1 has a proven direction.
+module finds the older ads to compare it with, and reports each move only once. "Tents $60" shares
+its `topic` with "Boots $60", and its *wording* with "Tents $80". A *claim* is what the ads prove; a
+move of `level` 1 has a proven direction.
 """
 
 from collections import defaultdict
@@ -70,18 +70,21 @@ class OfferMoveDetector:
         together = {sighting.version for sighting in shown}
         for group, similar in split_by_wording(history, shown, earlier, replaced):
             ads = {sighting.version for sighting in group}
-            if not ads <= covered and (
-                change := self._find_change(day, group[:MAX_SIGHTINGS], similar, together)
-            ):
+            if ads <= covered:
+                continue
+            if change := self._find_change(day, group[:MAX_SIGHTINGS], similar, together):
                 changes.append(change)
                 covered |= ads
                 together -= ads
+        if changes:
+            return changes
         # If no amount has changed, the offer may have spread to many more ads, or be a launch.
-        if not changes and (spread := find_outgrown(history, self._moves, day, shown)):
+        if spread := find_outgrown(history, self._moves, day, shown):
             return [spread]
         unended = [seen for seen in earlier if not self._moves.has_ended(seen, day)]
-        if changes or not (launch := find_launch(history, day, shown, unended)):
-            return changes
+        launch = find_launch(history, day, shown, unended)
+        if not launch:
+            return []
         # An offer takes some weeks to reach all ads.
         recent = self._moves.changes_to(
             launch.move.topic, launch.advertiser_id, day - ACTIVE_PERIOD
@@ -101,51 +104,58 @@ class OfferMoveDetector:
             return
         new, old = new_and_old_ads(self._history, finding)
         if finding.move.kind in UNDIRECTED and new and old and self._moves.is_latest(finding):
-            evidence = gather_evidence(self._history, finding.day, new, old)._replace(
-                has_paused=has_paused
-            )
+            evidence = gather_evidence(self._history, finding.day, new, old)
+            evidence = evidence._replace(has_paused=has_paused)
             claim = strongest_claim(self._history, evidence)
             is_resumed = claim.kind is MoveKind.ALSO_ADVERTISED and last_seen(old) > last_seen(new)
             if claim.old and not is_resumed:
                 finding.restate(self._build_move(evidence, claim))
-        finding.is_doubted = finding.is_doubted and not all(
-            map(self._history.is_confirmed, (new, old or new))
-        )
+        is_confirmed = self._history.is_confirmed
+        if finding.is_doubted and is_confirmed(new) and is_confirmed(old or new):
+            finding.is_doubted = False
 
     def find_returns(self, topics: Collection[int] | None = None) -> list[DatedMove]:
         """Return the changes that resumed ads have made, by showing a replaced amount again.
 
         With `topics`, only the changes from or to one of those are looked at.
         """
-        history, returns = self._history, []
-        for change in self._moves.last_changes(topics):
-            move, (new, old) = change.move, new_and_old_ads(self._history, change)
-            if not new or not (move.level == 1 or move.follows_pause):
-                continue
-            # Until a change is confirmed, the two amounts may only seem to alternate.
-            is_confirmed = move.level == 1 or (
-                move.kind in REPLACING_KINDS and last_seen(new) >= change.day + ARCHIVE_LAG
-            )
-            since = last_seen(new) + (_DAY if is_confirmed else ARCHIVE_LAG)
-            reported = self._moves.changes_to(
-                move.old_topic or 0, change.advertiser_id, change.day + _DAY
-            )
-            # The old amount is back if an ad shows it from `since` on, and no move says so yet.
-            quoted = {event.move.phrase_id for event in reported if event.move.old_topic}
-            unreported = (sighting for sighting in old if sighting.phrase.id not in quoted)
-            begun = (seen for seen in unreported if seen.version.first_day <= since + RECENT_PERIOD)
-            if resumed := [seen for seen in begun if _last_listed(seen.version) >= since]:
-                self.settle(change, has_paused=True)
-                day = max(change.day, min(history.today, last_seen(new) + _DAY))
-                evidence = AmountSightings(day, resumed, new, has_paused=True)
-                claim = strongest_claim(history, evidence)
-                if names_old_price(new[0].phrase, resumed[0].phrase):
-                    claim = Statement(MoveKind.PRICE_RISE, resumed[0], new[-1], move.size)
-                if claim.old:
-                    returns.append(reversal := self._build_move(evidence, claim))
-                    reversal.move = replace(reversal.move, is_inferred=change.event_id is None)
+        reversals = map(self._find_return, self._moves.last_changes(topics))
+        returns = [reversal for reversal in reversals if reversal]
         self.gather(returns)
         return list(map(self._moves.note, returns))
+
+    def _find_return(self, change: DatedMove) -> DatedMove | None:
+        """Return the reversal of a change, if an ad shows its old amount again."""
+        history, move = self._history, change.move
+        new, old = new_and_old_ads(history, change)
+        if not new or not (move.level == 1 or move.follows_pause):
+            return None
+        # Until a change is confirmed, the two amounts may only seem to alternate.
+        is_confirmed = move.level == 1 or (
+            move.kind in REPLACING_KINDS and last_seen(new) >= change.day + ARCHIVE_LAG
+        )
+        since = last_seen(new) + (_DAY if is_confirmed else ARCHIVE_LAG)
+        reported = self._moves.changes_to(
+            move.old_topic or 0, change.advertiser_id, change.day + _DAY
+        )
+        # The old amount is back if an ad shows it from `since` on, and no event says so yet.
+        quoted = {event.move.phrase_id for event in reported if event.move.old_topic}
+        unreported = (sighting for sighting in old if sighting.phrase.id not in quoted)
+        begun = (seen for seen in unreported if seen.version.first_day <= since + RECENT_PERIOD)
+        resumed = [seen for seen in begun if _last_listed(seen.version) >= since]
+        if not resumed:
+            return None
+        self.settle(change, has_paused=True)
+        day = max(change.day, min(history.today, last_seen(new) + _DAY))
+        evidence = AmountSightings(day, resumed, new, has_paused=True)
+        claim = strongest_claim(history, evidence)
+        if names_old_price(new[0].phrase, resumed[0].phrase):
+            claim = Statement(MoveKind.PRICE_RISE, resumed[0], new[-1], move.size)
+        if not claim.old:
+            return None
+        reversal = self._build_move(evidence, claim)
+        reversal.move = replace(reversal.move, is_inferred=change.event_id is None)
+        return reversal
 
     def change_between(
         self, new: Sighting, old: Sighting, day: date | None = None
@@ -166,7 +176,7 @@ class OfferMoveDetector:
         return any(sample and others and last_seen(others) > last_seen(sample) for others in shown)
 
     def doubt(self, found: list[DatedMove]) -> None:
-        """Among a day's many small changes, doubt a big one that one wrong digit would explain."""
+        """Among a day's many small changes, flag a big one that one wrong digit would explain."""
         changes = [
             (event, *new_and_old_ads(self._history, event))
             for event in found
@@ -174,11 +184,12 @@ class OfferMoveDetector:
         ]
         changes = [(event, new, old) for event, new, old in changes if new and old]
         small = [new for _, new, old in changes if 0 < change_of(new, old)[1] <= SMALL_CHANGE]
+        if len(small) < MANY:
+            return
         feed_words = {word for new in small for word in new[0].phrase.subject}
-        for event, new, old in changes if len(small) >= MANY else ():
-            if new[0].phrase.subject & feed_words and self._may_be_equal(
-                new, old, 2 * SMALL_CHANGE
-            ):
+        for event, new, old in changes:
+            is_from_feed = not feed_words.isdisjoint(new[0].phrase.subject)
+            if is_from_feed and self._may_be_equal(new, old, 2 * SMALL_CHANGE):
                 event.move = replace(event.move, kind=MoveKind.PERHAPS_CHANGED)
 
     def gather(self, found: list[DatedMove]) -> None:
@@ -194,7 +205,9 @@ class OfferMoveDetector:
             for event in found
             if event.move.kind is MoveKind.NEW_OFFER and not phrases[event.move.phrase_id].is_sale
         }
-        for event in (event for event in found if event.move.level):
+        for event in found:
+            if not event.move.level:
+                continue
             move, quoted_ad = event.move, event.creative_ids[0]
             is_lone_sale = phrases[move.phrase_id].is_sale and quoted_ad not in with_other_offer
             ad = None if is_lone_sale or move.kind is MoveKind.NEW_AMOUNT else quoted_ad
@@ -202,9 +215,11 @@ class OfferMoveDetector:
             groups[event.advertiser_id, group_key].append(event)
         # The ID is that of the family's first phrase. A launch on its own gets no family.
         for first, *others in groups.values():
-            family = (self._moves.same_change(first, RECENT_PERIOD) or first).move
-            for event in (first, *others) if others or first.move.old_topic else ():
-                event.move = replace(event.move, family=family.family or family.phrase_id)
+            if not (others or first.move.old_topic):
+                continue
+            founder = (self._moves.same_change(first, RECENT_PERIOD) or first).move
+            for event in (first, *others):
+                event.move = replace(event.move, family=founder.family or founder.phrase_id)
 
     def _find_change(
         self, day: date, new: list[Sighting], similar: list[Sighting], together: set[AdVersion]
@@ -233,10 +248,10 @@ class OfferMoveDetector:
             is_first = first_seen(other) < day
             is_likelier = is_first or credibility(history, other) > credibility(history, new)
             if is_likelier and is_misread(history, new + before, other):
+                if last_move:
+                    return None
                 claim = Statement(MoveKind.PERHAPS_CHANGED, new[0], other[-1])
-                return (
-                    None if last_move else self._build_move(AmountSightings(day, new, other), claim)
-                )
+                return self._build_move(AmountSightings(day, new, other), claim)
         # Conversely, another amount may be an OCR error for the new amount.
         misread = [ads for ads in amounts.values() if is_misread(history, ads, new + before)]
         older = [ads for ads in amounts.values() if first_seen(ads) < day and ads not in misread]
@@ -263,10 +278,9 @@ class OfferMoveDetector:
         )
         changed = [seen for seen in fresh if have_equal_ads(history, [seen], chain(*older))]
         change = self._best_change(day, changed, older) if changed else None
-        is_news = (
-            change and not change.is_doubted and not self._moves.same_change(change, ACTIVE_PERIOD)
-        )
-        return change if is_news else None
+        if not change or change.is_doubted or self._moves.same_change(change, ACTIVE_PERIOD):
+            return None
+        return change
 
     def _best_change(
         self, day: date, new: list[Sighting], older: list[list[Sighting]]
@@ -300,13 +314,12 @@ class OfferMoveDetector:
         self, change: DatedMove, before: list[Sighting], older: list[list[Sighting]]
     ) -> bool:
         """Return whether a change is more than two alternating amounts, or a repetition."""
-        move, (new, old) = change.move, new_and_old_ads(self._history, change)
+        new, old = new_and_old_ads(self._history, change)
         old = old or new
         # The "new" amount was already shown during the old amount's time, so the two may alternate.
         ran_beside = before and last_seen(before) > first_seen(old)
-        if ran_beside and (
-            move.kind is MoveKind.ALSO_ADVERTISED or last_seen(old) < last_seen(before)
-        ):
+        is_parallel = change.move.kind is MoveKind.ALSO_ADVERTISED
+        if ran_beside and (is_parallel or last_seen(old) < last_seen(before)):
             return False
         # After a change, a new combination of phrases may equal one from before the change.
         if self._moves.same_change(change, ACTIVE_PERIOD) and last_seen(old) < change.day - _DAY:
@@ -348,9 +361,9 @@ class OfferMoveDetector:
         # A price that says "was" continues the words that it has replaced.
         wording = wording_hash((old if claim.new.phrase.says_was else claim.new).phrase)
         reported = self._moves.changes_to(old.phrase.topic, old.phrase.advertiser_id, date.min)
-        for move in (event.move for event in reversed(reported)):
-            if move.old_topic and move.phrase_id == old.phrase.id:
-                return move.wording
+        for event in reversed(reported):
+            if event.move.old_topic and event.move.phrase_id == old.phrase.id:
+                return event.move.wording
         # If this wording's earlier changes were in other ads, use the old phrase's ID as a new key.
         change_days = {
             event.day
@@ -373,11 +386,11 @@ class OfferMoveDetector:
             return event
         event, last = event.replacing(claim.old), last_seen(evidence.old)
         event.is_doubted = not all(map(self._history.is_confirmed, (evidence.new, evidence.old)))
+        direction, _size = change_of([claim.new], [claim.old])
         event.move = replace(
             event.move,
             wording=self._wording_key(evidence, claim, claim.old),
-            is_lower=change_of([claim.new], [claim.old])[0] is MoveKind.LOWER_PRICE
-            or claim.kind is MoveKind.PRICE_CUT,
+            is_lower=direction is MoveKind.LOWER_PRICE or claim.kind is MoveKind.PRICE_CUT,
             follows_pause=last < evidence.day,
             old_first_day=first_seen(evidence.old),
             old_last_day=None if claim.kind is MoveKind.ALSO_ADVERTISED else last,

@@ -79,11 +79,8 @@ class Phrase:
     def excerpt(self) -> str:
         """`quote`, shortened for display. It loses its middle rather than its amount."""
         text, half = sanitise_text(self.quote, len(self.quote)), MAX_NAME_LENGTH // 2
-        amounts = (
-            [sanitise_text(term.amount.written) for term in self.terms.amounts]
-            if self.terms
-            else []
-        )
+        terms = self.terms.amounts if self.terms else ()
+        amounts = [sanitise_text(term.amount.written) for term in terms]
         amount_end = min((text.rfind(amount) + len(amount) for amount in amounts), default=0)
         if len(text) > MAX_NAME_LENGTH and amount_end >= MAX_NAME_LENGTH:
             # Start the second half early enough to include the amount and some words before it.
@@ -110,9 +107,9 @@ class Phrase:
             is_in_list = self.place is Place.TITLE or not self.is_bare
             parts = [self.name.text, self.text] if is_in_list else self.quote.split(QUOTE_JOINER)
         elif self.is_bare and self.name:
-            parts = self.headline.split(QUOTE_JOINER) + (
-                [] if self.place is Place.HEADLINE else parts
-            )
+            parts = self.headline.split(QUOTE_JOINER)
+            if self.place is not Place.HEADLINE:
+                parts.append(self.text)
         masked = (without_amounts(part, self.terms).rstrip("!") for part in parts)
         return QUOTE_JOINER.join(sorted(masked, key=ocr_key))
 

@@ -93,7 +93,9 @@ class Phrasebook:
         return [offers[-1] for offers in self.quote([(name, offer) for offer, name in pairs])]
 
     def _find_or_add_quotation(self, quotation: Phrase) -> Phrase:
-        if existing := quotation if quotation.id else self._find_exact(quotation):
+        if quotation.id:
+            return quotation
+        if existing := self._find_exact(quotation):
             return existing
         name = self._find_or_add_quotation(quotation.name) if quotation.name else None
         return self._add(replace(quotation, name=name), quotation if quotation.topic else None)
@@ -182,9 +184,8 @@ class Phrasebook:
         key, terms = ocr_key(new.text), terms_key(new.terms)
         candidates = (old for prefix in _prefix_keys(new) for old in self._lookup(prefix))
         longer = [old for old in candidates if ocr_key(old.text).startswith(key)]
-        if not ends_in_ellipsis(
-            new.text
-        ):  # A title that ends with a whole word may be a product's name.
+        # A title that ends with a whole word may be a product's name.
+        if not ends_in_ellipsis(new.text):
             words = ocr_word_keys(new.text)
             longer = [old for old in longer if ocr_word_keys(old.text)[: len(words)] != words]
         return min(longer, key=lambda old: terms_key(old.terms) != terms, default=None)
@@ -223,10 +224,8 @@ def _quotations(ad: Sequence[Phrase]) -> list[Phrase]:
     parts = [part for part in ad if part.place is Place.HEADLINE]
     headline = parts[0] if parts else None
     if len(parts) > 1:
-        text, is_exact = (
-            QUOTE_JOINER.join(part.text for part in parts),
-            all(part.is_exact for part in parts),
-        )
+        text = QUOTE_JOINER.join(part.text for part in parts)
+        is_exact = all(part.is_exact for part in parts)
         headline = _unparsed(ad[0].advertiser_id, Piece(text, Place.HEADLINE, is_exact))
     has_discount = any(part.terms and part.terms.of_role(AmountRole.DISCOUNT) for part in ad)
     quotations = []
@@ -234,9 +233,8 @@ def _quotations(ad: Sequence[Phrase]) -> list[Phrase]:
         if offer.terms and not (offer.is_sale and has_discount):
             is_labelled = previous and previous.place is offer.place and offer.needs_label
             label = previous if is_labelled else _opening_sentence(offer, ad)
-            quotations.append(
-                _with_context(_with_context(headline, label) if label else headline, offer)
-            )
+            context = _with_context(headline, label) if label else headline
+            quotations.append(_with_context(context, offer))
     return quotations
 
 
@@ -284,9 +282,8 @@ def _keys_to_preload(new: Phrase) -> list[str]:
 
 def _prefix_keys(new: Phrase) -> list[str]:
     """Return the key for finding a phrase's full text, or [] if the phrase is surely complete."""
-    if not ends_in_ellipsis(new.text) and (
-        new.place is not Place.TITLE or new.text[-1].isdecimal()
-    ):
+    may_be_cut_title = new.place is Place.TITLE and not new.text[-1].isdecimal()
+    if not (ends_in_ellipsis(new.text) or may_be_cut_title):
         return []
     key = ocr_key(new.text)
     return [f"begins {key[:length]}" for length in PREFIX_LENGTHS if length <= len(key)][:1]
@@ -294,7 +291,9 @@ def _prefix_keys(new: Phrase) -> list[str]:
 
 def _split_points(text: str, place: Place, *, is_exact: bool) -> list[tuple[str, tuple[str, str]]]:
     """Return (separator, (left, right)) wherever OCR may have merged two phrases."""
-    matches = () if is_exact or place is Place.TITLE else _MISREAD_SEPARATOR_PATTERN.finditer(text)
+    if is_exact or place is Place.TITLE:
+        return []
+    matches = _MISREAD_SEPARATOR_PATTERN.finditer(text)
     splits = ((match[0], (text[: match.start()], text[match.end() :])) for match in matches)
     return [(separator, sides) for separator, sides in splits if all(sides)]
 
@@ -307,10 +306,9 @@ def _is_same_kind(old: Phrase, new: Phrase) -> bool:
         {term.amount.unit for term in terms.amounts} for terms in (old.terms, new.terms)
     )
     is_trial = OfferKind.TRIAL in {old.terms.kind, new.terms.kind}
-    is_other_length = is_trial and old.terms.detail and old.terms.detail != new.terms.detail
-    return (PERCENT in old_units) == (PERCENT in new_units) and not (
-        is_other_length and new.terms.detail
-    )
+    old_length, new_length = old.terms.detail, new.terms.detail
+    is_other_length = is_trial and old_length and new_length and old_length != new_length
+    return (PERCENT in old_units) == (PERCENT in new_units) and not is_other_length
 
 
 def _better_terms(old: Phrase, new: Phrase) -> Terms | None:

@@ -25,9 +25,8 @@ class OfferRun(NamedTuple):
         That is after 7 days. An offer that came back after 6 days without being shown is rarely
         shown, and gets twice as long: 12 days. No offer gets more than 30.
         """
-        return self.last_day + min(
-            ACTIVE_PERIOD, max(RECENT_PERIOD, timedelta(days=2 * self.longest_pause))
-        )
+        wait = max(RECENT_PERIOD, timedelta(days=2 * self.longest_pause))
+        return self.last_day + min(ACTIVE_PERIOD, wait)
 
 
 def join_runs(ads: Iterable[OfferRun]) -> list[OfferRun]:

@@ -1,7 +1,7 @@
 """Compute `Move.share`: the fraction of a domain's ads affected by a move, such as a price cut.
 
 The fraction is measured before and after the move, and the larger counts. Multiplied by the move's
-size, it gives the *reach* that ranks news. A `Sighting` is one phrase in one version of an ad.
+size, it gives the *reach* that ranks news.
 """
 
 from collections.abc import Sequence
@@ -100,9 +100,10 @@ def _count_shown(shown: Sequence[Sighting], by: date) -> tuple[int, date]:
     """Return (ad count, day of the count). The day is `by`, or the ads' last day if earlier."""
     day = min(by, last_seen(shown))
     # Count simultaneous ads only: successive ads with one phrase do not add reach.
-    return len(
-        {version.ad for version, _ in shown if version.first_day <= day <= version.last_day + _DAY}
-    ), day
+    ads = {
+        version.ad for version, _ in shown if version.first_day <= day <= version.last_day + _DAY
+    }
+    return len(ads), day
 
 
 def _raise_share(history: PhraseHistory, finding: DatedMove, ads: int, day: date) -> None:

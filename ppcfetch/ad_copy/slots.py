@@ -25,7 +25,8 @@ def find_families(history: PhraseHistory) -> Mapping[int, int]:
     """
     members: defaultdict[Hashable, list[int]] = defaultdict(list)
     for topic in history.topics:
-        if (sightings := history.sample(topic)) and not sightings[0].phrase.terms:
+        sightings = history.sample(topic)
+        if sightings and not sightings[0].phrase.terms:
             for frame in set(_frames(sightings[0].phrase)):
                 members[frame].append(topic)
     families: dict[int, int] = {}
@@ -39,14 +40,12 @@ def _frames(phrase: Phrase) -> Iterator[Hashable]:
     """Yield (ad field, words before, words after) for every possible slot in a phrase."""
     words = tuple(ocr_word_keys(phrase.text))
     # A slot may hold a model, such as "Kite X-5", but no number that stands alone.
-    numbers = fold_text(
-        " ".join(word for word in phrase.text.split() if not _MODEL_PATTERN.search(word))
-    ).split()
+    without_models = [word for word in phrase.text.split() if not _MODEL_PATTERN.search(word)]
+    numbers = fold_text(" ".join(without_models)).split()
     is_number = [not word.isalpha() and word in numbers for word in fold_text(phrase.text).split()]
     # A slot has at most four words and half the phrase (rounded up), and leaves two fixed words.
-    for length in range(
-        1, min(_MAX_SLOT_WORDS, len(words) - _MIN_FRAME_WORDS, (len(words) + 1) // 2) + 1
-    ):
+    max_length = min(_MAX_SLOT_WORDS, len(words) - _MIN_FRAME_WORDS, (len(words) + 1) // 2)
+    for length in range(1, max_length + 1):
         for start in range(len(words) - length + 1):
             if not any(is_number[start : start + length]):
                 yield phrase.place, words[:start], words[start + length :]

@@ -26,10 +26,13 @@ _OCR_SEPARATOR_PATTERN = re.compile(
     rf"{_SEPARATOR_PATTERN.pattern}| l |(?<=\S)[-–] (?![a-z&])| [-–](?=\D)(?![lIS][\dO]+ ?%)"
 )
 _OCR_NUMBER_PATTERN = re.compile(
-    r"(?<=[$£€])[\dOlIS.,]*\d[\dOlIS]*\b|\b(?:[lI]?\d[\dOlIS.,]*|[lIS][\dO]+)(?= ?(?:[%€]|kr\b))"
-    r"|(?<=[$£€] )[lIS]\d*[.,]\d\d\b|\b[lIS]\d+[.,]\d\d(?= ?€)"
-    r"|(?<![A-Za-z])\d[\dOl.,]*(?= ?[円원元₽])"
-    r"|(?<=[A-Z]{3} )[\dOlIS.,]*\d[\dOlIS]*\b|\b(?:l\d|\d+[Ol]\d|\d+O)[\dOl]*\b"
+    r"(?<=[$£€])[\dOlIS.,]*\d[\dOlIS]*\b"  # $8O
+    r"|\b(?:[lI]?\d[\dOlIS.,]*|[lIS][\dO]+)(?= ?(?:[%€]|kr\b))"  # l5%, 8O kr
+    r"|(?<=[$£€] )[lIS]\d*[.,]\d\d\b"  # € l9,99
+    r"|\b[lIS]\d+[.,]\d\d(?= ?€)"  # S9,99 €
+    r"|(?<![A-Za-z])\d[\dOl.,]*(?= ?[円원元₽])"  # 8OO円
+    r"|(?<=[A-Z]{3} )[\dOlIS.,]*\d[\dOlIS]*\b"  # CHF 8O
+    r"|\b(?:l\d|\d+[Ol]\d|\d+O)[\dOl]*\b"  # l4, 1O5 or 3O, without a unit
 )
 """Matches a number in which OCR may have read digits as letters, as in "$8O" or "l5%"."""
 _WAS_NOW_PATTERN = re.compile(
@@ -95,7 +98,9 @@ def _sentence_end() -> re.Pattern[str]:
     return re.compile(
         "(?<=[.!?])"
         + "".join(rf"(?<!(?<![^\W\d]){entry})" for entry in abbreviations)
-        + r"(?<!\b[A-Za-z]\.)(?: |(?=[A-Z][a-z ]))|(?<=[。\uff01\uff1f])| · | \| "
+        + r"(?<!\b[A-Za-z]\.)"  # An initial.
+        + r"(?: |(?=[A-Z][a-z ]))"  # A space, or the next sentence if the space was lost.
+        + r"|(?<=[。\uff01\uff1f])| · | \| "  # Chinese or Japanese punctuation, or a separator.
     )
 
 

@@ -3,7 +3,8 @@
 - An ad is *running* from its first showing until three days after its last, because the archive
   lags: last shown on 10 May, it runs until 13 May. Users see this daily *count*.
 - A day's *level* is the number of ads without those three extra days. The rules compare levels.
-- An *act* is a launch, new format, cutback, stop or return: "Oak launched 25 video ads".
+- A *volume change* is a launch, new format, cutback, stop or return: "Oak launched 25 video ads".
+  It is stored in the column `events.act`, and fields that hold one are called `act` too.
 - A *fall* is a cutback or a stop.
 
 Start at `counts`. `rules` detects acts, and `recount` computes their displayed figures.

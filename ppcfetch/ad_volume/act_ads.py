@@ -1,8 +1,7 @@
 """Find the advertisers behind an act, and pick example ads, for `events.act_store`.
 
-An act is a big change in the number of a domain's ads, such as a launch; a fall is a cutback or a
-stop (see `ppcfetch.ad_volume`). Several advertiser accounts may run ads for one domain, so each is
-classified as advertising for the domain's owner or not.
+Several advertiser accounts may run ads for one domain, so each is classified as advertising for the
+domain's owner or not.
 """
 
 from collections.abc import Sequence
@@ -34,25 +33,25 @@ _COUNT_STARTED = text(
 _COUNT_ENDED = text(_ADVERTISERS_SQL.format(days="last_shown >= :since AND last_shown < :until"))
 _COUNT_SHOWN = text(_ADVERTISERS_SQL.format(days="last_shown >= :since AND first_shown < :until"))
 
-# The domain's main account, then one row per other account with ads in the act. The main account is
-# the one with most ads outside the act, among those that existed by the act's end.
+# The domain's main account, then one row per other account with ads in the volume change.
 _SELECT_ACCOUNTS = text("""
 WITH accounts AS (
-    SELECT advertiser_id, first_shown, coalesce(act.ads, 0) AS act_ads,
-        held.ads - coalesce(act.ads, 0) AS other_ads
-    FROM domain_advertisers held
-    LEFT JOIN unnest(CAST(:ids AS text[]), CAST(:ads AS bigint[])) AS act (advertiser_id, ads)
+    SELECT advertiser_id, first_shown, coalesce(changed.ads, 0) AS changed_ads,
+        account.ads - coalesce(changed.ads, 0) AS other_ads
+    FROM domain_advertisers account
+    LEFT JOIN unnest(CAST(:ids AS text[]), CAST(:ads AS bigint[])) AS changed (advertiser_id, ads)
         USING (advertiser_id)
     WHERE domain = :domain
 ), ranked AS (
     SELECT *, other_ads / greatest(sum(other_ads) OVER (), 1) AS other_share, row_number() OVER (
-        ORDER BY (first_shown >= :until) IS true, other_ads DESC, act_ads DESC, advertiser_id
+        -- The main account has the most other ads, among those that existed when the change ended.
+        ORDER BY (first_shown >= :until) IS true, other_ads DESC, changed_ads DESC, advertiser_id
     ) AS place
     FROM accounts
 )
 SELECT advertiser_id, other_share,
     (SELECT name_key(name) FROM advertisers WHERE advertiser_id = ranked.advertiser_id) AS name
-FROM ranked WHERE place = 1 OR act_ads > 0 ORDER BY place
+FROM ranked WHERE place = 1 OR changed_ads > 0 ORDER BY place
 """)
 
 
@@ -82,40 +81,40 @@ def read_act_ads(
         "until": start_of(last + timedelta(days=1)),
         "examples": examples,
     }
-    # A return that mostly resumes old ads starts too few, so it counts all ads that were shown.
-    statement = _COUNT_ENDED if is_fall else _COUNT_STARTED if is_of_new_ads else _COUNT_SHOWN
-    if not (rows := connection.execute(statement, parameters).all()):
+    if is_fall:
+        statement = _COUNT_ENDED
+    elif is_of_new_ads:
+        statement = _COUNT_STARTED
+    else:  # A return that mostly resumes old ads starts too few, so count all that were shown.
+        statement = _COUNT_SHOWN
+    rows = connection.execute(statement, parameters).all()
+    if not rows:
         return _ActAds()
     parameters |= {"ids": [row.advertiser_id for row in rows], "ads": [row.ads for row in rows]}
     owner_ids = _read_owner_ids(
         connection, parameters, is_recent=TODAY_INDEX - found.day <= LOOKBACK_DAYS
     )
     # Keep a stored classification, although an account's name gains credibility with age.
-    was_owner = {share.advertiser_id: share.is_owners for share in found.act.shares}
-    owner_ids = {
-        account_id
-        for account_id, *_ads in rows
-        if was_owner.get(account_id, account_id in owner_ids)
-    }
+    was_owner = {stored.advertiser_id: stored.is_owners for stored in found.act.shares}
     contributions = [
-        Contribution(row.advertiser_id, row.ads, row.advertiser_id in owner_ids) for row in rows
+        Contribution(advertiser_id, ads, was_owner.get(advertiser_id, advertiser_id in owner_ids))
+        for advertiser_id, ads, _creative_ids in rows
     ]
+    if is_fall:
+        return _ActAds(contributions)
     is_owners = is_owners_act(contributions, {})
-    example_account = next(
-        (row for row in rows if (row.advertiser_id in owner_ids) == is_owners), rows[0]
-    )
-    return (
-        _ActAds(contributions)
-        if is_fall
-        else _ActAds(contributions, example_account.advertiser_id, example_account.creative_ids)
-    )
+    for row, contribution in zip(rows, contributions, strict=True):
+        if contribution.is_owners == is_owners:
+            return _ActAds(contributions, row.advertiser_id, row.creative_ids)
+    return _ActAds(contributions, rows[0].advertiser_id, rows[0].creative_ids)
 
 
 def _read_owner_ids(
     connection: Connection, parameters: dict[str, Any], *, is_recent: bool
 ) -> set[str]:
     """Return the IDs of the accounts that seem to advertise for the domain's owner."""
-    domain, accounts = parameters["domain"], connection.execute(_SELECT_ACCOUNTS, parameters).all()
+    domain = parameters["domain"]
+    accounts = connection.execute(_SELECT_ACCOUNTS, parameters).all()
     if len(accounts) <= 1:
         return set(parameters["ids"])
     main = accounts[0]

@@ -1,7 +1,7 @@
-"""Data types and date rules for acts, the big changes in the number of a domain's running ads.
+"""Data types and date rules for volume changes: big changes in a domain's number of running ads.
 
-An act is a launch, new format, cutback, stop or return; cutbacks and stops are *falls*. Google's
-archive lists some ads late, so an act is only *established* (certain) days after it happened.
+Google's archive lists some ads late, so a volume change is only *established* (certain) days after
+it happened. The package's docstring lists the kinds.
 """
 
 from collections.abc import Mapping, Sequence
@@ -63,10 +63,9 @@ class DatedAct(NamedTuple):
     @property
     def ads(self) -> int:
         """How many ads began, ended or came back."""
-        act = self.act
         if self.kind in FALL_KINDS or self.kind is Kind.ADS_RESUMED:
-            return abs(act.after - act.before)
-        return sum(act.started.values())
+            return abs(self.act.after - self.act.before)
+        return sum(self.act.started.values())
 
 
 def act_date_range(kind: Kind, day: date, act: Act) -> tuple[date, date]:
@@ -89,7 +88,7 @@ def established_on(kind: Kind, day: date, act: Act) -> date:
 
 def effective_date(kind: Kind, day: date) -> date:
     """Return the first day with an act's new ads, or the first day without the ads of a fall."""
-    return day + timedelta(days=kind in FALL_KINDS)
+    return day + timedelta(days=1) if kind in FALL_KINDS else day
 
 
 def lead_day(kind: Kind, day: date, act: Act, tracked_from: date) -> date:
@@ -99,8 +98,6 @@ def lead_day(kind: Kind, day: date, act: Act, tracked_from: date) -> date:
     act from before tracking began has missed no report, and keeps its own date.
     """
     effective_day = effective_date(kind, day)
-    return (
-        effective_day
-        if effective_day < tracked_from
-        else max(effective_day, established_on(kind, day, act))
-    )
+    if effective_day < tracked_from:
+        return effective_day
+    return max(effective_day, established_on(kind, day, act))

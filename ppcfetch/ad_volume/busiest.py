@@ -21,8 +21,10 @@ def first_recent_day(today: date) -> date:
 
 
 def read_busiest(
-    connection: Connection, domains: Sequence[str], today: date, most: int
+    connection: Connection, domains: Sequence[str], today: date, limit: int
 ) -> Sequence[DomainName]:
-    """Return up to `most` counted domains, by descending running ads, outdated counts last."""
-    values = {"domains": " ".join(domains), "recent": first_recent_day(today), "most": most}
-    return list(map(DomainName, connection.scalars(_SELECT_BUSIEST, values))) if domains else []
+    """Return up to `limit` counted domains, by descending running ads, outdated counts last."""
+    if not domains:
+        return []
+    parameters = {"domains": " ".join(domains), "recent": first_recent_day(today), "most": limit}
+    return list(map(DomainName, connection.scalars(_SELECT_BUSIEST, parameters)))

@@ -73,61 +73,63 @@ def format_ad_count(ads: float | None) -> str:
     return _("under 1") if ads and not rounded(ads) else number(rounded(ads))
 
 
-def describe_before(numbers: Comparison) -> str:
+def describe_before(comparison: Comparison) -> str:
     """Describe the previous period: "June: 20", "up from about 23" or "about 23 before"."""
-    before, (start, end) = numbers.before, numbers.earlier
+    before, (start, end) = comparison.before, comparison.earlier
     if before is None:
         return ""
     figure = format_ad_count(before)
-    if numbers.is_before_lower_bound:
+    if comparison.is_before_lower_bound:
         if not rounded(before):
             return ""
         figure = _("at least {}").format(figure)
-    elif rounded(before) and not numbers.is_average:
+    elif rounded(before) and not comparison.is_average:
         figure = _("about {}").format(figure)
-    if numbers.is_average:
+    if comparison.is_average:
         days_label = _("previous {} days").format((end - start).days + 1)
-        is_month = is_whole_month(numbers.first, numbers.last)
+        is_month = is_whole_month(comparison.first, comparison.last)
         label = format_date(start, "MMMM", LOCALE) if is_month else days_label
         return f"{label}: {figure}"
-    # `direction` is 0, 1 or -1, and -1 selects the last template.
-    template = (_("{} before"), _("up from {}"), _("down from {}"))[numbers.direction]
-    return template.format(figure if before else _("none")) if before or numbers.ads else ""
+    if not (before or comparison.ads):
+        return ""
+    templates = {0: _("{} before"), 1: _("up from {}"), -1: _("down from {}")}
+    return templates[comparison.direction].format(figure if before else _("none"))
 
 
-def describe_count(numbers: Comparison) -> str:
+def describe_count(comparison: Comparison) -> str:
     """Describe the period itself: "22 running ads" or "At least 13 running ads"."""
-    if not numbers.ads:
-        return _("No known running ads") if numbers.is_lower_bound else _("No running ads")
-    template = _("{} running ad") if rounded(numbers.ads) <= 1 else _("{} running ads")
-    count = template.format(format_ad_count(numbers.ads))
-    return _("At least {}").format(count) if numbers.is_lower_bound else count
+    if not comparison.ads:
+        return _("No known running ads") if comparison.is_lower_bound else _("No running ads")
+    template = _("{} running ad") if rounded(comparison.ads) <= 1 else _("{} running ads")
+    count = template.format(format_ad_count(comparison.ads))
+    return _("At least {}").format(count) if comparison.is_lower_bound else count
 
 
-def describe_formats(activity: Activity, numbers: Comparison) -> str:
+def describe_formats(activity: Activity, comparison: Comparison) -> str:
     """Describe big shifts that similar totals hide, such as "video ads went from 2 to 12"."""
     shifts = [
         _FORMAT_CHANGE_TEMPLATES[ad_format].format(*map(number, counts))
-        for ad_format, counts in shifted_formats(activity, numbers).items()
+        for ad_format, counts in shifted_formats(activity, comparison).items()
     ]
     return str(format_list(shifts, locale=LOCALE))
 
 
-def remark_on(activity: Activity, numbers: Comparison, today: date) -> _Remark:
+def remark_on(activity: Activity, comparison: Comparison, today: date) -> _Remark:
     """Return the remark for a comparison: why no ads run, else a big removal, else a peak."""
-    day, running = numbers.day, activity.running_on(numbers.day)
-    if running is None or numbers.is_outdated or not activity.completeness.covers(day, day):
+    day, running = comparison.day, activity.running_on(comparison.day)
+    if running is None or comparison.is_outdated or not activity.completeness.covers(day, day):
         return _Remark()
     # Ads that ended just before a period's last day still count on that day.
     lag_end = min(day + LAG_DAYS * _DAY, activity.checked_on)
     if not running or (activity.running_on(lag_end) == 0 and not activity.removals(day, lag_end)):
-        return _explain_no_ads(activity, numbers, today)
-    since = numbers.earlier[0] if numbers.is_fall_by_removal else numbers.first
+        return _explain_no_ads(activity, comparison, today)
+    since = comparison.earlier[0] if comparison.is_fall_by_removal else comparison.first
     removals = activity.removals(since, day)
-    if numbers.is_fall_by_removal or is_big_difference(running + sum(removals.values()), running):
+    is_big_removal = is_big_difference(running + sum(removals.values()), running)
+    if comparison.is_fall_by_removal or is_big_removal:
         return _remark_with_total(_("{} left the archive {}"), removals, today)
-    is_provisional = numbers.is_provisional and not numbers.is_lower_bound
-    return _explain_peak(activity, numbers, today)._replace(is_provisional=is_provisional)
+    is_provisional = comparison.is_provisional and not comparison.is_lower_bound
+    return _explain_peak(activity, comparison, today)._replace(is_provisional=is_provisional)
 
 
 def _explain_no_ads(activity: Activity, comparison: Comparison, today: date) -> _Remark:
@@ -173,9 +175,9 @@ def _explain_peak(activity: Activity, comparison: Comparison, today: date) -> _R
         return _Remark(
             _("{} replaced {}").format(number(replaced), _format_date_range(ended, today))
         )
-    # The rise is hidden if an average is shown, or if the count is far above the previous period
-    # (`difference` is 1) but is not labelled "up from" (`direction` is 0).
-    is_rise_hidden = comparison.is_average or comparison.difference > comparison.direction == 0
+    # The rise is hidden by an average, or if a count far above the baseline lacks its "up from".
+    is_unlabelled_rise = comparison.difference > 0 and comparison.direction == 0
+    is_rise_hidden = comparison.is_average or is_unlabelled_rise
     if is_rise_hidden and is_big_difference(running, max(running - new_count, 0)):
         return _remark_with_total(_("{} began {}"), began, today)._replace(began=new_count)
     return _Remark()

@@ -62,11 +62,9 @@ class Comparison:
     @property
     def difference(self) -> int:
         """1 if `ads` is far above the baseline, -1 if far below, else 0, even without an arrow."""
-        return (
-            0
-            if self.ads is None or self.before is None
-            else _big_change_sign(self.before, self.ads)
-        )
+        if self.ads is None or self.before is None:
+            return 0
+        return _big_change_sign(self.before, self.ads)
 
     @property
     def is_level(self) -> bool:
@@ -92,7 +90,8 @@ def baseline_period(first: date, last: date, *, is_over: bool) -> tuple[date, da
     """
     length, end = last - first + _DAY, first - _DAY
     is_this_month = first == last.replace(day=1) and length != ACTIVE_PERIOD
-    if is_whole_month(first, last) if is_over else is_this_month:
+    counts_as_month = is_whole_month(first, last) if is_over else is_this_month
+    if counts_as_month:
         return end.replace(day=1), end
     return first - max(length, ACTIVE_PERIOD), end
 
@@ -117,23 +116,12 @@ def compare(activity: Activity, first: date, last: date, *, is_over: bool = Fals
 
     If a period `is_over` but has too few known days for an average, its last count is used.
     """
-    day, earlier = min(last, activity.checked_on), baseline_period(first, last, is_over=is_over)
-    average = activity.average(first, last) if is_over else None
-    ads = activity.running_on(day) if average is None else average
-    is_outdated = average is None and is_count_outdated(activity, first, last)
-    is_comparable = not is_outdated and activity.completeness.covers(earlier[0], day)
-    before = baseline_for(activity, earlier, ads) if ads is not None and is_comparable else None
-    result = Comparison(first, last, day, earlier, ads, average is not None, is_outdated, before)
-    lacks_rare_ads = bool(ads) and activity.is_undercounted(day if average is None else first, day)
-    result = replace(
-        result,
-        is_lower_bound=activity.completeness.is_lower_bound or lacks_rare_ads,
-        is_before_lower_bound=activity.is_undercounted(*earlier),
-    )
-    if ads is None or before is None or not (direction := result.difference):
+    result = _measure(activity, first, last, is_over=is_over)
+    ads, before, day, direction = result.ads, result.before, result.day, result.difference
+    if ads is None or before is None or not direction:
         return result
-    is_latest = average is None and day >= activity.checked_on - _DAY
-    if is_latest and direction < 0 < ads:
+    is_latest = not result.is_average and day >= activity.checked_on - _DAY
+    if is_latest and direction < 0 and ads > 0:
         result = replace(result, is_lower_bound=True, awaits_late_ads=True)
     removed = _lost_by_removal(activity, result) if direction < 0 else 0
     # Show no arrow if the fall disappears once removed ads are taken out of the baseline.
@@ -141,7 +129,25 @@ def compare(activity: Activity, first: date, last: date, *, is_over: bool = Fals
         return replace(result, is_fall_by_removal=True)
     has_arrow = result.is_average or _do_levels_agree(activity, result)
     is_provisional = direction < 0 and _is_unconfirmed_fall(activity, before, day)
-    return replace(result, direction=direction * has_arrow, is_provisional=is_provisional)
+    return replace(result, direction=direction if has_arrow else 0, is_provisional=is_provisional)
+
+
+def _measure(activity: Activity, first: date, last: date, *, is_over: bool) -> Comparison:
+    """Return the two numbers of a comparison, without deciding on an arrow."""
+    day = min(last, activity.checked_on)
+    earlier = baseline_period(first, last, is_over=is_over)
+    average = activity.average(first, last) if is_over else None
+    is_average = average is not None
+    ads = average if is_average else activity.running_on(day)
+    is_outdated = not is_average and is_count_outdated(activity, first, last)
+    is_comparable = not is_outdated and activity.completeness.covers(earlier[0], day)
+    before = baseline_for(activity, earlier, ads) if ads is not None and is_comparable else None
+    lacks_rare_ads = bool(ads) and activity.is_undercounted(first if is_average else day, day)
+    return replace(
+        Comparison(first, last, day, earlier, ads, is_average, is_outdated, before),
+        is_lower_bound=activity.completeness.is_lower_bound or lacks_rare_ads,
+        is_before_lower_bound=activity.is_undercounted(*earlier),
+    )
 
 
 def compare_last_30_days(activity: Activity, today: date) -> Comparison:
@@ -149,7 +155,9 @@ def compare_last_30_days(activity: Activity, today: date) -> Comparison:
     return compare(activity, today - ACTIVE_PERIOD + _DAY, today)
 
 
-def shifted_formats(activity: Activity, numbers: Comparison) -> Mapping[AdFormat, tuple[int, int]]:
+def shifted_formats(
+    activity: Activity, comparison: Comparison
+) -> Mapping[AdFormat, tuple[int, int]]:
     """Return (before, after) for each format that changed greatly while the total did not.
 
     A shift late in a period hardly affects its averages, so the last day is tried first.
@@ -159,11 +167,12 @@ def shifted_formats(activity: Activity, numbers: Comparison) -> Mapping[AdFormat
         start, end = (max((day - activity.first_day).days, 0) for day in (first, last + _DAY))
         return {name: rounded(fmean(ads[start:end])) for name, ads in activity.counts.items()}
 
-    if not numbers.is_level:
+    if not comparison.is_level:
         return {}
-    before = format_averages(*numbers.earlier)
-    for first in (numbers.day, numbers.first) if numbers.is_average else (numbers.day,):
-        after = format_averages(first, numbers.day)
+    before = format_averages(*comparison.earlier)
+    first_days = [comparison.day, comparison.first] if comparison.is_average else [comparison.day]
+    for first in first_days:
+        after = format_averages(first, comparison.day)
         totals = sum(before.values()), sum(after.values())
         min_change = max(MIN_CHANGE_ADS, BIG_SHARE * max(totals))
         shifted = [name for name in before if abs(after[name] - before[name]) >= min_change]
@@ -172,18 +181,19 @@ def shifted_formats(activity: Activity, numbers: Comparison) -> Mapping[AdFormat
     return {}
 
 
-def measure_difference(activity: Activity, numbers: Comparison) -> float:
+def measure_difference(activity: Activity, comparison: Comparison) -> float:
     """Return the size, in ads, of a big change in the total or else in a format; 0 if none."""
-    if numbers.difference:
-        return abs((numbers.ads or 0) - (numbers.before or 0))
-    shifts = shifted_formats(activity, numbers).values()
+    if comparison.difference:
+        return abs((comparison.ads or 0) - (comparison.before or 0))
+    shifts = shifted_formats(activity, comparison).values()
     return max((abs(after - before) for before, after in shifts), default=0)
 
 
 def _big_change_sign(before: float, after: float) -> int:
     """Return 1 for a big rise, -1 for a big fall, and 0 otherwise."""
-    is_big = is_big_difference(rounded(before), rounded(after))
-    return (1 if after > before else -1) * is_big
+    if not is_big_difference(rounded(before), rounded(after)):
+        return 0
+    return 1 if after > before else -1
 
 
 def _lost_by_removal(activity: Activity, comparison: Comparison) -> float:

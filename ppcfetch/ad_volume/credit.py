@@ -45,11 +45,11 @@ def main_third_party(
 ) -> str | None:
     """Return the largest third party's ID if third parties have most of an act's ads, else None."""
 
-    def is_owners(share: Contribution) -> bool:
-        verdict = verdicts.get(share.advertiser_id)
-        return verdict is not Verdict.OTHER if verdict else share.is_owners
+    def is_owners(account: Contribution) -> bool:
+        verdict = verdicts.get(account.advertiser_id)
+        return verdict is not Verdict.OTHER if verdict else account.is_owners
 
-    third_parties = [share for share in shares if not is_owners(share)]
-    if 2 * sum(share.ads for share in third_parties) <= sum(share.ads for share in shares):
+    third_parties = [account for account in shares if not is_owners(account)]
+    if 2 * sum(account.ads for account in third_parties) <= sum(account.ads for account in shares):
         return None
-    return max(third_parties, key=lambda share: share.ads).advertiser_id
+    return max(third_parties, key=lambda account: account.ads).advertiser_id

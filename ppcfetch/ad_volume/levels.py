@@ -3,7 +3,7 @@
 Users see the *count* of running ads: an ad counts from its first showing until three days after its
 last. A *rare* ad (shown on under a third of its days) counts only if it still runs. Replacing all
 ads doubles the count for three days, so rules also compare *levels*, which omit those days. No page
-shows a level. A *check* is one update of the domain's ads from Google's archive.
+shows a level.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -31,9 +31,9 @@ _MIN_DAYS_BEHIND = 2
 """An ad that still counts has ended only if other ads were shown this many days later."""
 
 
-def is_big_difference(one: int, other: int) -> bool:
+def is_big_difference(first: int, second: int) -> bool:
     """Return whether two numbers of ads differ by enough to be worth reporting."""
-    return abs(one - other) >= max(MIN_CHANGE_ADS, BIG_SHARE * max(one, other))
+    return abs(first - second) >= max(MIN_CHANGE_ADS, BIG_SHARE * max(first, second))
 
 
 class Completeness(NamedTuple):
@@ -142,12 +142,14 @@ class Activity:
         if day < self.first_day or not self.completeness.knows(day, day):
             return None
         ads, unseen = self.totals[self._index(day)], self.unseen.get(self._index(day), 0)
-        return None if unseen and (not ads or is_big_difference(ads + unseen, ads)) else ads
+        is_uncertain = unseen and (not ads or is_big_difference(ads + unseen, ads))
+        return None if is_uncertain else ads
 
     def is_undercounted(self, first: date, last: date) -> bool:
         """Return whether the `uncounted` ads could make a big difference to a period's counts."""
         days = self._slice(first, last)
-        if not any(uncounted := self.uncounted[days]):
+        uncounted = self.uncounted[days]
+        if not any(uncounted):
             return False
         counted = fmean(self.totals[days])
         return is_big_difference(round(counted), round(counted + fmean(uncounted)))
@@ -206,11 +208,12 @@ class Activity:
 
     def big_removals(self, first: date, last: date) -> Mapping[date, int]:
         """Return those `removals` that made a big difference to the count."""
-        return {
-            day: ads
-            for day, ads in self.removals(first, last).items()
-            if is_big_difference((remaining := self.running_on(day) or 0) + ads, remaining)
-        }
+        big = {}
+        for day, ads in self.removals(first, last).items():
+            remaining = self.running_on(day) or 0
+            if is_big_difference(remaining + ads, remaining):
+                big[day] = ads
+        return big
 
     def may_be_launching(self, day: date) -> bool:
         """Return whether a launch, not yet confirmed, may have begun on a day of the last week.

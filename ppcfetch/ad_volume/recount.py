@@ -1,4 +1,4 @@
-"""Give an act (a launch, stop or similar change) figures that match the chart and the ad list.
+"""Give a volume change, such as a launch, figures that match the chart and the ad list.
 
 `rules` detects acts from levels, an internal measure, whereas pages show counts of running ads; see
 `ppcfetch.ad_volume`. `revision` also recounts the stored acts after each check, because ads that
@@ -35,23 +35,18 @@ def recount(by_format: Mapping[AdFormat, Series], total: Series, found: DatedAct
         return found._replace(act=replace(act, before=before, after=0))
     if kind is Kind.ADS_CUT_BACK:
         return found._replace(act=replace(act, before=before, after=after))
-    started = {
-        name: ads
-        for name, series in by_format.items()
-        if (ads := sum(series.began[day : last + 1]))
-    }
+    began = {name: sum(series.began[day : last + 1]) for name, series in by_format.items()}
+    started = {name: ads for name, ads in began.items() if ads}
     if kind is Kind.ADS_RESUMED:
         # A rarely shown ad counts only while it runs. If the sum is 0, keep the earlier figure.
-        after = sum(started.values()) + sum(total.resumed[day : last + 1]) or act.after
+        returned = sum(started.values()) + sum(total.resumed[day : last + 1])
+        after = returned or act.after
         return found._replace(act=replace(act, before=0, after=after, started=started))
     if kind is Kind.FORMAT_NEW:
         new_formats = sorted(act.new_formats or act.started)
         # The linked ad list shows one format or all, so with several new formats, count all.
-        started = {
-            name: ads
-            for name, ads in started.items()
-            if len(new_formats) > 1 or name in new_formats
-        }
+        if len(new_formats) <= 1:
+            started = {name: ads for name, ads in started.items() if name in new_formats}
         act = replace(act, new_formats=() if sorted(started) == new_formats else tuple(new_formats))
     before = total.running[day - 1]
     return found._replace(
@@ -63,13 +58,15 @@ def _dated_by_largest_drop(total: Series, cutback: DatedAct) -> DatedAct:
     """Redate a cutback to last from its largest daily drop to its last significant drop."""
     levels, last = total.whole, min(cutback.day + cutback.act.days - 1, TODAY_INDEX)
     usual = usual_level(levels, last)
-    halved = max((day for day in range(last + 1) if levels[day] > CUTBACK_SHARE * usual), default=0)
+    days_above_half = (day for day in range(last + 1) if levels[day] > CUTBACK_SHARE * usual)
+    halved = max(days_above_half, default=0)
     if not usual or not MONTH <= halved <= TODAY_INDEX - WEEK:
         return cutback
     # Count only lasting drops, and ignore peaks above the usual level, such as overlapping ads.
     days = range(halved - MONTH, halved + WEEK + 1)
-    highest = list(accumulate((min(levels[day], usual) for day in reversed(days)), max))[::-1]
-    drops = {day: high - low for day, (high, low) in zip(days, pairwise(highest), strict=False)}
+    capped_backwards = (min(levels[day], usual) for day in reversed(days))
+    peaks_ahead = list(accumulate(capped_backwards, max))[::-1]
+    drops = {day: high - low for day, (high, low) in zip(days, pairwise(peaks_ahead), strict=False)}
     first = max(drops, key=drops.__getitem__)
     if not drops[first]:
         return cutback

@@ -1,7 +1,7 @@
 """Revise a domain's stored acts after its ads were counted again, for `events.act_store`.
 
-An act is a launch, new format, cutback, stop or return; a *fall* is a cutback or stop. Google's
-archive lists some ads late, so ads can turn up in the days after a stored fall. Then either:
+Google's archive lists some ads late, so ads can turn up in the days after a stored *fall* (a
+cutback or stop). Then either:
 
 - The ads ended within a week of the day that confirmed the fall. The fall moves to their end.
 - It is too early to decide. The revision waits for a later check, ten days at most.
@@ -33,7 +33,7 @@ from ppcfetch.news_kinds import Kind
 
 
 class _Revision(NamedTuple):
-    kept: Mapping[int, DatedAct]
+    valid: Mapping[int, DatedAct]
     """The stored acts that remain valid, with updated days and figures, by event ID."""
     withdrawn: Collection[int]
     new: Sequence[DatedAct]
@@ -43,27 +43,34 @@ def revise_acts(
     by_format: Mapping[AdFormat, Series], known: Mapping[int, DatedAct], since: int
 ) -> _Revision:
     """Revise the `known` acts, given by event ID, and detect new acts from day `since` on."""
-    total, acts = sum_series(by_format.values()), dict(known)
+    total = sum_series(by_format.values())
     recent = {key: stored for key, stored in known.items() if stored.day + stored.act.days > since}
-    acts |= {key: with_late_ads(by_format, stored) for key, stored in recent.items()}
+    revised = {**known, **{key: with_late_ads(by_format, stored) for key, stored in recent.items()}}
     disproved = {key: fall for key, fall in recent.items() if is_undone(total, fall)}
     if any(_is_undecided(total, fall) for fall in disproved.values()):
         return _Revision(known, (), ())
     # Move or withdraw each disproved fall, together with the return that had ended it.
     withdrawn, corrections = set[int](), list[DatedAct]()
-    for key, fall in disproved.items():
+    for event_id, fall in disproved.items():
         returns = _return_after(fall, known)
         if moved := _redate_fall(total, fall):
-            acts[key] = moved
-            acts |= {key: _with_absence_since(moved, comeback) for key, comeback in returns.items()}
-            withdrawn |= {key for key, comeback in returns.items() if comeback.day <= moved.day}
+            revised[event_id] = moved
+            for return_id, comeback in returns.items():
+                revised[return_id] = _with_absence_since(moved, comeback)
+                if comeback.day <= moved.day:
+                    withdrawn.add(return_id)
         else:
-            withdrawn |= {key, *returns}
-            corrections += filter(None, [find_return(by_format, fall)])
-    kept = {key: recount(by_format, total, acts[key]) for key in acts if key not in withdrawn}
-    added = [*corrections, *find_acts(by_format, [*kept.values(), *corrections], since)]
-    new = (recount(by_format, total, act) for act in added)
-    return _Revision(kept, withdrawn, [act for act in new if not is_undone(total, act)])
+            withdrawn |= {event_id, *returns}
+            if correction := find_return(by_format, fall):
+                corrections.append(correction)
+    valid = {
+        event_id: recount(by_format, total, change)
+        for event_id, change in revised.items()
+        if event_id not in withdrawn
+    }
+    added = [*corrections, *find_acts(by_format, [*valid.values(), *corrections], since)]
+    new = (recount(by_format, total, change) for change in added)
+    return _Revision(valid, withdrawn, [change for change in new if not is_undone(total, change)])
 
 
 def find_contradicted(
@@ -113,9 +120,8 @@ def _is_undecided(total: Series, fall: DatedAct) -> bool:
     """
     days = _contradicting_days(total, fall)
     may_be_cutback = TODAY_INDEX - days[0] < WEEK + LAG_DAYS and stays_low(total.regular, fall.day)
-    return days[-1] >= TODAY_INDEX - LAG_DAYS and (
-        days[-1] <= _confirmed_on(fall) or may_be_cutback
-    )
+    still_run = days[-1] >= TODAY_INDEX - LAG_DAYS
+    return still_run and (days[-1] <= _confirmed_on(fall) or may_be_cutback)
 
 
 def _redate_fall(total: Series, fall: DatedAct) -> DatedAct | None:

@@ -1,6 +1,6 @@
-"""Detect big changes (*acts*) in a domain's ads, such as a launch that takes it from 28 to 53 ads.
+"""Detect volume changes in a domain's ads, such as a launch that takes it from 28 to 53 ads.
 
-Each kind of act has a `_detect_` function, which `find_acts` tries on every day. Days are indexes,
+Each kind has a `_detect_` function, which `find_acts` tries on every day. Days are indexes,
 from 0 (a year ago) to `TODAY_INDEX`. A *level* is the number of ads shown on a day, in one of these
 series:
 
@@ -43,11 +43,10 @@ def find_acts(
     """Return the confirmed acts from day `since` on that are not yet `known`, earliest first."""
     year = _Year(by_format, sum_series(by_format.values()), list(known))
     # Look a month further back for a stop: removed ads may have delayed its confirmation.
-    previous_month = range(max(since - MONTH, 0), max(since, 0))
-    for day in (
-        candidate for candidate in previous_month if not any(year.total.listed[candidate + 1 :])
-    ):
-        year.known.extend(filter(None, [_detect_stop(year, day)]))
+    for day in range(max(since - MONTH, 0), max(since, 0)):
+        has_later_ads = any(year.total.listed[day + 1 :])
+        if not has_later_ads and (stop := _detect_stop(year, day)):
+            year.known.append(stop)
     for day in range(max(since, 0), TODAY_INDEX + 1):
         for detect in (
             _detect_return,
@@ -126,10 +125,10 @@ def find_return(by_format: Mapping[AdFormat, Series], fall: DatedAct) -> DatedAc
     if fall.kind is not Kind.ADS_STOPPED:
         return None
     year = _Year(by_format, sum_series(by_format.values()), [fall])
-    return next(
-        filter(None, (_detect_return(year, day) for day in range(fall.day + 1, TODAY_INDEX + 1))),
-        None,
-    )
+    for day in range(fall.day + 1, TODAY_INDEX + 1):
+        if comeback := _detect_return(year, day):
+            return comeback
+    return None
 
 
 def ongoing_stop(acts: Iterable[DatedAct]) -> DatedAct | None:
@@ -157,7 +156,8 @@ def _detect_return(year: _Year, day: int) -> DatedAct | None:
     if not total.listed[day]:
         return None
     peak = max(total.listed[day : day + WEEK])
-    if (stop := ongoing_stop(year.known)) and stop.day < day:
+    stop = ongoing_stop(year.known)
+    if stop and stop.day < day:
         last_shown = stop.day
     elif (
         peak >= limits.MIN_CHANGE_ADS
@@ -170,7 +170,8 @@ def _detect_return(year: _Year, day: int) -> DatedAct | None:
         return None
     days = total.listed.index(peak, day) - day + 1
     started = _count_starts(year, year.by_format, day, days)
-    return DatedAct(Kind.ADS_RESUMED, day, Act(0, peak, started, days, day - last_shown - 1))
+    act = Act(before=0, after=peak, started=started, days=days, absent_days=day - last_shown - 1)
+    return DatedAct(Kind.ADS_RESUMED, day, act)
 
 
 def _detect_new_format(year: _Year, day: int) -> DatedAct | None:
@@ -202,26 +203,25 @@ def _detect_launch(year: _Year, day: int) -> DatedAct | None:
     starts = year.total.starts
     if not (starts[day] and MONTH <= day <= TODAY_INDEX - LAG_DAYS):
         return None
-    # Require enough new ads, a first day with more than stray ads, and no other launch nearby.
     week_starts = starts[day : day + WEEK]
-    if (
-        not _is_burst(sum(week_starts), year.total, day)
-        or week_starts[0] < limits.STRAY_SHARE * max(week_starts)
-        or year.between(day - limits.LAUNCH_GAP + 1, day + limits.LAUNCH_GAP - 1, Kind.ADS_LAUNCHED)
-    ):
+    new_ads = sum(week_starts)
+    if not _is_burst(new_ads, year.total, day):
         return None
-    format_acts = year.between(day - WEEK, day, Kind.FORMAT_NEW)
-    if any(
-        day < other.day + other.act.days and 2 * other.ads >= sum(week_starts)
-        for other in format_acts
-    ):
-        return None  # These ads are already reported as a new format.
+    if week_starts[0] < limits.STRAY_SHARE * max(week_starts):
+        return None  # The first day has only stray ads.
+    if year.between(day - limits.LAUNCH_GAP + 1, day + limits.LAUNCH_GAP - 1, Kind.ADS_LAUNCHED):
+        return None
+    for new_format in year.between(day - WEEK, day, Kind.FORMAT_NEW):
+        if day < new_format.day + new_format.act.days and 2 * new_format.ads >= new_ads:
+            return None  # These ads are already reported as a new format.
     # The level must also grow beyond what nearby acts have already reported.
-    rises = year.between(day - MONTH, day + WEEK, *{act.kind for act in year.known} - FALL_KINDS)
+    rise_kinds = {known.kind for known in year.known} - FALL_KINDS
+    rises = year.between(day - MONTH, day + WEEK, *rise_kinds)
     reported_level = max((rise.act.after for rise in rises), default=0)
     # The ads may just replace a similar recent batch. If so, wait for the full week's levels.
-    may_replace = 2 * max(_preceding(starts, day, limits.REPLACED_WITHIN)) >= sum(week_starts)
-    for end in range(day + (WEEK if may_replace else LAG_DAYS), min(day + WEEK, TODAY_INDEX) + 1):
+    may_replace = 2 * max(_preceding(starts, day, limits.REPLACED_WITHIN)) >= new_ads
+    wait_days = WEEK if may_replace else LAG_DAYS
+    for end in range(day + wait_days, min(day + WEEK, TODAY_INDEX) + 1):
         if all(
             _has_grown(
                 max(reported_level, _recent_level(levels, day)),
@@ -242,9 +242,7 @@ def _detect_stop(year: _Year, day: int) -> DatedAct | None:
     week = range(day, min(day + WEEK, TODAY_INDEX))
     last = max((index for index in week if total.unlisted[index]), default=day)
     fortnight = slice(last + 1, last + 1 + CONFIRM_DAYS)
-    listed_level, before = (
-        _recent_level(levels, day + 1) for levels in (total.regular, total.whole)
-    )
+    listed_level = _recent_level(total.regular, day + 1)
     max_unlisted = max(1, limits.BIG_SHARE * listed_level)
     # No ad may have been shown in those two weeks, even if it has since left the archive.
     if any(total.listed[fortnight]) or any(total.unlisted[fortnight]):
@@ -253,24 +251,25 @@ def _detect_stop(year: _Year, day: int) -> DatedAct | None:
     if max(total.stored[fortnight], default=0) > max_unlisted:
         return None
     # At most one removed ad counts among the ads that were stopped.
-    day, before = last, min(before, listed_level + 1)
-    wait_days = _days_to_confirm_fall(total, day, before)
-    if before < limits.MIN_CHANGE_ADS or day + wait_days > TODAY_INDEX:
+    before = min(_recent_level(total.whole, day + 1), listed_level + 1)
+    wait_days = _days_to_confirm_fall(total, last, before)
+    if before < limits.MIN_CHANGE_ADS or last + wait_days > TODAY_INDEX:
         return None
-    if year.between(day - CONFIRM_DAYS, TODAY_INDEX, Kind.ADS_STOPPED):
+    if year.between(last - CONFIRM_DAYS, TODAY_INDEX, Kind.ADS_STOPPED):
         return None
-    return DatedAct(Kind.ADS_STOPPED, day, Act(before, 0, established_after=wait_days))
+    return DatedAct(Kind.ADS_STOPPED, last, Act(before, 0, established_after=wait_days))
 
 
 def _detect_cutback(year: _Year, day: int) -> DatedAct | None:
     """Detect a cutback: for two weeks, some ads still run, but at most half the usual level."""
     total, fortnight = year.total, slice(day + 1, day + 1 + CONFIRM_DAYS)
-    if not (
-        MONTH <= day <= TODAY_INDEX - CONFIRM_DAYS
-        and all(stays_low(levels, day) for levels in (total.regular, total.stored))
-        and median_low(total.listed[fortnight])
-        and any(total.listed[fortnight][-LAG_DAYS - 1 :])
-    ):
+    if not MONTH <= day <= TODAY_INDEX - CONFIRM_DAYS:
+        return None
+    if not (stays_low(total.regular, day) and stays_low(total.stored, day)):
+        return None
+    remaining = total.listed[fortnight]
+    keeps_advertising = median_low(remaining) and any(remaining[-LAG_DAYS - 1 :])
+    if not keeps_advertising:
         return None
     before, after = usual_level(total.regular, day), median_high(total.regular[fortnight])
     # Date the cutback by the last day above half the usual level.
@@ -302,14 +301,11 @@ def _days_to_confirm_fall(total: Series, day: int, lost: int) -> int:
     The wait is longer if the advertiser replaces about that many ads every month: it may have done
     so again, and the archive may be late in listing the replacements.
     """
-    length = limits.REPLACED_WITHIN
-    started = min(sum(_preceding(total.starts, end + 1, length)) for end in (day, day - length))
+    period = limits.REPLACED_WITHIN
+    started = min(sum(_preceding(total.starts, end + 1, period)) for end in (day, day - period))
     is_steady = all(_preceding(total.listed, day, limits.USUAL_DAYS))
-    return (
-        limits.MAX_DELAY_DAYS
-        if is_steady and started >= limits.REPLACED_SHARE * lost
-        else CONFIRM_DAYS
-    )
+    replaces_monthly = is_steady and started >= limits.REPLACED_SHARE * lost
+    return limits.MAX_DELAY_DAYS if replaces_monthly else CONFIRM_DAYS
 
 
 def _measure_batch(year: _Year, day: int, formats: Iterable[AdFormat]) -> Act:

@@ -1,7 +1,7 @@
 """A domain's running ads: how many each advertiser has, and a filter that selects those ads.
 
-Both are stored when the ads are counted after a check (an update from Google's archive). So pages
-need not count, and each number that they show links to exactly the ads that it includes.
+Both are stored when the ads are counted after a check. So pages need not count, and each number
+that they show links to exactly the ads that it includes.
 
 Which ads ran on a past day is not stored, so a past day's count does not link to any ads.
 """
@@ -45,8 +45,8 @@ class ListedAdsFilter:
         if self.began_before and ad.first_shown and ad.first_shown >= self.began_before:
             return False
         return ad.advertiser_id not in self.vanished and not any(
-            last_fetch_id < check and ad.last_shown and ad.last_shown >= reach
-            for check, reach in zip(self.checks, self.reaches, strict=True)
+            last_fetch_id < check and ad.last_shown and ad.last_shown >= depth
+            for check, depth in zip(self.checks, self.reaches, strict=True)
         )
 
     @property

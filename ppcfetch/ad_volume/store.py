@@ -1,7 +1,7 @@
 """Read and write `domain_activity`, the table with a year of daily ad counts for each domain.
 
-`events.activity` rewrites a domain's row after each complete check (an update of its ads
-from Google's archive). Pages, reports and notifications read the row instead of counting ads.
+`events.activity` rewrites a domain's row after each complete check. Pages, reports and
+notifications read the row instead of counting ads.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence

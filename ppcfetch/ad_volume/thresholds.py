@@ -1,7 +1,7 @@
 """Thresholds for detecting acts: launches, new formats, cutbacks, stops and returns of ads.
 
-Periods are in days. A level is the number of ads being shown on a day, and a fall is a cutback or a
-stop. The values were tuned on the ads of a few real companies; see web/help/guides/news.md.
+Periods are in days. The package's docstring explains *level* and *fall*. The values were tuned on
+the ads of a few real companies; see web/help/guides/news.md.
 """
 
 from ppcfetch.days import ARCHIVE_LAG

@@ -11,7 +11,7 @@ $60" from 10 March. The cut is found in three steps:
    the ads that `stored_history` has loaded for B. `levels.strongest_claim` decides what the two ads
    prove. The result is stored as an event, which gets its position in the news at commit.
 
-The cut is then ranked and sent like other news. `news.words.move_words` writes its sentence.
+The cut is then ranked and sent like other news. `news.sentences.move_words` writes its sentence.
 
 The tables now hold:
 

@@ -22,17 +22,17 @@ _MOVE_DECODER = msgspec.json.Decoder(Move)
 _SELECT_CHANGES = planned_once("""
 SELECT place - 1 AS place, creative_ids, CAST(move AS text) AS move
 FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
-    WITH ORDINALITY AS asked (payer, creative, place)
+    WITH ORDINALITY AS requested (advertiser, creative, place)
 CROSS JOIN LATERAL (
     SELECT unnest(offer_topics) AS topic FROM ad_versions
-    WHERE domain = :domain AND advertiser_id = payer AND creative_id = creative
+    WHERE domain = :domain AND advertiser_id = advertiser AND creative_id = creative
         AND replaced_on IS NULL
 ) offer
 CROSS JOIN LATERAL (
     SELECT * FROM events WHERE domain || '' = :domain AND CAST(move ->> 'topic' AS integer) = topic
     OFFSET 0
 ) change
-WHERE advertiser_id = payer AND day <= :day AND old_creative_id IS NOT NULL
+WHERE advertiser_id = advertiser AND day <= :day AND old_creative_id IS NOT NULL
     AND NOT (is_withdrawn OR is_doubted)
 ORDER BY day, id
 """)
@@ -51,12 +51,12 @@ def read_earlier_headlines(
         "creatives": [ad.creative_id for ad in ads],
     }
     # Keep the changes with a proven direction (level 1) that name one of the group's ads.
-    changes = [
-        (row.place, move.old_phrase_id, move.phrase_id)
-        for row in connection.execute(_SELECT_CHANGES, parameters)
-        if (move := _MOVE_DECODER.decode(row.move)).level == 1 and move.old_phrase_id
-        if set(row.creative_ids).intersection(wordings[row.place].ids)
-    ]
+    changes = []
+    for row in connection.execute(_SELECT_CHANGES, parameters):
+        move = _MOVE_DECODER.decode(row.move)
+        names_group = not set(row.creative_ids).isdisjoint(wordings[row.place].ids)
+        if move.level == 1 and move.old_phrase_id and names_group:
+            changes.append((row.place, move.old_phrase_id, move.phrase_id))
     phrases = read_phrases(connection, domain.name, {key for _, *ids in changes for key in ids})
     headlines = [wording.content.words.headline or "" for wording in wordings]
     return {
@@ -71,7 +71,9 @@ def read_earlier_headlines(
 def _with_old_amount(old: Phrase, new: Phrase) -> str:
     """Return the new text with the old amount, so that case and OCR noise show no difference."""
     words = new.text
-    for was, now in changed_terms(old.terms, new.terms) if old.terms and new.terms else ():
+    if not (old.terms and new.terms):
+        return words
+    for was, now in changed_terms(old.terms, new.terms):
         start, end = now.amount.start, now.amount.end
         if words[start:end] == now.amount.written:  # Redacting a name shifts the offsets.
             return words[:start] + was.amount.written + words[end:]

@@ -1,4 +1,4 @@
-"""Read and write *moves* (changes in ad text, such as a price cut) as rows of `events`.
+"""Read and write copy changes, such as a price cut, as rows of `events`.
 
 The column `move` holds a `Move` as JSON. Its `topic` identifies the phrase or offer that the move
 leads to, and `old_topic` the one replaced. Only endings have `away_since`.
@@ -19,17 +19,16 @@ from ppcfetch.news_kinds import Kind, MoveKind
 _MOVE_DECODER = msgspec.json.Decoder(Move)
 _MAX_MOVES_PER_TOPIC = 2_000
 
-# One row per event. The first three branches find each topic's latest start, ending and
-# replacement. A `variant` (a known phrase for another product) replaces nothing, and is no start if
-# its `family` is the topic itself. Products with one price share a topic, so with `with_unsettled`
-# the last two branches add the other recent moves from and to it. `domain || ''` matches only the
-# indexes by topic, so stale statistics cannot favour another.
+# One row per event. `domain || ''` matches only the indexes by topic, so stale statistics cannot
+# favour another.
 _SELECT_TOPIC_MOVES = text(f"""
 SELECT CAST(move AS text), day, advertiser_id, ads, creative_ids, old_creative_id, is_doubted,
     away_since, id
 FROM unnest(CAST(:topics AS integer[])) AS topic
 CROSS JOIN LATERAL (
     (
+        -- The latest start of the topic. A `variant` (a known phrase for another product) is no
+        -- start if its `family` is the topic itself.
         SELECT * FROM events
         WHERE domain || '' = :domain AND CAST(move ->> 'topic' AS integer) = topic
             AND away_since IS NULL AND (
@@ -38,16 +37,19 @@ CROSS JOIN LATERAL (
             )
         ORDER BY day DESC, id DESC LIMIT 1
     ) UNION ALL (
+        -- Its latest ending.
         SELECT * FROM events
         WHERE domain || '' = :domain AND CAST(move ->> 'topic' AS integer) = topic
             AND away_since IS NOT NULL
         ORDER BY day DESC LIMIT 1
     ) UNION ALL (
+        -- Its latest replacement. A `variant` replaces nothing.
         SELECT * FROM events
         WHERE domain || '' = :domain AND CAST(move ->> 'old_topic' AS integer) = topic
             AND move ->> 'kind' <> '{MoveKind.VARIANT}'
         ORDER BY day DESC LIMIT 1
     ) UNION ALL (
+        -- Products with one price share a topic, so add the other recent events from and to it.
         SELECT * FROM events
         WHERE domain || '' = :domain AND CAST(move ->> 'old_topic' AS integer) = topic
             AND :with_unsettled

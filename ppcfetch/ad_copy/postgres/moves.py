@@ -1,8 +1,7 @@
-"""Detect a domain's *moves* (changes in ad text, such as price cuts), and store them as events.
+"""Detect a domain's copy changes, such as price cuts, and store them as events.
 
 Workers call `write_moves` for domains in `event_queue`. Each call evaluates one batch of pending
-*versions* (an ad's text over a range of days), loading only the relevant history. A *check* is one
-update of the domain's ads, and a *topic* is the ID shared by equivalent phrases.
+*versions* (an ad's text over a range of days), loading only the relevant history.
 """
 
 from collections.abc import Mapping, Sequence
@@ -68,13 +67,14 @@ def write_moves(
     if domain_row is None:
         return queued.first_day
     progress = _process_batch(connection, queued, domain_row, most)
-    if progress != queued.first_day and (progress or has_unrecorded(connection, queued.domain)):
+    is_finished, is_waiting = progress == queued.first_day, progress is None
+    if not is_finished and (not is_waiting or has_unrecorded(connection, queued.domain)):
         return progress  # Skip the offers: the next batches would queue the same ads again.
     today = archive_day(domain_row.checked_at)
     # Each evaluated version may also queue the ad that it has replaced.
     if not offer_store.store_offers(connection, queued.domain, today, 2 * most):
         return queued.first_day + timedelta(days=1)
-    if progress == queued.first_day:
+    if is_finished:
         offer_store.note_all_read(connection, queued.domain, today)
     return progress
 
@@ -82,20 +82,18 @@ def write_moves(
 def _process_batch(
     connection: Connection, queued: QueuedDays, domain_row: Row[Any], limit: int
 ) -> date | None:
-    batch, unfinished = (
-        _Batch(connection, queued, domain_row, limit),
-        queued.first_day + timedelta(days=1),
-    )
+    batch = _Batch(connection, queued, domain_row, limit)
     # The queue measures progress in days, so any day after `first_day` means "call again".
-    if not (batch.upgrade_rules() and batch.correct()):
+    unfinished = queued.first_day + timedelta(days=1)
+    if not (batch.upgrade_rules() and batch.index_corrections()):
         return unfinished
     active_ads = read_all_older(connection, queued.domain)
     ready = read_readiness(connection, active_ads, domain_row)
-    batch.note_days(active_ads.active)
+    batch.update_shown_dates(active_ads.active)
     if not domain_row.was_exact:
         return None  # A running ad that was missed would turn two prices into a cut.
-    batch.usual["read_ads"] = ready.read_ads
-    if not batch.judge(ready.groups) or (ready.is_all and not batch.review()):
+    batch.default_columns["read_ads"] = ready.read_ads
+    if not batch.evaluate(ready.groups) or (ready.is_all and not batch.review()):
         return unfinished
     return queued.first_day if ready.is_all else None
 
@@ -106,16 +104,12 @@ class _Batch:
     def __init__(
         self, connection: Connection, queued: QueuedDays, domain: Row[Any], limit: int
     ) -> None:
-        self._connection, self._queued, self._domain, self._limit = (
-            connection,
-            queued,
-            domain,
-            limit,
-        )
+        self._connection, self._queued = connection, queued
+        self._domain, self._limit = domain, limit
         self._domain_name, self._today = queued.domain, archive_day(domain.checked_at)
         self._rules = rules_upgrade.read_rules(connection, queued.domain)
-        # The default column values for new events.
-        self.usual: dict[str, Any] = {
+        # Every new event starts with these values.
+        self.default_columns: dict[str, Any] = {
             "domain": queued.domain,
             "fetch": domain.complete_fetch_id,
             "known_at": domain.now,
@@ -140,7 +134,7 @@ class _Batch:
             return False
         return rules_upgrade.settle_claims(connection, rules, self._today, self._limit)
 
-    def correct(self) -> bool:
+    def index_corrections(self) -> bool:
         """Re-index the versions whose text was corrected by better OCR. This yields no moves."""
         ids = read_pending_ids(
             self._connection, self._domain_name, PendingGroup("corrected", 0), self._limit
@@ -152,7 +146,7 @@ class _Batch:
             sightings.mark_judged(self._connection, self._domain_name, history, versions)
         return len(ids) < self._limit
 
-    def note_days(self, active: int) -> None:
+    def update_shown_dates(self, active: int) -> None:
         """Record which versions were replaced and, once per check, which stopped or resumed."""
         connection, name, today = self._connection, self._domain_name, self._today
         # `dated_at` is the time of the last check that this method has processed.
@@ -172,7 +166,7 @@ class _Batch:
         offer_store.queue_unjudged_ads(connection, name)
         connection.execute(_UPDATE_DATED_AT, {"domain": name, "checked_at": checked_at})
 
-    def judge(self, groups: Sequence[PendingGroup]) -> bool:
+    def evaluate(self, groups: Sequence[PendingGroup]) -> bool:
         """Detect and store the moves in the groups' versions, up to the batch's limit."""
         capacity, ids = self._limit, dict[PendingGroup, list[int]]()
         for group in groups:
@@ -185,9 +179,8 @@ class _Batch:
         moves: list[tuple[DatedMove, Mapping[str, Any]]] = []
         for group, group_ids in ids.items():
             columns = self._event_columns(group)
-            for event in detector.judge(
-                map(versions.__getitem__, group_ids), is_inferred=not columns["is_news"]
-            ):
+            group_versions = [versions[version_id] for version_id in group_ids]
+            for event in detector.judge(group_versions, is_inferred=not columns["is_news"]):
                 if group.pending in INFERRED and self._is_in_gap(event):
                     continue
                 is_major_offer = (
@@ -220,19 +213,19 @@ class _Batch:
         self._downgrade_endings(endings)
         moves += [(event, event.day >= news_from) for event in endings]
         update_moves(self._connection, detector.revise(topics), history.phrases)
-        events = (
-            (event, self.usual | {"is_news": is_news})
+        with_columns = (
+            (event, self.default_columns | {"is_news": is_news})
             for event, is_news in moves
             if is_news or not self._is_in_gap(event)
         )
-        insert_moves(self._connection, events, history.phrases)
+        insert_moves(self._connection, with_columns, history.phrases)
         sightings.mark_reviewed(self._connection, versions, self._today, history)
         return len(ids) < self._limit
 
-    def _is_in_gap(self, move: DatedMove) -> bool:
+    def _is_in_gap(self, event: DatedMove) -> bool:
         """Return whether ads that no check has found may have run around the day of a move."""
         gap_before = self._domain.gap_before
-        return gap_before is not None and move.day - ARCHIVE_LAG <= archive_day(gap_before)
+        return gap_before is not None and event.day - ARCHIVE_LAG <= archive_day(gap_before)
 
     def _downgrade_endings(self, endings: Sequence[DatedMove]) -> None:
         """Downgrade "ended" to "unseen" if a newer, unread text ad may still show the offer."""
@@ -269,7 +262,9 @@ class _Batch:
         for event, event_id in matched:
             event.event_id = event_id
         update_moves(connection, [*revised, *(event for event, _ in matched)], history.phrases)
-        new = ((event, self.usual) for event in (*moves, *returns) if event.event_id is None)
+        new = (
+            (event, self.default_columns) for event in (*moves, *returns) if event.event_id is None
+        )
         insert_moves(connection, new, history.phrases)
         self._mark_evaluated(loader, history, versions)
 
@@ -300,7 +295,10 @@ class _Batch:
 
     def _event_columns(self, group: PendingGroup) -> dict[str, Any]:
         """Return the column values for a group's events, including whether they are news."""
-        columns = self.usual | {"fetch": group.fetch_id, "is_news": group.pending not in INFERRED}
+        columns = self.default_columns | {
+            "fetch": group.fetch_id,
+            "is_news": group.pending not in INFERRED,
+        }
         # Stored events may already have reported inherited ads, so backdate the new events.
         if group.pending == "inherited":
             columns["known_at"] = group.found_at or self._domain.now

@@ -31,7 +31,7 @@ class AdDays(NamedTuple):
 
     run: OfferRun
     is_shown: bool
-    """Whether any ad still shows the offer. `run` then ends when the ads were last fetched."""
+    """Whether any ad still shows the offer. `run` then ends on the day of the last check."""
     ads: int
 
 
@@ -62,7 +62,7 @@ class _RankedMove:
 class _RunRow:
     first_day: date
     last_day: date | None
-    """None while an ad shows the offer, so that an uneventful update changes no row."""
+    """None while an ad shows the offer, so that an uneventful check changes no row."""
     ends_on: date | None
     """The first day on which the offer no longer runs."""
     changed_on: date | None
@@ -127,6 +127,7 @@ def _build_row(
     ends_on = min(run.ends_on, max(replaced_on or date.max, run.last_day + _DAY))
     started = Counter({cohort.run.first_day: cohort.ads for cohort in ads})
     days = sorted({*started, *stopped})
+    endings = [event for event in moves if event.away_since == run.last_day]
     return _RunRow(
         first_day=run.first_day,
         last_day=None if is_shown else run.last_day,
@@ -140,9 +141,7 @@ def _build_row(
         last_ads=started.total() - stopped.total(),
         move_days=[event.day for event in arrivals],
         moves=list(_rank_moves(arrivals)),
-        ending=next(
-            _rank_moves([event for event in moves if event.away_since == run.last_day]), None
-        ),
+        ending=next(_rank_moves(endings), None),
     )
 
 

@@ -1,8 +1,8 @@
 """Maintain the tables that list a domain's offers, such as "20% off", and when they ran.
 
 `offer_ads` has the days on which each ad showed an offer; `offer_runs` merges those over all ads.
-An offer's key is its advertiser (`payer` in the SQL) and topic ID (`number`). Triggers put an ad
-into `offer_queue` when its text versions or events change, and `store_offers` rewrites its rows.
+An offer's key is its advertiser and topic ID. Triggers put an ad into `offer_queue` when its text
+versions or events change, and `store_offers` rewrites its rows.
 
 Neither table has ad text, advertiser verdicts or takedowns: `reports.offers` adds those on reading.
 """
@@ -52,41 +52,44 @@ WHERE domain = :domain AND all_read_on IS DISTINCT FROM :today
 _DELETE_ADS = text("""
 DELETE FROM offer_ads WHERE ctid = ANY(ARRAY(
     SELECT stored.ctid
-    FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[])) AS asked (payer, creative)
+    FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
+        AS wanted (advertiser, creative)
     CROSS JOIN LATERAL (
         SELECT ctid FROM offer_ads
-        WHERE creative_id = creative AND advertiser_id = payer AND domain || '' = :domain OFFSET 0
+        WHERE creative_id = creative AND advertiser_id = advertiser AND domain || '' = :domain
+        OFFSET 0
     ) stored
 ))
 RETURNING advertiser_id, topic
 """)
 
 # Inserts one row per ad, offer and period; `last_day` is 'infinity' while the ad shows the offer.
-# `shown` has a row for each offer in each version of an ad's text, with the day on which the ad
-# last showed it before (`previous_day`). A gap of over a week may end a run, so `numbered` starts a
-# new `part` there. Each part becomes one row, and shorter gaps count towards `longest_pause`.
 _INSERT_ADS = text(f"""
 WITH shown AS (
-    SELECT payer, creative, version.id, topic, phrase_id, first_day, last_day, longest_pause,
+    -- One row per offer and version. `previous_day` is when the ad last showed the offer before.
+    SELECT advertiser, creative, version.id, topic, phrase_id, first_day, last_day, longest_pause,
         replaced_on IS NULL AND last_day > :stopped_by AS is_shown,
-        lag(last_day) OVER (PARTITION BY payer, creative, topic ORDER BY version.id) AS previous_day
-    FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[])) AS asked (payer, creative)
+        lag(last_day) OVER (PARTITION BY advertiser, creative, topic ORDER BY version.id)
+            AS previous_day
+    FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
+        AS wanted (advertiser, creative)
     CROSS JOIN LATERAL (
         SELECT {archive_day_sql("first_shown")} AS began, {archive_day_sql("last_shown")} AS seen
         FROM ads
-        WHERE domain = :domain AND advertiser_id = payer AND creative_id = creative OFFSET 0
+        WHERE domain = :domain AND advertiser_id = advertiser AND creative_id = creative OFFSET 0
     ) ad
     CROSS JOIN LATERAL (
         SELECT * FROM ad_versions
-        WHERE domain = :domain AND advertiser_id = payer AND creative_id = creative OFFSET 0
+        WHERE domain = :domain AND advertiser_id = advertiser AND creative_id = creative OFFSET 0
     ) version
     CROSS JOIN coalesce(edited_on, began, '-infinity') AS first_day
     CROSS JOIN greatest(first_day, least(seen, replaced_on - 1)) AS last_day
     CROSS JOIN unnest(offer_topics, offer_phrase_ids) AS offer (topic, phrase_id)
     WHERE seen IS NOT NULL
 ), numbered AS (
+    -- A gap of over a week may end a run, so a new `part` starts there. Each part becomes one row.
     SELECT *, count(*) FILTER (WHERE is_apart)
-        OVER (PARTITION BY payer, creative, topic ORDER BY id) AS part
+        OVER (PARTITION BY advertiser, creative, topic ORDER BY id) AS part
     FROM shown
     CROSS JOIN coalesce(first_day > previous_day + {RECENT_PERIOD.days}, true) AS is_apart
 )
@@ -94,14 +97,15 @@ INSERT INTO offer_ads (
     domain, advertiser_id, creative_id, topic, phrase_id, first_day, last_day, previous_day,
     longest_pause
 )
-SELECT :domain, payer, creative, topic, (array_agg(phrase_id ORDER BY id DESC))[1], min(first_day),
+SELECT :domain, advertiser, creative, topic, (array_agg(phrase_id ORDER BY id DESC))[1],
+    min(first_day),
     CASE WHEN bool_or(is_shown) THEN 'infinity' ELSE max(last_day) END,
     max(previous_day) FILTER (WHERE is_apart),
     greatest(
-        max(longest_pause),
+        max(longest_pause), -- Gaps within a part count as pauses too.
         max(first_day - previous_day - 1) FILTER (WHERE NOT is_apart AND isfinite(first_day))
     )
-FROM numbered GROUP BY payer, creative, topic, part
+FROM numbered GROUP BY advertiser, creative, topic, part
 ON CONFLICT DO NOTHING
 RETURNING advertiser_id, topic
 """)
@@ -109,56 +113,63 @@ RETURNING advertiser_id, topic
 # An offer may be in thousands of ads, so these two queries group the ads by first and by last day.
 # Python has no infinite dates: '0001-01-01' stands for an unknown start until `_INSERT_RUNS`.
 _COUNT_STARTS = text("""
-SELECT payer, number, phrase_id, last_day = 'infinity', ads, greatest(first_day, '0001-01-01'),
+SELECT advertiser, offer_topic, phrase_id, last_day = 'infinity', ads,
+    greatest(first_day, '0001-01-01'),
     coalesce(nullif(last_day, 'infinity'), greatest(first_day, :today)), pause
-FROM unnest(CAST(:advertisers AS text[]), CAST(:topics AS integer[])) AS asked (payer, number)
+FROM unnest(CAST(:advertisers AS text[]), CAST(:topics AS integer[]))
+    AS wanted (advertiser, offer_topic)
 CROSS JOIN LATERAL (
     SELECT first_day, max(last_day) AS last_day, count(*) AS ads, max(longest_pause) AS pause,
         min(phrase_id) AS phrase_id
-    FROM offer_ads WHERE domain = :domain AND topic = number AND advertiser_id = payer
+    FROM offer_ads WHERE domain = :domain AND topic = offer_topic AND advertiser_id = advertiser
     GROUP BY first_day
-) alike
+) cohort
 """)
 
 _COUNT_STOPS = text("""
-SELECT payer, number, last_day, ads
-FROM unnest(CAST(:advertisers AS text[]), CAST(:topics AS integer[])) AS asked (payer, number)
+SELECT advertiser, offer_topic, last_day, ads
+FROM unnest(CAST(:advertisers AS text[]), CAST(:topics AS integer[]))
+    AS wanted (advertiser, offer_topic)
 CROSS JOIN LATERAL (
     SELECT last_day, count(*) AS ads FROM offer_ads
-    WHERE domain = :domain AND topic = number AND advertiser_id = payer AND last_day < 'infinity'
+    WHERE domain = :domain AND topic = offer_topic AND advertiser_id = advertiser
+        AND last_day < 'infinity'
     GROUP BY last_day
-) alike
+) cohort
 """)
 
 # One row per offer and event that leads to or from it. The event's `is_doubted` (possible OCR
 # error) is also set if only the old amount is unsure. So here it only counts if a sample of 16
 # sightings of this offer all come from the same picture.
 _SELECT_MOVES = text(f"""
-SELECT payer, number, id, day, away_since, ads, read_ads, CAST(move AS text) AS move,
+SELECT advertiser, offer_topic, id, day, away_since, ads, read_ads, CAST(move AS text) AS move,
     move ->> 'kind' = '{MoveKind.PERHAPS_CHANGED}' OR is_doubted AND (
         SELECT count(picture) = count(*) AND count(DISTINCT picture) = 1 FROM (
             SELECT (SELECT picture FROM ad_versions WHERE id = version_id) FROM sightings
-            WHERE domain = :domain AND topic = number AND advertiser_id = payer LIMIT 16
+            WHERE domain = :domain AND topic = offer_topic AND advertiser_id = advertiser LIMIT 16
         ) sample
     ) AS is_doubted
-FROM unnest(CAST(:advertisers AS text[]), CAST(:topics AS integer[])) AS asked (payer, number)
+FROM unnest(CAST(:advertisers AS text[]), CAST(:topics AS integer[]))
+    AS wanted (advertiser, offer_topic)
 CROSS JOIN LATERAL (
-    SELECT * FROM events WHERE domain || '' = :domain AND CAST(move ->> 'topic' AS integer) = number
+    SELECT * FROM events
+    WHERE domain || '' = :domain AND CAST(move ->> 'topic' AS integer) = offer_topic
     UNION ALL
     SELECT * FROM events
-    WHERE domain || '' = :domain AND CAST(move ->> 'old_topic' AS integer) = number
+    WHERE domain || '' = :domain AND CAST(move ->> 'old_topic' AS integer) = offer_topic
     OFFSET 0
 ) events
-WHERE advertiser_id = payer AND NOT is_withdrawn
+WHERE advertiser_id = advertiser AND NOT is_withdrawn
 """)
 
 _DELETE_RUNS = text("""
 DELETE FROM offer_runs WHERE ctid = ANY(ARRAY(
     SELECT stored.ctid
-    FROM unnest(CAST(:advertisers AS text[]), CAST(:topics AS integer[])) AS asked (payer, number)
+    FROM unnest(CAST(:advertisers AS text[]), CAST(:topics AS integer[]))
+        AS wanted (advertiser, offer_topic)
     CROSS JOIN LATERAL (
         SELECT ctid FROM offer_runs
-        WHERE domain = :domain AND topic = number AND advertiser_id = payer OFFSET 0
+        WHERE domain = :domain AND topic = offer_topic AND advertiser_id = advertiser OFFSET 0
     ) stored
 ))
 """)
@@ -180,9 +191,9 @@ FROM jsonb_populate_recordset(NULL::offer_runs, CAST(:rows AS jsonb))
 # and the UPDATE looks up each new value by row address (`ctid`) in a JSON object.
 _UPDATE_STEADY_FROM = text("""
 WITH runs AS MATERIALIZED (
-    SELECT own.* FROM unnest(CAST(:topics AS integer[])) AS number
+    SELECT own.* FROM unnest(CAST(:topics AS integer[])) AS offer_topic
     CROSS JOIN LATERAL (
-        SELECT ctid AS place, steady_from AS noted, CASE
+        SELECT ctid AS row_address, steady_from AS old_day, CASE
             WHEN isfinite(ends_on) OR changed_on IS NOT NULL THEN 'infinity'
             WHEN count(*) FILTER (WHERE NOT isfinite(ends_on)) OVER () > 1 THEN 'infinity'
             ELSE greatest(
@@ -190,21 +201,21 @@ WITH runs AS MATERIALIZED (
                 max(ends_on) FILTER (WHERE isfinite(ends_on)) OVER ()
             )
         END AS day
-        FROM offer_runs WHERE domain = :domain AND topic = number
+        FROM offer_runs WHERE domain = :domain AND topic = offer_topic
     ) own
-    WHERE day <> noted
+    WHERE day <> old_day
 )
 UPDATE offer_runs SET steady_from = CAST(
-    (SELECT jsonb_object_agg(place, day) FROM runs) ->> CAST(ctid AS text) AS date
+    (SELECT jsonb_object_agg(row_address, day) FROM runs) ->> CAST(ctid AS text) AS date
 )
-WHERE ctid = ANY(ARRAY(SELECT place FROM runs))
+WHERE ctid = ANY(ARRAY(SELECT row_address FROM runs))
 """)
 
 
 def store_offers(connection: Connection, domain: str, today: date, most: int) -> bool:
     """Rewrite the offers of up to `most` queued ads; return whether the queue is drained.
 
-    `today` is the day when the domain was last fetched. Its row of `event_queue` must be locked.
+    `today` is the day of the domain's last check. Its row of `event_queue` must be locked.
     """
     queued = connection.execute(_DEQUEUE_ADS, {"domain": domain, "most": most}).all()
     if not queued:
@@ -235,9 +246,8 @@ def _store_runs(
     parameters = {"domain": domain, "today": today, "advertisers": advertisers, "topics": topics}
     extend_idle_timeout(connection, len(offers))
     days, phrase_ids = defaultdict[_Offer, list[AdDays]](list), {}
-    for advertiser, topic, phrase_id, is_shown, ads, *run in connection.execute(
-        _COUNT_STARTS, parameters
-    ):
+    starts = connection.execute(_COUNT_STARTS, parameters)
+    for advertiser, topic, phrase_id, is_shown, ads, *run in starts:
         days[advertiser, topic].append(AdDays(OfferRun(*run), is_shown, ads))
         phrase_ids[advertiser, topic] = phrase_id
     stops = defaultdict[_Offer, dict[date, int]](dict)
@@ -245,17 +255,16 @@ def _store_runs(
         stops[advertiser, topic][last_day] = ads
     phrases = read_phrases(connection, domain, set(phrase_ids.values()))
     moves = _read_moves(connection, parameters)
-    rows = [
-        {"advertiser_id": advertiser, "topic": topic, "is_offer": phrase.is_offer}
-        | _benefit_columns(phrase.terms)
-        | msgspec.to_builtins(row)
-        for (advertiser, topic), ad_days in days.items()
-        # New rules delete the old phrases, while some ads may still wait in the queue.
-        if (phrase := phrases.get(phrase_ids[advertiser, topic]))
-        for row in rows_of_offer(
-            topic, ad_days, stops[advertiser, topic], moves.get((advertiser, topic), ())
-        )
-    ]
+    rows = []
+    for offer, ad_days in days.items():
+        phrase = phrases.get(phrase_ids[offer])
+        if not phrase:
+            continue  # New rules delete the old phrases, while some ads may still be in the queue.
+        advertiser, topic = offer
+        columns = {"advertiser_id": advertiser, "topic": topic, "is_offer": phrase.is_offer}
+        columns |= _benefit_columns(phrase.terms)
+        runs = rows_of_offer(topic, ad_days, stops[offer], moves.get(offer, ()))
+        rows += [columns | msgspec.to_builtins(run_row) for run_row in runs]
     connection.execute(_DELETE_RUNS, parameters)
     connection.execute(_INSERT_RUNS, {"domain": domain, "rows": msgspec.json.encode(rows).decode()})
     connection.execute(_UPDATE_STEADY_FROM, {"domain": domain, "topics": list(set(topics))})
@@ -274,7 +283,7 @@ def _read_moves(
     moves_by_offer = defaultdict(list)
     for row in connection.execute(_SELECT_MOVES, parameters):
         move = _MOVE_DECODER.decode(row.move)
-        moves_by_offer[row.payer, row.number].append(
+        moves_by_offer[row.advertiser, row.offer_topic].append(
             OfferMove(row.id, row.day, move, row.away_since, row.is_doubted, row.ads, row.read_ads)
         )
     return moves_by_offer

@@ -1,6 +1,6 @@
 """Test whether enough of a domain's older ads have been read to call any ad text new.
 
-An ad's text is *read* (downloaded or OCRed) some time after a *check* has listed the ad. Until the
+An ad's text is *read* (downloaded or OCRed) some time after a check has listed the ad. Until the
 older active ads are read, any of them may have the same text. Large domains are only read up to the
 preview limit (`PPCFETCH_PREVIEWS`). There, 90% of the limit suffices, and the news says that not
 all ads were read.
@@ -23,7 +23,7 @@ FAR_FUTURE = datetime(9000, 1, 1, tzinfo=UTC)
 
 _TEXT_AD = FORMAT_CODES[AdFormat.TEXT]
 
-_MAX_FETCH_ID = 2**63 - 1
+_MAX_CHECK_ID = 2**63 - 1
 
 _COUNT_ACTIVE_ADS = text(f"""
 SELECT since, (
@@ -38,32 +38,33 @@ SELECT since, (
 ) FROM (SELECT {READ_SINCE_SQL} AS since OFFSET 0) cutoff, {archive_day_sql("since")} AS first_day
 """)
 
-# One row per domain whose older ads are read. `asked` holds the fields of `NewAds`, and
-# `unasked.most` is the preview limit. A domain with more active ads than the limit is ready once
-# 90% of the limit are read; the OFFSET tests that without counting them all. Any other domain is
-# ready if the search for an unread, older, active ad finds none. An undated ad counts as older. An
-# ad is read if it has text (`wording`), or awaits neither its download nor OCR (`to_transcribe`),
-# as after a failed preview or a deleted picture. `OFFSET 0` forces one index lookup per ad.
+# One row per domain whose older ads are read. `cutoffs` holds the fields of `NewAds`. An ad is read
+# if it has text (`wording`), or awaits neither its download nor OCR (`to_transcribe`), as after a
+# failed preview or a deleted picture.
 _SELECT_READY_DOMAINS = text(f"""
-SELECT asked.domain, CASE WHEN asked.active > unasked.most THEN unasked.most END AS read_ads
+SELECT cutoffs.domain,
+    CASE WHEN cutoffs.active > previews.max_ads THEN previews.max_ads END AS read_ads
 FROM unnest(
     CAST(:domains AS text[]), CAST(:bases AS bigint[]), CAST(:starts AS timestamptz[]),
     CAST(:quiet AS timestamptz[]), CAST(:active AS bigint[])
-) AS asked (domain, base, start, quiet, active), (
-    SELECT max(CAST(CAST(value AS json) ->> 'PPCFETCH_PREVIEWS' AS bigint)) AS most FROM facts
+) AS cutoffs (domain, base, start, quiet, active), (
+    SELECT max(CAST(CAST(value AS json) ->> 'PPCFETCH_PREVIEWS' AS bigint)) AS max_ads FROM facts
     WHERE name = 'settings of workers'
-) unasked
-WHERE CASE WHEN asked.active > unasked.most THEN EXISTS (
+) previews
+WHERE CASE WHEN cutoffs.active > previews.max_ads THEN EXISTS (
+    -- A domain with more active ads than the preview limit needs nine tenths of the limit read.
     SELECT FROM ad_content
-    WHERE domain = asked.domain
+    WHERE domain = cutoffs.domain
         AND (wording IS NOT NULL OR state <> 'waiting' AND (NOT to_transcribe OR picture IS NULL))
-    OFFSET greatest(unasked.most * 9 / 10 - 1, 0)
+    OFFSET greatest(previews.max_ads * 9 / 10 - 1, 0) -- This avoids counting them all.
 ) ELSE (
+    -- Any other domain is ready if this search for an unread, older, active ad finds none.
     SELECT true FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
     CROSS JOIN LATERAL (
         SELECT FROM ads old
-        WHERE format = wanted.format AND domain = asked.domain AND last_shown >= asked.quiet
-            AND (first_fetch_id <= asked.base OR (first_shown >= asked.start) IS NOT true)
+        WHERE format = wanted.format AND domain = cutoffs.domain AND last_shown >= cutoffs.quiet
+            -- An undated ad counts as older.
+            AND (first_fetch_id <= cutoffs.base OR (first_shown >= cutoffs.start) IS NOT true)
             AND NOT EXISTS (
                 SELECT FROM ad_content
                 WHERE domain = old.domain AND advertiser_id = old.advertiser_id
@@ -72,7 +73,7 @@ WHERE CASE WHEN asked.active > unasked.most THEN EXISTS (
                         OR state <> 'waiting'
                             AND (NOT to_transcribe OR picture IS NULL OR old.format <> {_TEXT_AD})
                     )
-                OFFSET 0
+                OFFSET 0 -- This forces one index lookup per ad.
             )
         ORDER BY last_shown NULLS FIRST LIMIT 1
     ) unread
@@ -139,20 +140,22 @@ def read_all_older(connection: Connection, domain: str) -> NewAds:
     """Return cut-offs by which all active ads count as older; see `READ_SINCE_SQL`."""
     parameters = {"domain": domain, "formats": sorted(FORMATS_BY_CODE)}
     since, active = connection.execute(_COUNT_ACTIVE_ADS, parameters).one()
-    return NewAds(domain, (), _MAX_FETCH_ID, FAR_FUTURE, since + since.resolution, active)
+    return NewAds(domain, (), _MAX_CHECK_ID, FAR_FUTURE, since + since.resolution, active)
 
 
-def read_ready_domains(connection: Connection, asked: Sequence[NewAds]) -> Mapping[str, int | None]:
+def read_ready_domains(
+    connection: Connection, domains: Sequence[NewAds]
+) -> Mapping[str, int | None]:
     """Return the domains for which enough older ads are read.
 
     Each maps to the preview limit if it has more active ads than that, and otherwise to None.
     """
     parameters = {
-        "domains": [new_ads.domain for new_ads in asked],
-        "bases": [new_ads.base for new_ads in asked],
-        "starts": [new_ads.start for new_ads in asked],
-        "quiet": [new_ads.quiet for new_ads in asked],
-        "active": [new_ads.active for new_ads in asked],
+        "domains": [new_ads.domain for new_ads in domains],
+        "bases": [new_ads.base for new_ads in domains],
+        "starts": [new_ads.start for new_ads in domains],
+        "quiet": [new_ads.quiet for new_ads in domains],
+        "active": [new_ads.active for new_ads in domains],
         "formats": sorted(FORMATS_BY_CODE),
     }
     return {

@@ -1,8 +1,8 @@
-"""Decide which stored ad texts can now be evaluated for *moves*, such as price cuts.
+"""Decide which stored ad texts can now be evaluated for copy changes, such as price cuts.
 
-A *check* (an update of a domain's ads, `fetch` in names) may find a new ad with "20% off". That is
-only news if no older active ad says so too, but OCR may take hours to read those. So the new text,
-a row of `ad_versions`, waits for them. Pictures that were pruned unread are not waited for.
+A check may find a new ad with "20% off". That is only news if no older active ad says so too, but
+OCR may take hours to read those. So the new text, a row of `ad_versions`, waits for them. Pictures
+that were pruned unread are not waited for.
 
 Until a version is evaluated, its column `pending` says how to report its moves:
 
@@ -59,7 +59,7 @@ CROSS JOIN LATERAL (
     WHERE domain = :domain AND advertiser_id = ad_versions.advertiser_id
         AND creative_id = ad_versions.creative_id AND read_by IS NOT NULL
     OFFSET 0
-) said
+) content
 WHERE domain = :domain AND pending = 'news' AND fetch_id = :fetch
 """)
 
@@ -120,25 +120,27 @@ class Readiness(NamedTuple):
     """How many of the active ads count as read, if not all."""
 
 
-def read_readiness(connection: Connection, every: NewAds, domain: Row[Any]) -> Readiness:
+def read_readiness(connection: Connection, active_ads: NewAds, domain_row: Row[Any]) -> Readiness:
     """Return the groups that are ready, in the order in which to evaluate them.
 
-    `every` has the domain's name, and cut-offs by which all its active ads count as older ads.
-    `domain` is a database row, which supplies the current time as `now`.
+    `active_ads` has the domain's name, and cut-offs by which all its active ads count as older.
+    `domain_row` supplies the current time as `now`.
     """
-    parameters = {"domain": every.domain}
+    parameters = {"domain": active_ads.domain}
     # This mapping has an entry for the domain only if enough of its active ads are read.
-    ready_domains = read_ready_domains(connection, [every])
+    ready_domains = read_ready_domains(connection, [active_ads])
     group_rows = connection.execute(_SELECT_PENDING_GROUPS, parameters).all()
     ready = list(
-        _ready_groups(connection, group_rows, every, domain, is_all_read=bool(ready_domains))
+        _ready_groups(
+            connection, group_rows, active_ads, domain_row, is_all_read=bool(ready_domains)
+        )
     )
     # Query this last, so that all text that was counted as read is also stored as versions.
-    if not (ready or ready_domains) or has_unrecorded(connection, every.domain):
+    if not (ready or ready_domains) or has_unrecorded(connection, active_ads.domain):
         return Readiness((), is_all=False)
     is_all = bool(ready_domains) and len(ready) == len(group_rows)
     return Readiness(
-        list(_order_groups(ready, group_rows)), is_all, ready_domains.get(every.domain)
+        list(_order_groups(ready, group_rows)), is_all, ready_domains.get(active_ads.domain)
     )
 
 
@@ -173,10 +175,8 @@ def _ready_groups(
             older = replace(active_ads, base=check.base, start=_new_ad_cutoff(check))
         if not (is_all_read or read_ready_domains(connection, [older])):
             break
-        if (
-            check.pending == "news"
-            and (check.found_at or domain_row.now) > domain_row.now - OCR_RETRY_TIMEOUT
-        ):
+        is_recent = (check.found_at or domain_row.now) > domain_row.now - OCR_RETRY_TIMEOUT
+        if check.pending == "news" and is_recent:
             models = connection.scalars(
                 _SELECT_OCR_MODELS, {"domain": active_ads.domain, "fetch": check.fetch_id}
             )
@@ -185,11 +185,8 @@ def _ready_groups(
         checks.append(check)
     # Inferred versions are the history that news is compared with, so a ready check frees them.
     inferred = [row for row in group_rows if row.pending in INFERRED]
-    if (
-        checks
-        or is_all_read
-        or any(row.recorded_at <= domain_row.now - _PAST_TIMEOUT for row in inferred)
-    ):
+    has_timed_out = any(row.recorded_at <= domain_row.now - _PAST_TIMEOUT for row in inferred)
+    if checks or is_all_read or has_timed_out:
         yield from inferred
     yield from checks
 
@@ -199,19 +196,20 @@ def _order_groups(
 ) -> Iterator[PendingGroup]:
     """Yield `past` versions as one group, then the other groups, then later `past` versions."""
     news = [row for row in group_rows if row.pending not in INFERRED and row.base and row.found_at]
-    # One group covers the `past` versions of all checks, so this list has at most one item.
-    past = [PendingGroup("past", row.fetch_id) for row in ready if row.pending == "past"][:1]
+    # One group covers the `past` versions of all checks.
+    past = next(
+        (PendingGroup("past", row.fetch_id) for row in ready if row.pending == "past"), None
+    )
     if past and news:
         day = archive_day(_new_ad_cutoff(news[0]))
-        past = [past[0]._replace(news_check=news[0].fetch_id, news_day=day)]
-    yield from past
-    yield from (
-        PendingGroup(row.pending, row.fetch_id, row.found_at)
-        for row in ready
-        if row.pending != "past"
-    )
+        past = past._replace(news_check=news[0].fetch_id, news_day=day)
+    if past:
+        yield past
+    for row in ready:
+        if row.pending != "past":
+            yield PendingGroup(row.pending, row.fetch_id, row.found_at)
     if past and news and len(ready) == len(group_rows):
-        yield past[0]._replace(is_later=True)
+        yield past._replace(is_later=True)
 
 
 def _new_ad_cutoff(check: Row[Any]) -> datetime:

@@ -32,12 +32,12 @@ _PHRASE_FIELDS = (
 # `name_id` is the phrase quoted as context, usually the ad's headline. `OFFSET 0`, here and below,
 # makes PostgreSQL run the subquery as one index lookup per row.
 _SELECT_PHRASES = planned_once("""
-SELECT asked.domain, found.*
-FROM unnest(CAST(:domains AS text[]), CAST(:ids AS integer[])) AS asked (domain, number)
+SELECT requested.domain, found.*
+FROM unnest(CAST(:domains AS text[]), CAST(:ids AS integer[])) AS requested (domain, number)
 CROSS JOIN LATERAL (
     SELECT id, topic, advertiser_id, text, place, is_exact, CAST(terms AS text), is_variant,
         language, name_id, former_topics
-    FROM phrases WHERE domain = asked.domain AND id = asked.number OFFSET 0
+    FROM phrases WHERE domain = requested.domain AND id = requested.number OFFSET 0
 ) found
 """)
 
@@ -48,9 +48,9 @@ SELECT coalesce((SELECT id FROM phrases WHERE domain = :domain ORDER BY id DESC 
 """)
 
 _SEARCH_BY_KEYS = text("""
-SELECT DISTINCT phrase_id FROM unnest(CAST(:keys AS integer[])) AS asked (key)
+SELECT DISTINCT phrase_id FROM unnest(CAST(:keys AS integer[])) AS requested (key)
 CROSS JOIN LATERAL (
-    SELECT phrase_id FROM phrase_keys WHERE domain = :domain AND key = asked.key
+    SELECT phrase_id FROM phrase_keys WHERE domain = :domain AND key = requested.key
     ORDER BY phrase_id DESC LIMIT :most
 ) latest
 """)
@@ -71,17 +71,17 @@ ORDER BY id DESC LIMIT 1000
 
 # One row per requested ad that has text, with its current version if there is one.
 _SELECT_AD_TEXTS = text("""
-SELECT said.*, current.id AS version_id, current.picture AS version_picture,
+SELECT content.*, current.id AS version_id, current.picture AS version_picture,
     current.phrase_ids
 FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
-    AS asked (advertiser, creative)
+    AS requested (advertiser, creative)
 CROSS JOIN LATERAL (
     SELECT advertiser_id, creative_id, source, headline, description, sitelinks, picture, earlier
     FROM ad_content
     WHERE domain = :domain AND advertiser_id = advertiser AND creative_id = creative
         AND wording IS NOT NULL
     OFFSET 0
-) said
+) content
 LEFT JOIN LATERAL (
     SELECT * FROM ad_versions
     WHERE domain = :domain AND advertiser_id = advertiser AND creative_id = creative
@@ -127,7 +127,7 @@ FROM pg_settings WHERE name = 'idle_in_transaction_session_timeout' AND setting 
 
 
 class ReportingMode(NamedTuple):
-    """How to report a version's changes: the fetch to credit, and the value of `pending`."""
+    """How to report a version's changes: the check to credit, and the value of `pending`."""
 
     fetch_id: int
     pending: str
@@ -287,7 +287,8 @@ def _checksum(key: str) -> int:
 
 def _previews(row: Row[Any]) -> Iterator[_Preview]:
     """Yield an ad's present words and, if it has no version yet, its earlier words before them."""
-    for earlier in () if row.version_id else row.earlier:
+    earlier_texts = () if row.version_id else row.earlier
+    for earlier in earlier_texts:
         if earlier.get("headline"):
             is_exact = earlier.get("words_from") == WordsOrigin.SCRIPT
             texts = earlier["headline"], earlier.get("description"), earlier.get("sitelinks") or ()
@@ -309,7 +310,8 @@ def _is_same_preview(row: Row[Any], columns: Mapping[str, list[int]]) -> bool:
 def _insert(
     connection: Connection, statement: TextClause, domain: str, rows: Iterable[object]
 ) -> None:
-    if row_list := list(rows):
+    row_list = list(rows)
+    if row_list:
         connection.execute(
             statement, {"domain": domain, "rows": msgspec.json.encode(row_list).decode()}
         )

@@ -1,7 +1,7 @@
 """Reprocess a domain's ad text after the detection rules change, in batches and without news.
 
 1. Each *version* (an ad's text over a range of days) is parsed into new phrases.
-2. The versions are evaluated again for *moves*, such as price cuts. A move that matches a *claim*
+2. The versions are evaluated again for moves, such as price cuts. A move that matches a *claim*
    (a move stored by earlier rules) updates that event in place, so no notification is lost or
    repeated.
 3. Every other claim is kept if it is still valid, and withdrawn otherwise.
@@ -73,7 +73,7 @@ UPDATE phrase_rules SET is_upgrading = true
 WHERE domain IN (SELECT domain FROM outdated) AND NOT is_upgrading
 """)
 
-# `id + 0` keeps PostgreSQL from walking the primary key through the versions of all domains.
+# `id + 0` keeps PostgreSQL from scanning the primary key through the versions of all domains.
 _SELECT_OLD_VERSIONS = text("""
 SELECT id, advertiser_id, phrase_ids, picture IS NULL AS is_exact FROM ad_versions
 WHERE domain = :domain AND id + 0 >= :next ORDER BY id + 0 LIMIT :most
@@ -202,7 +202,8 @@ def inherit_topics(connection: Connection, state: Row[Any], new: Sequence[Phrase
     )
     former = {(advertiser, words): topics for advertiser, words, topics in rows}
     pairs = [(phrase.id, former.get((phrase.advertiser_id, phrase.text))) for phrase in new]
-    if changed := [{**parameters, "id": key, "topics": topics} for key, topics in pairs if topics]:
+    changed = [{**parameters, "id": key, "topics": topics} for key, topics in pairs if topics]
+    if changed:
         connection.execute(_SAVE_FORMER_TOPICS, changed)
 
 
@@ -219,7 +220,8 @@ def read_claims_near(
 def settle_claims(connection: Connection, state: Row[Any], today: date, most: int) -> bool:
     """Keep or withdraw up to `most` remaining claims; return whether the upgrade is done."""
     claims = _read_claims(connection, state, date.min, date.max, limit=most)
-    loader, by_ad = StoredHistory(connection, state.domain, today), defaultdict(list)
+    loader = StoredHistory(connection, state.domain, today)
+    by_ad = defaultdict(list)
     ads = {ad for claim in claims for ad in _ads_of(claim)}
     for version in loader.read_ads(ads, _MAX_VERSIONS_PER_AD).values():
         by_ad[version.ad].append(version)
@@ -231,7 +233,7 @@ def settle_claims(connection: Connection, state: Row[Any], today: date, most: in
         upheld[claim.finding.event_id] = review.uphold(claim, versions)
     update_moves(connection, filter(None, upheld.values()), history.phrases)
     connection.execute(
-        _WITHDRAW_EVENTS, {"ids": [key for key, move in upheld.items() if move is None]}
+        _WITHDRAW_EVENTS, {"ids": [key for key, event in upheld.items() if event is None]}
     )
     if len(claims) < most:
         connection.execute(_FINISH_UPGRADE, state._asdict())

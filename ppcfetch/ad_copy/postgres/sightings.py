@@ -2,8 +2,8 @@
 
 A *version* is an ad's text over a range of days. The table `sightings` indexes versions by *topic*,
 the ID shared by equivalent phrases. A version is due for *review* when it stops or resumes, and
-again when its phrases may count as replaced or ended. After a *check* (an update of the domain's
-ads), `moves` re-examines only the topics of such versions.
+again when its phrases may count as replaced or ended. After a check, `postgres.moves` re-examines
+only the topics of such versions.
 """
 
 from collections.abc import Mapping
@@ -26,31 +26,32 @@ _DAY = timedelta(days=1)
 
 # One row per evaluated version whose stored dates are stale. `began` and `stopped` are the ad's
 # first and last day, and `until` is the version's last day. The last two are NULL while it runs.
-# `moved` finds the ads that may have stopped or resumed. `wanted` has the versions to examine:
-# those awaiting review, all those of a large domain, and those of `moved`. `OFFSET 0` makes
-# PostgreSQL run a subquery as one index lookup per row.
+# `OFFSET 0` makes PostgreSQL run a subquery as one index lookup per row.
 _SELECT_CHANGED_DATES = text(f"""
-WITH moved AS (
-    SELECT stopped.* FROM unnest(CAST(:formats AS smallint[])) AS asked (format)
+WITH changed_ads AS (
+    -- The ads that may have stopped or resumed.
+    SELECT stopped.* FROM unnest(CAST(:formats AS smallint[])) AS requested (format)
     CROSS JOIN LATERAL (
         SELECT advertiser_id, creative_id FROM ads
-        WHERE format = asked.format AND domain = :domain
+        WHERE format = requested.format AND domain = :domain
             AND last_shown >= :since AND last_shown < :running_from
         OFFSET 0
     ) stopped
     UNION ALL
     SELECT advertiser_id, creative_id FROM ads WHERE domain = :domain AND resumed_after >= :dated_at
 ), wanted AS (
+    -- The versions to examine are those awaiting review, all of a large domain, and those of the
+    -- ads above.
     SELECT * FROM ad_versions
     WHERE domain = :domain AND review_on IS NOT NULL AND (shown_until IS NULL OR :is_after_check)
     UNION ALL
     SELECT * FROM ad_versions WHERE domain = :domain AND :is_every_version
     UNION ALL
-    SELECT version.* FROM moved
+    SELECT version.* FROM changed_ads
     CROSS JOIN LATERAL (
         SELECT * FROM ad_versions
-        WHERE domain = :domain AND creative_id = moved.creative_id
-            AND advertiser_id = moved.advertiser_id
+        WHERE domain = :domain AND creative_id = changed_ads.creative_id
+            AND advertiser_id = changed_ads.advertiser_id
         OFFSET 0
     ) version
 )

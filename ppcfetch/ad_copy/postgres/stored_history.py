@@ -1,4 +1,4 @@
-"""Load just enough of a domain's history to detect *moves*, such as price cuts, in new ad text.
+"""Load just enough of a domain's history to detect copy changes in new ad text.
 
 A *version* is an ad's text over a range of days, and a *topic* is the ID shared by equivalent
 phrases. For a batch of versions, this loads the latest versions with the same or similar phrases,
@@ -41,11 +41,11 @@ _DAY = timedelta(days=1)
 _SELECT_VERSIONS = text(f"""
 SELECT version.*, {archive_day_sql("first_shown")} AS first_day,
     {archive_day_sql("last_shown")} AS last_day
-FROM unnest(CAST(:ids AS bigint[])) AS asked (number)
+FROM unnest(CAST(:ids AS bigint[])) AS requested (number)
 CROSS JOIN LATERAL (
     SELECT id, advertiser_id, creative_id, phrase_ids, named_ids, picture, edited_on, replaced_on,
         pending, longest_pause
-    FROM ad_versions WHERE id = asked.number OFFSET 0
+    FROM ad_versions WHERE id = requested.number OFFSET 0
 ) version
 CROSS JOIN LATERAL (
     SELECT first_shown, last_shown FROM ads
@@ -57,7 +57,7 @@ CROSS JOIN LATERAL (
 
 _SELECT_IDS_BY_AD = text("""
 SELECT id FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
-    AS asked (advertiser, creative)
+    AS requested (advertiser, creative)
 CROSS JOIN LATERAL (
     SELECT id FROM ad_versions
     WHERE domain = :domain AND creative_id = creative AND advertiser_id = advertiser
@@ -66,35 +66,35 @@ CROSS JOIN LATERAL (
 ) latest
 """)
 
-# The IDs of the latest `most` versions per topic and advertiser (`payer`). The recursion skips
+# The IDs of the latest `most` versions per topic and advertiser. The recursion skips
 # through the index from one advertiser of a topic to the next.
 _SELECT_IDS_BY_TOPIC = text("""
-WITH RECURSIVE payers (topic, payer) AS (
+WITH RECURSIVE topic_advertisers (topic, advertiser) AS (
     SELECT topic, CAST('' AS text) COLLATE "C" FROM unnest(CAST(:topics AS integer[])) AS topic
     UNION ALL
-    SELECT topic, advertiser_id FROM payers
+    SELECT topic, advertiser_id FROM topic_advertisers
     CROSS JOIN LATERAL (
         SELECT advertiser_id FROM sightings
-        WHERE domain = :domain AND topic = payers.topic AND advertiser_id > payer
+        WHERE domain = :domain AND topic = topic_advertisers.topic AND advertiser_id > advertiser
         ORDER BY advertiser_id LIMIT 1
     ) next
 )
-SELECT DISTINCT version_id FROM payers
+SELECT DISTINCT version_id FROM topic_advertisers
 CROSS JOIN LATERAL (
     SELECT version_id FROM sightings
-    WHERE domain = :domain AND topic = payers.topic AND advertiser_id = payer
+    WHERE domain = :domain AND topic = topic_advertisers.topic AND advertiser_id = advertiser
     ORDER BY shown_until DESC, version_id DESC LIMIT :most
 ) latest
-WHERE payer <> ''
+WHERE advertiser <> ''
 """)
 
 # In `ad_days`, `started` and `ended` count the ads that were first and last shown on each day.
 _COUNT_ACTIVE_ADS = text("""
-SELECT payer, (
+SELECT advertiser, (
     SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
-    WHERE domain = :domain AND advertiser_id = payer AND day > :after
+    WHERE domain = :domain AND advertiser_id = advertiser AND day > :after
 ) AS ads
-FROM unnest(CAST(:advertisers AS text[])) AS payer
+FROM unnest(CAST(:advertisers AS text[])) AS advertiser
 """)
 
 _COUNT_ADS_ON_DAY = text("""
@@ -110,7 +110,7 @@ UPDATE phrase_rules SET first_day = :day WHERE domain = :domain AND (first_day <
 
 
 class StoredHistory:
-    """Loads and caches a domain's versions and phrases. `today` is the day of its last fetch."""
+    """Loads and caches a domain's versions and phrases. `today` is the day of its last check."""
 
     def __init__(self, connection: Connection, domain: str, today: date) -> None:
         self._connection, self._domain, self._today = connection, domain, today
@@ -187,35 +187,23 @@ class StoredHistory:
         self._load_phrases(similar_ids)
         # The same words with other amounts have moves of their own.
         wordings = set(map(wording_hash, offers))
-        same_wording = [
-            phrase
-            for phrase in self.phrases.values()
-            if phrase.terms and wording_hash(phrase) in wordings
-        ]
+        same_wording = self._loaded_offers_in(wordings)
         moves = read_topic_moves(connection, domain, topics, with_unsettled=True)
         moves += read_topic_moves(
             connection, domain, {offer.topic for offer in same_wording} - topics
         )
         self._load_move_phrases(moves)
         # Only moves that involve one of these wordings, or no offer at all, need their ads loaded.
-        alike_ids = {
-            phrase.id
-            for phrase in self.phrases.values()
-            if phrase.terms and wording_hash(phrase) in wordings
-        }
+        alike_ids = {offer.id for offer in self._loaded_offers_in(wordings)}
         move_phrases = self._load_move_phrases(
             event
             for event in moves
             if not event.move.wording
             or not alike_ids.isdisjoint((event.move.phrase_id, event.move.old_phrase_id))
         )
-        # Load the ads of those moves and similar phrases, then the moves of the added topics.
-        self._load_topics(
-            {
-                phrase.topic
-                for phrase in (*move_phrases, *map(self.phrases.__getitem__, similar_ids))
-            }
-        )
+        # Load the ads of those events and similar phrases, then the events of the added topics.
+        similar = [self.phrases[phrase_id] for phrase_id in similar_ids]
+        self._load_topics({phrase.topic for phrase in (*move_phrases, *similar)})
         related_offers = [phrase for phrase in (*move_phrases, *same_wording) if phrase.terms]
         self._load_topics({*map(variant_hash, related_offers), *map(wording_hash, related_offers)})
         moves += read_topic_moves(
@@ -230,6 +218,10 @@ class StoredHistory:
         """Store a history's first day, if it is earlier than the stored day."""
         parameters = {"domain": self._domain, "day": history.first_day}
         self._connection.execute(_UPDATE_FIRST_DAY, parameters)
+
+    def _loaded_offers_in(self, wordings: Collection[int]) -> list[Phrase]:
+        offers = (phrase for phrase in self.phrases.values() if phrase.terms)
+        return [offer for offer in offers if wording_hash(offer) in wordings]
 
     def _topics_beside_bare_amounts(self, versions: Iterable[AdVersion]) -> set[int]:
         """Return the topics shown beside a lone "From $80" until just before the versions began.
@@ -280,7 +272,7 @@ class StoredHistory:
             "after": self._today - ACTIVE_PERIOD,
         }
         rows = self._connection.execute(_COUNT_ACTIVE_ADS, parameters)
-        active = Counter({row.payer: row.ads for row in rows})
+        active = Counter({row.advertiser: row.ads for row in rows})
         history = PhraseHistory(
             self.phrases,
             self._today,

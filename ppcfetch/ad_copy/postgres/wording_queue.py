@@ -1,8 +1,8 @@
 """Process `wording_queue`: store new or changed ad text, then detect moves such as price cuts.
 
 A trigger queues every ad that gets new text, whoever stores it and in whatever order. Workers call
-`process_wording_queue` periodically. Text can arrive hours after the *check* (the update of a
-domain's ads) that listed the ad, so it is news from its arrival, not from the check.
+`process_wording_queue` periodically. Text can arrive hours after the check that listed the ad, so
+it is news from its arrival, not from the check.
 
 An *inherited* ad may have been reported by a release before 0.5; see `pending` for all such states.
 Despite its name, the task "endings" in `event_queue` detects every kind of move.
@@ -89,15 +89,15 @@ CROSS JOIN LATERAL (
     WHERE domain = queued.domain AND advertiser_id = queued.advertiser_id
         AND creative_id = queued.creative_id
     OFFSET 0
-) kept
+) ad
 LEFT JOIN LATERAL (
     SELECT id, finished_at FROM complete_checks
-    WHERE domain = kept.domain AND id < first_fetch_id AND NOT has_recent_gap
+    WHERE domain = ad.domain AND id < first_fetch_id AND NOT has_recent_gap
     ORDER BY id DESC LIMIT 1
 ) base ON true
 LEFT JOIN LATERAL (
     SELECT id, finished_at FROM complete_checks
-    WHERE domain = kept.domain AND id >= first_fetch_id AND NOT has_recent_gap
+    WHERE domain = ad.domain AND id >= first_fetch_id AND NOT has_recent_gap
     ORDER BY id LIMIT 1
 ) own ON true
 WHERE queued.id = ANY(CAST(:ids AS bigint[]))
@@ -190,21 +190,17 @@ def judge_domain(connection: Connection, domain: str, ids: Sequence[int]) -> int
         row.id for row in rows if row.fetch_id is None and row.first_fetch_id > domain_row.fetch_id
     }
     ready_ids = [row_id for row_id in ids if row_id not in waiting]
-    if ready_ids:
-        if not _lock_for_new_words(connection, domain, archive_day(domain_row.checked_at)):
-            connection.execute(_RELEASE_INHERITED, parameters)
-            return 0
-        record_words(
-            connection,
-            domain,
-            [_classify_ad(row, domain_row) for row in rows if row.id not in waiting],
-        )
-        connection.execute(_DELETE_QUEUED, {"ids": ready_ids})
-        take_step(connection, {"task": "endings", "domain": domain}, write_moves)
-        if any(row.is_inherited for row in rows):
-            connection.execute(
-                _MARK_AS_NEWS, {"domain": domain, "checked_at": domain_row.checked_at}
-            )
+    if not ready_ids:
+        return 0
+    if not _lock_for_new_words(connection, domain, archive_day(domain_row.checked_at)):
+        connection.execute(_RELEASE_INHERITED, parameters)
+        return 0
+    ads = [_classify_ad(row, domain_row) for row in rows if row.id not in waiting]
+    record_words(connection, domain, ads)
+    connection.execute(_DELETE_QUEUED, {"ids": ready_ids})
+    take_step(connection, {"task": "endings", "domain": domain}, write_moves)
+    if any(row.is_inherited for row in rows):
+        connection.execute(_MARK_AS_NEWS, {"domain": domain, "checked_at": domain_row.checked_at})
     return len(ready_ids)
 
 
@@ -219,22 +215,19 @@ def _lock_for_new_words(connection: Connection, domain: str, today: date) -> boo
 
 def _classify_ad(row: Row[Any], domain_row: Row[Any]) -> NewWords:
     """Decide whether a queued ad's text is news, both as its first text and as an edit."""
-    past = ReportingMode(row.fetch_id or domain_row.fetch_id, "past")
-    if_first = ReportingMode(row.fetch_id, "inherited" if row.is_inherited else "news")
-    if not _is_news(row, domain_row.now):
-        if_first = (
-            ReportingMode(domain_row.fetch_id, "first")
-            if _is_of_first_week(row, domain_row)
-            else past
-        )
+    if _is_news(row, domain_row.now):
+        if_first = ReportingMode(row.fetch_id, "inherited" if row.is_inherited else "news")
+    elif _is_of_first_week(row, domain_row):
+        if_first = ReportingMode(domain_row.fetch_id, "first")
+    else:
+        if_first = ReportingMode(row.fetch_id or domain_row.fetch_id, "past")
     has_stopped = row.last_shown is not None and row.last_shown < row.seen_at - RECENT_PERIOD
+    is_correction = row.is_past or has_stopped
     return NewWords(
         row.advertiser_id,
         row.creative_id,
         if_first=if_first,
-        if_edit=None
-        if row.is_past or has_stopped
-        else ReportingMode(domain_row.complete_fetch_id, "news"),
+        if_edit=None if is_correction else ReportingMode(domain_row.complete_fetch_id, "news"),
         seen_on=archive_day(row.seen_at),
     )
 
@@ -262,10 +255,7 @@ def _is_news(row: Row[Any], now: datetime) -> bool:
     # An ad is new if it began in the week up to the previous check, or later. Google lists some ads
     # late, so an ad that ran until that check or beyond may also be up to 30 days old.
     compared_day, earliest = archive_day(compared), new_ad_cutoff(compared)
-    if (
-        row.last_shown
-        and row.last_shown >= start_of(compared_day - ARCHIVE_LAG)
-        and not row.is_inherited
-    ):
+    ran_until_check = row.last_shown and row.last_shown >= start_of(compared_day - ARCHIVE_LAG)
+    if ran_until_check and not row.is_inherited:
         earliest = start_of(first_new_day(archive_day(row.found_at), compared_day))
     return bool(is_recent and row.first_shown >= earliest)
