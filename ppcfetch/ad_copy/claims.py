@@ -1,7 +1,7 @@
-"""Reconcile stored moves with what the rules detect after they have changed.
+"""Reconcile stored copy changes with what the rules detect after they have changed.
 
-A *claim* is a move stored by earlier rules. `postgres.rules_upgrade` corrects, keeps or withdraws
-each claim. A correction reuses the claim's event, so users are not notified again.
+A *claim* is a copy change stored by earlier rules. `postgres.rules_upgrade` corrects, keeps or
+withdraws each claim. A correction reuses the claim's event, so users are not notified again.
 """
 
 from collections import defaultdict
@@ -9,7 +9,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from ppcfetch.ad_copy.findings import DatedMove, MoveLog, build_move
+from ppcfetch.ad_copy.findings import CopyEvent, MoveLog, build_event
 from ppcfetch.ad_copy.history import AdVersion, PhraseHistory, Sighting
 from ppcfetch.ad_copy.judging import MoveDetector
 from ppcfetch.ad_copy.moves import CONFIRMED_KINDS
@@ -19,74 +19,70 @@ from ppcfetch.news_kinds import MoveKind
 
 
 class StoredClaim(NamedTuple):
-    """A move stored by earlier rules. Its phrase IDs are obsolete, so it carries the texts."""
+    """An event stored by earlier rules. Its phrase IDs are obsolete, so it carries the texts."""
 
-    finding: DatedMove
+    event: CopyEvent
     text: str
     old_text: str | None
 
 
 def correct_claims(
-    history: PhraseHistory, found: Iterable[DatedMove], claims: Iterable[StoredClaim]
-) -> list[tuple[DatedMove, int | None]]:
-    """Pair each move in `found` that corrects a claim with the ID of that claim's event.
+    history: PhraseHistory, events: Iterable[CopyEvent], claims: Iterable[StoredClaim]
+) -> list[tuple[CopyEvent, int | None]]:
+    """Pair each copy change in `events` that corrects a claim with the ID of that claim's event.
 
-    A move corrects a claim about the same text in the same ad, at most a week apart.
+    A copy change corrects a claim about the same text in the same ad, at most a week apart.
     """
     claims_by_text: defaultdict[tuple[str, str, str], list[StoredClaim]] = defaultdict(list)
     # Endings, which have `away_since` (the last day shown), are left to `ClaimReview`.
     for claim in claims:
-        if not claim.finding.away_since:
-            for creative in claim.finding.creative_ids:
-                claims_by_text[claim.finding.advertiser_id, creative, claim.text].append(claim)
+        if not claim.event.away_since:
+            for creative in claim.event.creative_ids:
+                claims_by_text[claim.event.advertiser_id, creative, claim.text].append(claim)
     if not claims_by_text:
         return []
-    by_event_id: dict[int | None, DatedMove] = {}
+    by_event_id: dict[int | None, CopyEvent] = {}
     # Each claim is matched once, so major events choose first, and changes before launches.
-    for event in sorted(found, key=lambda event: (event.move.is_minor, not event.move.old_topic)):
-        move = event.move
+    for event in sorted(events, key=lambda event: (event.move.is_minor, not event.move.old_topic)):
+        quoted = history.phrases[event.move.phrase_id]
         # Look for claims about the quoted ad, or about any other ad with the same phrase.
-        ad_texts = [
-            (event.advertiser_id, event.creative_ids[0], history.phrases[move.phrase_id].text)
-        ]
-        # A change of amount must match in words and amount; other moves only in meaning (`topic`).
-        is_change = move.old_topic and move.wording
-        key = variant_hash(history.phrases[move.phrase_id]) if is_change else move.topic
+        ad_texts = [(event.advertiser_id, event.creative_ids[0], quoted.text)]
+        # A change of amount must match in words and amount; other events only in meaning (`topic`).
+        is_change = event.move.old_topic and event.move.wording
+        key = variant_hash(quoted) if is_change else event.move.topic
         ad_texts += ((*version.ad, phrase.text) for version, phrase in history.sightings[key])
         candidates = (claim for ad_text in ad_texts for claim in claims_by_text.get(ad_text, ()))
-        unmatched = [claim for claim in candidates if claim.finding.event_id not in by_event_id]
-        nearest = min(unmatched, key=lambda claim: abs(claim.finding.day - event.day), default=None)
-        if nearest and abs(nearest.finding.day - event.day) <= RECENT_PERIOD:
-            by_event_id[nearest.finding.event_id] = event
+        unmatched = [claim for claim in candidates if claim.event.event_id not in by_event_id]
+        nearest = min(unmatched, key=lambda claim: abs(claim.event.day - event.day), default=None)
+        if nearest and abs(nearest.event.day - event.day) <= RECENT_PERIOD:
+            by_event_id[nearest.event.event_id] = event
             _copy_observations(history, event, nearest)
     return [(event, event_id) for event_id, event in by_event_id.items()]
 
 
-def _copy_observations(history: PhraseHistory, event: DatedMove, claim: StoredClaim) -> None:
+def _copy_observations(history: PhraseHistory, event: CopyEvent, claim: StoredClaim) -> None:
     """Copy from a claim what could only be observed at the time, such as a pause of its ads."""
-    move, stored = event.move, claim.finding.move
-    move = replace(
-        move, is_inferred=stored.is_inferred, is_earliest=move.is_earliest and stored.is_inferred
-    )
-    if move.old_phrase_id and history.phrases[move.old_phrase_id].text == claim.old_text:
+    stored, old_id = claim.event.move, event.move.old_phrase_id
+    is_earliest = event.move.is_earliest and stored.is_inferred
+    event.move = replace(event.move, is_inferred=stored.is_inferred, is_earliest=is_earliest)
+    if old_id and history.phrases[old_id].text == claim.old_text:
         has_paused = stored.follows_pause or stored.kind in CONFIRMED_KINDS.values()
-        move = replace(move, follows_pause=move.follows_pause or has_paused)
-    event.move = move
+        event.move = replace(event.move, follows_pause=event.move.follows_pause or has_paused)
 
 
 class ClaimReview:
     """Decides whether to keep the claims that the current rules have not detected again."""
 
-    def __init__(self, detector: MoveDetector, history: PhraseHistory, found: MoveLog) -> None:
-        self._detector, self._history, self._moves = detector, history, found
+    def __init__(self, detector: MoveDetector, history: PhraseHistory, log: MoveLog) -> None:
+        self._detector, self._history, self._log = detector, history, log
 
-    def uphold(self, claim: StoredClaim, versions: Sequence[AdVersion]) -> DatedMove | None:
-        """Return a claim's move with current phrase IDs, or None if it is no longer valid.
+    def uphold(self, claim: StoredClaim, versions: Sequence[AdVersion]) -> CopyEvent | None:
+        """Return a claim's copy change with current phrase IDs, or None if it is no longer valid.
 
         `versions` are those of the claim's ads. Ad dates do not show past pauses, so an ending
         before a pause, and the relaunch or return after it, cannot be detected again.
         """
-        stored = claim.finding
+        stored = claim.event
         until_then = [version for version in versions if version.first_day <= stored.day]
         new = self._last_sighting(until_then, stored.creative_ids, claim.text)
         if new is None:
@@ -101,14 +97,12 @@ class ClaimReview:
         if confirmed is None:
             return None
         _copy_observations(self._history, confirmed, claim)
-        return self._moves.note(
-            replace(stored, move=replace(confirmed.move, share=stored.move.share))
-        )
+        return self._log.add(replace(stored, move=replace(confirmed.move, share=stored.move.share)))
 
-    def _confirm_ending(self, stored: DatedMove, last: Sighting) -> DatedMove | None:
+    def _confirm_ending(self, stored: CopyEvent, last: Sighting) -> CopyEvent | None:
         """Confirm an ending, unless other ads kept the phrase or the end is already recorded."""
         topic, since = last.phrase.topic, stored.away_since or stored.day
-        sample, end = self._history.sample(topic), self._moves.ended.get(topic)
+        sample, end = self._history.sample(topic), self._log.ended.get(topic)
         final = [
             sighting for sighting in sample if sighting.version.creative_id in stored.creative_ids
         ]
@@ -119,16 +113,16 @@ class ClaimReview:
         kind = self._detector.kind_of_ending(topic, final or [last])
         if kind and last.phrase.is_offer and stored.move.kind is not MoveKind.PHRASE_ENDED:
             kind = stored.move.kind  # The ads may have been edited since.
-        return build_move(kind, stored.day, [last]) if kind else None
+        return build_event(kind, stored.day, [last]) if kind else None
 
-    def _confirm_relaunch(self, stored: DatedMove, new: Sighting) -> DatedMove | None:
+    def _confirm_relaunch(self, stored: CopyEvent, new: Sighting) -> CopyEvent | None:
         """Confirm an offer's launch if the same offer had ended before it."""
-        end = self._moves.ended.get(new.phrase.topic)
+        end = self._log.ended.get(new.phrase.topic)
         if end is None or end.move.kind is not MoveKind.OFFER_ENDED or end.day > stored.day:
             return None
-        return build_move(MoveKind.NEW_OFFER, stored.day, [new], size=stored.move.size)
+        return build_event(MoveKind.NEW_OFFER, stored.day, [new], size=stored.move.size)
 
-    def _confirm_return(self, stored: DatedMove, new: Sighting, old: Sighting) -> DatedMove | None:
+    def _confirm_return(self, stored: CopyEvent, new: Sighting, old: Sighting) -> CopyEvent | None:
         """Confirm a change of amount that an older ad made by resuming."""
         is_resumed = new.version.first_day < stored.day
         is_change = is_resumed and new.phrase.terms and old.phrase.terms

@@ -1,7 +1,7 @@
 """Test whether two offers, or two whole ads, are identical except for one amount.
 
-`levels` uses this to tell a price change from another product's price. Every word, symbol and date
-counts, but case does not. If either text came from OCR, look-alike letters are equal too.
+`evidence_levels` uses this to tell a price change from another product's price. Every word, symbol
+and date counts, but case does not. If either text came from OCR, look-alike letters are equal too.
 
 A *bare* amount, like "From $80", names no product.
 """

@@ -1,7 +1,7 @@
 """Collect the ads to compare with a new amount: those that show other amounts in the same words.
 
-`offer_moves` uses the result to decide whether a price has changed. Offers with equal amounts share
-a `topic`; a *wording* ignores the amount.
+`offer_changes` uses the result to decide whether a price has changed. Offers with equal amounts
+share a `topic`; a *wording* ignores the amount.
 """
 
 from collections import defaultdict
@@ -15,7 +15,8 @@ from ppcfetch.ad_copy.equality import (
     are_equal_ads,
     is_same_wording,
 )
-from ppcfetch.ad_copy.findings import DatedMove
+from ppcfetch.ad_copy.evidence_levels import AmountSightings
+from ppcfetch.ad_copy.findings import CopyEvent
 from ppcfetch.ad_copy.history import (
     MAX_COUNTED_ADS,
     MAX_SIGHTINGS,
@@ -24,7 +25,6 @@ from ppcfetch.ad_copy.history import (
     Sighting,
     first_seen,
 )
-from ppcfetch.ad_copy.levels import AmountSightings
 from ppcfetch.ad_copy.offer_keys import variant_hash, wording_hash
 from ppcfetch.ad_copy.phrase import Phrase, terms_of
 from ppcfetch.news_kinds import MoveKind
@@ -45,7 +45,11 @@ def split_by_wording(
 
     # Sightings are similar if they share their wording, the other phrases of their ad, or the ad.
     def lookup_keys(sighting: Sighting) -> tuple[object, ...]:
-        return wording_hash(sighting.phrase), history.rest_of(sighting), sighting.version.ad
+        return (
+            wording_hash(sighting.phrase),
+            history.rest_of_ad(sighting),
+            sighting.version.ad,
+        )
 
     older_by_key, by_wording = defaultdict(list), defaultdict(list)
     edited = (
@@ -88,7 +92,7 @@ def gather_evidence(
 ) -> AmountSightings:
     """Return both sides of a change, and whether a third amount disputes its direction."""
     kind, _size = change_of(new, old)
-    ad_keys = {history.rest_of(sighting) for sighting in (*new, *old)}
+    ad_keys = {history.rest_of_ad(sighting) for sighting in (*new, *old)}
     other_amounts = group_by_amount(history, new, (), day - _DAY)
     other_amounts.pop(new[0].phrase.topic, None)
     old = [*dict.fromkeys([*old, *other_amounts.pop(old[0].phrase.topic, ())])]
@@ -101,20 +105,20 @@ def gather_evidence(
     is_disputed = any(
         kind_with(third) is not kind
         for third in other_amounts.values()
-        if first_seen(third) <= day and not ad_keys.isdisjoint(map(history.rest_of, third))
+        if first_seen(third) <= day and not ad_keys.isdisjoint(map(history.rest_of_ad, third))
     )
     latest_first = sorted(old, key=lambda sighting: sighting.version.last_day, reverse=True)
     return AmountSightings(day, new, latest_first, is_disputed)
 
 
 def new_and_old_ads(
-    history: PhraseHistory, finding: DatedMove
+    history: PhraseHistory, event: CopyEvent
 ) -> tuple[list[Sighting], list[Sighting]]:
     """Return the sightings of a change's new amount, and those of its old amount."""
-    phrases, move = history.phrases, finding.move
-    new = _sightings_of(history, phrases[move.phrase_id])
-    old = _sightings_of(history, phrases[move.old_phrase_id]) if move.old_phrase_id else []
-    return [sighting for sighting in new if sighting.version.last_day >= finding.day], old
+    new_id, old_id = event.move.phrase_id, event.move.old_phrase_id
+    new = _sightings_of(history, history.phrases[new_id])
+    old = _sightings_of(history, history.phrases[old_id]) if old_id else []
+    return [sighting for sighting in new if sighting.version.last_day >= event.day], old
 
 
 def _sightings_of(history: PhraseHistory, offer: Phrase) -> list[Sighting]:

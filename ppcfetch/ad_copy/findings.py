@@ -19,8 +19,8 @@ from ppcfetch.text.prices.terms import OfferKind, Terms
 
 
 @dataclass(slots=True)
-class DatedMove:
-    """A move with its date and the ads that show it. It is stored as one event."""
+class CopyEvent:
+    """A copy change with its date and the ads that show it. It is stored as one event."""
 
     move: Move
     day: date
@@ -29,73 +29,73 @@ class DatedMove:
     creative_ids: Sequence[str] = ()
     old_creative_id: str | None = None
     is_doubted: bool = False
-    """Whether the move depends on an unconfirmed OCR result."""
+    """Whether the copy change depends on an unconfirmed OCR result."""
     away_since: date | None = None
     """For an ending, the last day on which the phrase was shown; otherwise None."""
     event_id: int | None = None
-    """None until the move is stored."""
+    """None until the copy change is stored."""
 
-    def replacing(self, old: Sighting) -> "DatedMove":
-        """Return a copy that records `old` as the phrase and ad shown before the move."""
-        move = replace(self.move, old_phrase_id=old.phrase.id, old_topic=old.phrase.topic)
-        return replace(self, move=move, old_creative_id=old.version.creative_id)
+    def replacing(self, old: Sighting) -> "CopyEvent":
+        """Return a copy that records `old` as the phrase and ad shown before the copy change."""
+        copy_change = replace(self.move, old_phrase_id=old.phrase.id, old_topic=old.phrase.topic)
+        return replace(self, move=copy_change, old_creative_id=old.version.creative_id)
 
-    def restate(self, better: "DatedMove") -> None:
+    def restate(self, better: "CopyEvent") -> None:
         """Replace the kind and the quoted ads, as when "now also advertises" becomes a cut."""
-        move = self.move
+        copy_change = self.move
         self.move = replace(
             better.move,
-            family=move.family,
-            share=move.share,
-            is_inferred=move.is_inferred,
-            follows_pause=move.follows_pause,
+            family=copy_change.family,
+            share=copy_change.share,
+            is_inferred=copy_change.is_inferred,
+            follows_pause=copy_change.follows_pause,
         )
         self.creative_ids = [*dict.fromkeys([*better.creative_ids, *self.creative_ids])]
         self.old_creative_id, self.is_doubted = better.old_creative_id, better.is_doubted
 
 
 class MoveLog:
-    """A domain's moves in the order of recording, with indexes by topic."""
+    """A domain's copy changes in the order of recording, with indexes by topic."""
 
-    def __init__(self, stored: Iterable[DatedMove]) -> None:
-        self.every: list[DatedMove] = []
-        self.began: dict[int, DatedMove] = {}
-        """The latest move that introduced each topic. The next three are keyed by topic too."""
+    def __init__(self, stored: Iterable[CopyEvent]) -> None:
+        self.events: list[CopyEvent] = []
+        self.began: dict[int, CopyEvent] = {}
+        """The latest event that introduced each topic. The next three are keyed by topic too."""
         self.replaced_on: dict[int, date] = {}
-        self.replaced_by: dict[int, DatedMove] = {}
-        self.ended: dict[int, DatedMove] = {}
-        self._by_offer: defaultdict[tuple[str, int], list[DatedMove]] = defaultdict(list)
-        self._last_changes: dict[tuple[str, int], DatedMove] = {}
-        for finding in stored:
-            self.note(finding)
+        self.replaced_by: dict[int, CopyEvent] = {}
+        self.ended: dict[int, CopyEvent] = {}
+        self._by_offer: defaultdict[tuple[str, int], list[CopyEvent]] = defaultdict(list)
+        self._last_changes: dict[tuple[str, int], CopyEvent] = {}
+        for event in stored:
+            self.add(event)
 
-    def note(self, finding: DatedMove) -> DatedMove:
-        """Append and index a move, and return it."""
-        self.every.append(finding)
-        self.file(finding)
-        return finding
+    def add(self, event: CopyEvent) -> CopyEvent:
+        """Append and index a copy change, and return it."""
+        self.events.append(event)
+        self.index(event)
+        return event
 
-    def file(self, finding: DatedMove) -> None:
-        """Index a move by its topics. Call this again after `DatedMove.restate`."""
-        move, advertiser_id = finding.move, finding.advertiser_id
-        if finding.away_since:
-            self.ended[move.topic] = finding
+    def index(self, event: CopyEvent) -> None:
+        """Index a copy change by its topics. Call this again after `CopyEvent.restate`."""
+        copy_change, advertiser_id = event.move, event.advertiser_id
+        if event.away_since:
+            self.ended[copy_change.topic] = event
         else:
-            self.began[move.topic] = finding
-            self._by_offer[advertiser_id, move.topic].append(finding)
-        if move.old_topic and move.kind is not MoveKind.VARIANT:
-            self.replaced_on[move.old_topic] = finding.day
-            self.replaced_by[move.old_topic] = finding
-        # A move with both an old topic and a level is a change from one amount to another.
-        if move.old_topic and move.level:
-            self._last_changes[advertiser_id, move.wording] = finding
+            self.began[copy_change.topic] = event
+            self._by_offer[advertiser_id, copy_change.topic].append(event)
+        if copy_change.old_topic and copy_change.kind is not MoveKind.VARIANT:
+            self.replaced_on[copy_change.old_topic] = event.day
+            self.replaced_by[copy_change.old_topic] = event
+        # A copy change with both an old topic and a level is a change from one amount to another.
+        if copy_change.old_topic and copy_change.level:
+            self._last_changes[advertiser_id, copy_change.wording] = event
 
-    def last_in_words(self, offer: Phrase) -> DatedMove | None:
-        """Return the last move to this amount in these words: to "Tents $60", not "Boots $60"."""
-        moves, wording = self._by_offer[offer.advertiser_id, offer.topic], wording_hash(offer)
-        return next((event for event in reversed(moves) if event.move.wording == wording), None)
+    def last_in_wording(self, offer: Phrase) -> CopyEvent | None:
+        """Return the last event for this amount in these words: "Tents $60", not "Boots $60"."""
+        events, wording = self._by_offer[offer.advertiser_id, offer.topic], wording_hash(offer)
+        return next((event for event in reversed(events) if event.move.wording == wording), None)
 
-    def last_changes(self, topics: Collection[int] | None) -> list[DatedMove]:
+    def last_changes(self, topics: Collection[int] | None) -> list[CopyEvent]:
         """Return each wording's latest change, if it is from or to `topics` (None: any)."""
         return [
             event
@@ -103,30 +103,30 @@ class MoveLog:
             if topics is None or event.move.topic in topics or event.move.old_topic in topics
         ]
 
-    def is_latest(self, change: DatedMove) -> bool:
-        """Return whether no later move takes the same wording to the same amount."""
+    def is_latest(self, change: CopyEvent) -> bool:
+        """Return whether no later copy change takes the same wording to the same amount."""
         later = self.changes_to(change.move.topic, change.advertiser_id, change.day)
         return all(
             event.day == change.day or event.move.wording != change.move.wording for event in later
         )
 
-    def changes_to(self, topic: int, advertiser_id: str, since: date) -> list[DatedMove]:
-        """Return an advertiser's major moves that led to a topic, on or after `since`."""
-        moves = self._by_offer[advertiser_id, topic]
-        return [event for event in moves if event.day >= since and not event.move.is_minor]
+    def changes_to(self, topic: int, advertiser_id: str, since: date) -> list[CopyEvent]:
+        """Return an advertiser's major copy changes that led to a topic, on or after `since`."""
+        events = self._by_offer[advertiser_id, topic]
+        return [event for event in events if event.day >= since and not event.move.is_minor]
 
-    def same_change(self, change: DatedMove, within: timedelta) -> DatedMove | None:
+    def same_change(self, change: CopyEvent, within: timedelta) -> CopyEvent | None:
         """Return an earlier change between the same two amounts, in any words."""
-        move = change.move
-        earlier = self.changes_to(move.topic, change.advertiser_id, change.day - within)
-        return next((event for event in earlier if event.move.old_topic == move.old_topic), None)
+        topic, old_topic = change.move.topic, change.move.old_topic
+        earlier = self.changes_to(topic, change.advertiser_id, change.day - within)
+        return next((event for event in earlier if event.move.old_topic == old_topic), None)
 
-    def undoes_cut(self, rise: DatedMove) -> bool:
+    def undoes_cut(self, rise: CopyEvent) -> bool:
         """Return whether a rise only restores the price before a cut of the last 30 days."""
-        move = rise.move
-        recent = self.changes_to(move.old_topic or 0, rise.advertiser_id, rise.day - ACTIVE_PERIOD)
+        since = rise.day - ACTIVE_PERIOD
+        recent = self.changes_to(rise.move.old_topic or 0, rise.advertiser_id, since)
         return any(
-            (event.move.old_topic, event.move.wording) == (move.topic, move.wording)
+            event.move.old_topic == rise.move.topic and event.move.wording == rise.move.wording
             for event in recent
             if event.day <= rise.day
         )
@@ -144,20 +144,21 @@ class MoveLog:
         return began is not None and began.move.kind is MoveKind.PERHAPS_CHANGED
 
 
-def build_move(
+def build_event(
     kind: MoveKind, day: date, shown: Sequence[Sighting], *, size: float = 0
-) -> DatedMove:
-    """Build a move that quotes the best phrase in `shown`. Its ads are counted later."""
+) -> CopyEvent:
+    """Build a copy change that quotes the best phrase in `shown`. Its ads are counted later."""
     phrase = best_phrase(shown)
-    move = Move(kind, phrase.id, phrase.topic, size=round(min(size, 100), 4))
+    copy_change = Move(kind, phrase.id, phrase.topic, size=round(min(size, 100), 4))
     if phrase.terms:
-        move = replace(move, wording=wording_hash(phrase), is_lower=kind is MoveKind.PRICE_CUT)
+        is_cut = kind is MoveKind.PRICE_CUT
+        copy_change = replace(copy_change, wording=wording_hash(phrase), is_lower=is_cut)
     if phrase.terms and _is_perk(phrase.terms):
-        move = replace(move, is_perk=True, size=0)
+        copy_change = replace(copy_change, is_perk=True, size=0)
     creative_id = next(
         sighting.version.creative_id for sighting in shown if sighting.phrase is phrase
     )
-    return DatedMove(move, day, phrase.advertiser_id, creative_ids=[creative_id])
+    return CopyEvent(copy_change, day, phrase.advertiser_id, creative_ids=[creative_id])
 
 
 def _is_perk(terms: Terms) -> bool:

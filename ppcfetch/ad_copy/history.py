@@ -124,7 +124,7 @@ class PhraseHistory:
         """Return the offers of a version, each joined with its headline."""
         return [self.phrases[phrase_id] for phrase_id in version.named_ids]
 
-    def rest_of(self, sighting: Sighting) -> int:
+    def rest_of_ad(self, sighting: Sighting) -> int:
         """Return a hash of the ad's other phrases, ignoring their amounts."""
         return offer_keys.rest_of_ad_hash(sighting.phrase, self.phrases_in(sighting.version))
 

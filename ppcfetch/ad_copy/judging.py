@@ -1,8 +1,8 @@
 """Detect copy changes in a domain's ads: phrases and offers that appear, change or end.
 
 `postgres.moves` feeds `MoveDetector` with versions of ads (see the package's docstring for terms).
-Moves are revised as more ads are read: "now also advertises" becomes a cut, or an OCR result is
-confirmed.
+Copy changes are revised as more ads are read: "now also advertises" becomes a cut, or an OCR result
+is confirmed.
 
 The history may be partial. The rules only need the latest sightings of the topics in question, and
 of the phrases that share a search key with them.
@@ -15,7 +15,8 @@ from datetime import date, timedelta
 from functools import cached_property
 from itertools import groupby
 
-from ppcfetch.ad_copy.findings import DatedMove, MoveLog, build_move
+from ppcfetch.ad_copy.affected_ads import mark_single_day, widen_share, widen_share_by_old_ads
+from ppcfetch.ad_copy.findings import CopyEvent, MoveLog, build_event
 from ppcfetch.ad_copy.history import (
     AdVersion,
     PhraseHistory,
@@ -28,11 +29,10 @@ from ppcfetch.ad_copy.launches import day_of_end, is_unnamed_perk
 from ppcfetch.ad_copy.messages import is_rewording, is_worth_reading
 from ppcfetch.ad_copy.misreadings import without_misread_repeats
 from ppcfetch.ad_copy.moves import ENDINGS, REPLACEMENT_GRACE
+from ppcfetch.ad_copy.offer_changes import OfferChangeDetector
 from ppcfetch.ad_copy.offer_keys import benefit_hashes, variant_hash
-from ppcfetch.ad_copy.offer_moves import OfferMoveDetector
 from ppcfetch.ad_copy.phrase import Phrase, numberless_key, terms_of
 from ppcfetch.ad_copy.phrasebook import Phrasebook
-from ppcfetch.ad_copy.shares import mark_single_day, widen_share, widen_share_by_old_ads
 from ppcfetch.ad_copy.slots import find_families
 from ppcfetch.ad_copy.splitting import Place, ends_in_ellipsis
 from ppcfetch.days import RECENT_PERIOD
@@ -42,13 +42,13 @@ _NEW_PHRASE_KINDS = frozenset({MoveKind.NEW_PHRASE, MoveKind.RARE_PHRASE, MoveKi
 
 
 class MoveDetector:
-    """Detects and revises moves, adding to a domain's history and its list of moves."""
+    """Detects and revises copy changes, adding to a domain's history and its log of events."""
 
-    def __init__(self, history: PhraseHistory, found: MoveLog, first_day: date) -> None:
-        """Moves before `first_day` are not reported."""
-        self._history, self._moves, self._first_day = history, found, first_day
-        self.offers = OfferMoveDetector(history, found)
-        self._as_stored = {event.event_id: replace(event) for event in found.every}
+    def __init__(self, history: PhraseHistory, log: MoveLog, first_day: date) -> None:
+        """Copy changes before `first_day` are not reported."""
+        self._history, self._log, self._first_day = history, log, first_day
+        self.offers = OfferChangeDetector(history, log)
+        self._as_stored = {event.event_id: replace(event) for event in log.events}
         self._by_numberless_key: dict[str, Sighting] = {}
         self._known_words: set[str] = set()
         self._newly_shown: defaultdict[int, list[Sighting]] = defaultdict(list)
@@ -56,12 +56,12 @@ class MoveDetector:
         sightings = (seen for topic in history.topics for seen in history.sightings[topic])
         self._index_words(sorted(sightings, key=lambda sighting: sighting.version.first_day))
 
-    def judge(self, versions: Iterable[AdVersion], *, is_inferred: bool) -> list[DatedMove]:
-        """Add ad versions to the history, day by day, and return the moves that they show.
+    def judge(self, versions: Iterable[AdVersion], *, is_inferred: bool) -> list[CopyEvent]:
+        """Add ad versions to the history, day by day, and return the copy changes that they show.
 
-        `is_inferred` means that the moves were not observed, but follow from the ads' dates.
+        `is_inferred` means that the copy changes were not observed, but follow from the ads' dates.
         """
-        history, moves = self._history, list[DatedMove]()
+        history, events = self._history, list[CopyEvent]()
         in_order = sorted(versions, key=lambda version: version.first_day)
         quote_offers(history.phrases, in_order)
         for day, group in groupby(in_order, key=lambda version: version.first_day):
@@ -77,19 +77,19 @@ class MoveDetector:
                     event.move = replace(event.move, is_earliest=not ads_before)
                 is_edited = event.move.topic in edited
                 event.move = replace(event.move, is_inferred=is_inferred and not is_edited)
-                moves.append(self._moves.note(event))
-        return moves
+                events.append(self._log.add(event))
+        return events
 
     def find_endings(
         self, unshown: timedelta, topics: Collection[int] | None = None
-    ) -> list[DatedMove]:
+    ) -> list[CopyEvent]:
         """Record and return the endings of offers and headline parts absent for `unshown`."""
         history, endings = self._history, []
         for topic in sorted(history.topics if topics is None else topics):
             sample = history.sample(topic)
             if not sample:
                 continue
-            last, end = last_seen(sample), self._moves.ended.get(topic)
+            last, end = last_seen(sample), self._log.ended.get(topic)
             day = max(last + unshown, day_of_end(sample) if sample[0].phrase.terms else last)
             is_reported = end is not None and (end.away_since or end.day) >= last
             if is_reported or not self._first_day <= day <= history.today:
@@ -97,46 +97,47 @@ class MoveDetector:
             sightings = history.sightings[topic]
             final = [seen for seen in sightings if seen.version.last_day > last - unshown]
             if kind := self.kind_of_ending(topic, final):
-                event = build_move(kind, day, final)
+                event = build_event(kind, day, final)
                 event.away_since = last
                 self._update_ad_count(event, final, final)
-                endings.append(self._moves.note(event))
+                endings.append(self._log.add(event))
         return endings
 
-    def revise(self, topics: Collection[int] | None = None) -> list[DatedMove]:
-        """Update the moves from the history, and return the stored moves that changed.
+    def revise(self, topics: Collection[int] | None = None) -> list[CopyEvent]:
+        """Update the events from the history, and return the stored events that changed.
 
-        If `topics` is given, stored moves about other topics are skipped.
+        If `topics` is given, stored copy changes about other topics are skipped.
         """
-        offer_moves = []
-        for event in self._moves.every:
-            move = event.move
-            is_concerned = topics is None or move.topic in topics or move.old_topic in topics
+        offer_events = []
+        for event in self._log.events:
+            copy_change = event.move
+            own_topics = (copy_change.topic, copy_change.old_topic)
+            is_concerned = topics is None or any(topic in topics for topic in own_topics)
             if event.event_id and not is_concerned:
                 continue
-            if event.event_id and move.kind in {MoveKind.NEW_PHRASE, MoveKind.NEW_OFFER}:
+            if event.event_id and copy_change.kind in {MoveKind.NEW_PHRASE, MoveKind.NEW_OFFER}:
                 self._backdate_launch(event)
             is_recent = event.event_id is None or event.day >= self._history.today - RECENT_PERIOD
-            if is_recent and move.kind not in ENDINGS:
-                self._revise_move(event)
+            if is_recent and copy_change.kind not in ENDINGS:
+                self._revise_event(event)
             # Only an offer's launch, spread or change has a level. Later ads may confirm it.
-            if move.level:
-                self.offers.settle(event)
-                offer_moves.append(event)
+            if copy_change.level:
+                self.offers.reevaluate(event)
+                offer_events.append(event)
             mark_single_day(self._history, event)
-        if offer_moves:
-            widen_share_by_old_ads(self._history, *offer_moves)
+        if offer_events:
+            widen_share_by_old_ads(self._history, *offer_events)
         self._newly_shown.clear()
-        stored = (event for event in self._moves.every if event.event_id)
+        stored = (event for event in self._log.events if event.event_id)
         return [event for event in stored if event != self._as_stored.get(event.event_id)]
 
     def kind_of_ending(self, topic: int, final: list[Sighting]) -> MoveKind | None:
         """Classify a topic's ending from its last sightings; None if it is not reported."""
-        # `began` is the move that introduced the topic. A replaced or misread phrase has no ending.
-        began, phrase = self._moves.began.get(topic), best_phrase(final)
+        # `began` last introduced the topic. A replaced or misread phrase has no ending.
+        began, phrase = self._log.began.get(topic), best_phrase(final)
         since = max(began.day if began else date.min, last_seen(final) - REPLACEMENT_GRACE)
-        is_replaced = topic in self._moves.replaced_on and self._moves.replaced_on[topic] >= since
-        if is_replaced or self._moves.is_suspect(topic):
+        is_replaced = topic in self._log.replaced_on and self._log.replaced_on[topic] >= since
+        if is_replaced or self._log.is_suspect(topic):
             return None
         has_stopped = all(seen.version.is_current for seen in final)
         is_sure = is_certain(self._history.sample(topic))
@@ -158,13 +159,13 @@ class MoveDetector:
         """Return whether the same amounts end that day in other words, reported instead."""
         benefits = benefit_hashes(offer)
         return any(
-            other.is_offer and other.topic in self._moves.began
+            other.is_offer and other.topic in self._log.began
             for version, other in self._history.sample(benefits[0], offer.advertiser_id)
             if version.last_day == last_day and benefit_hashes(other) == benefits
         )
 
-    def _detect_day(self, day: date, versions: Sequence[AdVersion]) -> list[DatedMove]:
-        """Add the versions that began on one day; return moves of offers, then other phrases."""
+    def _detect_day(self, day: date, versions: Sequence[AdVersion]) -> list[CopyEvent]:
+        """Add the versions that began on one day; return events of offers, then other phrases."""
         history = self._history
         shown: defaultdict[int, list[Sighting]] = defaultdict(list)
         for version in versions:
@@ -188,7 +189,7 @@ class MoveDetector:
         reported_ads = {ad for event in events for ad in _ads_of(shown[event.move.topic])}
         # A new phrase is minor if the offers' events already quote it, or cover all its ads.
         major = [event.move for event in events if not event.move.is_minor]
-        major_phrases = (history.phrases[move.phrase_id] for move in major)
+        major_phrases = (history.phrases[copy_change.phrase_id] for copy_change in major)
         quoted = {(phrase.advertiser_id, phrase.headline) for phrase in major_phrases}
         for group in sorted(new_phrases, key=_prominence):
             is_quoted = all((phrase.advertiser_id, phrase.text) in quoted for _, phrase in group)
@@ -206,9 +207,9 @@ class MoveDetector:
         offers: Iterable[list[Sighting]],
         earlier: Mapping[int, list[Sighting]],
         previous: Mapping[tuple[str, str], AdVersion | None],
-    ) -> list[DatedMove]:
+    ) -> list[CopyEvent]:
         """Return a day's events of offers, given related sightings and each ad's last version."""
-        history, events, done_topics = self._history, list[DatedMove](), set[int]()
+        history, events, done_topics = self._history, list[CopyEvent](), set[int]()
         # "20% Off Boots From $50" comes first, so that "20% Off" is not a second launch.
         for group in sorted(offers, key=_completeness, reverse=True):
             topic = group[0].phrase.topic
@@ -216,12 +217,12 @@ class MoveDetector:
                 seen for seen in history.related(group[:1]) if seen.phrase.topic in done_topics
             ]
             replaced = {old for seen in group if (old := previous[seen.version.ad])}
-            detected = self.offers.judge(day, group, earlier[topic] + same_day, replaced)
-            events += without_misread_repeats(history, self._moves, detected)
+            detected = self.offers.detect(day, group, earlier[topic] + same_day, replaced)
+            events += without_misread_repeats(history, self._log, detected)
             done_topics.add(topic)
         # Flag likely OCR errors, then group the events that belong in one row of news.
-        self.offers.doubt(events)
-        self.offers.gather(events)
+        self.offers.flag_misreadings(events)
+        self.offers.assign_families(events)
         return events
 
     def _add_version(self, version: AdVersion) -> None:
@@ -232,17 +233,17 @@ class MoveDetector:
                 self._newly_shown[topic].append(Sighting(version, phrase))
         history.add(version)
 
-    def _classify_phrase(self, day: date, shown: list[Sighting], *, is_reported: bool) -> DatedMove:
-        """Return a new phrase's move, which is minor if its ads are already reported."""
+    def _classify_phrase(self, day: date, shown: list[Sighting], *, is_reported: bool) -> CopyEvent:
+        """Return a new phrase's copy change, which is minor if its ads are already reported."""
         phrase = best_phrase(shown)
         if old := self._by_numberless_key.get(numberless_key(phrase)):
-            return build_move(MoveKind.PHRASE_CHANGED, day, shown).replacing(old)
+            return build_event(MoveKind.PHRASE_CHANGED, day, shown).replacing(old)
         if is_rewording(phrase, self._known_words):
-            return build_move(MoveKind.VARIANT, day, shown)
+            return build_event(MoveKind.VARIANT, day, shown)
         is_major = not is_reported and is_worth_reading(self._history, shown, self._known_words)
-        return build_move(MoveKind.NEW_PHRASE if is_major else MoveKind.RARE_PHRASE, day, shown)
+        return build_event(MoveKind.NEW_PHRASE if is_major else MoveKind.RARE_PHRASE, day, shown)
 
-    def _backdate_launch(self, launch: DatedMove) -> None:
+    def _backdate_launch(self, launch: CopyEvent) -> None:
         """Backdate and demote a launch if a newly read ad had the phrase over a week earlier."""
         days = [
             sighting.version.first_day
@@ -255,27 +256,27 @@ class MoveDetector:
             launch.day = min(days)
             launch.move = replace(launch.move, kind=MoveKind.RARE_PHRASE, is_inferred=True)
 
-    def _revise_move(self, event: DatedMove) -> None:
-        """Recount a move's ads, and update its kind, family and `is_doubted`."""
-        move, history, old_count = event.move, self._history, event.ads
+    def _revise_event(self, event: CopyEvent) -> None:
+        """Recount a copy change's ads, and update its kind, family and `is_doubted`."""
+        copy_change, history, old_count = event.move, self._history, event.ads
 
         def showing(sightings: Iterable[Sighting]) -> list[Sighting]:
             current = (seen for seen in sightings if seen.version.last_day >= event.day)
             return [seen for seen in current if not variant or variant_hash(seen.phrase) == variant]
 
         # A change is about one wording of an offer, and a launch about all.
-        is_amount_change = move.old_topic and move.wording
-        variant = variant_hash(history.phrases[move.phrase_id]) if is_amount_change else None
-        shown = showing(history.sightings[variant or move.topic])
-        added = showing(self._newly_shown[move.topic]) if event.event_id else shown
+        phrase_id, is_change = copy_change.phrase_id, copy_change.old_topic and copy_change.wording
+        variant = variant_hash(history.phrases[phrase_id]) if is_change else None
+        shown = showing(history.sightings[variant or copy_change.topic])
+        added = showing(self._newly_shown[copy_change.topic]) if event.event_id else shown
         self._update_ad_count(event, added, shown)
-        if move.old_topic and not variant:
-            event.is_doubted = not all(
-                is_certain(history.sample(topic)) for topic in (move.topic, move.old_topic)
-            )
-        elif move.kind in _NEW_PHRASE_KINDS and not history.phrases[move.phrase_id].terms:
+        if copy_change.old_topic and not variant:
+            topics = (copy_change.topic, copy_change.old_topic)
+            event.is_doubted = not all(is_certain(history.sample(topic)) for topic in topics)
+        elif copy_change.kind in _NEW_PHRASE_KINDS and not history.phrases[phrase_id].terms:
             # Demote a phrase that follows an older template; promote a rare one that gained ads.
-            family, kind = move.family or self._families.get(move.topic), move.kind
+            family = copy_change.family or self._families.get(copy_change.topic)
+            kind = copy_change.kind
             if family and any(
                 sighting.version.first_day < event.day for sighting in history.sample(family)
             ):
@@ -287,14 +288,14 @@ class MoveDetector:
     @cached_property
     def _families(self) -> Mapping[int, int]:
         """Family IDs by topic: "Sofas in Ely" and "Sofas in Leeds" share one. Stored IDs win."""
-        first_topics, began = find_families(self._history), self._moves.began
+        first_topics, began = find_families(self._history), self._log.began
         stored = {topic: event.move.family for topic, event in began.items() if event.move.family}
         return {topic: stored.get(first, first) for topic, first in first_topics.items()}
 
     def _update_ad_count(
-        self, event: DatedMove, added: list[Sighting], shown: list[Sighting]
+        self, event: CopyEvent, added: list[Sighting], shown: list[Sighting]
     ) -> None:
-        """Add ads to a stored move's count, or count a new move's ads."""
+        """Add ads to a stored copy change's count, or count a new copy change's ads."""
         latest_first = sorted(added, key=lambda sighting: sighting.version.first_day, reverse=True)
         ads = dict.fromkeys(sighting.version.ad for sighting in latest_first)
         listed_ads = {(event.advertiser_id, creative) for creative in event.creative_ids}

@@ -9,7 +9,8 @@ import re
 from collections.abc import Sequence
 from datetime import date
 
-from ppcfetch.ad_copy.findings import DatedMove, build_move
+from ppcfetch.ad_copy.evidence_levels import AmountSightings, strongest_claim
+from ppcfetch.ad_copy.findings import CopyEvent, build_event
 from ppcfetch.ad_copy.history import (
     MAX_COUNTED_ADS,
     PhraseHistory,
@@ -18,7 +19,6 @@ from ppcfetch.ad_copy.history import (
     is_certain,
 )
 from ppcfetch.ad_copy.keys import content_words, sale_name, without_amounts
-from ppcfetch.ad_copy.levels import AmountSightings, strongest_claim
 from ppcfetch.ad_copy.messages import are_job_ads
 from ppcfetch.ad_copy.moves import MANY, MIN_SPREAD_ADS
 from ppcfetch.ad_copy.offer_keys import ANY_SALE, benefit_hashes, mentioned_hashes
@@ -35,7 +35,7 @@ _SPLIT_DECIMAL_PATTERN = re.compile(r"(?<![\d.,])(\d+,) (\d\d)(?!\d)")
 
 def find_launch(
     history: PhraseHistory, day: date, shown: list[Sighting], earlier: list[Sighting]
-) -> DatedMove | None:
+) -> CopyEvent | None:
     """Return the launch or spread of an offer that replaces no other, or None if it is neither.
 
     `shown` are the offer's sightings that begin on `day`; `earlier` are those of related offers.
@@ -47,9 +47,9 @@ def find_launch(
     is_known = offer.topic in recent_keys or recent_keys.issuperset(benefit_hashes(offer))
     if is_known or _accompanies_new_discount(history, offer, day):
         is_spread = offer.is_offer and _has_doubled(history, offer, day)
-        return build_move(MoveKind.OFFER_SPREAD, day, shown) if is_spread else None
+        return build_event(MoveKind.OFFER_SPREAD, day, shown) if is_spread else None
     if is_unnamed_perk(offer) or (offer.is_sale and _is_routine_sale(history, shown, day)):
-        return build_move(MoveKind.VARIANT, day, shown)
+        return build_event(MoveKind.VARIANT, day, shown)
     # Prefer to quote "Was $80, Now $60", which proves a cut without an older ad.
     with_former_price = [sighting for sighting in shown if sighting.phrase.says_was]
     quoted = with_former_price or [sighting for sighting in shown if sighting.phrase is offer]
@@ -57,8 +57,8 @@ def find_launch(
     # The only new amounts are neither prices nor discounts. In job ads, they may be wages.
     if _new_roles(offer, recent_keys) == {AmountRole.UNKNOWN}:
         kind = MoveKind.RARE_PHRASE if are_job_ads(history, shown) else MoveKind.NEW_AMOUNT
-        return build_move(kind, day, [claim.new])
-    launch = build_move(claim.kind, day, [claim.new], size=claim.size)
+        return build_event(kind, day, [claim.new])
+    launch = build_event(claim.kind, day, [claim.new], size=claim.size)
     launch.is_doubted = claim.kind is MoveKind.PRICE_CUT and not is_certain(shown)
     return launch
 

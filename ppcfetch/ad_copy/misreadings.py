@@ -1,14 +1,14 @@
 """Distinguish a changed amount in an ad from a digit that OCR has misread.
 
-An amount read from a single picture is *unconfirmed* until another shows it. One picture with "Tents
-From $30" beside ads with "Tents From $80" yields only `PERHAPS_CHANGED`; a second picture with $30
-has the amount evaluated again.
+An amount read from a single picture is *unconfirmed* until another shows it. One picture with
+"Tents From $30" beside ads with "Tents From $80" yields only `PERHAPS_CHANGED`; a second picture
+with $30 has the amount evaluated again.
 """
 
 from collections.abc import Sequence
 
 from ppcfetch.ad_copy.changes import may_be_misread
-from ppcfetch.ad_copy.findings import DatedMove, MoveLog
+from ppcfetch.ad_copy.findings import CopyEvent, MoveLog
 from ppcfetch.ad_copy.history import PhraseHistory, Sighting, first_seen, is_certain
 from ppcfetch.ad_copy.moves import MANY
 from ppcfetch.ad_copy.phrase import terms_of
@@ -44,23 +44,23 @@ def is_misread(
 
 
 def without_misread_repeats(
-    history: PhraseHistory, found: MoveLog, changes: Sequence[DatedMove]
-) -> list[DatedMove]:
+    history: PhraseHistory, log: MoveLog, changes: Sequence[CopyEvent]
+) -> list[CopyEvent]:
     """Drop a change from $239, read in one picture, beside a confirmed change from $289.
 
     All `changes` lead to one amount. The picture's ad must have shown $289 too, since another ad
     may be for another product.
     """
 
-    def is_repeat(change: DatedMove) -> bool:
-        move, advertiser = change.move, change.advertiser_id
-        old_ads = history.sample(move.old_topic or 0, advertiser)
+    def is_repeat(change: CopyEvent) -> bool:
+        advertiser = change.advertiser_id
+        old_ads = history.sample(change.move.old_topic or 0, advertiser)
         if not old_ads or is_certain(old_ads):
             return False
-        others = (*changes, *found.changes_to(move.topic, advertiser, change.day - ARCHIVE_LAG))
+        recent = log.changes_to(change.move.topic, advertiser, change.day - ARCHIVE_LAG)
         topics = {
             event.move.old_topic
-            for event in others
+            for event in (*changes, *recent)
             if not (event.is_doubted or event.move.is_minor)
         }
         shown = (seen for topic in topics if topic for seen in history.sample(topic, advertiser))

@@ -1,7 +1,7 @@
 """Define and rank copy changes: changes in an advertiser's ad text, such as a cut from $80 to $60.
 
-Each is stored in an event. News is ranked by *impact*: a move's size times the fraction of ads
-affected. A *family* of moves makes one change in similar phrases, such as a cut in 42 towns.
+Each is stored in an event. News is ranked by *impact*: the size times the fraction of ads affected.
+A *family* is one change made in several similar phrases, such as a cut in 42 towns.
 """
 
 from dataclasses import dataclass
@@ -12,7 +12,7 @@ from ppcfetch.news_kinds import NEWS, MoveKind, Weight
 SMALL_CHANGE = 0.05
 """Price changes up to this fraction are routine in product feeds; outliers may be OCR errors."""
 MANY = 3
-"""This many similar items form a group: small moves or similar phrases then share a news row."""
+"""This many similar items form a group: small changes or similar phrases then share a news row."""
 MIN_SPREAD_ADS = 5
 """An offer needs this many ads to count as spreading, even if its fraction of ads has doubled."""
 REPLACEMENT_GRACE = timedelta(days=14)
@@ -37,18 +37,18 @@ UNDIRECTED = frozenset({MoveKind.OFFER_CHANGED, MoveKind.ALSO_ADVERTISED})
 """Changes with no proven direction. They may gain one once the old amount has stopped."""
 ENDINGS = frozenset({MoveKind.OFFER_ENDED, MoveKind.OFFER_UNSEEN, MoveKind.PHRASE_ENDED})
 
-_CLAIM_LEVELS = {
+_EVIDENCE_LEVELS = {
     **dict.fromkeys((*PRICE_MOVES, MoveKind.BIGGER_DISCOUNT, MoveKind.SMALLER_DISCOUNT), 1),
     **dict.fromkeys(UNDIRECTED, 2),
     **dict.fromkeys((MoveKind.NEW_OFFER, MoveKind.NEW_AMOUNT, MoveKind.OFFER_SPREAD), 3),
 }
 REPLACING_KINDS = frozenset(
-    {MoveKind.OFFER_CHANGED, *(kind for kind in _CLAIM_LEVELS if _CLAIM_LEVELS[kind] == 1)}
+    {MoveKind.OFFER_CHANGED, *(kind for kind in _EVIDENCE_LEVELS if _EVIDENCE_LEVELS[kind] == 1)}
 )
-"""The moves after which the old amount is no longer shown in the same words."""
+"""The copy changes after which the old amount is no longer shown in the same words."""
 
 MIN_REACH = 0.005
-"""News with less reach is minor. This is a 10% cut in one ad of 20, or any move in one of 220."""
+"""News with less impact is minor. This is a 10% cut in one ad of 20, or anything in one of 220."""
 CAPPED = UNDIRECTED | {MoveKind.PRICE_RESTORED}
 """Kinds capped at their default size: the amounts may be for two products, or a cut just ended."""
 PERK_SIZE = 0.05
@@ -71,7 +71,7 @@ class Move:
     share: float = 0
     """The fraction of the domain's running ads with the old or new text, whichever is larger."""
     is_inferred: bool = False
-    """Whether the move was not observed, but inferred from an ad's first day."""
+    """Whether the copy change was not observed, but inferred from an ad's first day."""
     is_perk: bool = False
     """Whether the offer is something free, such as delivery."""
     follows_pause: bool = False
@@ -86,19 +86,19 @@ class Move:
     is_earliest: bool = False
     """Whether no older ad is known, so that the offer may have existed before."""
     is_single_day: bool = False
-    """Whether only one ad showed the words, and only on one day. Such a move has no reach."""
+    """Whether only one ad showed the words, and only on one day. The impact is then zero."""
 
     @property
     def level(self) -> int | None:
-        """What the ads prove about an amount; None for other moves, such as endings.
+        """What the ads prove about an amount; None for other copy changes, such as endings.
 
         1: it went up or down. 2: an old and a new ad differ. 3: only that a new ad shows it.
         """
-        return _CLAIM_LEVELS.get(self.kind)
+        return _EVIDENCE_LEVELS.get(self.kind)
 
     @property
     def is_minor(self) -> bool:
-        """Whether the move is only counted, not described, where space is short."""
+        """Whether the copy change is only counted, not described, where space is short."""
         return NEWS[self.kind].weight >= Weight.OTHER
 
     @property
@@ -117,22 +117,22 @@ class Move:
         return (self.kind in PRICE_MOVES or self.changes_price) and self.size <= SMALL_CHANGE
 
 
-def size_for_reach(move: Move) -> float:
-    """Return a move's size for ranking: its relative change, or else its kind's default."""
-    default = NEWS[move.kind].size
-    if move.is_perk:
+def size_for_impact(copy_change: Move) -> float:
+    """Return a copy change's size for ranking: its relative change, or else its kind's default."""
+    default = NEWS[copy_change.kind].size
+    if copy_change.is_perk:
         return min(default, PERK_SIZE)
-    max_size = default if move.kind in CAPPED else 1
-    return min(move.size or default, max_size)
+    max_size = default if copy_change.kind in CAPPED else 1
+    return min(copy_change.size or default, max_size)
 
 
-def weigh_move(move: Move, ads: int = 0, read_ads: int | None = None) -> float:
-    """Return a move's reach: its size times the fraction of the domain's ads that it affects.
+def weigh_move(copy_change: Move, ads: int = 0, read_ads: int | None = None) -> float:
+    """Return a copy change's impact: its size times the fraction of the domain's ads affected.
 
     If only `read_ads` ads had their text read, the fraction is at least `ads / read_ads`.
     `news.queries.biggest_moves` has the same rule in SQL.
     """
-    if move.is_single_day:
+    if copy_change.is_single_day:
         return 0
     fraction_of_read = min(1, ads / read_ads) if read_ads else 0
-    return size_for_reach(move) * max(move.share, fraction_of_read)
+    return size_for_impact(copy_change) * max(copy_change.share, fraction_of_read)

@@ -7,6 +7,6 @@
   It is stored in the column `events.act`, and fields that hold one are called `act` too.
 - A *fall* is a cutback or a stop.
 
-Start at `counts`. `rules` detects acts, and `recount` computes their displayed figures.
+Start at `counts`. `rules` detects volume changes, and `recount` computes their displayed figures.
 `comparison` compares a period with the previous one, and `change_words` describes the result.
 """

@@ -1,4 +1,4 @@
-"""Find the advertisers behind an act, and pick example ads, for `events.act_store`.
+"""Find the advertisers behind a volume change, and pick example ads, for `events.act_store`.
 
 Several advertiser accounts may run ads for one domain, so each is classified as advertising for the
 domain's owner or not.
@@ -12,7 +12,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.ad_volume.acts import FALL_KINDS, Contribution, DatedAct, act_date_range
 from ppcfetch.ad_volume.counts import TODAY_INDEX
-from ppcfetch.ad_volume.credit import is_owners_account, is_owners_act
+from ppcfetch.ad_volume.credit import is_mostly_owners, is_owners_account
 from ppcfetch.ad_volume.thresholds import LOOKBACK_DAYS
 from ppcfetch.archive.ad_codes import FORMAT_CODES
 from ppcfetch.days import start_of
@@ -55,8 +55,8 @@ FROM ranked WHERE place = 1 OR changed_ads > 0 ORDER BY place
 """)
 
 
-class _ActAds(NamedTuple):
-    """Each advertiser's contribution to an act, and example ads from one of the advertisers."""
+class _VolumeChangeAds(NamedTuple):
+    """Each advertiser's contribution to a volume change, and example ads from one advertiser."""
 
     shares: Sequence[Contribution] = ()
     advertiser_id: str | None = None
@@ -65,11 +65,11 @@ class _ActAds(NamedTuple):
 
 def read_act_ads(
     connection: Connection, domain: str, found: DatedAct, day: date, *, examples: int
-) -> _ActAds:
-    """Return the advertisers of the act `found`, whose calendar date is `day`.
+) -> _VolumeChangeAds:
+    """Return the advertisers of the volume change `found`, whose calendar date is `day`.
 
     Except for a fall, also return up to `examples` ad IDs. They come from the owner's largest
-    account if the act is mostly the owner's, and otherwise from the largest third party.
+    account if the volume change is mostly the owner's, and otherwise from the largest third party.
     """
     first, last = act_date_range(found.kind, day, found.act)
     is_fall, is_of_new_ads = found.kind in FALL_KINDS, found.act.is_of_new_ads(found.ads)
@@ -89,7 +89,7 @@ def read_act_ads(
         statement = _COUNT_SHOWN
     rows = connection.execute(statement, parameters).all()
     if not rows:
-        return _ActAds()
+        return _VolumeChangeAds()
     parameters |= {"ids": [row.advertiser_id for row in rows], "ads": [row.ads for row in rows]}
     owner_ids = _read_owner_ids(
         connection, parameters, is_recent=TODAY_INDEX - found.day <= LOOKBACK_DAYS
@@ -101,12 +101,12 @@ def read_act_ads(
         for advertiser_id, ads, _creative_ids in rows
     ]
     if is_fall:
-        return _ActAds(contributions)
-    is_owners = is_owners_act(contributions, {})
+        return _VolumeChangeAds(contributions)
+    is_owners = is_mostly_owners(contributions, {})
     for row, contribution in zip(rows, contributions, strict=True):
         if contribution.is_owners == is_owners:
-            return _ActAds(contributions, row.advertiser_id, row.creative_ids)
-    return _ActAds(contributions, rows[0].advertiser_id, rows[0].creative_ids)
+            return _VolumeChangeAds(contributions, row.advertiser_id, row.creative_ids)
+    return _VolumeChangeAds(contributions, rows[0].advertiser_id, rows[0].creative_ids)
 
 
 def _read_owner_ids(

@@ -14,11 +14,11 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.news_kinds import Kind
 
 FALL_KINDS = frozenset({Kind.ADS_CUT_BACK, Kind.ADS_STOPPED})
-"""The kinds of act in which ads ended. In all other kinds, ads began."""
+"""The kinds of volume change in which ads ended. In all other kinds, ads began."""
 
 
 class Contribution(NamedTuple):
-    """One advertiser's contribution to an act, as a number of ads."""
+    """One advertiser's contribution to a volume change, as a number of ads."""
 
     advertiser_id: str
     ads: int
@@ -28,12 +28,12 @@ class Contribution(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Act:
-    """The figures of an act, stored as JSON in its event."""
+    """The figures of a volume change, stored as JSON in its event."""
 
     before: int
     """The running ads on the day before the first new ads, or on the last day before a fall."""
     after: int
-    """The running ads once those that ended with the act have dropped out, or at the last check."""
+    """The running ads once those that ended in the change no longer count, or at the last check."""
     started: Mapping[AdFormat, int] = field(default_factory=dict, hash=False)
     """The number of new ads, by format."""
     days: int = 1
@@ -43,17 +43,17 @@ class Act:
     established_after: int = 0
     """The days from the event's day until it was certain."""
     shares: Sequence[Contribution] = ()
-    """The contributions of the advertisers with the most ads in the act."""
+    """The contributions of the advertisers with the most ads in the volume change."""
     new_formats: Sequence[AdFormat] = ()
     """Which formats in `started` are new. Set only for a new format, unless all of them are new."""
 
     def is_of_new_ads(self, ads: int) -> bool:
-        """Return whether most of the act's `ads` are new. A return may just resume old ads."""
+        """Return whether most of the change's `ads` are new. A return may just resume old ads."""
         return 2 * sum(self.started.values()) > ads
 
 
 class DatedAct(NamedTuple):
-    """An act with its kind and day."""
+    """A volume change with its kind and day."""
 
     kind: Kind
     day: int
@@ -68,36 +68,38 @@ class DatedAct(NamedTuple):
         return sum(self.act.started.values())
 
 
-def act_date_range(kind: Kind, day: date, act: Act) -> tuple[date, date]:
-    """Return the first and last day on which an act's ads began, or those of a fall ended."""
+def act_date_range(kind: Kind, day: date, change: Act) -> tuple[date, date]:
+    """Return the first and last day on which a change's ads began, or those of a fall ended."""
     if kind in FALL_KINDS:
-        return day - timedelta(days=LAG_DAYS), day + timedelta(days=act.days - 1)
-    return day, day + timedelta(days=act.days - 1)
+        return day - timedelta(days=LAG_DAYS), day + timedelta(days=change.days - 1)
+    return day, day + timedelta(days=change.days - 1)
 
 
-def established_on(kind: Kind, day: date, act: Act) -> date:
-    """Return the day on which an act became certain.
+def established_on(kind: Kind, day: date, change: Act) -> date:
+    """Return the day on which a volume change became certain.
 
-    For an act that was detected months late, return the earliest day on which it could have been.
+    For a volume change that was detected months late, return the earliest day on which it could
+    have been.
     """
-    wait_days = act.established_after
+    wait_days = change.established_after
     if wait_days > MAX_NEWS_DAYS:
-        wait_days = act.days - 1 + (CONFIRM_DAYS if kind in FALL_KINDS else LAG_DAYS)
+        wait_days = change.days - 1 + (CONFIRM_DAYS if kind in FALL_KINDS else LAG_DAYS)
     return day + timedelta(days=wait_days)
 
 
 def effective_date(kind: Kind, day: date) -> date:
-    """Return the first day with an act's new ads, or the first day without the ads of a fall."""
+    """Return the first day with a change's new ads, or the first day without the ads of a fall."""
     return day + timedelta(days=1) if kind in FALL_KINDS else day
 
 
-def lead_day(kind: Kind, day: date, act: Act, tracked_from: date) -> date:
-    """Return the day that a report's period must include for the act to open that report.
+def lead_day(kind: Kind, day: date, change: Act, tracked_from: date) -> date:
+    """Return the day that a report's period must include for the volume change to open that report.
 
-    That is the day on which the act was established, since earlier reports were sent without it. An
-    act from before tracking began has missed no report, and keeps its own date.
+    That is the day on which the volume change was established, since earlier reports were sent
+    without it. An volume change from before tracking began has missed no report, and keeps its own
+    date.
     """
     effective_day = effective_date(kind, day)
     if effective_day < tracked_from:
         return effective_day
-    return max(effective_day, established_on(kind, day, act))
+    return max(effective_day, established_on(kind, day, change))

@@ -1,4 +1,4 @@
-"""Attribute an act, such as a launch of ads, to the domain's owner or to a third party.
+"""Attribute a volume change, such as a launch of ads, to the domain's owner or to a third party.
 
 Users can give a verdict on whose an advertiser account is. But companies use several accounts,
 often small ones, and nobody reviews those of a rival. So an account without a verdict is compared
@@ -22,8 +22,8 @@ def is_owners_account(
 ) -> bool:
     """Return whether an account other than the `main` one seems to advertise for the owner.
 
-    `other_share` is its fraction of the domain's ads outside the act. Anybody can choose a name, so
-    the name is ignored if the account is a newcomer and the act `is_recent`.
+    `other_share` is its fraction of the domain's ads outside the volume change. Anybody can choose
+    a name, so the name is ignored if the account is a newcomer and the volume change `is_recent`.
     """
     if is_recent and record.follows_established and not record.is_established:
         return False
@@ -35,15 +35,17 @@ def is_owners_account(
     )
 
 
-def is_owners_act(shares: Sequence[Contribution], verdicts: Mapping[str, Verdict | None]) -> bool:
-    """Return whether at least half of an act's ads are the owner's. Verdicts take precedence."""
+def is_mostly_owners(
+    shares: Sequence[Contribution], verdicts: Mapping[str, Verdict | None]
+) -> bool:
+    """Return whether at least half of a change's ads are the owner's. Verdicts take precedence."""
     return main_third_party(shares, verdicts) is None
 
 
 def main_third_party(
     shares: Sequence[Contribution], verdicts: Mapping[str, Verdict | None]
 ) -> str | None:
-    """Return the largest third party's ID if third parties have most of an act's ads, else None."""
+    """Return the largest third party's ID if third parties have most of the ads, else None."""
 
     def is_owners(account: Contribution) -> bool:
         verdict = verdicts.get(account.advertiser_id)

@@ -1,8 +1,9 @@
 """Give a volume change, such as a launch, figures that match the chart and the ad list.
 
-`rules` detects acts from levels, an internal measure, whereas pages show counts of running ads; see
-`ppcfetch.ad_volume`. `revision` also recounts the stored acts after each check, because ads that
-the archive lists late change the past. Days are indexes into `counts.Series`.
+`rules` detects volume changes from levels, an internal measure, whereas pages show counts of
+running ads; see `ppcfetch.ad_volume`. `revision` also recounts the stored volume changes after each
+check, because ads that the archive lists late change the past. Days are indexes into
+`counts.Series`.
 """
 
 from collections.abc import Mapping
@@ -18,7 +19,7 @@ from ppcfetch.news_kinds import Kind
 
 
 def recount(by_format: Mapping[AdFormat, Series], total: Series, found: DatedAct) -> DatedAct:
-    """Return the act with current counts, and redate a cutback. `total` sums `by_format`.
+    """Return the volume change with current counts, and redate a cutback. `total` sums `by_format`.
 
     In a launch's "now runs 53 ads instead of 28", 28 is the count on the day before the launch, and
     53 the count four days after its last ad started. A cutback compares the day of its largest drop
@@ -28,29 +29,31 @@ def recount(by_format: Mapping[AdFormat, Series], total: Series, found: DatedAct
         return found
     if found.kind is Kind.ADS_CUT_BACK:
         found = _dated_by_largest_drop(total, found)
-    kind, day, act = found
-    last = min(day + act.days - 1, TODAY_INDEX)
+    kind, day, change = found
+    last = min(day + change.days - 1, TODAY_INDEX)
     before, after = total.running[day], total.running[min(last + LAG_DAYS + 1, TODAY_INDEX)]
     if kind is Kind.ADS_STOPPED:
-        return found._replace(act=replace(act, before=before, after=0))
+        return found._replace(act=replace(change, before=before, after=0))
     if kind is Kind.ADS_CUT_BACK:
-        return found._replace(act=replace(act, before=before, after=after))
+        return found._replace(act=replace(change, before=before, after=after))
     began = {name: sum(series.began[day : last + 1]) for name, series in by_format.items()}
     started = {name: ads for name, ads in began.items() if ads}
     if kind is Kind.ADS_RESUMED:
         # A rarely shown ad counts only while it runs. If the sum is 0, keep the earlier figure.
         returned = sum(started.values()) + sum(total.resumed[day : last + 1])
-        after = returned or act.after
-        return found._replace(act=replace(act, before=0, after=after, started=started))
+        after = returned or change.after
+        return found._replace(act=replace(change, before=0, after=after, started=started))
     if kind is Kind.FORMAT_NEW:
-        new_formats = sorted(act.new_formats or act.started)
+        new_formats = sorted(change.new_formats or change.started)
         # The linked ad list shows one format or all, so with several new formats, count all.
         if len(new_formats) <= 1:
             started = {name: ads for name, ads in started.items() if name in new_formats}
-        act = replace(act, new_formats=() if sorted(started) == new_formats else tuple(new_formats))
+        change = replace(
+            change, new_formats=() if sorted(started) == new_formats else tuple(new_formats)
+        )
     before = total.running[day - 1]
     return found._replace(
-        act=replace(act, before=before, after=after, started=started or act.started)
+        act=replace(change, before=before, after=after, started=started or change.started)
     )
 
 
@@ -72,5 +75,5 @@ def _dated_by_largest_drop(total: Series, cutback: DatedAct) -> DatedAct:
         return cutback
     end = max(halved, *(day for day, ads in drops.items() if ads >= STRAY_SHARE * drops[first]))
     wait = cutback.act.established_after + cutback.day - first
-    act = replace(cutback.act, days=end - first + 1, established_after=wait)
-    return cutback._replace(day=first, act=act)
+    change = replace(cutback.act, days=end - first + 1, established_after=wait)
+    return cutback._replace(day=first, act=change)

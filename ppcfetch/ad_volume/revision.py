@@ -1,4 +1,4 @@
-"""Revise a domain's stored acts after its ads were counted again, for `events.act_store`.
+"""Revise a domain's stored volume changes after its ads were counted again, for `events.act_store`.
 
 Google's archive lists some ads late, so ads can turn up in the days after a stored *fall* (a
 cutback or stop). Then either:
@@ -34,7 +34,7 @@ from ppcfetch.news_kinds import Kind
 
 class _Revision(NamedTuple):
     valid: Mapping[int, DatedAct]
-    """The stored acts that remain valid, with updated days and figures, by event ID."""
+    """The stored volume changes that remain valid, with updated days and figures, by event ID."""
     withdrawn: Collection[int]
     new: Sequence[DatedAct]
 
@@ -42,7 +42,7 @@ class _Revision(NamedTuple):
 def revise_acts(
     by_format: Mapping[AdFormat, Series], known: Mapping[int, DatedAct], since: int
 ) -> _Revision:
-    """Revise the `known` acts, given by event ID, and detect new acts from day `since` on."""
+    """Revise the `known` volume changes, given by event ID, and detect new ones from `since` on."""
     total = sum_series(by_format.values())
     recent = {key: stored for key, stored in known.items() if stored.day + stored.act.days > since}
     revised = {**known, **{key: with_late_ads(by_format, stored) for key, stored in recent.items()}}
@@ -79,10 +79,11 @@ def find_contradicted(
     reviewed: Collection[int],
     since: int,
 ) -> Collection[int]:
-    """Return the event IDs, among `reviewed`, of the acts that the counts contradict.
+    """Return the event IDs, among `reviewed`, of the volume changes that the counts contradict.
 
-    An unnoticed gap in earlier checks can cause such acts. Falls from day `since` on are left to
-    `revise_acts`, together with their returns, because it may redate or correct them instead.
+    An unnoticed gap in earlier checks can cause such volume changes. Falls from day `since` on are
+    left to `revise_acts`, together with their returns, because it may redate or correct them
+    instead.
     """
     total, contradicted = sum_series(by_format.values()), set[int]()
     ending_a_stop = {key for stop in known.values() for key in _return_after(stop, known)}
@@ -134,11 +135,11 @@ def _redate_fall(total: Series, fall: DatedAct) -> DatedAct | None:
     return fall._replace(day=day, act=replace(fall.act, days=1, established_after=wait))
 
 
-def _return_after(fall: DatedAct, stored_acts: Mapping[int, DatedAct]) -> Mapping[int, DatedAct]:
-    """Return the stored act that ended a stop, by event ID. The result is empty for a cutback."""
+def _return_after(fall: DatedAct, stored_changes: Mapping[int, DatedAct]) -> Mapping[int, DatedAct]:
+    """Return the stored return that ended a stop, by event ID. A cutback has none."""
     return {
         event_id: comeback
-        for event_id, comeback in stored_acts.items()
+        for event_id, comeback in stored_changes.items()
         if (fall.kind, comeback.kind) == (Kind.ADS_STOPPED, Kind.ADS_RESUMED)
         and comeback.day - comeback.act.absent_days - 1 == fall.day
     }

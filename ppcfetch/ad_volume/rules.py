@@ -9,8 +9,8 @@ series:
 - `unlisted` is like `regular`, but for ads that have left the archive. `whole` is their sum.
 
 A launch or a *fall* (cutback or stop) must show in both `regular` and `stored`, so that rare ads, a
-removed advertiser or a truncated listing cannot cause one. An act's figures are levels until
-`recount` replaces them with the counts that users see.
+removed advertiser or a truncated listing cannot cause one. A volume change's figures are levels
+until `recount` replaces them with the counts that users see.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -27,20 +27,22 @@ from ppcfetch.news_kinds import Kind
 
 @dataclass(frozen=True, slots=True)
 class _Year:
-    """A domain's daily series, and the acts known so far."""
+    """A domain's daily series, and the volume changes known so far."""
 
     by_format: Mapping[AdFormat, Series]
     total: Series
     known: list[DatedAct]
 
     def between(self, first: int, last: int, *kinds: Kind) -> list[DatedAct]:
-        return [act for act in self.known if act.kind in kinds and first <= act.day <= last]
+        return [
+            change for change in self.known if change.kind in kinds and first <= change.day <= last
+        ]
 
 
 def find_acts(
     by_format: Mapping[AdFormat, Series], known: Sequence[DatedAct] = (), since: int = 0
 ) -> list[DatedAct]:
-    """Return the confirmed acts from day `since` on that are not yet `known`, earliest first."""
+    """Return the confirmed changes from day `since` on that are not yet `known`, earliest first."""
     year = _Year(by_format, sum_series(by_format.values()), list(known))
     # Look a month further back for a stop: removed ads may have delayed its confirmation.
     for day in range(max(since - MONTH, 0), max(since, 0)):
@@ -55,13 +57,13 @@ def find_acts(
             _detect_stop,
             _detect_cutback,
         ):
-            if act := detect(year, day):
-                year.known.append(act)
+            if change := detect(year, day):
+                year.known.append(change)
     return year.known[len(known) :]
 
 
 def with_late_ads(by_format: Mapping[AdFormat, Series], known: DatedAct) -> DatedAct:
-    """Add late-listed ads of its first week to a launch or new format. Other acts are unchanged."""
+    """Add late-listed ads of its first week to a launch or new format. Leave other kinds alone."""
     if known.kind not in {Kind.ADS_LAUNCHED, Kind.FORMAT_NEW} or not 0 <= known.day < TODAY_INDEX:
         return known
     year = _Year(by_format, sum_series(by_format.values()), [])
@@ -76,7 +78,7 @@ def with_late_ads(by_format: Mapping[AdFormat, Series], known: DatedAct) -> Date
 
 
 def is_undone(total: Series, known: DatedAct) -> bool:
-    """Return whether a known act is a fall that late-listed ads have disproved."""
+    """Return whether a known volume change is a fall that late-listed ads have disproved."""
     if known.kind not in FALL_KINDS or known.day < 0:
         return False
     last = known.day + known.act.days - 1
@@ -92,10 +94,10 @@ def is_undone(total: Series, known: DatedAct) -> bool:
 def is_false_rise(by_format: Mapping[AdFormat, Series], total: Series, known: DatedAct) -> bool:
     """Return whether ads that were found later disprove a known launch, new format or return.
 
-    Only ads that are still listed count against the act, and removed ads count for it. So an act
-    stays valid if the archive merely removes ads.
+    Only ads that are still listed count against the volume change, and removed ads count for it. So
+    a volume change stays valid if the archive merely removes ads.
     """
-    kind, day, act = known
+    kind, day, change = known
     if not MONTH <= day <= TODAY_INDEX:
         return False
     if kind is Kind.ADS_LAUNCHED:
@@ -106,16 +108,16 @@ def is_false_rise(by_format: Mapping[AdFormat, Series], total: Series, known: Da
         )
         return not (has_grown and _is_burst(sum(total.began[day : day + WEEK]), total, day))
     if kind is Kind.FORMAT_NEW:
-        formats = by_format.keys() & set(act.new_formats or act.started)
+        formats = by_format.keys() & set(change.new_formats or change.started)
         return bool(formats) and all(
-            any(_preceding(by_format[name].listed, day, act.absent_days)) for name in formats
+            any(_preceding(by_format[name].listed, day, change.absent_days)) for name in formats
         )
-    absence = _preceding(total.listed, day, act.absent_days)
+    absence = _preceding(total.listed, day, change.absent_days)
     return kind is Kind.ADS_RESUMED and bool(absence) and median_low(absence) > 0
 
 
 def baseline_start(known: DatedAct) -> int:
-    """Return the earliest day whose counts must be complete, or else they may invent the act."""
+    """Return the earliest day whose counts must be complete, or else they may invent the change."""
     days = {Kind.ADS_LAUNCHED: limits.PACE_DAYS, Kind.FORMAT_NEW: limits.FORMAT_UNUSED}
     return known.day - days.get(known.kind, 0)
 
@@ -131,10 +133,14 @@ def find_return(by_format: Mapping[AdFormat, Series], fall: DatedAct) -> DatedAc
     return None
 
 
-def ongoing_stop(acts: Iterable[DatedAct]) -> DatedAct | None:
+def ongoing_stop(changes: Iterable[DatedAct]) -> DatedAct | None:
     """Return the stop that no return has ended, if there is one."""
-    stops_and_returns = (act for act in acts if act.kind in {Kind.ADS_STOPPED, Kind.ADS_RESUMED})
-    latest = max(stops_and_returns, key=lambda act: (act.day, act.kind in FALL_KINDS), default=None)
+    stops_and_returns = (
+        change for change in changes if change.kind in {Kind.ADS_STOPPED, Kind.ADS_RESUMED}
+    )
+    latest = max(
+        stops_and_returns, key=lambda change: (change.day, change.kind in FALL_KINDS), default=None
+    )
     return latest if latest and latest.kind is Kind.ADS_STOPPED else None
 
 
@@ -170,29 +176,29 @@ def _detect_return(year: _Year, day: int) -> DatedAct | None:
         return None
     days = total.listed.index(peak, day) - day + 1
     started = _count_starts(year, year.by_format, day, days)
-    act = Act(before=0, after=peak, started=started, days=days, absent_days=day - last_shown - 1)
-    return DatedAct(Kind.ADS_RESUMED, day, act)
+    change = Act(before=0, after=peak, started=started, days=days, absent_days=day - last_shown - 1)
+    return DatedAct(Kind.ADS_RESUMED, day, change)
 
 
 def _detect_new_format(year: _Year, day: int) -> DatedAct | None:
     """Detect a few ads starting within a week in a long-unused format, while other ads run."""
     if not (year.total.starts[day] and limits.MIN_HISTORY_DAYS <= day <= TODAY_INDEX - LAG_DAYS):
         return None
-    nearby_acts = year.between(day - MONTH, day + MONTH, Kind.FORMAT_NEW, Kind.ADS_LAUNCHED)
+    nearby_changes = year.between(day - MONTH, day + MONTH, Kind.FORMAT_NEW, Kind.ADS_LAUNCHED)
     new_formats = [
         ad_format
         for ad_format, series in year.by_format.items()
         if ad_format is not AdFormat.UNKNOWN
         and not any(_preceding(series.stored, day, limits.FORMAT_UNUSED))
         and sum(series.starts[day : day + WEEK]) >= limits.MIN_CHANGE_ADS
-        and not any(ad_format in nearby.act.started for nearby in nearby_acts)
+        and not any(ad_format in nearby.act.started for nearby in nearby_changes)
     ]
     if not any(year.by_format[ad_format].starts[day] for ad_format in new_formats):
         return None
-    act = replace(
+    change = replace(
         _measure_batch(year, day, new_formats), absent_days=min(day, limits.FORMAT_UNUSED)
     )
-    candidate, launch = DatedAct(Kind.FORMAT_NEW, day, act), _detect_launch(year, day)
+    candidate, launch = DatedAct(Kind.FORMAT_NEW, day, change), _detect_launch(year, day)
     is_part_of_launch = launch is not None and 2 * candidate.ads < launch.ads
     was_advertising = _recent_level(year.total.listed, day) > 0
     return candidate if was_advertising and not is_part_of_launch else None
@@ -214,7 +220,7 @@ def _detect_launch(year: _Year, day: int) -> DatedAct | None:
     for new_format in year.between(day - WEEK, day, Kind.FORMAT_NEW):
         if day < new_format.day + new_format.act.days and 2 * new_format.ads >= new_ads:
             return None  # These ads are already reported as a new format.
-    # The level must also grow beyond what nearby acts have already reported.
+    # The level must also grow beyond what nearby volume changes have already reported.
     rise_kinds = {known.kind for known in year.known} - FALL_KINDS
     rises = year.between(day - MONTH, day + WEEK, *rise_kinds)
     reported_level = max((rise.act.after for rise in rises), default=0)
@@ -285,8 +291,8 @@ def _detect_cutback(year: _Year, day: int) -> DatedAct | None:
         return None
     # Add the running ads that skip days to both figures.
     rare = median_high(total.drawn[fortnight]) - after
-    act = Act(before + rare, after + rare, established_after=wait_days)
-    return DatedAct(Kind.ADS_CUT_BACK, fell_on, act)
+    change = Act(before + rare, after + rare, established_after=wait_days)
+    return DatedAct(Kind.ADS_CUT_BACK, fell_on, change)
 
 
 def stays_low(levels: Sequence[int], day: int) -> bool:

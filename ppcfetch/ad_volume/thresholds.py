@@ -1,4 +1,4 @@
-"""Thresholds for detecting acts: launches, new formats, cutbacks, stops and returns of ads.
+"""Thresholds for detecting volume changes: launches, new formats, cutbacks, stops and returns.
 
 Periods are in days. The package's docstring explains *level* and *fall*. The values were tuned on
 the ads of a few real companies; see web/help/guides/news.md.
@@ -30,9 +30,9 @@ MIN_KNOWN_DAYS = 14
 MONTH = 28
 """The recent level is measured over this period. Ads after a gap this long are a return."""
 LOOKBACK_DAYS = 30
-"""A check looks for acts that began up to this long before the previous check."""
+"""A check looks for volume changes that began up to this long before the previous check."""
 MAX_NEWS_DAYS = 60
-"""An older act is not reported as news, for example after months without a check."""
+"""An older volume change is not reported as news, for example after months without a check."""
 MIN_CHANGE_ADS = 3
 """The minimum ads for a new format, a stop, or a return that follows no recorded stop."""
 MIN_LAUNCH_ADS = 5

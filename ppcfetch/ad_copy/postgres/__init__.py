@@ -1,4 +1,4 @@
-"""Store the phrases of ads, detect moves such as price cuts, and store those as events.
+"""Store the phrases of ads, detect copy changes such as price cuts, and store those as events.
 
 Suppose that ad A says "Tents From $80 | Oakly" until 9 March, and ad B says "Oakly | Tents From
 $60" from 10 March. The cut is found in three steps:
@@ -7,9 +7,10 @@ $60" from 10 March. The cut is found in three steps:
 2. A worker's background thread calls `wording_queue.process_wording_queue`, and
    `phrase_store.record_words` stores a *version* of B: the ad's text over a range of days.
    `Phrasebook` recognises the phrases, and `text.prices.terms.read_terms` finds the price.
-3. Once the older ads are read, `moves.write_moves` runs `OfferMoveDetector`, which finds A among
-   the ads that `stored_history` has loaded for B. `levels.strongest_claim` decides what the two ads
-   prove. The result is stored as an event, which gets its position in the news at commit.
+3. Once the older ads are read, `moves.write_moves` runs `OfferChangeDetector`, which finds A among
+   the ads that `stored_history` has loaded for B. `evidence_levels.strongest_claim` decides what
+   the two ads prove. The result is stored as an event, which gets its position in the news at
+   commit.
 
 The cut is then ranked and sent like other news. `news.sentences.move_words` writes its sentence.
 

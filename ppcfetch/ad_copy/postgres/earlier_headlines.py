@@ -14,7 +14,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.text.prices.terms import changed_terms
 
-_MOVE_DECODER = msgspec.json.Decoder(Move)
+_COPY_CHANGE_DECODER = msgspec.json.Decoder(Move)
 
 # One row per requested ad and confirmed change to one of its current offers, oldest first. `place`
 # is the ad's index in the arrays, and `topic` an offer's ID. `domain || ''` and `OFFSET 0` make
@@ -53,10 +53,10 @@ def read_earlier_headlines(
     # Keep the changes with a proven direction (level 1) that name one of the group's ads.
     changes = []
     for row in connection.execute(_SELECT_CHANGES, parameters):
-        move = _MOVE_DECODER.decode(row.move)
+        copy_change = _COPY_CHANGE_DECODER.decode(row.move)
         names_group = not set(row.creative_ids).isdisjoint(wordings[row.place].ids)
-        if move.level == 1 and move.old_phrase_id and names_group:
-            changes.append((row.place, move.old_phrase_id, move.phrase_id))
+        if copy_change.level == 1 and copy_change.old_phrase_id and names_group:
+            changes.append((row.place, copy_change.old_phrase_id, copy_change.phrase_id))
     phrases = read_phrases(connection, domain.name, {key for _, *ids in changes for key in ids})
     headlines = [wording.content.words.headline or "" for wording in wordings]
     return {

@@ -1,7 +1,7 @@
 """Read and write copy changes, such as a price cut, as rows of `events`.
 
-The column `move` holds a `Move` as JSON. Its `topic` identifies the phrase or offer that the move
-leads to, and `old_topic` the one replaced. Only endings have `away_since`.
+The column `move` holds a `Move` as JSON. Its `topic` identifies the phrase or offer that the copy
+change leads to, and `old_topic` the one replaced. Only endings have `away_since`.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -10,18 +10,18 @@ from typing import Any
 import msgspec
 from sqlalchemy import Connection, text
 
-from ppcfetch.ad_copy.findings import DatedMove
+from ppcfetch.ad_copy.findings import CopyEvent
 from ppcfetch.ad_copy.moves import ENDINGS, Move
 from ppcfetch.ad_copy.phrase import Phrase
 from ppcfetch.events.kinds import MAX_AD_IDS
 from ppcfetch.news_kinds import Kind, MoveKind
 
-_MOVE_DECODER = msgspec.json.Decoder(Move)
-_MAX_MOVES_PER_TOPIC = 2_000
+_COPY_CHANGE_DECODER = msgspec.json.Decoder(Move)
+_MAX_EVENTS_PER_TOPIC = 2_000
 
 # One row per event. `domain || ''` matches only the indexes by topic, so stale statistics cannot
 # favour another.
-_SELECT_TOPIC_MOVES = text(f"""
+_SELECT_TOPIC_EVENTS = text(f"""
 SELECT CAST(move AS text), day, advertiser_id, ads, creative_ids, old_creative_id, is_doubted,
     away_since, id
 FROM unnest(CAST(:topics AS integer[])) AS topic
@@ -53,12 +53,12 @@ CROSS JOIN LATERAL (
         SELECT * FROM events
         WHERE domain || '' = :domain AND CAST(move ->> 'old_topic' AS integer) = topic
             AND :with_unsettled
-        ORDER BY day DESC LIMIT {_MAX_MOVES_PER_TOPIC}
+        ORDER BY day DESC LIMIT {_MAX_EVENTS_PER_TOPIC}
     ) UNION ALL (
         SELECT * FROM events
         WHERE domain || '' = :domain AND CAST(move ->> 'topic' AS integer) = topic
             AND away_since IS NULL AND :with_unsettled
-        ORDER BY day DESC, id DESC LIMIT {_MAX_MOVES_PER_TOPIC}
+        ORDER BY day DESC, id DESC LIMIT {_MAX_EVENTS_PER_TOPIC}
     )
 ) last
 """)
@@ -83,49 +83,49 @@ WHERE id = :id
 
 def read_topic_moves(
     connection: Connection, domain: str, topics: Collection[int], *, with_unsettled: bool = False
-) -> list[DatedMove]:
-    """Return the topics' latest moves; `with_unsettled` adds all that may still be revised."""
+) -> list[CopyEvent]:
+    """Return the topics' latest events; `with_unsettled` adds all that may still be revised."""
     parameters = {"domain": domain, "topics": list(topics)}
-    rows = connection.execute(_SELECT_TOPIC_MOVES, parameters | {"with_unsettled": with_unsettled})
-    return list(map(move_from_row, {row.id: row for row in rows}.values()))
+    rows = connection.execute(_SELECT_TOPIC_EVENTS, parameters | {"with_unsettled": with_unsettled})
+    return list(map(event_from_row, {row.id: row for row in rows}.values()))
 
 
-def move_from_row(row: Sequence[Any]) -> DatedMove:
-    """Build a `DatedMove` from a row of its fields in order, with the move as JSON."""
-    return DatedMove(_MOVE_DECODER.decode(row[0]), *row[1:])
+def event_from_row(row: Sequence[Any]) -> CopyEvent:
+    """Build a `CopyEvent` from a row of its fields in order, with the copy change as JSON."""
+    return CopyEvent(_COPY_CHANGE_DECODER.decode(row[0]), *row[1:])
 
 
-def insert_moves(
+def insert_events(
     connection: Connection,
-    found: Iterable[tuple[DatedMove, Mapping[str, Any]]],
+    events: Iterable[tuple[CopyEvent, Mapping[str, Any]]],
     phrases: Mapping[int, Phrase],
 ) -> None:
-    """Insert an event for each pair of a move and its extra columns, such as `is_news`."""
-    if rows := [_event_parameters(event, phrases) | {**extra} for event, extra in found]:
+    """Insert an event for each pair of a copy change and its extra columns, such as `is_news`."""
+    if rows := [_event_parameters(event, phrases) | {**extra} for event, extra in events]:
         connection.execute(_INSERT_EVENT, rows)
 
 
-def update_moves(
-    connection: Connection, found: Iterable[DatedMove], phrases: Mapping[int, Phrase]
+def update_events(
+    connection: Connection, events: Iterable[CopyEvent], phrases: Mapping[int, Phrase]
 ) -> None:
-    """Update stored moves. Each keeps its position in the news, so it is not sent again."""
-    if rows := [_event_parameters(event, phrases) for event in found]:
+    """Update stored copy changes. Each keeps its position in the news, so it is not sent again."""
+    if rows := [_event_parameters(event, phrases) for event in events]:
         connection.execute(_UPDATE_EVENT, rows)
 
 
-def _event_parameters(event: DatedMove, phrases: Mapping[int, Phrase]) -> dict[str, Any]:
-    move = event.move
-    kind = Kind.WORDING_CHANGED if move.old_phrase_id else Kind.WORDING_NEW
+def _event_parameters(event: CopyEvent, phrases: Mapping[int, Phrase]) -> dict[str, Any]:
+    copy_change = event.move
+    kind = Kind.WORDING_CHANGED if copy_change.old_phrase_id else Kind.WORDING_NEW
     return {
         "id": event.event_id,
-        "kind": (Kind.WORDING_ENDED if move.kind in ENDINGS else kind).value,
+        "kind": (Kind.WORDING_ENDED if copy_change.kind in ENDINGS else kind).value,
         "day": event.day,
         "away_since": event.away_since,
         "advertiser": event.advertiser_id,
         "ads": event.ads,
         "creatives": list(event.creative_ids[:MAX_AD_IDS]),
         "old": event.old_creative_id,
-        "is_offer": phrases[move.phrase_id].terms is not None,
+        "is_offer": phrases[copy_change.phrase_id].terms is not None,
         "is_doubted": event.is_doubted,
-        "move": msgspec.json.encode(move).decode(),
+        "move": msgspec.json.encode(copy_change).decode(),
     }

@@ -13,11 +13,11 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.ad_copy.claims import correct_claims
-from ppcfetch.ad_copy.findings import DatedMove
+from ppcfetch.ad_copy.findings import CopyEvent
 from ppcfetch.ad_copy.history import AdVersion, PhraseHistory
 from ppcfetch.ad_copy.judging import MoveDetector
 from ppcfetch.ad_copy.postgres import offer_store, rules_upgrade, sightings
-from ppcfetch.ad_copy.postgres.move_store import insert_moves, update_moves
+from ppcfetch.ad_copy.postgres.move_store import insert_events, update_events
 from ppcfetch.ad_copy.postgres.older_ads import read_all_older, read_newest_unread
 from ppcfetch.ad_copy.postgres.pending import (
     INFERRED,
@@ -75,7 +75,7 @@ def write_moves(
     if not offer_store.store_offers(connection, queued.domain, today, 2 * most):
         return queued.first_day + timedelta(days=1)
     if is_finished:
-        offer_store.note_all_read(connection, queued.domain, today)
+        offer_store.mark_all_read(connection, queued.domain, today)
     return progress
 
 
@@ -119,7 +119,7 @@ class _Batch:
         }
 
     def upgrade_rules(self) -> bool:
-        """Reprocess the phrases and moves that an earlier revision of the rules stored."""
+        """Reprocess the phrases and copy changes that an earlier revision of the rules stored."""
         connection, rules = self._connection, self._rules
         if not rules.is_upgrading:
             return True
@@ -135,15 +135,15 @@ class _Batch:
         return rules_upgrade.settle_claims(connection, rules, self._today, self._limit)
 
     def index_corrections(self) -> bool:
-        """Re-index the versions whose text was corrected by better OCR. This yields no moves."""
+        """Re-index the versions whose text was corrected by better OCR. This yields no events."""
         ids = read_pending_ids(
             self._connection, self._domain_name, PendingGroup("corrected", 0), self._limit
         )
         loader = self._new_loader()
         if ids:
-            versions = loader.name(loader.read_versions(ids))
+            versions = loader.quote_offers(loader.read_versions(ids))
             history = PhraseHistory(loader.phrases, self._today)
-            sightings.mark_judged(self._connection, self._domain_name, history, versions)
+            sightings.mark_evaluated(self._connection, self._domain_name, history, versions)
         return len(ids) < self._limit
 
     def update_shown_dates(self, active: int) -> None:
@@ -163,11 +163,11 @@ class _Batch:
             sightings.update_shown_dates(
                 connection, name, today, since, active=active, dated_at=dated_at
             )
-        offer_store.queue_unjudged_ads(connection, name)
+        offer_store.queue_pending_ads(connection, name)
         connection.execute(_UPDATE_DATED_AT, {"domain": name, "checked_at": checked_at})
 
     def evaluate(self, groups: Sequence[PendingGroup]) -> bool:
-        """Detect and store the moves in the groups' versions, up to the batch's limit."""
+        """Detect and store the copy changes in the groups' versions, up to the batch's limit."""
         capacity, ids = self._limit, dict[PendingGroup, list[int]]()
         for group in groups:
             ids[group] = read_pending_ids(self._connection, self._domain_name, group, capacity)
@@ -176,7 +176,7 @@ class _Batch:
             return True
         loader = self._new_loader()
         versions, history, detector, topics = self._load_pending(loader, [*chain(*ids.values())])
-        moves: list[tuple[DatedMove, Mapping[str, Any]]] = []
+        events: list[tuple[CopyEvent, Mapping[str, Any]]] = []
         for group, group_ids in ids.items():
             columns = self._event_columns(group)
             group_versions = [versions[version_id] for version_id in group_ids]
@@ -188,9 +188,9 @@ class _Batch:
                 )
                 # From the week before a domain's first check, only major offers are news.
                 is_news = group.pending == "first" and is_major_offer
-                moves.append((event, columns | {"is_news": True} if is_news else columns))
-        update_moves(self._connection, detector.revise(topics), history.phrases)
-        insert_moves(self._connection, moves, history.phrases)
+                events.append((event, columns | {"is_news": True} if is_news else columns))
+        update_events(self._connection, detector.revise(topics), history.phrases)
+        insert_events(self._connection, events, history.phrases)
         self._mark_evaluated(loader, history, versions)
         return capacity > 0
 
@@ -208,26 +208,26 @@ class _Batch:
         # Endings are not news while almost all the domain's ads are missing from Google's archive.
         news_from = date.max if domain.is_taken_down else self._queued.news_from or date.max
         is_tracked = self._today > domain.tracked_from
-        moves = [(event, is_tracked) for event in detector.offers.find_returns(topics)]
+        events = [(event, is_tracked) for event in detector.offers.find_returns(topics)]
         endings = detector.find_endings(PHRASE_END_AGE, topics)
         self._downgrade_endings(endings)
-        moves += [(event, event.day >= news_from) for event in endings]
-        update_moves(self._connection, detector.revise(topics), history.phrases)
+        events += [(event, event.day >= news_from) for event in endings]
+        update_events(self._connection, detector.revise(topics), history.phrases)
         with_columns = (
             (event, self.default_columns | {"is_news": is_news})
-            for event, is_news in moves
+            for event, is_news in events
             if is_news or not self._is_in_gap(event)
         )
-        insert_moves(self._connection, with_columns, history.phrases)
+        insert_events(self._connection, with_columns, history.phrases)
         sightings.mark_reviewed(self._connection, versions, self._today, history)
         return len(ids) < self._limit
 
-    def _is_in_gap(self, event: DatedMove) -> bool:
-        """Return whether ads that no check has found may have run around the day of a move."""
+    def _is_in_gap(self, event: CopyEvent) -> bool:
+        """Return whether ads that no check has found may have run around the day of an event."""
         gap_before = self._domain.gap_before
         return gap_before is not None and event.day - ARCHIVE_LAG <= archive_day(gap_before)
 
-    def _downgrade_endings(self, endings: Sequence[DatedMove]) -> None:
+    def _downgrade_endings(self, endings: Sequence[CopyEvent]) -> None:
         """Downgrade "ended" to "unseen" if a newer, unread text ad may still show the offer."""
         ended = [
             (ending, ending.away_since)
@@ -244,28 +244,30 @@ class _Batch:
                 ending.move = replace(ending.move, kind=MoveKind.OFFER_UNSEEN)
 
     def _reevaluate(self, ids: Sequence[int]) -> None:
-        """Evaluate versions without making news, correcting the moves of earlier rules."""
+        """Evaluate versions without making news, correcting the copy changes of earlier rules."""
         connection, loader = self._connection, self._new_loader()
         versions, history, detector, topics = self._load_pending(loader, ids)
-        rules_upgrade.inherit_topics(connection, self._rules, loader.named)
-        # Claims are the moves that earlier rules stored. A matching move takes over their event.
+        rules_upgrade.inherit_topics(connection, self._rules, loader.new_quotations)
+        # Claims are the events that earlier rules stored. A matching new event reuses the ID.
         claims = rules_upgrade.read_claims_near(connection, self._rules, [*versions.values()])
-        moves = detector.judge(versions.values(), is_inferred=True)
-        matched = correct_claims(history, moves, claims)
+        detected = detector.judge(versions.values(), is_inferred=True)
+        matched = correct_claims(history, detected, claims)
         revised = detector.revise(topics)
         # A return is only found once its cut is confirmed.
         returns = detector.offers.find_returns(topics)
         matched_ids = {event_id for _, event_id in matched}
-        unmatched = (claim for claim in claims if claim.finding.event_id not in matched_ids)
+        unmatched = (claim for claim in claims if claim.event.event_id not in matched_ids)
         matched += correct_claims(history, returns, unmatched)
         revised += detector.revise(topics)
         for event, event_id in matched:
             event.event_id = event_id
-        update_moves(connection, [*revised, *(event for event, _ in matched)], history.phrases)
+        update_events(connection, [*revised, *(event for event, _ in matched)], history.phrases)
         new = (
-            (event, self.default_columns) for event in (*moves, *returns) if event.event_id is None
+            (event, self.default_columns)
+            for event in (*detected, *returns)
+            if event.event_id is None
         )
-        insert_moves(connection, new, history.phrases)
+        insert_events(connection, new, history.phrases)
         self._mark_evaluated(loader, history, versions)
 
     def _new_loader(self) -> StoredHistory:
@@ -275,7 +277,7 @@ class _Batch:
         self, loader: StoredHistory, ids: Sequence[int]
     ) -> tuple[dict[int, AdVersion], PhraseHistory, MoveDetector, set[int]]:
         """Return pending versions by ID, their history, a detector and the affected topics."""
-        versions = loader.name(loader.read_versions(ids))
+        versions = loader.quote_offers(loader.read_versions(ids))
         replaced = loader.read_ads({version.ad for version in versions.values() if version.is_edit})
         concerned = [*versions.values(), *replaced.values()]
         history, detector = self._build_detector(loader, concerned)
@@ -284,14 +286,14 @@ class _Batch:
     def _build_detector(
         self, loader: StoredHistory, concerned: Sequence[AdVersion]
     ) -> tuple[PhraseHistory, MoveDetector]:
-        history, moves = loader.around(concerned)
-        return history, MoveDetector(history, moves, self._domain.tracked_from - BACKFILL_PERIOD)
+        history, log = loader.load_around(concerned)
+        return history, MoveDetector(history, log, self._domain.tracked_from - BACKFILL_PERIOD)
 
     def _mark_evaluated(
         self, loader: StoredHistory, history: PhraseHistory, versions: Mapping[int, AdVersion]
     ) -> None:
-        loader.note_first_day(history)
-        sightings.mark_judged(self._connection, self._domain_name, history, versions)
+        loader.store_first_day(history)
+        sightings.mark_evaluated(self._connection, self._domain_name, history, versions)
 
     def _event_columns(self, group: PendingGroup) -> dict[str, Any]:
         """Return the column values for a group's events, including whether they are news."""

@@ -1,8 +1,8 @@
-"""Compute the rows of `offer_runs` for `offer_store`, from an offer's ads and moves.
+"""Compute the rows of `offer_runs` for `offer_store`, from an offer's ads and copy changes.
 
 A *run* is a period in which an offer was shown (see `ad_copy.runs`). Its row adds what SQL needs to
-select, count and rank the offers of any period. A *move* is a launch, change or ending of the
-offer, ranked by its *reach* (size times fraction of ads). `topic` is the offer's ID.
+select, count and rank the offers of any period. A *copy change* is a launch, change or ending of
+the offer, ranked by its *impact* (size times fraction of ads). `topic` is the offer's ID.
 """
 
 from collections import Counter, defaultdict
@@ -35,7 +35,7 @@ class AdDays(NamedTuple):
     ads: int
 
 
-class OfferMove(NamedTuple):
+class OfferEvent(NamedTuple):
     """An event that leads to an offer, leads away from it, or ends it."""
 
     id: int
@@ -51,7 +51,7 @@ class OfferMove(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class _RankedMove:
+class _RankedEvent:
     id: int
     points: float
     is_change: bool
@@ -79,25 +79,25 @@ class _RunRow:
     last_ads: int
     """How many ads still show the offer."""
     move_days: Sequence[date]
-    moves: Sequence[_RankedMove]
+    moves: Sequence[_RankedEvent]
     """For each of `move_days`, the launch of the offer or a change to its amount."""
-    ending: _RankedMove | None
+    ending: _RankedEvent | None
 
 
 def rows_of_offer(
-    topic: int, ads: Sequence[AdDays], stops: Mapping[date, int], moves: Sequence[OfferMove]
+    topic: int, ads: Sequence[AdDays], stops: Mapping[date, int], events: Sequence[OfferEvent]
 ) -> Iterator[_RunRow]:
     """Yield a row for each run of one advertiser's offer. `stops` counts ads by last day."""
     runs = join_runs(cohort.run for cohort in ads)
-    # Ads and moves belong to a run until the next run starts.
+    # Ads and events belong to a run until the next run starts.
     starts = [date.min, *(run.first_day for run in runs[1:]), date.max]
-    moves = sorted(moves, key=lambda event: (event.day, _reach(event), event.id))
+    events = sorted(events, key=lambda event: (event.day, _impact(event), event.id))
     for run, start, end in zip(runs, starts, starts[1:], strict=False):
         yield _build_row(
             topic,
             run,
             [cohort for cohort in ads if start <= cohort.run.first_day < end],
-            [event for event in moves if start <= (event.away_since or event.day) < end],
+            [event for event in events if start <= (event.away_since or event.day) < end],
             stopped=Counter({day + _DAY: n for day, n in stops.items() if start <= day < end}),
         )
 
@@ -106,18 +106,18 @@ def _build_row(
     topic: int,
     run: OfferRun,
     ads: Sequence[AdDays],
-    moves: Sequence[OfferMove],
+    events: Sequence[OfferEvent],
     *,
     stopped: Counter[date],
 ) -> _RunRow:
     """Build one run's row. `stopped` counts ads by their first day without the offer."""
     is_shown = any(cohort.is_shown for cohort in ads)
-    arrivals = [event for event in moves if event.move.topic == topic and _begins_offer(event)]
+    arrivals = [event for event in events if event.move.topic == topic and _begins_offer(event)]
     # A change to another amount only counts near the run's end, and not before its last arrival.
     since = max([run.last_day - REPLACEMENT_GRACE, *(event.day for event in arrivals)])
     replacements = (
         event
-        for event in moves
+        for event in events
         if event.move.old_topic == topic and event.move.kind in REPLACING_KINDS
     )
     change_days = [event.day for event in replacements if event.day >= since]
@@ -127,7 +127,7 @@ def _build_row(
     ends_on = min(run.ends_on, max(replaced_on or date.max, run.last_day + _DAY))
     started = Counter({cohort.run.first_day: cohort.ads for cohort in ads})
     days = sorted({*started, *stopped})
-    endings = [event for event in moves if event.away_since == run.last_day]
+    endings = [event for event in events if event.away_since == run.last_day]
     return _RunRow(
         first_day=run.first_day,
         last_day=None if is_shown else run.last_day,
@@ -140,27 +140,29 @@ def _build_row(
         stopped=list(accumulate(stopped[day] for day in days)),
         last_ads=started.total() - stopped.total(),
         move_days=[event.day for event in arrivals],
-        moves=list(_rank_moves(arrivals)),
-        ending=next(_rank_moves(endings), None),
+        moves=list(_rank_events(arrivals)),
+        ending=next(_rank_events(endings), None),
     )
 
 
-def _begins_offer(event: OfferMove) -> bool:
+def _begins_offer(event: OfferEvent) -> bool:
     is_extension = event.move.kind is MoveKind.OFFER_SPREAD or event.move.is_further_subject
     return not (event.away_since or is_extension)
 
 
-def _reach(event: OfferMove) -> float:
+def _impact(event: OfferEvent) -> float:
     return weigh_move(event.move, event.ads, event.read_ads)
 
 
-def _rank_moves(events: Sequence[OfferMove]) -> Iterator[_RankedMove]:
-    """Score each move with the total reach of moves from the same old offer within a week."""
-    daily_reach = defaultdict[tuple[int | None, date], float](float)
+def _rank_events(events: Sequence[OfferEvent]) -> Iterator[_RankedEvent]:
+    """Score each event with the total impact of events from the same old offer within a week."""
+    daily_impact = defaultdict[tuple[int | None, date], float](float)
     for event in events:
-        daily_reach[event.move.old_topic, event.day] += _reach(event)
+        daily_impact[event.move.old_topic, event.day] += _impact(event)
     shifts = [_DAY * days for days in range(-RECENT_PERIOD.days, RECENT_PERIOD.days + 1)]
-    for event_id, day, move, *_ in events:
-        reach = sum(daily_reach.get((move.old_topic, day + shift), 0) for shift in shifts)
-        is_change = move.kind in REPLACING_KINDS or move.kind is MoveKind.PERHAPS_CHANGED
-        yield _RankedMove(event_id, reach, is_change, move.is_minor or reach < MIN_REACH)
+    for event_id, day, copy_change, *_ in events:
+        impact = sum(daily_impact.get((copy_change.old_topic, day + shift), 0) for shift in shifts)
+        is_change = (
+            copy_change.kind in REPLACING_KINDS or copy_change.kind is MoveKind.PERHAPS_CHANGED
+        )
+        yield _RankedEvent(event_id, impact, is_change, copy_change.is_minor or impact < MIN_REACH)

@@ -16,7 +16,7 @@ import msgspec
 from sqlalchemy import Connection, text
 
 from ppcfetch.ad_copy.moves import Move
-from ppcfetch.ad_copy.postgres.offer_runs import AdDays, OfferMove, rows_of_offer
+from ppcfetch.ad_copy.postgres.offer_runs import AdDays, OfferEvent, rows_of_offer
 from ppcfetch.ad_copy.postgres.phrase_store import extend_idle_timeout, read_phrases
 from ppcfetch.ad_copy.runs import OfferRun
 from ppcfetch.days import ARCHIVE_LAG, RECENT_PERIOD, archive_day_sql
@@ -24,7 +24,7 @@ from ppcfetch.news_kinds import MoveKind
 from ppcfetch.text.prices.benefits import Benefit, measure_terms
 from ppcfetch.text.prices.terms import Terms
 
-_MOVE_DECODER = msgspec.json.Decoder(Move)
+_COPY_CHANGE_DECODER = msgspec.json.Decoder(Move)
 _Offer = tuple[str, int]
 """An advertiser and a topic."""
 
@@ -141,7 +141,7 @@ CROSS JOIN LATERAL (
 # One row per offer and event that leads to or from it. The event's `is_doubted` (possible OCR
 # error) is also set if only the old amount is unsure. So here it only counts if a sample of 16
 # sightings of this offer all come from the same picture.
-_SELECT_MOVES = text(f"""
+_SELECT_OFFER_EVENTS = text(f"""
 SELECT advertiser, offer_topic, id, day, away_since, ads, read_ads, CAST(move AS text) AS move,
     move ->> 'kind' = '{MoveKind.PERHAPS_CHANGED}' OR is_doubted AND (
         SELECT count(picture) = count(*) AND count(DISTINCT picture) = 1 FROM (
@@ -212,12 +212,12 @@ WHERE ctid = ANY(ARRAY(SELECT row_address FROM runs))
 """)
 
 
-def store_offers(connection: Connection, domain: str, today: date, most: int) -> bool:
-    """Rewrite the offers of up to `most` queued ads; return whether the queue is drained.
+def store_offers(connection: Connection, domain: str, today: date, limit: int) -> bool:
+    """Rewrite the offers of up to `limit` queued ads; return whether the queue is drained.
 
     `today` is the day of the domain's last check. Its row of `event_queue` must be locked.
     """
-    queued = connection.execute(_DEQUEUE_ADS, {"domain": domain, "most": most}).all()
+    queued = connection.execute(_DEQUEUE_ADS, {"domain": domain, "most": limit}).all()
     if not queued:
         return True
     advertisers, creatives = map(list, zip(*queued, strict=True))
@@ -226,15 +226,15 @@ def store_offers(connection: Connection, domain: str, today: date, most: int) ->
     after = connection.execute(_INSERT_ADS, {**ads, "stopped_by": today - ARCHIVE_LAG}).all()
     if offers := {(row.advertiser_id, row.topic) for row in (*before, *after)}:
         _store_runs(connection, domain, today, sorted(offers))
-    return len(queued) < most
+    return len(queued) < limit
 
 
-def queue_unjudged_ads(connection: Connection, domain: str) -> None:
+def queue_pending_ads(connection: Connection, domain: str) -> None:
     """Queue the ads that still await evaluation, since nothing else notices when they stop."""
     connection.execute(_QUEUE_PENDING, {"domain": domain})
 
 
-def note_all_read(connection: Connection, domain: str, today: date) -> None:
+def mark_all_read(connection: Connection, domain: str, today: date) -> None:
     """Record that all ads are read, so that runs which were over by `today` count as ended."""
     connection.execute(_UPDATE_ALL_READ_ON, {"domain": domain, "today": today})
 
@@ -254,7 +254,7 @@ def _store_runs(
     for advertiser, topic, last_day, ads in connection.execute(_COUNT_STOPS, parameters):
         stops[advertiser, topic][last_day] = ads
     phrases = read_phrases(connection, domain, set(phrase_ids.values()))
-    moves = _read_moves(connection, parameters)
+    events = _read_offer_events(connection, parameters)
     rows = []
     for offer, ad_days in days.items():
         phrase = phrases.get(phrase_ids[offer])
@@ -263,7 +263,7 @@ def _store_runs(
         advertiser, topic = offer
         columns = {"advertiser_id": advertiser, "topic": topic, "is_offer": phrase.is_offer}
         columns |= _benefit_columns(phrase.terms)
-        runs = rows_of_offer(topic, ad_days, stops[offer], moves.get(offer, ()))
+        runs = rows_of_offer(topic, ad_days, stops[offer], events.get(offer, ()))
         rows += [columns | msgspec.to_builtins(run_row) for run_row in runs]
     connection.execute(_DELETE_RUNS, parameters)
     connection.execute(_INSERT_RUNS, {"domain": domain, "rows": msgspec.json.encode(rows).decode()})
@@ -277,13 +277,15 @@ def _benefit_columns(terms: Terms | None) -> dict[str, Any]:
     return {"benefit": benefit, "cost": cost, "unit": unit}
 
 
-def _read_moves(
+def _read_offer_events(
     connection: Connection, parameters: Mapping[str, Any]
-) -> Mapping[_Offer, Sequence[OfferMove]]:
-    moves_by_offer = defaultdict(list)
-    for row in connection.execute(_SELECT_MOVES, parameters):
-        move = _MOVE_DECODER.decode(row.move)
-        moves_by_offer[row.advertiser, row.offer_topic].append(
-            OfferMove(row.id, row.day, move, row.away_since, row.is_doubted, row.ads, row.read_ads)
+) -> Mapping[_Offer, Sequence[OfferEvent]]:
+    events_by_offer = defaultdict(list)
+    for row in connection.execute(_SELECT_OFFER_EVENTS, parameters):
+        copy_change = _COPY_CHANGE_DECODER.decode(row.move)
+        events_by_offer[row.advertiser, row.offer_topic].append(
+            OfferEvent(
+                row.id, row.day, copy_change, row.away_since, row.is_doubted, row.ads, row.read_ads
+            )
         )
-    return moves_by_offer
+    return events_by_offer

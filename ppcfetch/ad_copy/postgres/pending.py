@@ -4,13 +4,13 @@ A check may find a new ad with "20% off". That is only news if no older active a
 OCR may take hours to read those. So the new text, a row of `ad_versions`, waits for them. Pictures
 that were pruned unread are not waited for.
 
-Until a version is evaluated, its column `pending` says how to report its moves:
+Until a version is evaluated, its column `pending` says how to report its copy changes:
 
 - `news`: a check saw the ad begin or change.
 - `first`: the ad began in the week before the domain's first check. Only major offers are news.
-- `past`: the moves are inferred from the ads' dates, and are not news.
-- `inherited`: a release before 0.5 may have reported the ad, so its moves are backdated.
-- `corrected`: better OCR has corrected the text, which is not a move.
+- `past`: the copy changes are inferred from the ads' dates, and are not news.
+- `inherited`: a release before 0.5 may have reported the ad, so its copy changes are backdated.
+- `corrected`: better OCR has corrected the text, which is not a copy change.
 """
 
 from collections.abc import Iterator, Sequence
@@ -33,7 +33,7 @@ OCR_RETRY_TIMEOUT = timedelta(days=7)
 _PAST_TIMEOUT = timedelta(days=1)
 """How long `past` and `first` versions wait for the domain's other ads to be read."""
 INFERRED = frozenset({"past", "first"})
-"""The values of `pending` whose moves no check has seen."""
+"""The values of `pending` whose copy changes no check has seen."""
 
 # One row per `pending` value and check. `base` is the previous check, which ended at `compared`.
 _SELECT_PENDING_GROUPS = text("""
@@ -97,7 +97,7 @@ ORDER BY day, id LIMIT :most
 
 
 class PendingGroup(NamedTuple):
-    """Pending versions whose moves are reported in the same way."""
+    """Pending versions whose copy changes are reported in the same way."""
 
     pending: str
     fetch_id: int
@@ -150,11 +150,11 @@ def has_unrecorded(connection: Connection, domain: str) -> bool:
 
 
 def read_pending_ids(
-    connection: Connection, domain: str, group: PendingGroup, most: int
+    connection: Connection, domain: str, group: PendingGroup, limit: int
 ) -> list[int]:
-    """Return up to `most` version IDs of a group, the earliest first."""
+    """Return up to `limit` version IDs of a group, the earliest first."""
     only_check = None if group.pending in {"past", "corrected"} else group.fetch_id
-    parameters = group._asdict() | {"domain": domain, "only_check": only_check, "most": most}
+    parameters = group._asdict() | {"domain": domain, "only_check": only_check, "most": limit}
     return list(connection.scalars(_SELECT_VERSION_IDS, parameters))
 
 

@@ -234,10 +234,10 @@ def store_phrases(connection: Connection, domain: str, phrases: Sequence[Phrase]
 
 
 def search_phrases(
-    connection: Connection, domain: str, keys: Collection[str], most: int
+    connection: Connection, domain: str, keys: Collection[str], limit: int
 ) -> Sequence[int]:
-    """Return the IDs of the latest phrases with any of the search keys, up to `most` per key."""
-    parameters = {"domain": domain, "keys": list(map(_checksum, keys)), "most": most}
+    """Return the IDs of the latest phrases with any of the search keys, up to `limit` per key."""
+    parameters = {"domain": domain, "keys": list(map(_checksum, keys)), "most": limit}
     return connection.scalars(_SEARCH_BY_KEYS, parameters).all() if keys else ()
 
 

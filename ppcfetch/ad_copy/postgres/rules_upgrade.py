@@ -1,13 +1,13 @@
 """Reprocess a domain's ad text after the detection rules change, in batches and without news.
 
 1. Each *version* (an ad's text over a range of days) is parsed into new phrases.
-2. The versions are evaluated again for moves, such as price cuts. A move that matches a *claim*
-   (a move stored by earlier rules) updates that event in place, so no notification is lost or
-   repeated.
+2. The versions are evaluated again for copy changes, such as price cuts. A copy change that matches
+   a *claim* (a copy change stored by earlier rules) updates that event in place, so no notification
+   is lost or repeated.
 3. Every other claim is kept if it is still valid, and withdrawn otherwise.
 
-Meanwhile the domain's new text waits, as do notifications of its old moves. `state` is its row of
-`phrase_rules`; phrase IDs below `state.first_phrase_id` belong to earlier rules.
+Meanwhile the domain's new text waits, as do notifications of its old copy changes. `state` is its
+row of `phrase_rules`; phrase IDs below `state.first_phrase_id` belong to earlier rules.
 """
 
 from collections import defaultdict
@@ -23,7 +23,7 @@ from ppcfetch.ad_copy.claims import ClaimReview, StoredClaim
 from ppcfetch.ad_copy.history import AdVersion
 from ppcfetch.ad_copy.judging import MoveDetector
 from ppcfetch.ad_copy.phrase import Phrase
-from ppcfetch.ad_copy.postgres.move_store import move_from_row, update_moves
+from ppcfetch.ad_copy.postgres.move_store import event_from_row, update_events
 from ppcfetch.ad_copy.postgres.phrase_store import (
     correct_versions,
     extend_idle_timeout,
@@ -39,7 +39,7 @@ from ppcfetch.infrastructure.database.releases import why_outdated
 from ppcfetch.text.languages import vocab_checksum
 
 REVISION = 7
-"""Raise this with every change to `prices` or `phrases` that should reach stored phrases."""
+"""Raise this with every change to `text.prices` or `ad_copy` that should reach stored phrases."""
 
 _MAX_VERSIONS_PER_AD = 400
 """A claim is verified against this many of the latest versions of each of its ads."""
@@ -60,7 +60,7 @@ ON CONFLICT (domain) DO UPDATE SET rules = excluded.rules,
 RETURNING *
 """)
 
-# `rules` is a checksum of the rules. Despite its name, the task 'endings' detects all moves.
+# `rules` is a checksum of the rules. Despite its name, the task 'endings' detects all copy changes.
 _QUEUE_OUTDATED = text("""
 WITH outdated AS (
     SELECT domain FROM phrase_rules WHERE rules <> :rules
@@ -86,7 +86,7 @@ UPDATE ad_versions SET pending = 'past' WHERE domain = :domain AND pending = 'co
 """)
 
 # One row per advertiser and text, with all IDs that grouped the text under earlier rules: its
-# topics (groups of equivalent phrases) and its moves' families (groups of similar moves).
+# topics (groups of equivalent phrases) and the families (groups of similar changes) of its events.
 _SELECT_FORMER_TOPICS = text("""
 SELECT advertiser_id, text, array_agg(DISTINCT known) FROM phrases
 CROSS JOIN unnest(former_topics || topic || ARRAY(
@@ -166,10 +166,10 @@ def read_rules(connection: Connection, domain: str) -> Row[Any]:
     return state
 
 
-def reparse_versions(connection: Connection, state: Row[Any], most: int) -> bool:
-    """Parse up to `most` versions into new phrases; return whether all versions are done."""
+def reparse_versions(connection: Connection, state: Row[Any], limit: int) -> bool:
+    """Parse up to `limit` versions into new phrases; return whether all versions are done."""
     domain = state.domain
-    parameters = {"domain": domain, "next": state.next_version_id, "most": most}
+    parameters = {"domain": domain, "next": state.next_version_id, "most": limit}
     rows = connection.execute(_SELECT_OLD_VERSIONS, parameters).all()
     old_phrases = read_phrases(connection, domain, {key for row in rows for key in row.phrase_ids})
     pieces = {}
@@ -189,7 +189,7 @@ def reparse_versions(connection: Connection, state: Row[Any], most: int) -> bool
     }
     correct_versions(connection, new, "past")
     connection.execute(_MARK_CORRECTED_AS_PAST, parameters)
-    is_done = len(rows) < most
+    is_done = len(rows) < limit
     connection.execute(_SAVE_PROGRESS, parameters | {"next": None if is_done else rows[-1].id + 1})
     return is_done
 
@@ -217,31 +217,31 @@ def read_claims_near(
     )
 
 
-def settle_claims(connection: Connection, state: Row[Any], today: date, most: int) -> bool:
-    """Keep or withdraw up to `most` remaining claims; return whether the upgrade is done."""
-    claims = _read_claims(connection, state, date.min, date.max, limit=most)
+def settle_claims(connection: Connection, state: Row[Any], today: date, limit: int) -> bool:
+    """Keep or withdraw up to `limit` remaining claims; return whether the upgrade is done."""
+    claims = _read_claims(connection, state, date.min, date.max, limit=limit)
     loader = StoredHistory(connection, state.domain, today)
     by_ad = defaultdict(list)
     ads = {ad for claim in claims for ad in _ads_of(claim)}
     for version in loader.read_ads(ads, _MAX_VERSIONS_PER_AD).values():
         by_ad[version.ad].append(version)
-    history, moves = loader.around([version for group in by_ad.values() for version in group])
-    detector = MoveDetector(history, moves, date.min)
-    review, upheld = ClaimReview(detector, history, moves), {}
+    history, log = loader.load_around([version for group in by_ad.values() for version in group])
+    detector = MoveDetector(history, log, date.min)
+    review, upheld = ClaimReview(detector, history, log), {}
     for claim in claims:
         versions = [version for ad in _ads_of(claim) for version in by_ad[ad]]
-        upheld[claim.finding.event_id] = review.uphold(claim, versions)
-    update_moves(connection, filter(None, upheld.values()), history.phrases)
+        upheld[claim.event.event_id] = review.uphold(claim, versions)
+    update_events(connection, filter(None, upheld.values()), history.phrases)
     connection.execute(
         _WITHDRAW_EVENTS, {"ids": [key for key, event in upheld.items() if event is None]}
     )
-    if len(claims) < most:
+    if len(claims) < limit:
         connection.execute(_FINISH_UPGRADE, state._asdict())
-    return len(claims) < most
+    return len(claims) < limit
 
 
 def _ads_of(claim: StoredClaim) -> set[tuple[str, str]]:
-    stored = claim.finding
+    stored = claim.event
     creatives = (*stored.creative_ids, stored.old_creative_id)
     return {(stored.advertiser_id, creative) for creative in creatives if creative}
 
@@ -251,6 +251,6 @@ def _read_claims(
 ) -> list[StoredClaim]:
     parameters = state._asdict() | {"first_day": first, "last_day": last, "most": limit}
     return [
-        StoredClaim(move_from_row(row[:-2]), *row[-2:])
+        StoredClaim(event_from_row(row[:-2]), *row[-2:])
         for row in connection.execute(_SELECT_CLAIMS, parameters)
     ]

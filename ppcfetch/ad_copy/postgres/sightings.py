@@ -137,7 +137,7 @@ def update_shown_dates(
         connection.execute(_UPDATE_DATES, [{**days, **row} for row in changed])
 
 
-def mark_judged(
+def mark_evaluated(
     connection: Connection, domain: str, history: PhraseHistory, versions: Mapping[int, AdVersion]
 ) -> None:
     """Store the quoted offers and the sightings of versions, which are then no longer pending."""
@@ -162,10 +162,10 @@ def mark_judged(
         update_shown_dates(connection, domain, history.today)
 
 
-def read_due_reviews(connection: Connection, domain: str, today: date, most: int) -> list[int]:
-    """Return the IDs of up to `most` versions whose review is due."""
+def read_due_reviews(connection: Connection, domain: str, today: date, limit: int) -> list[int]:
+    """Return the IDs of up to `limit` versions whose review is due."""
     return list(
-        connection.scalars(_SELECT_DUE_REVIEWS, {"domain": domain, "today": today, "most": most})
+        connection.scalars(_SELECT_DUE_REVIEWS, {"domain": domain, "today": today, "most": limit})
     )
 
 

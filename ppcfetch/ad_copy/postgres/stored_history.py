@@ -2,7 +2,8 @@
 
 A *version* is an ad's text over a range of days, and a *topic* is the ID shared by equivalent
 phrases. For a batch of versions, this loads the latest versions with the same or similar phrases,
-and the last moves of their topics. So the cost depends on the batch, not on the domain's size.
+and the last copy changes of their topics. So the cost depends on the batch, not on the domain's
+size.
 """
 
 from collections import Counter
@@ -12,7 +13,7 @@ from functools import cache
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.ad_copy.findings import DatedMove, MoveLog
+from ppcfetch.ad_copy.findings import CopyEvent, MoveLog
 from ppcfetch.ad_copy.history import (
     MAX_COUNTED_ADS,
     MAX_SIGHTINGS,
@@ -115,8 +116,8 @@ class StoredHistory:
     def __init__(self, connection: Connection, domain: str, today: date) -> None:
         self._connection, self._domain, self._today = connection, domain, today
         self.phrases: dict[int, Phrase] = {}
-        self.named: Sequence[Phrase] = ()
-        """The new phrases that the last call of `name` stored: offers with their headlines."""
+        self.new_quotations: Sequence[Phrase] = ()
+        """The phrases that the last call of `quote_offers` stored: offers with their headlines."""
         self._versions: dict[int, AdVersion] = {}
         self._evaluated_ids: set[int] = set()
         self._topics: set[int] = set()
@@ -144,18 +145,18 @@ class StoredHistory:
         self._load_phrases(key for row in rows for key in (*row.phrase_ids, *row.named_ids))
         return {key: self._versions[key] for key in ids if key in self._versions}
 
-    def read_ads(self, ads: Collection[tuple[str, str]], most: int = 1) -> dict[int, AdVersion]:
-        """Return up to `most` latest evaluated versions per (advertiser ID, creative ID)."""
+    def read_ads(self, ads: Collection[tuple[str, str]], limit: int = 1) -> dict[int, AdVersion]:
+        """Return up to `limit` latest evaluated versions per (advertiser ID, creative ID)."""
         keys = {"advertisers": [ad[0] for ad in ads], "creatives": [ad[1] for ad in ads]}
-        parameters = {"domain": self._domain, "most": most, **keys}
+        parameters = {"domain": self._domain, "most": limit, **keys}
         return self.read_versions(self._connection.scalars(_SELECT_IDS_BY_AD, parameters).all())
 
-    def name(self, versions: Mapping[int, AdVersion]) -> dict[int, AdVersion]:
+    def quote_offers(self, versions: Mapping[int, AdVersion]) -> dict[int, AdVersion]:
         """Join the versions' offers with their headlines, store those, and return the versions."""
         extend_idle_timeout(self._connection, len(versions))
         book = open_phrasebook(self._connection, self._domain)
         quote_offers(self.phrases, versions.values(), book)
-        self.named = book.added
+        self.new_quotations = book.added
         store_phrases(self._connection, self._domain, book.added)
         return dict(versions)
 
@@ -163,8 +164,8 @@ class StoredHistory:
         """Return the topics that the versions show."""
         return {topic for version in versions for topic in topics_of(version, self.phrases)}
 
-    def around(self, versions: Collection[AdVersion]) -> tuple[PhraseHistory, MoveLog]:
-        """Load the history and the stored moves that are relevant to the versions."""
+    def load_around(self, versions: Collection[AdVersion]) -> tuple[PhraseHistory, MoveLog]:
+        """Load the history and the stored copy changes that are relevant to the versions."""
         connection, domain = self._connection, self._domain
         extend_idle_timeout(connection, len(versions))
         phrases = {
@@ -185,36 +186,36 @@ class StoredHistory:
         }
         similar_ids = search_phrases(connection, domain, keys, MAX_SIGHTINGS)
         self._load_phrases(similar_ids)
-        # The same words with other amounts have moves of their own.
+        # The same words with other amounts have copy changes of their own.
         wordings = set(map(wording_hash, offers))
         same_wording = self._loaded_offers_in(wordings)
-        moves = read_topic_moves(connection, domain, topics, with_unsettled=True)
-        moves += read_topic_moves(
+        events = read_topic_moves(connection, domain, topics, with_unsettled=True)
+        events += read_topic_moves(
             connection, domain, {offer.topic for offer in same_wording} - topics
         )
-        self._load_move_phrases(moves)
-        # Only moves that involve one of these wordings, or no offer at all, need their ads loaded.
+        self._load_event_phrases(events)
+        # Only events that involve one of these wordings, or no offer at all, need their ads loaded.
         alike_ids = {offer.id for offer in self._loaded_offers_in(wordings)}
-        move_phrases = self._load_move_phrases(
+        event_phrases = self._load_event_phrases(
             event
-            for event in moves
+            for event in events
             if not event.move.wording
             or not alike_ids.isdisjoint((event.move.phrase_id, event.move.old_phrase_id))
         )
         # Load the ads of those events and similar phrases, then the events of the added topics.
         similar = [self.phrases[phrase_id] for phrase_id in similar_ids]
-        self._load_topics({phrase.topic for phrase in (*move_phrases, *similar)})
-        related_offers = [phrase for phrase in (*move_phrases, *same_wording) if phrase.terms]
+        self._load_topics({phrase.topic for phrase in (*event_phrases, *similar)})
+        related_offers = [phrase for phrase in (*event_phrases, *same_wording) if phrase.terms]
         self._load_topics({*map(variant_hash, related_offers), *map(wording_hash, related_offers)})
-        moves += read_topic_moves(
+        events += read_topic_moves(
             connection, domain, {topic for topic in self._topics - topics if topic > 0}
         )
-        self._load_move_phrases(moves)
-        distinct = {event.event_id: event for event in moves}.values()
+        self._load_event_phrases(events)
+        distinct = {event.event_id: event for event in events}.values()
         in_order = sorted(distinct, key=lambda event: (event.day, event.event_id))
         return self._build_history(), MoveLog(in_order)
 
-    def note_first_day(self, history: PhraseHistory) -> None:
+    def store_first_day(self, history: PhraseHistory) -> None:
         """Store a history's first day, if it is earlier than the stored day."""
         parameters = {"domain": self._domain, "day": history.first_day}
         self._connection.execute(_UPDATE_FIRST_DAY, parameters)
@@ -243,10 +244,10 @@ class StoredHistory:
     def _load_phrases(self, ids: Iterable[int]) -> None:
         self.phrases |= read_phrases(self._connection, self._domain, set(ids) - self.phrases.keys())
 
-    def _load_move_phrases(self, moves: Iterable[DatedMove]) -> list[Phrase]:
+    def _load_event_phrases(self, events: Iterable[CopyEvent]) -> list[Phrase]:
         ids = {
             key
-            for event in moves
+            for event in events
             for key in (event.move.phrase_id, event.move.old_phrase_id)
             if key
         }

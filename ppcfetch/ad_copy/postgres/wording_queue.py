@@ -1,11 +1,11 @@
-"""Process `wording_queue`: store new or changed ad text, then detect moves such as price cuts.
+"""Process `wording_queue`: store new or changed ad text, then detect copy changes in it.
 
 A trigger queues every ad that gets new text, whoever stores it and in whatever order. Workers call
 `process_wording_queue` periodically. Text can arrive hours after the check that listed the ad, so
 it is news from its arrival, not from the check.
 
 An *inherited* ad may have been reported by a release before 0.5; see `pending` for all such states.
-Despite its name, the task "endings" in `event_queue` detects every kind of move.
+Despite its name, the task "endings" in `event_queue` detects every kind of copy change.
 """
 
 import time
@@ -104,7 +104,7 @@ WHERE queued.id = ANY(CAST(:ids AS bigint[]))
 ORDER BY is_past DESC, queued.id
 """)
 
-_QUEUE_MOVES = text(f"""
+_QUEUE_DETECTION = text(f"""
 INSERT INTO event_queue (domain, task, first_day, last_day)
 VALUES (:domain, 'endings', :day, :day) {MERGE_DAYS_SQL}
 """)
@@ -136,8 +136,9 @@ _DELETE_QUEUED = text("DELETE FROM wording_queue WHERE id = ANY(CAST(:ids AS big
 def process_wording_queue(engine: Engine, length: timedelta) -> int:
     """Process queued ads for about `length`; return how many left the queue.
 
-    Then write the moves that were postponed or that a check has caused. Each phase handles at least
-    one domain. Raises: DatabaseUnavailable; at the end, the first error that a domain has caused.
+    Then write the copy changes that were postponed or that a check has caused. Each phase handles
+    at least one domain. Raises: DatabaseUnavailable; at the end, the first error that a domain has
+    caused.
     """
     deadline = time.monotonic() + length.total_seconds()
     with translate_db_errors(), DeferredErrors() as failures:
@@ -206,10 +207,10 @@ def judge_domain(connection: Connection, domain: str, ids: Sequence[int]) -> int
 
 def _lock_for_new_words(connection: Connection, domain: str, today: date) -> bool:
     """Lock the domain's `event_queue` row; return False if a rules upgrade is unfinished."""
-    connection.execute(_QUEUE_MOVES, {"domain": domain, "day": today})
+    connection.execute(_QUEUE_DETECTION, {"domain": domain, "day": today})
     if read_rules(connection, domain).is_upgrading:
         take_step(connection, {"task": "endings", "domain": domain}, write_moves)
-        connection.execute(_QUEUE_MOVES, {"domain": domain, "day": today})
+        connection.execute(_QUEUE_DETECTION, {"domain": domain, "day": today})
     return not read_rules(connection, domain).is_upgrading
 
 

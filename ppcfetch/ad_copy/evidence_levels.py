@@ -40,7 +40,7 @@ class AmountSightings(NamedTuple):
     """Whether the old ads were observed to pause, which their dates do not show afterwards."""
 
 
-class Statement(NamedTuple):
+class AmountClaim(NamedTuple):
     """A claim about an amount, with the ads to quote and the relative size of the change."""
 
     kind: MoveKind
@@ -49,7 +49,7 @@ class Statement(NamedTuple):
     size: float = 0
 
 
-def strongest_claim(history: PhraseHistory, evidence: AmountSightings) -> Statement:
+def strongest_claim(history: PhraseHistory, evidence: AmountSightings) -> AmountClaim:
     """Return the strongest claim that the sightings support."""
     older = [sighting for sighting in evidence.old if sighting.version.first_day <= evidence.day]
     pairs = [(new, old) for new in evidence.new for old in older]
@@ -69,21 +69,21 @@ def strongest_claim(history: PhraseHistory, evidence: AmountSightings) -> Statem
     kind, size = classify_change(terms_of(old.phrase), terms_of(new.phrase))
     # Level 1 needs ads that prove the change, and an old amount that has recently stopped.
     if proof and has_stopped and is_successor and not _is_direction_unsure(history, evidence):
-        return Statement(CONFIRMED_KINDS.get(kind, kind), new, old, size)
+        return AmountClaim(CONFIRMED_KINDS.get(kind, kind), new, old, size)
     # This size is never displayed. It only serves to rank the change.
     size = size if kind in CONFIRMED_KINDS else 0
     if has_stopped or last_seen(evidence.old) < evidence.day:
-        return Statement(MoveKind.OFFER_CHANGED, new, old, size)
-    return Statement(MoveKind.ALSO_ADVERTISED, new, old, size)
+        return AmountClaim(MoveKind.OFFER_CHANGED, new, old, size)
+    return AmountClaim(MoveKind.ALSO_ADVERTISED, new, old, size)
 
 
-def _standalone_claim(new: Sighting) -> Statement:
+def _standalone_claim(new: Sighting) -> AmountClaim:
     """Return the claim about an amount that no older ad can be compared with."""
     size = size_of_launch(terms_of(new.phrase))
     if new.phrase.says_was:
-        return Statement(MoveKind.PRICE_CUT, new, size=size)
+        return AmountClaim(MoveKind.PRICE_CUT, new, size=size)
     kind = MoveKind.NEW_OFFER if new.phrase.is_offer else MoveKind.NEW_AMOUNT
-    return Statement(kind, new, size=size)
+    return AmountClaim(kind, new, size=size)
 
 
 def _has_old_amount_stopped(history: PhraseHistory, evidence: AmountSightings) -> bool:

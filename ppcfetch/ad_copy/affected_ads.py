@@ -1,7 +1,7 @@
-"""Compute `Move.share`: the fraction of a domain's ads affected by a move, such as a price cut.
+"""Compute `Move.share`: the fraction of a domain's ads that a copy change affects.
 
-The fraction is measured before and after the move, and the larger counts. Multiplied by the move's
-size, it gives the *reach* that ranks news.
+The fraction is measured before and after the copy change, and the larger counts. Multiplied by the
+copy change's size, it gives the *impact* that ranks news.
 """
 
 from collections.abc import Sequence
@@ -9,13 +9,13 @@ from dataclasses import replace
 from datetime import date, timedelta
 from functools import cache
 
-from ppcfetch.ad_copy.findings import DatedMove, MoveLog, build_move
+from ppcfetch.ad_copy.findings import CopyEvent, MoveLog, build_event
 from ppcfetch.ad_copy.history import MAX_SIGHTINGS, PhraseHistory, Sighting, last_seen
 from ppcfetch.ad_copy.moves import (
     MIN_REACH,
     MIN_SPREAD_ADS,
     REPLACING_KINDS,
-    size_for_reach,
+    size_for_impact,
     weigh_move,
 )
 from ppcfetch.ad_copy.offer_keys import variant_hash
@@ -27,13 +27,13 @@ _DAY = timedelta(days=1)
 
 
 def widen_share(
-    history: PhraseHistory, finding: DatedMove, shown: Sequence[Sighting], by: date
+    history: PhraseHistory, event: CopyEvent, shown: Sequence[Sighting], by: date
 ) -> None:
-    """Raise a move's `share` to that of the ads `shown`, counted no later than day `by`."""
-    _raise_share(history, finding, *_count_shown(shown, by))
+    """Raise a copy change's `share` to that of the ads `shown`, counted no later than day `by`."""
+    _raise_share(history, event, *_count_shown(shown, by))
 
 
-def widen_share_by_old_ads(history: PhraseHistory, change: DatedMove, *others: DatedMove) -> None:
+def widen_share_by_old_ads(history: PhraseHistory, change: CopyEvent, *others: CopyEvent) -> None:
     """Raise each change's fraction to cover the ads that the change replaced."""
 
     @cache  # Thousands of changes may replace one phrase.
@@ -43,44 +43,45 @@ def widen_share_by_old_ads(history: PhraseHistory, change: DatedMove, *others: D
         return _count_shown(replaced, day - _DAY) if replaced else None
 
     for event in (change, *others):
-        move, day = event.move, event.day
-        if move.kind not in REPLACING_KINDS or not move.old_phrase_id:
+        copy_change, day = event.move, event.day
+        if copy_change.kind not in REPLACING_KINDS or not copy_change.old_phrase_id:
             continue
-        if counted := count_replaced(move.old_phrase_id, day, max(day, move.old_last_day or day)):
+        last_day = max(day, copy_change.old_last_day or day)
+        if counted := count_replaced(copy_change.old_phrase_id, day, last_day):
             _raise_share(history, event, *counted)
 
 
 def find_outgrown(
-    history: PhraseHistory, found: MoveLog, day: date, shown: Sequence[Sighting]
-) -> DatedMove | None:
-    """Return an `OFFER_SPREAD` move if an offer too small to report has since grown enough."""
+    history: PhraseHistory, log: MoveLog, day: date, shown: Sequence[Sighting]
+) -> CopyEvent | None:
+    """Return an `OFFER_SPREAD` event if an offer too small to report has since grown enough."""
     offer = shown[0].phrase
-    launches = found.changes_to(offer.topic, offer.advertiser_id, day - ACTIVE_PERIOD)
+    launches = log.changes_to(offer.topic, offer.advertiser_id, day - ACTIVE_PERIOD)
     is_stored = launches and all(launch.event_id and launch.day < day for launch in launches)
     # Ignore `is_single_day`: such a launch is itself reported once more ads show the offer.
-    reach = sum(weigh_move(replace(launch.move, is_single_day=False)) for launch in launches)
-    if not is_stored or reach >= MIN_REACH:
+    impact = sum(weigh_move(replace(launch.move, is_single_day=False)) for launch in launches)
+    if not is_stored or impact >= MIN_REACH:
         return None
-    size, ads = size_for_reach(launches[0].move), history.count_showing(offer, day)
+    size, ads = size_for_impact(launches[0].move), history.count_showing(offer, day)
     has_doubled = ads >= max(MIN_SPREAD_ADS, 2 * history.count_showing(offer, day - RECENT_PERIOD))
     # The second test is `size * ads / running ads >= MIN_REACH`: the offer is now big enough.
     if has_doubled and size * ads >= MIN_REACH * _count_running(history, day):
-        return build_move(MoveKind.OFFER_SPREAD, day, shown, size=size)
+        return build_event(MoveKind.OFFER_SPREAD, day, shown, size=size)
     return None
 
 
-def mark_single_day(history: PhraseHistory, finding: DatedMove) -> None:
-    """Flag a move whose text only one ad showed, for one day. Proven changes are exempt.
+def mark_single_day(history: PhraseHistory, event: CopyEvent) -> None:
+    """Flag a copy change whose text only one ad showed, for one day. Proven changes are exempt.
 
-    The flag makes the move minor, both in the news and in the table of offers over time. It can
-    only be set four days later, so a daily check may already have reported the move. If not, users
-    are notified if the text returns within a week.
+    The flag makes the copy change minor, both in the news and in the table of offers over time. It
+    can only be set four days later, so a daily check may already have reported the copy change. If
+    not, users are notified if the text returns within a week.
     """
-    move, day = finding.move, finding.away_since or finding.day
-    is_candidate = finding.ads == 1 and move.level != 1 and not move.is_minor
-    is_single_day = is_candidate and _was_single_day(history, move.topic, day)
-    if is_single_day is not None and is_single_day != move.is_single_day:
-        finding.move = replace(move, is_single_day=is_single_day)
+    copy_change, day = event.move, event.away_since or event.day
+    is_candidate = event.ads == 1 and copy_change.level != 1 and not copy_change.is_minor
+    is_single_day = is_candidate and _was_single_day(history, copy_change.topic, day)
+    if is_single_day is not None and is_single_day != copy_change.is_single_day:
+        event.move = replace(copy_change, is_single_day=is_single_day)
 
 
 def _was_single_day(history: PhraseHistory, topic: int, day: date) -> bool | None:
@@ -99,18 +100,18 @@ def _was_single_day(history: PhraseHistory, topic: int, day: date) -> bool | Non
 def _count_shown(shown: Sequence[Sighting], by: date) -> tuple[int, date]:
     """Return (ad count, day of the count). The day is `by`, or the ads' last day if earlier."""
     day = min(by, last_seen(shown))
-    # Count simultaneous ads only: successive ads with one phrase do not add reach.
+    # Count simultaneous ads only: successive ads with one phrase do not add impact.
     ads = {
         version.ad for version, _ in shown if version.first_day <= day <= version.last_day + _DAY
     }
     return len(ads), day
 
 
-def _raise_share(history: PhraseHistory, finding: DatedMove, ads: int, day: date) -> None:
-    if finding.event_id and ads >= MAX_SIGHTINGS:  # Only a sample of the older ads is loaded.
-        ads = max(ads, finding.ads)
+def _raise_share(history: PhraseHistory, event: CopyEvent, ads: int, day: date) -> None:
+    if event.event_id and ads >= MAX_SIGHTINGS:  # Only a sample of the older ads is loaded.
+        ads = max(ads, event.ads)
     running = max(ads, _count_running(history, day))
-    finding.move = replace(finding.move, share=max(round(ads / running, 6), finding.move.share))
+    event.move = replace(event.move, share=max(round(ads / running, 6), event.move.share))
 
 
 def _count_running(history: PhraseHistory, day: date) -> int:
