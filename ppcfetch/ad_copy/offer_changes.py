@@ -206,16 +206,14 @@ class OfferChangeDetector:
         for event in events:
             if not event.move.level:
                 continue
-            copy_change, quoted_ad = event.move, event.creative_ids[0]
-            is_lone_sale = (
-                phrases[copy_change.phrase_id].is_sale and quoted_ad not in with_other_offer
-            )
-            ad = None if is_lone_sale or copy_change.kind is MoveKind.NEW_AMOUNT else quoted_ad
-            group_key = (
-                (copy_change.topic, copy_change.old_topic)
-                if copy_change.old_topic
-                else (copy_change.kind, ad)
-            )
+            kind, quoted_ad = event.move.kind, event.creative_ids[0]
+            is_sale = phrases[event.move.phrase_id].is_sale
+            if event.move.old_topic:
+                group_key: object = (event.move.topic, event.move.old_topic)
+            elif kind is MoveKind.NEW_AMOUNT or (is_sale and quoted_ad not in with_other_offer):
+                group_key = (kind, None)
+            else:
+                group_key = (kind, quoted_ad)
             groups[event.advertiser_id, group_key].append(event)
         # The ID is that of the family's first phrase. A launch on its own gets no family.
         for first, *others in groups.values():
@@ -336,8 +334,7 @@ class OfferChangeDetector:
     ) -> CopyEvent | None:
         """Handle a correct $80 after an earlier picture of that price was misread as $30.
 
-        Fix a recent copy change to $30 in place and return None, or else return the copy change to
-        add, if any.
+        Fix a recent event for $30 in place and return None, or return the event to add, if any.
         """
         misread = evidence.old[0].phrase
         reported = self._log.last_in_wording(misread)

@@ -78,8 +78,7 @@ def act_date_range(kind: Kind, day: date, change: Act) -> tuple[date, date]:
 def established_on(kind: Kind, day: date, change: Act) -> date:
     """Return the day on which a volume change became certain.
 
-    For a volume change that was detected months late, return the earliest day on which it could
-    have been.
+    If it was detected months late, return the earliest day on which it could have been.
     """
     wait_days = change.established_after
     if wait_days > MAX_NEWS_DAYS:
@@ -95,9 +94,8 @@ def effective_date(kind: Kind, day: date) -> date:
 def lead_day(kind: Kind, day: date, change: Act, tracked_from: date) -> date:
     """Return the day that a report's period must include for the volume change to open that report.
 
-    That is the day on which the volume change was established, since earlier reports were sent
-    without it. An volume change from before tracking began has missed no report, and keeps its own
-    date.
+    That is the day on which it was established, since earlier reports were sent without it. A
+    change from before tracking began has missed no report, and keeps its own date.
     """
     effective_day = effective_date(kind, day)
     if effective_day < tracked_from:

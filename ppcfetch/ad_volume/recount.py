@@ -48,9 +48,8 @@ def recount(by_format: Mapping[AdFormat, Series], total: Series, found: DatedAct
         # The linked ad list shows one format or all, so with several new formats, count all.
         if len(new_formats) <= 1:
             started = {name: ads for name, ads in started.items() if name in new_formats}
-        change = replace(
-            change, new_formats=() if sorted(started) == new_formats else tuple(new_formats)
-        )
+        are_all_new = sorted(started) == new_formats
+        change = replace(change, new_formats=() if are_all_new else tuple(new_formats))
     before = total.running[day - 1]
     return found._replace(
         act=replace(change, before=before, after=after, started=started or change.started)

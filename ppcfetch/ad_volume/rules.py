@@ -34,9 +34,7 @@ class _Year:
     known: list[DatedAct]
 
     def between(self, first: int, last: int, *kinds: Kind) -> list[DatedAct]:
-        return [
-            change for change in self.known if change.kind in kinds and first <= change.day <= last
-        ]
+        return [found for found in self.known if found.kind in kinds and first <= found.day <= last]
 
 
 def find_acts(

@@ -1,8 +1,8 @@
 """Compute the rows of `offer_runs` for `offer_store`, from an offer's ads and copy changes.
 
 A *run* is a period in which an offer was shown (see `ad_copy.runs`). Its row adds what SQL needs to
-select, count and rank the offers of any period. A *copy change* is a launch, change or ending of
-the offer, ranked by its *impact* (size times fraction of ads). `topic` is the offer's ID.
+select, count and rank the offers of any period. Its events (launches, changes and endings) are
+ranked by their *impact*: size times fraction of ads. `topic` is the offer's ID.
 """
 
 from collections import Counter, defaultdict
