@@ -1,6 +1,6 @@
 """Detect copy changes in a domain's ads: phrases and offers that appear, change or end.
 
-`postgres.moves` feeds `MoveDetector` with versions of ads (see the package's docstring for terms).
+`write_moves` feeds `MoveDetector` with versions of ads (see the package's docstring for terms).
 Copy changes are revised as more ads are read: "now also advertises" becomes a cut, or an OCR result
 is confirmed.
 

@@ -120,7 +120,7 @@ class OfferChangeDetector:
         reversals = map(self._find_return, self._log.last_changes(topics))
         returns = [reversal for reversal in reversals if reversal]
         self.assign_families(returns)
-        return list(map(self._log.note, returns))
+        return list(map(self._log.add, returns))
 
     def _find_return(self, change: CopyEvent) -> CopyEvent | None:
         """Return the reversal of a change, if an ad shows its old amount again."""
