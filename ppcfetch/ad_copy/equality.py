@@ -174,7 +174,7 @@ def _is_nearly_same_text(first: str, second: str, *, is_exact: bool) -> bool:
     if is_exact:
         return first.casefold() == second.casefold()
     first_key, second_key = ocr_key(first), ocr_key(second)
-    numbers = _NUMBER_PATTERN.findall
-    if first_key != second_key and numbers(first) != numbers(second):
+    find_numbers = _NUMBER_PATTERN.findall
+    if first_key != second_key and find_numbers(first) != find_numbers(second):
         return False
     return within_one_edit(first_key, second_key)

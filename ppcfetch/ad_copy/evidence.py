@@ -45,11 +45,7 @@ def split_by_wording(
 
     # Sightings are similar if they share their wording, the other phrases of their ad, or the ad.
     def lookup_keys(sighting: Sighting) -> tuple[object, ...]:
-        return (
-            wording_hash(sighting.phrase),
-            history.rest_of_ad(sighting),
-            sighting.version.ad,
-        )
+        return wording_hash(sighting.phrase), history.rest_of_ad(sighting), sighting.version.ad
 
     older_by_key, by_wording = defaultdict(list), defaultdict(list)
     edited = (

@@ -133,7 +133,7 @@ class MoveDetector:
 
     def kind_of_ending(self, topic: int, final: list[Sighting]) -> MoveKind | None:
         """Classify a topic's ending from its last sightings; None if it is not reported."""
-        # `began` last introduced the topic. A replaced or misread phrase has no ending.
+        # `began` is the topic's latest start. A replaced or misread phrase has no ending.
         began, phrase = self._log.began.get(topic), best_phrase(final)
         since = max(began.day if began else date.min, last_seen(final) - REPLACEMENT_GRACE)
         is_replaced = topic in self._log.replaced_on and self._log.replaced_on[topic] >= since

@@ -98,7 +98,7 @@ def _sentence_end() -> re.Pattern[str]:
     return re.compile(
         "(?<=[.!?])"
         + "".join(rf"(?<!(?<![^\W\d]){entry})" for entry in abbreviations)
-        + r"(?<!\b[A-Za-z]\.)"  # An initial.
+        + r"(?<!\b[A-Za-z]\.)"  # Not after an initial.
         + r"(?: |(?=[A-Z][a-z ]))"  # A space, or the next sentence if the space was lost.
         + r"|(?<=[。\uff01\uff1f])| · | \| "  # Chinese or Japanese punctuation, or a separator.
     )

@@ -47,7 +47,7 @@ WITH trusted_checks AS (
     SELECT id, kind, until, broke_off, lag(start_mark) OVER (ORDER BY id) AS previous_mark
     FROM fetches
     WHERE domain = :domain AND state = 'done'
-        AND NOT shrunk AND NOT is_doubted -- These checks found suspiciously few ads.
+        AND NOT shrunk AND NOT is_doubted -- Ignore checks that found suspiciously few ads.
         AND NOT has_recent_gap
 ), depths AS (
     -- A short check reads back to `until`.
@@ -100,6 +100,7 @@ SELECT format, pauses, last_fetch_id, count(*) AS ads,
     width_bucket(last_shown, CAST(:days AS timestamptz[])) - 1 - :grace AS last,
     (days_shown < :rare_share * unpaused_days) IS true AS is_rare,
     (days_shown < :daily_share * unpaused_days) IS true AS skips_days,
+    -- Without a later check the depth is NULL, hence `IS NOT true`: the ad is still listed.
     advertiser_id NOT IN (SELECT advertiser_id FROM vanished)
         AND (last_shown >= {_depth_after_sql("last_fetch_id")}) IS NOT true AS is_listed
 FROM ads

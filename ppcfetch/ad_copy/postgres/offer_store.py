@@ -102,7 +102,8 @@ SELECT :domain, advertiser, creative, topic, (array_agg(phrase_id ORDER BY id DE
     CASE WHEN bool_or(is_shown) THEN 'infinity' ELSE max(last_day) END,
     max(previous_day) FILTER (WHERE is_apart),
     greatest(
-        max(longest_pause), -- Gaps within a part count as pauses too.
+        max(longest_pause),
+        -- The shorter gaps, within a part, count as pauses too.
         max(first_day - previous_day - 1) FILTER (WHERE NOT is_apart AND isfinite(first_day))
     )
 FROM numbered GROUP BY advertiser, creative, topic, part
