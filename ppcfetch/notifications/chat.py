@@ -44,9 +44,13 @@ _CACHE_SIZE = 512
 """Escaped lines are cached, because a message is rendered again after each dropped line."""
 _ZERO_WIDTH_SPACE = "\u200b"
 _MENTION_OR_LINK_PATTERN = re.compile(
-    r"(?<=@)(?=\w)|(?<=\])(?=[(:\[])|(?<=:)(?=//)|(?<=www)(?=\.)", re.IGNORECASE
+    r"(?<=@)(?=\w)"  # @here
+    r"|(?<=\])(?=[(:\[])"  # Markdown's [label](url), [label]: url and [label][reference]
+    r"|(?<=:)(?=//)"  # https://oak.example
+    r"|(?<=www)(?=\.)",  # www.oak.example
+    re.IGNORECASE,
 )
-"""Matches where a zero-width space breaks a mention or link, such as after the @ of `@here`."""
+"""Matches the position at which a zero-width space breaks a mention or link."""
 _SYMBOL_PATTERN = re.compile(r"[^\w \u2068\u2069]")
 # Matches Markdown's special characters, and list markers such as a leading "-" or the dot of "1. ".
 _MARKDOWN_PATTERN = re.compile(r"[\\*_~`|\[\]#&$]|\A[-+]|(?<=\d)[.)](?= )")
@@ -111,7 +115,8 @@ class ChatMessage:
         """All text in display order, including headings."""
         grouped = []
         for heading, lines in groupby(self.ranked, lambda line: line.heading):
-            grouped += [f"{heading}:"] if heading else []
+            if heading:
+                grouped.append(f"{heading}:")
             grouped += [line.text for line in lines]
         return [self.lead, *self.lines, *grouped, *self.notes]
 
@@ -122,12 +127,10 @@ def service_of(url: str) -> Service:
     if parts.fragment in set(Service):
         return Service(parts.fragment)
     host_and_path = f"{parts.hostname}/{parts.path.strip('/')}"
-    matches = (
-        service
-        for service, pattern in _URL_PATTERNS.items()
-        if re.fullmatch(pattern, host_and_path)
-    )
-    return next(matches, Service.OTHER)
+    for service, pattern in _URL_PATTERNS.items():
+        if re.fullmatch(pattern, host_and_path):
+            return service
+    return Service.OTHER
 
 
 def write_body(service: Service, message: ChatMessage, data: Mapping[str, object]) -> bytes:
@@ -140,8 +143,10 @@ def write_body(service: Service, message: ChatMessage, data: Mapping[str, object
         if fits:
             break
     # A Teams workflow may process the structured data, so include it if it fits.
-    if service is Service.TEAMS and len(both := _encode_json({**data, **payload})) <= TEAMS_BYTES:
-        return both
+    if service is Service.TEAMS:
+        with_data = _encode_json({**data, **payload})
+        if len(with_data) <= TEAMS_BYTES:
+            return with_data
     return _encode_json(payload)
 
 

@@ -1,7 +1,7 @@
 """Describe in a notification which of the subscriber's domains were checked, and which were not.
 
-A *check* is one update of a domain's ads. Without these sentences, a reader could mistake a missed
-or failed check for "nothing happened". An example is "Not checked since 3 May: Oak; Elm."
+Without these sentences, a reader could mistake a missed or failed check for "nothing happened". An
+example is "Not checked since 3 May: Oak; Elm."
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -75,12 +75,12 @@ class SubscriptionCoverage:
 
     def notice(self) -> Notice:
         """Return a notification that only reports checks. It never claims that nothing happened."""
-        lead = self._describe_checks()
         if self.newly_failing:
             lead = _("{} cannot be checked.").format(isolate_bidi(self.newly_failing[0]))
-        elif self.has_checks:
-            return Notice(self.neutral_subject, lead, notes=self.notes())
-        return Notice(lead.removesuffix("."), lead, notes=self.notes())
+            return Notice(lead.removesuffix("."), lead, notes=self.notes())
+        lead = self._describe_checks()
+        subject = self.neutral_subject if self.has_checks else lead.removesuffix(".")
+        return Notice(subject, lead, notes=self.notes())
 
     def _describe_gaps(self) -> Iterator[str]:
         if self.unchecked:
@@ -102,8 +102,10 @@ class SubscriptionCoverage:
 
     def _describe_unchecked(self) -> str:
         """List the unchecked domains. If all were last checked on one day, name it only once."""
-        times = {name: self.last_checks.get(name, self.since) for name in self.unchecked}
-        days = {isolate_bidi(name): at and self._format_day(at) for name, at in times.items()}
+        days: dict[str, str | None] = {}
+        for name in self.unchecked:
+            checked_at = self.last_checks.get(name, self.since)
+            days[isolate_bidi(name)] = self._format_day(checked_at) if checked_at else None
         if len(set(days.values())) > 1:
             entries = [
                 _("{} since {}").format(name, day) if day else name for name, day in days.items()

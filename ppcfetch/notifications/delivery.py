@@ -20,8 +20,8 @@ from ppcfetch.formatting import _, format_moment
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.restored import is_closed_after_restore
 from ppcfetch.infrastructure.mail import Mail, MailServer, send
-from ppcfetch.notifications import finding
 from ppcfetch.notifications.chat import service_of
+from ppcfetch.notifications.finding import prepare_and_hold
 from ppcfetch.notifications.held_events import store_held_events
 from ppcfetch.notifications.notice import Notice
 from ppcfetch.notifications.subscriptions import (
@@ -35,8 +35,8 @@ from ppcfetch.queue.outcome import ATTEMPTS_IN_OUTAGE
 from ppcfetch.queue.postgres.kinds import JobStepStore
 from ppcfetch.queue.worker_ports import JobRun
 
-FIRST_DELAY = timedelta(minutes=1)
-MAX_DELAY = timedelta(hours=1)
+FIRST_RETRY_DELAY = timedelta(minutes=1)
+MAX_RETRY_DELAY = timedelta(hours=1)
 """The cap on the exponential backoff. `ATTEMPTS_IN_OUTAGE` attempts then span two days."""
 
 # Records that news is reported up to a time (`told_until`) and an event (`told_position`).
@@ -61,7 +61,7 @@ SELECT coalesce(min(position) - 1, last_position()) FROM (
     SELECT position, known_at FROM events
     UNION ALL SELECT position, found_at FROM brand_ads
     UNION ALL SELECT position, found_at FROM brand_findings
-) every
+) news
 WHERE known_at > :until AND position > (SELECT told_position FROM subscriptions WHERE id = :id)
 """)
 _SET_MAIL_FAILING = text("""
@@ -143,16 +143,16 @@ def send_message(
     task = run.lease.job.task
     with translate_db_errors(), database.connect() as connection:
         subscription = read_subscription(connection, task["subscription"])
-        if is_closed_after_restore(connection):  # The backup may have held this job.
+        if is_closed_after_restore(connection):  # The backup may contain this job.
             raise NotYet(
                 "notifications wait until an operator has reviewed the restored site",
-                retry_after=FIRST_DELAY,
+                retry_after=FIRST_RETRY_DELAY,
             )
     if subscription is None or (subscription.next_at is None and not task["test"]):
         steps.save(run, {}, ended=True)
         return
     if "notice" not in run.lease.job.checkpoint:  # A retry reuses the saved content.
-        prepared, deferred = finding.prepare_and_hold(database, subscription, is_test=task["test"])
+        prepared, deferred = prepare_and_hold(database, subscription, is_test=task["test"])
         notice, until, position = prepared
         if notice is None:
             record = partial(
@@ -175,8 +175,7 @@ def _send_saved_notice(
     outlet: NotificationSender,
 ) -> None:
     """Send the checkpoint's notice. On failure, record the problem or raise to be retried."""
-    job = run.lease.job
-    checkpoint, is_test = job.checkpoint, job.task["test"]
+    checkpoint, is_test = run.lease.job.checkpoint, run.lease.job.task["test"]
     until = None if is_test else datetime.fromisoformat(checkpoint["until"])
     notice = Notice.from_json(checkpoint["notice"])
     if since := subscription.mail_failing_since:
@@ -187,33 +186,8 @@ def _send_saved_notice(
     try:
         outlet.deliver(subscription, notice, checkpoint["id"])
     except (MessageNotSent, MessageRefused) as error:
-        # If the site's mail server is to blame, keep retrying instead of pausing the subscription.
-        is_our_fault = False
-        if subscription.channel is Channel.MAIL and not is_test:
-            with translate_db_errors(), database.begin() as connection:
-                queued_at = connection.execute(_SELECT_QUEUED_AT, {"job": job.id}).one().created_at
-                is_our_fault = not is_recipients_fault(connection, error, queued_at)
-                connection.execute(
-                    _SET_MAIL_FAILING, {"id": subscription.id, "is_failing": is_our_fault}
-                )
-        # Only the subscriber can fix a broken receiver, so end the job normally and raise no
-        # operator alarm. The news stays unreported. A user can simply repeat a failed test.
-        is_final = isinstance(error, MessageRefused) or job.attempts + 1 >= ATTEMPTS_IN_OUTAGE
-        if is_test or (is_final and not is_our_fault):
-            statement = _RECORD_PROBLEM if is_test else _PAUSE_SUBSCRIPTION
-            parameters = {"id": subscription.id, "problem": str(error)}
-            steps.save(
-                run,
-                {},
-                write=lambda connection: connection.execute(statement, parameters),
-                ended=True,
-            )
-            return
-        delay = min(FIRST_DELAY * (1 << min(job.attempts, 10)), MAX_DELAY)
-        requested_delay = error.retry_after if isinstance(error, MessageNotSent) else None
-        raise MessageNotSent(
-            str(error), retry_after=max(delay, requested_delay or delay)
-        ) from error
+        _handle_failure(run, subscription, error, database=database, steps=steps)
+        return
     record = partial(
         _record_reported,
         subscription.id,
@@ -224,6 +198,42 @@ def _send_saved_notice(
         deferred=checkpoint.get("held", ()),
     )
     steps.save(run, {}, write=record, ended=True)
+
+
+def _handle_failure(
+    run: JobRun,
+    subscription: Subscription,
+    error: MessageNotSent | MessageRefused,
+    *,
+    database: Engine,
+    steps: JobStepStore,
+) -> None:
+    """End the job and record why it could not send, or raise MessageNotSent to have it retried."""
+    job = run.lease.job
+    is_test = job.task["test"]
+    # If the site's mail server is to blame, keep retrying instead of pausing the subscription.
+    is_our_fault = False
+    if subscription.channel is Channel.MAIL and not is_test:
+        with translate_db_errors(), database.begin() as connection:
+            queued_at = connection.execute(_SELECT_QUEUED_AT, {"job": job.id}).one().created_at
+            is_our_fault = not is_recipients_fault(connection, error, queued_at)
+            connection.execute(
+                _SET_MAIL_FAILING, {"id": subscription.id, "is_failing": is_our_fault}
+            )
+    # Only the subscriber can fix a broken receiver, so end the job normally and raise no operator
+    # alarm. The news stays unreported. A user can simply repeat a failed test.
+    is_final = isinstance(error, MessageRefused) or job.attempts + 1 >= ATTEMPTS_IN_OUTAGE
+    if is_test or (is_final and not is_our_fault):
+        statement = _RECORD_PROBLEM if is_test else _PAUSE_SUBSCRIPTION
+        parameters = {"id": subscription.id, "problem": str(error)}
+        steps.save(
+            run, {}, write=lambda connection: connection.execute(statement, parameters), ended=True
+        )
+        return
+    delay = min(FIRST_RETRY_DELAY * 2 ** min(job.attempts, 10), MAX_RETRY_DELAY)
+    if isinstance(error, MessageNotSent) and error.retry_after:
+        delay = max(delay, error.retry_after)
+    raise MessageNotSent(str(error), retry_after=delay) from error
 
 
 def _record_reported(

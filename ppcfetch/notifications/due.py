@@ -1,11 +1,8 @@
 """Queue a job for each subscription whose notification is due. Workers call this periodically.
 
-A subscription sends a user news daily, weekly or "at once" (its `rhythm`). Its row stores when it
-is next due (`next_at`), and how far news has been reported: up to the time `told_until`, and up to
-the event with the serial number `told_position`.
-
-The job is inserted in the same transaction that advances `next_at`. While a job is being retried,
-its subscription gets no second job; news that arrives meanwhile goes into the next notification.
+The job is inserted in the same transaction that advances the subscription's due time, `next_at`.
+While a job is being retried, its subscription gets no second job; news that arrives meanwhile goes
+into the next notification.
 """
 
 from collections.abc import Sequence
@@ -43,9 +40,9 @@ FROM subscriptions JOIN users ON users.id = user_id, clock_timestamp() AS now, L
 WHERE is_planned_too_late OR told_until > now
 FOR UPDATE OF subscriptions SKIP LOCKED
 """)
-# Moves a future `told_until` back to now. `chosen_at` is when the user chose which domains to
-# cover; they count as new while `chosen_at >= told_until`. The CASE keeps that true or false for a
-# future `chosen_at`, which becomes just after now if the domains were new, and NULL otherwise.
+# Moves a future `told_until` back to now. A subscription's domains count as new while `chosen_at`,
+# when the user chose them, is not before `told_until`. The CASE preserves that: a future
+# `chosen_at` becomes just after now if the domains were new, and NULL otherwise.
 _CORRECT_TIMES = text("""
 UPDATE subscriptions SET told_until = least(told_until, clock_timestamp()),
     chosen_at = CASE WHEN chosen_at <= clock_timestamp() THEN chosen_at
@@ -101,38 +98,42 @@ def queue_due(engine: Engine, every: timedelta | None = None) -> int:
         _correct_times(connection)
         if is_closed_after_restore(connection):
             return 0
-        # Decide without locks whether each subscription is sent, starts to wait or is left alone.
-        candidates = read_candidates(connection)
-        facts = read_due_facts(connection, [sub.id for sub in candidates])
-        # Skip subscriptions deleted since the previous query.
-        candidates = [sub for sub in candidates if sub.id in facts]
-        is_any_at_once = any(sub.rhythm == Rhythm.AT_ONCE for sub in candidates)
-        checks_stopped = is_any_at_once and bool(why_checks_stopped(connection))
-        actions = {
-            sub.id: decide(sub, facts[sub.id], has_stopped=checks_stopped) for sub in candidates
-        }
-        # Apply the decisions, but only to subscriptions that nobody has changed meanwhile.
-        locked = _lock_unchanged(
-            connection, [sub for sub in candidates if actions[sub.id] is not DueAction.NOTHING]
-        )
-        _skip_quiet_days(connection, [sub for sub in candidates if is_quiet(sub, facts[sub.id])])
-        for row in locked:
-            if actions[row.id] is DueAction.BEGIN_WAITING:
-                connection.execute(_BEGIN_WAITING, {"id": row.id, "now": row.now})
-            else:
-                _schedule_next(connection, row)
-                queue_notification(connection, row.id, row.user_id)
+        queued_count = _queue_due_jobs(connection)
     with translate_db_errors(), engine.begin() as connection:
         for job in connection.execute(_SELECT_STRANDED_JOBS).all():
             promote(connection, job.id, job.requester)
+    return queued_count
+
+
+def _queue_due_jobs(connection: Connection) -> int:
+    """Queue each due notification, or let it wait for checks. Return the number of jobs."""
+    # Decide without locks whether each subscription is sent, starts to wait or is left alone.
+    candidates = read_candidates(connection)
+    facts = read_due_facts(connection, [sub.id for sub in candidates])
+    # Skip subscriptions deleted since the previous query.
+    candidates = [sub for sub in candidates if sub.id in facts]
+    is_any_at_once = any(sub.rhythm == Rhythm.AT_ONCE for sub in candidates)
+    checks_stopped = is_any_at_once and bool(why_checks_stopped(connection))
+    actions = {sub.id: decide(sub, facts[sub.id], has_stopped=checks_stopped) for sub in candidates}
+    # Apply the decisions, but only to subscriptions that nobody has changed meanwhile.
+    to_update = [sub for sub in candidates if actions[sub.id] is not DueAction.NOTHING]
+    locked = _lock_unchanged(connection, to_update)
+    _skip_quiet_days(connection, [sub for sub in candidates if is_quiet(sub, facts[sub.id])])
+    for row in locked:
+        if actions[row.id] is DueAction.BEGIN_WAITING:
+            connection.execute(_BEGIN_WAITING, {"id": row.id, "now": row.now})
+        else:
+            _schedule_next(connection, row)
+            queue_notification(connection, row.id, row.user_id)
     return sum(actions[row.id] is DueAction.SEND for row in locked)
 
 
 def _correct_times(connection: Connection) -> None:
     """Repair subscription times after the system clock was set back."""
-    if ahead := connection.execute(_LOCK_AHEAD_OF_CLOCK, {"pause": BATCHING_DELAY}).all():
+    ahead_of_clock = connection.execute(_LOCK_AHEAD_OF_CLOCK, {"pause": BATCHING_DELAY}).all()
+    if ahead_of_clock:
         connection.execute(_CORRECT_TIMES)
-    for row in ahead:
+    for row in ahead_of_clock:
         if row.is_planned_too_late:
             _schedule_next(connection, row)
 

@@ -1,7 +1,6 @@
 """Decide whether to send a subscription's notification now. Pure functions, called by `due`.
 
-A subscription's *rhythm* is daily, weekly, or "at once": soon after a *check* (an update of a
-domain's ads) finds news. The ads' text is *read* after the check, so a short wait often gives a
+The ads' text is downloaded and analysed (*read*) only after a check, so a short wait often gives a
 better notification. `due_facts` loads the inputs from the database.
 """
 
@@ -71,15 +70,17 @@ class DueAction(Enum):
     SEND = auto()
 
 
-def decide(one: Candidate, news: SubscriptionFacts, *, has_stopped: bool) -> DueAction:
-    """Return the action for the candidate `one`. `has_stopped` means that no checks can run."""
-    if one.is_disabled or news.awaits_new_rules:
+def decide(candidate: Candidate, facts: SubscriptionFacts, *, has_stopped: bool) -> DueAction:
+    """Return the action for a candidate. `has_stopped` means that no checks can run."""
+    if candidate.is_disabled or facts.awaits_new_rules:
         return DueAction.NOTHING
-    if one.rhythm != Rhythm.AT_ONCE:
-        return _decide_digest(one, news)
-    was_reminded = one.sent_at is not None and one.sent_at > one.now - REMIND_EVERY
-    needs_reminder = has_stopped and news.has_domains and not was_reminded
-    is_due = one.has_notices or needs_reminder or _is_ready(news, one.now)
+    if candidate.rhythm != Rhythm.AT_ONCE:
+        return _decide_digest(candidate, facts)
+    was_reminded = (
+        candidate.sent_at is not None and candidate.sent_at > candidate.now - REMIND_EVERY
+    )
+    needs_reminder = has_stopped and facts.has_domains and not was_reminded
+    is_due = candidate.has_notices or needs_reminder or _is_ready(facts, candidate.now)
     return DueAction.SEND if is_due else DueAction.NOTHING
 
 
@@ -113,10 +114,10 @@ def _decide_digest(candidate: Candidate, facts: SubscriptionFacts) -> DueAction:
     return DueAction.SEND if candidate.now - wait_start >= MAX_WAIT else DueAction.NOTHING
 
 
-def is_quiet(one: Candidate, news: SubscriptionFacts) -> bool:
+def is_quiet(candidate: Candidate, facts: SubscriptionFacts) -> bool:
     """Return whether to advance an idle candidate's `told_until` without sending any news.
 
     Otherwise, a domain added after months without news would bring the news of all those months.
     """
-    is_old = one.now - one.told_until > QUIET_AFTER
-    return one.rhythm == Rhythm.AT_ONCE and is_old and not news.is_owed
+    is_old = candidate.now - candidate.told_until > QUIET_AFTER
+    return candidate.rhythm == Rhythm.AT_ONCE and is_old and not facts.is_owed

@@ -1,12 +1,10 @@
 """Collect a subscription's unreported news, and build the content of its next notification.
 
-`delivery` calls `prepare_and_hold`. News consists of *events*, which *checks* (updates of a
-domain's ads) produce. Each event has a *position*, a serial number, and the subscription's
-`told_position` is the last position reported. Ad text that is read too late for this notification
-(`due_rule` waits up to ten minutes) is reported in the next.
+`delivery` calls `prepare_and_hold`, which reads the events after `told_position`. Ad text that
+is read too late for this notification (`due_rule` waits up to ten minutes) is reported in the next.
 
-When a domain is new to a subscription, its existing third-party advertisers are introduced once;
-other modules call these advertisers "standing".
+When a domain is new to a subscription, its existing third-party advertisers are *introduced* once.
+The webhook's JSON lists them under the key `standing`.
 """
 
 from collections import defaultdict
@@ -83,7 +81,7 @@ TEST_PERIOD = timedelta(days=7)
 
 # The domains with ads whose text is not read yet. Without OCR, pictures stay unread permanently;
 # with previews turned off, all ads do.
-_UNREAD = """
+_UNREAD_DOMAINS_SQL = """
 SELECT domain FROM preview_backlog WHERE ads > 0
 UNION SELECT domain FROM wording_queue
 UNION SELECT domain FROM ad_versions WHERE pending IS NOT NULL
@@ -97,41 +95,43 @@ WHERE is_partly_read OR EXISTS (
 )
 """
 
-# One row: counts of the subscription's domains, and arrays of those that are newly `added`,
-# possibly failing (`doubtful`), `unchecked` since the last notification, `unread` or have new
-# events (`eventful`). Others are only counted, which is cheap. `IS NOT true` includes domains that
-# were never checked. A first check whose cost the user agreed to is not retried, so it is not
-# `doubtful`: its failure is reported with the new request for agreement.
+# One row: counts of the subscription's domains, and arrays of those that need a closer look. The
+# others are only counted, which is cheap.
 _SELECT_DOMAIN_SUMMARY = text(f"""
 WITH followed AS MATERIALIZED (
     SELECT wanted.domain, coalesce(checked_at, partly_read_at) AS checked_at,
         checked_at IS NULL AS is_partly_read,
         {IS_NEWLY_COVERED} AS is_added,
+        -- A first check whose cost the user agreed to is not retried, so it is left out here. Its
+        -- failure is reported with the new request for agreement.
         {MAY_BE_FAILING} AND wanted.domain NOT IN (
             SELECT domain FROM watch_agreements WHERE user_id = :user AND fetch_id IS NOT NULL
             UNION ALL
             SELECT domain FROM watch_notices
             WHERE user_id = :user AND kind = 'asking' AND reason IS NOT NULL
-        ) AS is_doubtful
+        ) AS may_be_failing
     FROM subscriptions CROSS JOIN LATERAL ({COVERED_DOMAINS}) AS wanted
     LEFT JOIN domains ON domains.domain = wanted.domain
     WHERE subscriptions.id = :id
 )
 SELECT count(*) AS total, count(*) FILTER (WHERE NOT {is_domain_sql("domain")}) AS advertisers,
     coalesce(array_agg(domain) FILTER (WHERE is_added OR :is_test), '{{}}') AS added,
-    coalesce(array_agg(domain) FILTER (WHERE is_doubtful), '{{}}') AS doubtful,
+    coalesce(array_agg(domain) FILTER (WHERE may_be_failing), '{{}}') AS maybe_failing,
+    -- Not checked since the last notification, or never checked.
     coalesce(array_agg(domain) FILTER (WHERE (checked_at > :since) IS NOT true), '{{}}')
         AS unchecked,
     coalesce(array_agg(checked_at) FILTER (WHERE (checked_at > :since) IS NOT true), '{{}}')
         AS last_checks,
-    coalesce(array_agg(domain) FILTER (WHERE checked_at > :since AND domain IN ({_UNREAD})), '{{}}')
-        AS unread,
-    ARRAY(SELECT domain FROM followed domains WHERE {HAS_EVENTS.format(after=":after")}) AS eventful
+    coalesce(array_agg(domain) FILTER (
+        WHERE checked_at > :since AND domain IN ({_UNREAD_DOMAINS_SQL})
+    ), '{{}}') AS unread,
+    ARRAY(SELECT domain FROM followed domains WHERE {HAS_EVENTS.format(after=":after")})
+        AS with_events
 FROM followed
 """)  # noqa: S608 -- our own text
 
 # The domains that an upgrade added to the subscription. Their earlier events are not sent.
-_SELECT_SKIPPED = text("""
+_SELECT_SKIPPED_DOMAINS = text("""
 SELECT unnest(skipped_domains) AS domain, skipped_until FROM subscriptions
 WHERE id = :id AND told_until < skipped_until AND (chosen_at > skipped_until) IS NOT true
 """)
@@ -158,7 +158,7 @@ def prepare_and_hold(
     """Return a subscription's next notification, and the IDs of events deferred to a later one."""
     with snapshot(database) as connection:
         draft = _Draft(connection, subscription, is_test=is_test)
-        return Prepared(draft.notice(), draft.now, draft.position), draft.held_back()
+        return Prepared(draft.notice(), draft.now, draft.position), draft.deferred_event_ids()
 
 
 def _looks_like_owner(advertiser: PayingAdvertiser) -> bool:
@@ -174,44 +174,54 @@ class _Draft:
     def __init__(
         self, connection: Connection, subscription: Subscription, *, is_test: bool
     ) -> None:
-        self._connection, self._subscription, self._is_test = connection, subscription, is_test
+        self._connection = connection
+        self._subscription = subscription
+        self._is_test = is_test
         self._viewer = subscription.user_id
+        self._is_at_once = subscription.choice.rhythm is Rhythm.AT_ONCE
         self.now, self.position = read_now(connection), read_last_position(connection)
         # A test covers the last week; a real notification continues where the previous one ended.
         self._since = self.now - TEST_PERIOD if is_test else subscription.told_until
         after = 0 if is_test else subscription.told_position
-        self._span = EventFilter(known_after=self._since) if is_test else EventFilter(after=after)
+        self._event_filter = (
+            EventFilter(known_after=self._since) if is_test else EventFilter(after=after)
+        )
         params = {"id": subscription.id, "since": self._since, "after": after, "is_test": is_test}
         self._domains = connection.execute(
             _SELECT_DOMAIN_SUMMARY, {**params, "user": self._viewer}
         ).one()
         self._alerts = connection.execute(_SELECT_ALERTS, params).all()
-        rows = () if is_test else connection.execute(_SELECT_SKIPPED, params)
-        self._skipped: Mapping[str, datetime] = {row.domain: row.skipped_until for row in rows}
-        self._deferred = (
-            [] if is_test else read_held_events(connection, subscription.id, self._viewer)
-        )
+        self._skipped_until: Mapping[str, datetime] = {}
+        self._deferred: Sequence[Event] = []
+        if not is_test:
+            rows = connection.execute(_SELECT_SKIPPED_DOMAINS, params)
+            self._skipped_until = {row.domain: row.skipped_until for row in rows}
+            self._deferred = read_held_events(connection, subscription.id, self._viewer)
         self._news = self._read_news()
         self._events = [*self._news.stored, *self._deferred]
-        self._watches = read_watch_notes(connection, subscription.id, self._viewer)
+        self._watch_notes = read_watch_notes(connection, subscription.id, self._viewer)
 
     def _read_news(self) -> RankedNews:
         """Return the unreported news, without the backlog of domains added by an upgrade."""
-        connection, viewer, span = self._connection, self._viewer, self._span
-        spans = {
+        connection, viewer = self._connection, self._viewer
+        alert_filters = {
             alert.id: EventFilter(after=None if self._is_test else alert.told_position)
             for alert in self._alerts
         }
         list_id = self._subscription.choice.list_id
         extra_events = [
             *self._deferred,
-            *read_alert_events(connection, viewer, spans, list_id),
-            *read_mention_events(connection, viewer, span, list_id),
+            *read_alert_events(connection, viewer, alert_filters, list_id),
+            *read_mention_events(connection, viewer, self._event_filter, list_id),
         ]
-        query = AllEvents(self._domains.eventful, span, skipped_until=self._skipped)
-        return read_ranked_news(connection, query, viewer, beside=extra_events, adapt=self._adapt)
+        query = AllEvents(
+            self._domains.with_events, self._event_filter, skipped_until=self._skipped_until
+        )
+        return read_ranked_news(
+            connection, query, viewer, beside=extra_events, adapt=self._prepare_events
+        )
 
-    def _adapt(self, events: Sequence[Event]) -> Sequence[Event]:
+    def _prepare_events(self, events: Sequence[Event]) -> Sequence[Event]:
         """Add client and rival roles to the events.
 
         Events that an earlier stop explains are normally suppressed. A JSON webhook still gets them
@@ -229,7 +239,7 @@ class _Draft:
             ]
         return with_roles(self._connection, self._viewer, events)
 
-    def held_back(self) -> Sequence[int]:
+    def deferred_event_ids(self) -> Sequence[int]:
         """Return the IDs of the events to defer. Nothing is deferred for a JSON webhook."""
         if self._is_json_webhook:
             return ()
@@ -242,8 +252,9 @@ class _Draft:
     @cached_property
     def _deferred_arrivals(self) -> Sequence[int]:
         """The IDs of "new advertiser" events that wait until a launch of ads is confirmed."""
-        is_immediate = self._is_json_webhook or self._is_test
-        return () if is_immediate else select_held_arrivals(self._connection, self._news.rows)
+        if self._is_json_webhook or self._is_test:
+            return ()
+        return select_held_arrivals(self._connection, self._news.rows)
 
     @cached_property
     def _reported_ids(self) -> Collection[int]:
@@ -257,26 +268,31 @@ class _Draft:
         coverage = self._coverage()
         always_send = options.even_if_nothing and (coverage.followed or self._alerts)
         outages = self._describe_outages()
-        problems = [*outages, *self._watches.sentences]
-        is_due = self._has_news or always_send or self._is_test
-        if not (is_due or coverage.newly_failing or problems):
+        problems = [*outages, *self._watch_notes.sentences]
+        has_problems = bool(coverage.newly_failing or problems)
+        if not (self._has_news or has_problems or always_send or self._is_test):
             return None
-        is_quiet = not (self._has_news or coverage.newly_failing or problems)
         # Choose what to open with: the news, else a problem, else a statement of what was checked.
-        if items and (self._has_news or is_quiet):
+        problem_notes = problems
+        if items and (self._has_news or not has_problems):
             notice = self._lay_out_news(coverage)
         elif problems:
-            subject = _("Something has stopped working") if outages else self._watches.subject
-            has_failed = bool(outages) or self._watches.is_warning
-            notice = Notice(subject, problems[0], is_warning=has_failed)
-            notice, problems = replace(notice, notes=coverage.notes()), problems[1:]
+            lead, *problem_notes = problems
+            subject = _("Something has stopped working") if outages else self._watch_notes.subject
+            has_failed = bool(outages) or self._watch_notes.is_warning
+            notice = Notice(subject, lead, is_warning=has_failed, notes=coverage.notes())
         elif self._alerts and not coverage.followed:
             nothing = _("Your brand alerts have found nothing new")
             notice = Notice(nothing, f"{nothing}.")
         else:
             notice = coverage.notice()
-        # Add the closing notes, the footer and, for a weekly e-mail, the table of running ads.
-        today = archive_day(self.now)
+        return self._complete(notice, coverage, problem_notes)
+
+    def _complete(
+        self, notice: Notice, coverage: SubscriptionCoverage, problems: Sequence[str]
+    ) -> Notice:
+        """Add webhook data, closing notes, the footer and the weekly e-mail's table of ads."""
+        subscription = self._subscription
         alert_full = _("The alert for {} is full. Choose less common words.")
         notes = (alert_full.format(alert.domain) for alert in self._alerts if alert.is_full)
         notice = replace(
@@ -285,23 +301,28 @@ class _Draft:
             reason=self._describe_reason(),
             path=f"/watch?{self._query_string}",
             position=self.position,
-            watch_position=self._watches.position,
+            watch_position=self._watch_notes.position,
         )
-        is_weekly = self._subscription.channel is Channel.MAIL and options.rhythm is Rhythm.WEEKLY
-        if (country := read_only_country(self._connection)) or is_weekly:
+        is_weekly = subscription.choice.rhythm is Rhythm.WEEKLY
+        is_weekly_mail = is_weekly and subscription.channel is Channel.MAIL
+        country = read_only_country(self._connection)
+        if country or is_weekly_mail:
             notice = replace(notice, reason=f"{country_note(country)} {notice.reason}")
-        if is_weekly:
-            notice = with_running_ads(self._connection, notice, self._subscription.id, today)
+        if is_weekly_mail:
+            today = archive_day(self.now)
+            notice = with_running_ads(self._connection, notice, subscription.id, today)
         return notice if notice.list_name else self._with_list_name(notice)
 
     def _describe_outages(self) -> Sequence[str]:
         """Describe what has stopped working. Without news, this is reported at most once a day."""
-        subscription = self._subscription
-        is_at_once, sent_at = subscription.choice.rhythm is Rhythm.AT_ONCE, subscription.sent_at
-        is_too_soon = is_at_once and sent_at is not None and self.now - sent_at < REMIND_EVERY
-        if (is_too_soon and not (self._has_news or self._is_test)) or not self._domains.total:
+        sent_at = self._subscription.sent_at
+        was_sent_recently = sent_at is not None and self.now - sent_at < REMIND_EVERY
+        is_too_soon = self._is_at_once and was_sent_recently
+        if is_too_soon and not (self._has_news or self._is_test):
             return ()
-        by_webhook = subscription.channel is Channel.WEBHOOK
+        if not self._domains.total:
+            return ()
+        by_webhook = self._subscription.channel is Channel.WEBHOOK
         return read_stoppages(self._connection, self._viewer, with_mail=by_webhook)
 
     @cached_property
@@ -328,53 +349,51 @@ class _Draft:
         # Newest first: the largest advertiser is often a long-standing agency, not an outsider.
         introductions.sort(key=lambda event: (not is_warning(event), -event.day.toordinal()))
         lists = self._list_names({event.domain.name for event in (*news, *introductions)})
-        items = [
-            NotificationItem(
-                event, lists.get(event.domain.name, ""), is_standing=events is introductions
-            )
-            for events in (news, introductions)
-            for event in events
+        items = [NotificationItem(event, lists.get(event.domain.name, "")) for event in news]
+        items += [
+            NotificationItem(event, lists.get(event.domain.name, ""), is_introduction=True)
+            for event in introductions
         ]
         return sorted(items, key=lambda item: bool(item.shared_label))
 
     @property
     def _is_json_webhook(self) -> bool:
         """Whether the receiver is a program that takes structured data, not a mailbox or chat."""
-        hook = self._subscription
-        return hook.channel is Channel.WEBHOOK and service_of(hook.address) is Service.OTHER
+        is_webhook = self._subscription.channel is Channel.WEBHOOK
+        return is_webhook and service_of(self._subscription.address) is Service.OTHER
 
     @cached_property
     def _has_news(self) -> bool:
         """Whether the items justify sending. New ads alone justify no daily or weekly digest."""
-        is_at_once = self._subscription.choice.rhythm is Rhythm.AT_ONCE
+        if self._is_json_webhook:
+            return bool(self._items)
         return any(
-            self._is_json_webhook
-            or is_update(item.event)
-            or (is_at_once and is_routine(item.event))
+            is_update(item.event) or (self._is_at_once and is_routine(item.event))
             for item in self._items
         )
 
     @cached_property
     def _introduced(self) -> Mapping[DomainName, Sequence[PayingAdvertiser]]:
         """The existing third-party advertisers of each domain that is new to the subscription."""
-        connection, began = self._connection, self._news.began
-        added = (name for name in self._domains.added if name not in self._skipped)
+        connection = self._connection
+        added = (name for name in self._domains.added if name not in self._skipped_until)
         new_domains = {
             *map(DomainName, added),
-            *(event.domain for event in began),
-            *self._watches.partly_read,
+            *(event.domain for event in self._news.began),
+            *self._watch_notes.partly_read,
         }
         if not new_domains:
             return {}
-        rivals, by_domain = read_rivals(connection, self._viewer, [*new_domains]), defaultdict(list)
+        rivals = read_rivals(connection, self._viewer, [*new_domains])
+        by_domain = defaultdict(list)
         for domain, advertiser in read_third_parties(connection, [*new_domains], self._viewer):
             if advertiser.verdict or domain not in rivals:  # Nobody reviews a rival's advertisers.
                 by_domain[domain].append(advertiser)
         return dict(by_domain)
 
     @cached_property
-    def _failing(self) -> Mapping[DomainName, datetime]:
-        maybe_failing = list(map(DomainName, self._domains.doubtful))
+    def _failing_since(self) -> Mapping[DomainName, datetime]:
+        maybe_failing = list(map(DomainName, self._domains.maybe_failing))
         statuses = read_domain_statuses(self._connection, maybe_failing, self._since)
         return {status.domain: status.failing_since for status in statuses if status.failing_since}
 
@@ -387,8 +406,12 @@ class _Draft:
             for event in self._deferred
             if event.position and event.id in self._reported_ids
         )
-        span = {"after": min(deferred_starts, default=self._span.after), "until": self.position}
-        params: dict[str, object] = {"since": self._since.date()} if self._is_test else {**span}
+        after = min(deferred_starts, default=self._event_filter.after)
+        params: dict[str, object] = (
+            {"since": self._since.date()}
+            if self._is_test
+            else {"after": after, "until": self.position}
+        )
         if list_id := self._subscription.choice.list_id:
             params["list"] = list_id
         return urlencode(params)
@@ -410,15 +433,14 @@ class _Draft:
         ]
         shown_ids = set(map(id, chosen))
         omitted = [item for item in self._items if id(item) not in shown_ids]
-        omitted_updates = sum(is_update(item.event) and not item.is_standing for item in omitted)
-        is_digest = not (
-            self._is_json_webhook or self._subscription.choice.rhythm is Rhythm.AT_ONCE
-        )
+        omitted_news = [item.event for item in omitted if not item.is_introduction]
+        omitted_updates = sum(map(is_update, omitted_news))
+        is_digest = not (self._is_json_webhook or self._is_at_once)
         notice = lay_out(shown, omitted_updates, is_digest=is_digest)
         if coverage.followed and not has_lead(shown, is_digest=is_digest):
             lead = coverage.notice().lead if coverage.has_checks else notice.lead
             notice = replace(notice, subject=coverage.neutral_subject, lead=lead)
-        if warnings := sum(is_warning(item.event) and not item.is_standing for item in omitted):
+        if warnings := sum(map(is_warning, omitted_news)):
             suffix = plural(warnings, ", with {} warning", ", with {} warnings")
             notice = replace(notice, more=notice.more + suffix)
         has_updates = any(map(is_update, events))
@@ -430,10 +452,10 @@ class _Draft:
         """Summarise which domains were checked since the previous notification."""
         domains, zone = self._domains, self._subscription.time_zone
         # Each domain is described once. Those left over are "quiet": checked, but without news.
-        mentioned = {*self._reported_domains, *self._failing, *self._watches.late}
+        mentioned = {*self._reported_domains, *self._failing_since, *self._watch_notes.late}
         unchecked = set(map(DomainName, domains.unchecked)) - mentioned
         unread = set(map(DomainName, domains.unread)) - mentioned
-        titles = read_titles(self._connection, unchecked.union(unread, self._failing))
+        titles = read_titles(self._connection, unchecked.union(unread, self._failing_since))
         not_quiet = mentioned | unchecked | unread
         quiet_advertisers = domains.advertisers - sum(
             1 for target in not_quiet if target.advertiser_id
@@ -444,14 +466,12 @@ class _Draft:
             ZoneInfo(zone if is_time_zone(zone) else "UTC"),
             domains.total,
             has_advertisers=domains.advertisers > 0,
-            failing={titles[domain]: began for domain, began in self._failing.items()},
+            failing={titles[domain]: began for domain, began in self._failing_since.items()},
         )
-        if self._subscription.choice.rhythm is Rhythm.AT_ONCE and (
-            self._items or self._watches.sentences
-        ):
+        if self._is_at_once and (self._items or self._watch_notes.sentences):
             return coverage  # This notification covers the latest checks, not a period.
         last_checks = dict(zip(domains.unchecked, domains.last_checks, strict=True))
-        with_news = set(self._reported_domains).difference(self._failing)
+        with_news = set(self._reported_domains).difference(self._failing_since)
         return replace(
             coverage,
             last_checks={titles[domain]: last_checks[domain.name] for domain in unchecked},
@@ -471,7 +491,9 @@ class _Draft:
 
     def _with_webhook_data(self, notice: Notice, coverage: SubscriptionCoverage) -> Notice:
         """Add the structured data for webhooks, with counts of what exceeds the limits."""
-        failed = (domain for domain, began in self._failing.items() if coverage.is_recent(began))
+        failed = (
+            domain for domain, began in self._failing_since.items() if coverage.is_recent(began)
+        )
         domains = list(dict.fromkeys([*self._reported_domains, *failed]))
         findings = [
             event.finding
@@ -483,20 +505,22 @@ class _Draft:
         data = read_domains_data(
             self._connection, statuses, self._events, self._viewer, standing=self._introduced
         )
-        more = {"domains": len(domains[MAX_DOMAINS:]), "findings": len(findings[MAX_FINDINGS:])}
+        omitted = {"domains": len(domains[MAX_DOMAINS:]), "findings": len(findings[MAX_FINDINGS:])}
+        more_data: Mapping[str, object] = {}
+        if any(omitted.values()):
+            more_data = {**omitted, "api_url": f"/api/v1/news?{self._query_string}"}
         list_id, name = self._subscription.choice.list_id, self._subscription.list_name
         return replace(
             notice,
             data=data,
             findings=tuple(map(finding_data, findings[:MAX_FINDINGS])),
-            more_data={**more, "api_url": f"/api/v1/news?{self._query_string}"}
-            if any(more.values())
-            else {},
+            more_data=more_data,
             subscribed_list={"id": list_id, "name": name} if name else {},
         )
 
     def _with_list_name(self, notice: Notice) -> Notice:
-        if not (name := isolate_bidi(sanitise_text(self._subscription.list_name))):
+        name = isolate_bidi(sanitise_text(self._subscription.list_name))
+        if not name:
             return notice
         return replace(notice, subject=f"[{name}] {notice.subject}", list_name=name)
 
@@ -505,13 +529,14 @@ class _Draft:
         if self._is_test:
             return _("You asked for this test notification. It covers the last seven days.")
         count, advertisers = self._domains.total, self._domains.advertisers
-        cause = _("you follow {}").format(count_followed(count - advertisers, advertisers))
-        if not count:
-            cause = _("you have brand alerts")
         if name := self._subscription.list_name:
             cause = _("you chose the list “{}”").format(isolate_bidi(sanitise_text(name)))
-        choice = self._subscription.choice
-        why = _("You get this {} because {}.").format(describe_rhythm(choice), cause)
-        return (
-            why if choice.even_if_nothing else f"{why} {_('When nothing is new, nothing is sent.')}"
-        )
+        elif count:
+            cause = _("you follow {}").format(count_followed(count - advertisers, advertisers))
+        else:
+            cause = _("you have brand alerts")
+        options = self._subscription.choice
+        reason = _("You get this {} because {}.").format(describe_rhythm(options), cause)
+        if options.even_if_nothing:
+            return reason
+        return f"{reason} {_('When nothing is new, nothing is sent.')}"

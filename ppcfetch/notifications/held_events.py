@@ -1,15 +1,15 @@
-"""Defer ("hold") events that a later notification can probably report better.
+"""Defer events that a later notification can probably report better.
 
-Suppose that Oak starts 25 ads with a new slogan. The slogan is a *move* (a changed phrase or offer)
-and is detected quickly. The launch is an *act* (a change in the number of ads) and takes days to
-confirm. Waiting gives the user one e-mail instead of two. These events are deferred:
+Suppose that Oak starts 25 ads with a new slogan. The slogan is a *copy change* and is detected
+quickly. The launch is a *volume change* and takes days to confirm. Waiting gives the user one
+e-mail instead of two. These events are deferred:
 
-- A move that an act will probably cover. A new phrase is sent after all if its ads prove not to be
-  a launch, and an offer's end if other ads begin.
+- A copy change that a volume change will probably cover. A new phrase is sent after all if its ads
+  prove not to be a launch, and an offer's end if other ads begin.
 - Text that one ad showed on a single day. It is sent if it is shown again.
 - A rival's new advertiser whose ads look like a launch.
 
-The subscription stores the events' IDs, and they are re-evaluated for each notification. An
+Their IDs are stored in `subscriptions.held_events`, and each notification re-evaluates them. An
 offer's end is never sent if the offer returns, or if the newer ads' text stays unread for 30 days.
 """
 
@@ -69,31 +69,27 @@ def read_held_events(connection: Connection, subscription_id: int, viewer: int) 
 
 
 def select_held_events(connection: Connection, events: Sequence[Event], viewer: int) -> list[int]:
-    """Return the IDs of the moves to defer, as their launch, stop or second day may still come."""
+    """Return the IDs of the copy changes whose launch, stop or second day may still come."""
     deferrable = (event for event in events if _may_be_reported_later(event))
-    moves = [event for event in deferrable if event.move and not event.move.is_minor]
-    if not moves:
+    copy_changes = [event for event in deferrable if event.move and not event.move.is_minor]
+    if not copy_changes:
         return []
-    domains, kinds = {event.domain for event in moves}, {*ACT_KINDS, Kind.TAKEN_DOWN}
-    acts = read_events(connection, domains, EventFilter(), viewer, kinds=kinds)
-    # A move within the dates of a confirmed act is covered by that act, and waits no longer.
-    windows = [(event.domain, window) for event in acts if (window := act_window(event))]
-    return [
-        move.id
-        for move in moves
-        if not any(domain == move.domain and window.includes(move) for domain, window in windows)
-    ]
+    domains = {event.domain for event in copy_changes}
+    kinds = {*ACT_KINDS, Kind.TAKEN_DOWN}
+    volume_changes = read_events(connection, domains, EventFilter(), viewer, kinds=kinds)
+    # A confirmed volume change covers the copy changes within its dates, which wait no longer.
+    windows = [(event.domain, window) for event in volume_changes if (window := act_window(event))]
+
+    def is_covered(event: Event) -> bool:
+        return any(domain == event.domain and window.includes(event) for domain, window in windows)
+
+    return [event.id for event in copy_changes if not is_covered(event)]
 
 
 def select_held_arrivals(connection: Connection, rows: Sequence[Event]) -> list[int]:
     """Return the IDs of events about rivals' new advertisers whose launch is not confirmed yet."""
     launching = {row.domain for row in rows if row.act and row.act.started}
-    arrivals = [
-        row
-        for row in rows
-        if row.kind is Kind.ADVERTISER_ACTIVE and row.is_at_rival and row.domain not in launching
-        if row.ads >= MIN_CHANGE_ADS and is_update(row) and not (is_warning(row) or row.away_since)
-    ]
+    arrivals = [row for row in rows if _is_large_arrival(row) and row.domain not in launching]
     activities = read_activity(connection, {row.domain for row in arrivals}) if arrivals else {}
     return [
         row.id
@@ -102,9 +98,20 @@ def select_held_arrivals(connection: Connection, rows: Sequence[Event]) -> list[
     ]
 
 
+def _is_large_arrival(event: Event) -> bool:
+    """Return whether a rival has a new advertiser with enough ads to be a launch."""
+    if event.kind is not Kind.ADVERTISER_ACTIVE or not event.is_at_rival:
+        return False
+    is_ordinary_update = is_update(event) and not is_warning(event)
+    has_returned = bool(event.away_since)
+    return event.ads >= MIN_CHANGE_ADS and is_ordinary_update and not has_returned
+
+
 def _may_be_reported_later(event: Event) -> bool:
-    """Return whether the event is new text seen on one day, or a change that an act implies."""
-    return not event.away_since if event.is_single_day else event.is_explained
+    """Return whether the event is new text seen on one day, or is implied by a volume change."""
+    if event.is_single_day:
+        return not event.away_since
+    return event.is_explained
 
 
 def store_held_events(connection: Connection, subscription_id: int, ids: Sequence[int]) -> None:

@@ -1,9 +1,9 @@
 """Arrange ranked events as a notification: its subject, opening sentence, links and sections.
 
-`finding` calls `select_items`, `with_item_text` and `lay_out`, in that order. The *lead* is the
-item that the notification opens with. An event is an *update* unless it is minor or *routine*
-(merely new ads). It may carry a *move* (a changed phrase or offer), an *act* (a launch, stop or
-similar change in the number of ads) or a *finding* (a use of the user's brand).
+`prepare_and_hold` uses `select_items`, `with_item_text` and `lay_out`, in that order. The
+*lead* is the item that the notification opens with. An event is an *update* unless it is minor or
+*routine* (merely new ads). It may carry a copy change (`event.move`), a volume change such as a
+launch (`event.act`), or a use of the user's brand (`event.finding`).
 """
 
 import re
@@ -59,9 +59,9 @@ from ppcfetch.notifications.notice import (
 )
 from ppcfetch.verdicts import Verdict
 
-_MAX_SUBJECT = 100
+_MAX_SUBJECT_LENGTH = 100
 """The length limit of a subject, excluding the list's name and the count of further updates."""
-_MAX_STOP_SUBJECT = 140
+_MAX_STOP_SUBJECT_LENGTH = 140
 """A subject about stopped ads may be longer, because its source and date come last."""
 _BEFORE_AMOUNT_PATTERN = re.compile(r"(“[^\d“”]*?) - [^\d“”]* - (?=[^“”]*\d)")
 """Matches the start of a quotation, to shorten “Tents - Shop Now - $80” to “Tents … $80”."""
@@ -77,7 +77,7 @@ class NotificationItem:
     event: Event
     list_name: str = ""
     """Empty for a domain in none of the user's watched lists."""
-    is_standing: bool = False
+    is_introduction: bool = False
     """Whether the item introduces an existing advertiser of a domain new to the subscription."""
     line: EventText = EventText("")  # noqa: RUF009 - it is frozen
     """The event's text, which `with_item_text` fills in only for the items that are shown."""
@@ -87,29 +87,29 @@ class NotificationItem:
     @property
     def shared_label(self) -> str:
         """The label of the row shared with similar items; empty if the item has its own row."""
-        if self.is_standing and not is_warning(self.event):
+        if self.is_introduction and not is_warning(self.event):
             return _("Who pays for ads to these sites, for you to review")
         return _("New ads") if is_routine(self.event) else ""
 
 
-def introduction_event(domain: DomainName, payer: PayingAdvertiser, now: datetime) -> Event:
+def introduction_event(domain: DomainName, advertiser: PayingAdvertiser, now: datetime) -> Event:
     """Return a synthetic "became active" event that introduces an existing advertiser."""
     return Event(
         Kind.ADVERTISER_ACTIVE,
         domain,
-        archive_day(payer.first_shown or now),
+        archive_day(advertiser.first_shown or now),
         now,
-        advertiser_id=payer.advertiser_id,
-        ads=payer.figures.active,
-        verdict=payer.verdict,
-        advertiser=payer.label,
+        advertiser_id=advertiser.advertiser_id,
+        ads=advertiser.figures.active,
+        verdict=advertiser.verdict,
+        advertiser=advertiser.label,
     )
 
 
 def with_item_text(item: NotificationItem, now: datetime) -> NotificationItem:
     """Return the item with its `line` of text filled in. The event's details must be loaded."""
     line = describe_row(item.event, now)
-    if item.is_standing and (label := item.shared_label):
+    if item.is_introduction and (label := item.shared_label):
         suffix = _(" runs {} for {}, and is not reviewed yet").format(
             count_ads(item.event.ads), isolate_bidi(item.event.title)
         )
@@ -122,17 +122,20 @@ def select_items(ranked: Iterable[NotificationItem]) -> list[NotificationItem]:
 
     Minor changes get no row, and ordinary new ads get one only if there is no update.
     """
-    counts, chosen, items = Counter[tuple[str, ...]](), [], list(ranked)
-    top_events, _further = split_biggest(item.event for item in items if not item.is_standing)
+    items = list(ranked)
+    top_events, _further = split_biggest(item.event for item in items if not item.is_introduction)
     top_ids = set(map(id, _without_lesser_offers(top_events)))
-    updates = [item for item in items if item.is_standing or id(item.event) in top_ids]
-    for item in updates or (item for item in items if is_routine(item.event)):
-        # Cap the items of each row type, and the names in each list's shared row.
-        limits: dict[tuple[str, ...], int] = {(item.shared_label,): MAX_DOMAINS}
-        if item.shared_label:
-            limits["shared", item.shared_label, item.list_name] = MAX_NAMES
-        if all(counts[key] < limit for key, limit in limits.items()):
-            counts.update(limits.keys())
+    updates = [item for item in items if item.is_introduction or id(item.event) in top_ids]
+    candidates = updates or [item for item in items if is_routine(item.event)]
+    chosen = []
+    items_by_label = Counter[str]()  # Items with a row of their own have the label "".
+    names_by_row = Counter[tuple[str, str]]()
+    for item in candidates:
+        label = item.shared_label
+        is_shared_row_full = label and names_by_row[label, item.list_name] >= MAX_NAMES
+        if items_by_label[label] < MAX_DOMAINS and not is_shared_row_full:
+            items_by_label[label] += 1
+            names_by_row[label, item.list_name] += 1
             chosen.append(item)
     return chosen
 
@@ -146,8 +149,9 @@ def _without_lesser_offers(ranked: Iterable[Event]) -> Iterator[Event]:
     with_offer = set[DomainName]()
     for row in ranked:
         kind = row.move.kind if row.move else None
-        is_lone = row.ads == 1 and kind in {MoveKind.NEW_AMOUNT, MoveKind.NEW_PHRASE}
-        if not (row.domain in with_offer and (is_lone or kind is MoveKind.OFFER_SPREAD)):
+        is_in_one_ad = row.ads == 1 and kind in {MoveKind.NEW_AMOUNT, MoveKind.NEW_PHRASE}
+        adds_little = is_in_one_ad or kind is MoveKind.OFFER_SPREAD
+        if not (adds_little and row.domain in with_offer):
             yield row
         if kind is MoveKind.NEW_OFFER:
             with_offer.add(row.domain)
@@ -161,10 +165,10 @@ def describe_minor_news(left_out: Sequence[Event]) -> str:
 
 def describe_left_out(items: Sequence[NotificationItem]) -> Iterator[str]:
     """Yield sentences that count the omitted `items`: introductions, and updates per list."""
-    updates = [item for item in items if is_update(item.event) and not item.is_standing]
-    if warnings := sum(item.is_standing and is_warning(item.event) for item in items):
+    updates = [item for item in items if is_update(item.event) and not item.is_introduction]
+    if warnings := sum(item.is_introduction and is_warning(item.event) for item in items):
         yield plural(warnings, "{} more warning did not fit.", "{} more warnings did not fit.")
-    if unreviewed := sum(item.is_standing and not is_warning(item.event) for item in items):
+    if unreviewed := sum(item.is_introduction and not is_warning(item.event) for item in items):
         yield plural(
             unreviewed,
             "{} more advertiser is not reviewed.",
@@ -181,7 +185,9 @@ def describe_left_out(items: Sequence[NotificationItem]) -> Iterator[str]:
 def has_lead(items: Sequence[NotificationItem], *, is_digest: bool) -> bool:
     """Return whether any item can be the lead. Routine items lead no daily or weekly digest."""
     events = [item.event for item in items]
-    return not (all(map(is_minor, events)) or (is_digest and all(map(is_routine, events))))
+    if all(map(is_minor, events)):
+        return False
+    return not (is_digest and all(map(is_routine, events)))
 
 
 def lay_out(
@@ -199,7 +205,7 @@ def lay_out(
         next(filter(_is_first_report, items), first) if _is_repeated_warning(first) else first
     )
     leads = [first] if subject_item is first else [first, subject_item]
-    news = (item.event for item in items if item is not subject_item and not item.is_standing)
+    news = (item.event for item in items if item is not subject_item and not item.is_introduction)
     other_updates = sum(map(is_update, news)) + left_out
     subject = _subject_line(subject_item)
     if other_updates:
@@ -244,8 +250,8 @@ def _is_first_report(item: NotificationItem) -> bool:
     event = item.event
     if isinstance(event.finding, BrandNews):
         return event.finding.is_first
-    is_stranger = event.kind is Kind.ADVERTISER_ACTIVE and event.verdict in _THIRD_PARTY_VERDICTS
-    return (is_stranger or event.kind is Kind.TAKEN_DOWN) and not item.is_standing
+    is_third_party = event.kind is Kind.ADVERTISER_ACTIVE and event.verdict in _THIRD_PARTY_VERDICTS
+    return (is_third_party or event.kind is Kind.TAKEN_DOWN) and not item.is_introduction
 
 
 def _subject_line(item: NotificationItem) -> str:
@@ -253,26 +259,23 @@ def _subject_line(item: NotificationItem) -> str:
     subject = _with_domain(item, replace(entry, rest=_subject_suffix(item)))
     subject = f"[{isolate_bidi(item.list_name)}] {subject}" if item.list_name else subject
     max_length = len(item.list_name) + (
-        _MAX_STOP_SUBJECT if item.event.kind is Kind.ADS_STOPPED else _MAX_SUBJECT
+        _MAX_STOP_SUBJECT_LENGTH if item.event.kind is Kind.ADS_STOPPED else _MAX_SUBJECT_LENGTH
     )
     if len(subject) > max_length:
         subject = _BEFORE_AMOUNT_PATTERN.sub(r"\1 … ", subject, count=1)
     if len(subject) > max_length:
-        subject = _cut(subject, max_length)
+        subject = _truncate(subject, max_length)
     return subject + (_(" (unconfirmed)") if item.line.is_doubted else "")
 
 
-def _cut(text: str, length: int) -> str:
+def _truncate(text: str, length: int) -> str:
     """Truncate text without splitting an amount, and close any open quotation or bidi isolate."""
     # Drop the last word, which may be incomplete, or else trailing digits: "$80" must not be "$8".
     prefix = re.sub(r"\s\S{0,20}$|[\d.,]+$", "", text[:length])
     prefix = shorten(f"{text} ", len(prefix) + 1).removesuffix("…").rstrip(" -|,")
     pairs = (("\N{FIRST STRONG ISOLATE}", "\N{POP DIRECTIONAL ISOLATE}"), ("“", "”"))
-    return (
-        prefix
-        + "…"
-        + "".join(end for start, end in pairs if prefix.count(start) > prefix.count(end))
-    )
+    closing = "".join(end for start, end in pairs if prefix.count(start) > prefix.count(end))
+    return f"{prefix}…{closing}"
 
 
 def _subject_suffix(item: NotificationItem) -> str:
@@ -280,9 +283,8 @@ def _subject_suffix(item: NotificationItem) -> str:
     event = item.event
     if biggest := quoted_launch_move(event):
         return _(", with “{}”").format(isolate_bidi(biggest.phrase))
-    if (
-        is_third_party_act(event) and event.kind not in FALL_KINDS
-    ):  # The advertiser is named already.
+    if is_third_party_act(event) and event.kind not in FALL_KINDS:
+        # The subject names the advertiser already, so add the domain.
         return _(" for {}").format(isolate_bidi(event.title))
     # If the row merges changes of one kind (`row`) in several ads, give the number of ads.
     is_one_kind = event.parts and all(part.row is event.row for part in event.parts)
@@ -310,10 +312,12 @@ def _with_domain(item: NotificationItem, entry: NoticeEntry) -> str:
 def _supporting_text(item: NotificationItem) -> str:
     """Return the line below a sentence: quoted ad text, related events, ad count and domain."""
     event, line = item.event, item.line
-    folded = "" if event.move else line.folded_label
+    if not line.is_sentence:
+        return ""
+    related = "" if event.move else line.folded_label
+    ad_count = count_move_ads(event) if line.note else ""
     domain = "" if event.title in line.sentence else isolate_bidi(event.title)
-    parts = line.evidence, folded, count_move_ads(event) if line.note else "", domain
-    return " · ".join(filter(None, parts)) if line.is_sentence else ""
+    return " · ".join(filter(None, (line.evidence, related, ad_count, domain)))
 
 
 def _lead_links(
@@ -322,19 +326,8 @@ def _lead_links(
     """Return the links below the opening sentence: to its ads, and to any review that it needs."""
     event = lead.event
     if isinstance(event.finding, BrandNews):
-        if event.finding.rival:
-            return (NoticeLink(_("See the ad"), event.finding.path),)
-        same_domain = [item.event.finding for item in items if item.event.domain == event.domain]
-        unreviewed = (
-            finding
-            for finding in same_domain
-            if isinstance(finding, BrandNews)
-            and finding.review is Review.UNKNOWN
-            and not finding.rival
-        )
-        return (
-            NoticeLink(_("Review the findings"), _findings_path(next(unreviewed, event.finding))),
-        )
+        same_domain = [item.event for item in items if item.event.domain == event.domain]
+        return (_finding_link(event.finding, same_domain),)
     entry = _entry(lead)
     if lead.line.advertiser_id and event.ads:
         label = _("See the {}").format(count_ads(event.ads + event.later_ads))
@@ -351,6 +344,15 @@ def _lead_links(
     return (NoticeLink(label, entry.path), *filter(None, [entry.action]), *reviews)
 
 
+def _finding_link(lead: BrandNews, domain_events: Sequence[Event]) -> NoticeLink:
+    """Link to a rival's ad, or to the brand's findings, preferring those that need a review."""
+    if lead.rival:
+        return NoticeLink(_("See the ad"), lead.path)
+    findings = (event.finding for event in domain_events if isinstance(event.finding, BrandNews))
+    unreviewed = (news for news in findings if news.review is Review.UNKNOWN and not news.rival)
+    return NoticeLink(_("Review the findings"), _findings_path(next(unreviewed, lead)))
+
+
 def _sections(
     items: Sequence[NotificationItem], leads: Sequence[NotificationItem]
 ) -> tuple[NoticeSection, ...]:
@@ -361,10 +363,12 @@ def _sections(
     unlisted = _("Not in a list") if len(lists) > 1 else _("What is new")
     sections = []
     for name, ranked_items in lists.items():
-        news, shared = [], dict[str, SharedRow]()
+        news = []
+        shared: dict[str, SharedRow] = {}
         for rank, item in ranked_items:
             is_lead = any(item is lead for lead in leads)
-            if (label := item.shared_label) and not is_lead:
+            label = item.shared_label
+            if label and not is_lead:
                 row = shared.get(label, SharedRow(label, (), rank))
                 shared[label] = replace(row, links=(*row.links, _shared_link(item)))
             else:
@@ -377,7 +381,7 @@ def _sections(
 
 def _shared_link(item: NotificationItem) -> NoticeLink:
     event, domain = item.event, isolate_bidi(item.event.title)
-    if item.is_standing:
+    if item.is_introduction:
         return NoticeLink(f"{isolate_bidi(event.advertiser)} ({domain})", item.line.path)
     return NoticeLink(f"{domain} +{number(event.ads)}{item.line.rest}", item.line.path)
 
@@ -389,15 +393,17 @@ def _entry(item: NotificationItem) -> NoticeEntry:
     `line.rest` (" on 15 May"). If the subject replaced older text (`line.was`), it becomes a diff.
     """
     event, line = item.event, item.line
-    subject, suffix, path, action = line.subject, line.rest, line.path or path_of(event), None
+    subject, suffix = line.subject, line.rest
+    path = line.path or path_of(event)
+    action = None
+    is_unreviewed = event.kind is Kind.ADVERTISER_ACTIVE and event.verdict is None
     if isinstance(finding := event.finding, BrandNews):
         subject, suffix, path = _defang(subject), f" {finding.claim}", _findings_path(finding)
-        suffix += f": “{isolate_bidi(_defang(finding.quote.text))}”" if finding.quote else ""
-    elif event.kind is Kind.ADVERTISER_ACTIVE and event.verdict is None and not item.is_rival:
-        verdicts = f"{path_of(event)}/verdicts/{event.advertiser_id}"
-        action = (
-            None if event.domain.advertiser_id else NoticeLink(_("Whose account is it?"), verdicts)
-        )
+        if finding.quote:
+            suffix += f": “{isolate_bidi(_defang(finding.quote.text))}”"
+    elif is_unreviewed and not item.is_rival and not event.domain.advertiser_id:
+        verdict_path = f"{path_of(event)}/verdicts/{event.advertiser_id}"
+        action = NoticeLink(_("Whose account is it?"), verdict_path)
     unchanged = [DiffSegment(subject, was=True, now=True)] if subject else []
     return NoticeEntry(
         line.event,
@@ -443,9 +449,10 @@ def _quoted_ad(event: Event) -> AdText | None:
             description="",
             path=f"/ads/{finding.target.name}/{finding.quote.creative_id}",
         )
-    quotable = (ad for ad in event.shown if ad.content.words.headline and not is_routine(event))
-    quotable = (ad for ad in quotable if still_shows(event, ad))
-    return next(map(_ad_text, quotable), None)
+    for ad in event.shown:
+        if ad.content.words.headline and not is_routine(event) and still_shows(event, ad):
+            return _ad_text(ad)
+    return None
 
 
 def _ad_text(stored: StoredAd) -> AdText:

@@ -8,7 +8,7 @@ from zoneinfo import ZoneInfo, available_timezones
 
 BATCHING_DELAY = timedelta(minutes=10)
 """The minimum gap between "at once" notifications, as many domains are often checked together."""
-WEEK_DAYS = 7
+DAYS_PER_WEEK = 7
 
 
 class Rhythm(StrEnum):
@@ -36,7 +36,7 @@ def next_time(
         return after + BATCHING_DELAY
     zone = ZoneInfo(time_zone if is_time_zone(time_zone) else "UTC")
     today = after.astimezone(zone).date()
-    for days in range(WEEK_DAYS + 1):
+    for days in range(DAYS_PER_WEEK + 1):
         day = today + timedelta(days=days)
         due = datetime.combine(day, time(hour), zone).astimezone(UTC)
         if due > after and (rhythm is Rhythm.DAILY or day.isoweekday() == weekday):

@@ -1,7 +1,7 @@
 """Build the weekly e-mail's table of how many ads each followed domain is running.
 
 Each row compares the count with the domain's average of 30 to 59 days ago, in the same words as the
-site's pages. `finding` adds the table to the e-mail's content, a `Notice`.
+site's pages. `prepare_and_hold` adds the table to the e-mail's content, a `Notice`.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -57,7 +57,8 @@ def with_running_ads(
     domains = [*busiest, *(DomainName(name) for _size, name in changed[:_TOP_COUNT])]
     activities, titles = read_activity(connection, domains), read_titles(connection, domains)
     lists = _read_headings(connection, subscription_id, domains, names_list=bool(notice.list_name))
-    extents, notes = read_extents(connection, domains), list[str]()
+    extents = read_extents(connection, domains)
+    notes = []
     # Repeat a domain's row under each list that contains it. Keys are (list ID, heading).
     by_list: dict[tuple[int, str], list[RunningAdsRow]] = {}
     for domain in domains:
@@ -108,8 +109,8 @@ def read_differences(
     connection: Connection, subscription_id: int, today: date, without: Collection[DomainName] = ()
 ) -> Iterator[tuple[float, str]]:
     """Yield (absolute change in ads, name) for each much-changed domain not in `without`."""
-    followed = map(DomainName, connection.scalars(_SELECT_DOMAINS, {"id": subscription_id}))
-    for name, activity in read_each_activity(connection, [*{*followed}.difference(without)]):
+    followed = set(map(DomainName, connection.scalars(_SELECT_DOMAINS, {"id": subscription_id})))
+    for name, activity in read_each_activity(connection, list(followed.difference(without))):
         if size := measure_difference(activity, compare_last_30_days(activity, today)):
             yield size, name
 
@@ -124,15 +125,14 @@ def _read_headings(
     """
     user_id = connection.scalar(_SELECT_USER_IF_ALL_LISTS, {"id": subscription_id})
     lists = read_every_list_of(connection, user_id, list(map(str, domains))) if user_id else {}
-    unlisted = [(0, _("Not in a list") if lists or (user_id and names_list) else "")]
-    return {
-        domain: [
-            (list_id, isolate_bidi(sanitise_text(name)))
-            for list_id, name in lists.get(domain.name, ())
-        ]
-        or unlisted
-        for domain in domains
-    }
+    has_headings = lists or (user_id and names_list)
+    unlisted = [(0, _("Not in a list") if has_headings else "")]
+    headings = {}
+    for domain in domains:
+        pairs = lists.get(domain.name, ())
+        listed = [(list_id, isolate_bidi(sanitise_text(name))) for list_id, name in pairs]
+        headings[domain] = listed or unlisted
+    return headings
 
 
 def _describe_change(activity: Activity, comparison: Comparison, today: date) -> str:

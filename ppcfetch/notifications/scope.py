@@ -1,8 +1,7 @@
 """SQL fragments for the domains and brand alerts that a subscription covers.
 
-The enclosing statement must have a row of `subscriptions` in scope. Its news is reported up to the
-time `told_until` and the event number `told_position`. A domain joins the subscription when the
-user chooses its list (`chosen_at`) or adds the domain (`since`), whichever is later.
+The enclosing statement must have a row of `subscriptions` in scope. A domain joins the subscription
+when the user chooses its list (`chosen_at`) or adds the domain (`since`), whichever is later.
 """
 
 from ppcfetch.followed import followed_domains_sql, user_alerts_sql

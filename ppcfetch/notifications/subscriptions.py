@@ -1,7 +1,7 @@
 """Store and manage subscriptions: which news a user is sent, by which channel, and how often.
 
-A subscription covers one domain list or everything that the user follows. Its *rhythm* is daily,
-weekly or "at once". The site uses `Subscriptions`, and the sending job `read_subscription`.
+A subscription covers one domain list or everything that the user follows. The site uses
+`Subscriptions`, and the sending job uses `read_subscription`.
 """
 
 import secrets
@@ -93,23 +93,24 @@ class Subscription:
     """When the site's mail server first failed to accept the pending notification."""
 
 
-# One row per subscription that matches the WHERE placeholder. `trying` is its current job, if any.
-# A disabled user's subscriptions appear paused. `kind <> 'walk'` is there for a partial index.
+# One row per subscription that matches the WHERE placeholder. A disabled user's subscriptions
+# appear paused. `kind <> 'walk'` is there for a partial index.
 _SUBSCRIPTIONS_SQL = f"""
 SELECT subscriptions.id, subscriptions.user_id, subscriptions.list_id, channel, secret, rhythm,
     weekday, hour, even_if_nothing, stop_token, told_until, told_position, sent_at, time_zone,
     mail_failing_since,
     CASE WHEN disabled_at IS NULL THEN next_at END AS next_at,
     CASE channel WHEN 'mail' THEN users.email ELSE address END AS address,
-    coalesce(trying.error, problem) AS problem, chosen.name AS list_name,
-    trying.id IS NOT NULL AS is_active, rhythm = 'at once' AND next_at IS NOT NULL AS is_listening
+    coalesce(active_job.error, problem) AS problem, chosen.name AS list_name,
+    active_job.id IS NOT NULL AS is_active,
+    rhythm = 'at once' AND next_at IS NOT NULL AS is_active_at_once
 FROM subscriptions JOIN users ON users.id = subscriptions.user_id
 LEFT JOIN LATERAL ({visible_lists_sql("users.id")}) chosen ON chosen.id = subscriptions.list_id
 LEFT JOIN LATERAL (
     SELECT id, error FROM jobs WHERE kind = 'message' AND subject = 'message ' || subscriptions.id
         AND state IN ('queued', 'running') AND kind <> 'walk'
     ORDER BY error IS NULL, id DESC LIMIT 1
-) trying ON true
+) active_job ON true
 WHERE {{chosen}}
 """  # noqa: S608 -- our own text
 
@@ -144,8 +145,8 @@ WHERE user_id = :user AND next_at IS NOT NULL AND {covers_brand(":domain")} LIMI
 _SELECT_ADDRESS = text("SELECT address FROM subscriptions WHERE id = :id AND user_id = :user")
 
 # The user's subscriptions that send the same news to the same place at the same time. `address` is
-# empty for e-mail. A weekday or an hour that the rhythm does not use makes no difference.
-_SELECT_SAME = text("""
+# empty for e-mail. A weekday or an hour that the frequency ignores makes no difference.
+_SELECT_DUPLICATES = text("""
 SELECT id FROM subscriptions
 WHERE user_id = :user AND list_id IS NOT DISTINCT FROM :list_id AND address = :address
     AND rhythm = :rhythm AND (rhythm = 'at once' OR hour = :hour)
@@ -158,7 +159,7 @@ INSERT INTO subscriptions (user_id, list_id, channel, address, secret, rhythm, w
     even_if_nothing, stop_token, next_at)
 SELECT :user, :list_id, :channel, :address, :secret, :rhythm, :weekday, :hour, :even_if_nothing,
     :token, :next
-WHERE (SELECT count(*) FROM subscriptions WHERE user_id = :user) < :most
+WHERE (SELECT count(*) FROM subscriptions WHERE user_id = :user) < :max_count
 RETURNING id
 """)
 
@@ -169,7 +170,7 @@ UPDATE subscriptions SET list_id = :list_id, rhythm = :rhythm, weekday = :weekda
     chosen_at = CASE WHEN list_id IS DISTINCT FROM :list_id THEN now() ELSE chosen_at END
 WHERE id = :id AND user_id = :user RETURNING id
 """)
-_SET_NEXT = text("""
+_SET_NEXT_TIME = text("""
 UPDATE subscriptions SET next_at = :next,
     problem = CASE WHEN CAST(:next AS timestamptz) IS NULL THEN problem END
 WHERE id = :id AND user_id = :user RETURNING id
@@ -268,9 +269,9 @@ class Subscriptions:
                 "address": webhook or "",
                 "secret": secret,
                 "token": secrets.token_urlsafe(TOKEN_BYTES),
-                "most": MAX_SUBSCRIPTIONS,
+                "max_count": MAX_SUBSCRIPTIONS,
             }
-            if connection.scalar(_SELECT_SAME, parameters):
+            if connection.scalar(_SELECT_DUPLICATES, parameters):
                 raise _already_subscribed()
             if connection.scalar(_INSERT_WITHIN_LIMIT, parameters) is None:
                 sentence = _("You already have {} subscriptions, the maximum.")
@@ -281,7 +282,7 @@ class Subscriptions:
         """Subscribe by e-mail, or resume the same subscription. Raises: NotAllowedNow."""
         with translate_db_errors(), self._engine.connect() as connection:
             parameters = self._parameters(connection, user, choice) | {"address": ""}
-            same_id = connection.scalar(_SELECT_SAME, parameters)
+            same_id = connection.scalar(_SELECT_DUPLICATES, parameters)
         if same_id:
             self.resume(user, same_id)
         else:
@@ -294,21 +295,21 @@ class Subscriptions:
             parameters = {**self._parameters(connection, user, choice), "id": subscription_id}
             parameters["address"] = connection.scalar(_SELECT_ADDRESS, parameters)
             # Duplicates that are already stored can still be edited.
-            same_ids = connection.scalars(_SELECT_SAME, parameters).all()
+            same_ids = connection.scalars(_SELECT_DUPLICATES, parameters).all()
             if same_ids and subscription_id not in same_ids:
                 raise _already_subscribed()
             _require_found(connection.scalar(_UPDATE_OPTIONS, parameters))
 
     def pause(self, user: int, subscription_id: int) -> None:
         """Pause a subscription. News accumulates, and is sent after it is resumed."""
-        self._set_next(user, subscription_id, None)
+        self._set_next_time(user, subscription_id, None)
 
     def resume(self, user: int, subscription_id: int) -> None:
         """Resume a paused subscription at its next regular time."""
         subscription = self._require_owned(user, subscription_id)
         with translate_db_errors(), self._engine.begin() as connection:
             next_at = self._parameters(connection, user, subscription.choice)["next"]
-        self._set_next(user, subscription_id, next_at)
+        self._set_next_time(user, subscription_id, next_at)
 
     def delete(self, user: int, subscription_id: int) -> None:
         """Delete a subscription."""
@@ -352,10 +353,10 @@ class Subscriptions:
             raise NotFound("there is no such subscription")
         return subscription
 
-    def _set_next(self, user: int, subscription_id: int, next_at: datetime | None) -> None:
+    def _set_next_time(self, user: int, subscription_id: int, next_at: datetime | None) -> None:
         parameters = {"id": subscription_id, "user": user, "next": next_at}
         with translate_db_errors(), self._engine.begin() as connection:
-            _require_found(connection.scalar(_SET_NEXT, parameters))
+            _require_found(connection.scalar(_SET_NEXT_TIME, parameters))
 
     def _parameters(
         self, connection: Connection, user: int, choice: SubscriptionOptions
@@ -403,7 +404,7 @@ def _require_found(result: object) -> None:
 
 
 def _from_rows(connection: Connection, rows: Sequence[Row[Any]]) -> Sequence[Subscription]:
-    facts = read_due_facts(connection, [row.id for row in rows if row.is_listening])
+    facts = read_due_facts(connection, [row.id for row in rows if row.is_active_at_once])
     return [_from_row(row, is_pending=row.id in facts and facts[row.id].is_owed) for row in rows]
 
 

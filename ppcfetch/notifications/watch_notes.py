@@ -1,10 +1,11 @@
-"""Write a notification's sentences about the status of the user's watches, for `finding`.
+"""Write a notification's sentences about the status of the user's watches.
 
 A *watch* has a domain's ads checked regularly, which may cost paid searches. The table
 `watch_notices` records when checks stop, slow down, resume or become more expensive, and when a
-large domain's first check is postponed or needs the user's consent. Each row is reported once.
+large domain's first check is postponed or needs the user's agreement. Each row is reported once.
 """
 
+from collections import defaultdict
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from functools import partial
@@ -47,7 +48,7 @@ class WatchNotes:
     position: int = 0
     """The serial number of the last `watch_notices` row that the sentences cover."""
     partly_read: Collection[DomainName] = ()
-    """The domains whose first check waits for the user's consent or for available searches."""
+    """The domains whose first check waits for the user's agreement or for available searches."""
     is_warning: bool = False
     """Whether a watch is overdue, rather than merely moved to a longer interval."""
 
@@ -68,52 +69,56 @@ def read_watch_notes(connection: Connection, subscription_id: int, user_id: int)
         )
         for row in rows
     ]
+    by_kind = defaultdict(list)
+    for notice in notices:
+        by_kind[notice.kind].append(notice)
+
+    def domains_with(kind: WatchConcern) -> list[DomainName]:
+        return [notice.domain for notice in by_kind[kind]]
+
     # Describe late watches, one sentence per cause. "Stopped" overrides "slowed" for a domain.
-    late = {notice.domain: notice for notice in notices if notice.kind is WatchConcern.SLOWED}
-    late |= {notice.domain: notice for notice in notices if notice.kind is WatchConcern.STOPPED}
-    resumed = [notice for notice in notices if notice.kind is WatchConcern.RESUMED]
+    late = {notice.domain: notice for notice in by_kind[WatchConcern.SLOWED]}
+    late |= {notice.domain: notice for notice in by_kind[WatchConcern.STOPPED]}
+    resumed = by_kind[WatchConcern.RESUMED]
     is_covered = partial(_is_covered, connection, subscription_id)
     delays = explain_late(connection, user_id, [*late.values(), *resumed], is_covered)
-    sentences = [
-        f"{lag.opening} {', '.join(map(isolate_bidi, lag.titles.values()))}{lag.more}. {lag.reason}"
-        for lag in delays
-    ]
-    cost_note = describe_growth(
-        connection, [notice.domain for notice in notices if notice.kind is WatchConcern.COST]
-    )
-    postponed = [notice.domain for notice in notices if notice.kind is WatchConcern.POSTPONED]
+    sentences = []
+    for delay in delays:
+        titles = ", ".join(map(isolate_bidi, delay.titles.values()))
+        sentences.append(f"{delay.opening} {titles}{delay.more}. {delay.reason}")
+    cost_note = describe_growth(connection, domains_with(WatchConcern.COST))
     # Keep only first checks: some stored notices are about postponed monthly checks.
-    postponed = [check.domain for check in read_first_checks(connection, postponed)]
-    # Each later assignment overrides the subject with a more important topic.
-    subject = _("Watching has become dearer") if cost_note else _("A full check is postponed")
-    need_consent = read_first_checks(
-        connection, [notice.domain for notice in notices if notice.kind is WatchConcern.ASKING]
-    )
-    subject = _("Checks have resumed") if resumed else subject
-    subject = _("A large domain needs your agreement") if need_consent else subject
-    slowed = sum(lag.count for lag in delays if lag.interval)
-    if overdue := len(late) - slowed:
+    postponed_checks = read_first_checks(connection, domains_with(WatchConcern.POSTPONED))
+    postponed = [check.domain for check in postponed_checks]
+    need_agreement = read_first_checks(connection, domains_with(WatchConcern.ASKING))
+    # The most important topic supplies the subject.
+    slowed = sum(delay.count for delay in delays if delay.interval)
+    overdue = len(late) - slowed
+    if overdue:
         subject = plural(
             overdue, "{} watch is not checked on time", "{} watches are not checked on time"
         )
     elif slowed:
         subject = plural(slowed, "{} watch has a new interval", "{} watches have a new interval")
-    # ASKING requests the user's consent. It has a `reason` if a check that was agreed has failed.
-    failed = [notice for notice in notices if notice.kind is WatchConcern.ASKING and notice.reason]
+    elif need_agreement:
+        subject = _("A large domain needs your agreement")
+    elif resumed:
+        subject = _("Checks have resumed")
+    elif cost_note:
+        subject = _("Watching has become dearer")
+    else:
+        subject = _("A full check is postponed")
+    # A request for agreement has a `reason` if a check that the user had agreed to has failed.
+    failed = [notice for notice in by_kind[WatchConcern.ASKING] if notice.reason]
     sentences += [
         f"{_join_titles(connection, [notice.domain])}: {notice.reason}"
         for notice in failed[:MAX_NAMES]
     ]
-    sentences += filter(
-        None,
-        (
-            _describe_consent(connection, need_consent),
-            cost_note,
-            _describe_postponed(connection, postponed),
-        ),
-    )
+    agreement_note = _describe_agreement_request(connection, need_agreement)
+    postponed_note = _describe_postponed(connection, postponed)
+    sentences += filter(None, (agreement_note, cost_note, postponed_note))
     position = max(row.position for row in rows)
-    partly_read = [*(check.domain for check in need_consent), *postponed]
+    partly_read = [*(check.domain for check in need_agreement), *postponed]
     return WatchNotes(sentences, subject, late, position, partly_read, is_warning=overdue > 0)
 
 
@@ -124,7 +129,7 @@ def _is_covered(connection: Connection, subscription_id: int, domain: DomainName
     )
 
 
-def _describe_consent(connection: Connection, checks: Sequence[FirstCheck]) -> str:
+def _describe_agreement_request(connection: Connection, checks: Sequence[FirstCheck]) -> str:
     if not checks:
         return ""
     template = _(

@@ -27,7 +27,7 @@ from ppcfetch.notifications.chat import Service, service_of
 
 DEADLINE = timedelta(seconds=15)
 """The total time allowed for DNS resolution, connecting, sending and reading the response."""
-MAX_ANSWER_BYTES = 64 * 1024
+MAX_RESPONSE_BYTES = 64 * 1024
 MAX_URL_LENGTH = 2_000
 MAX_REASON_LENGTH = 200
 MAX_RETRY_AFTER = timedelta(days=1)
@@ -77,11 +77,11 @@ class Webhook:
         """The URL's host name."""
         return urlsplit(self.url).hostname or ""
 
-    def may_reach(self, address: IPv4Address | IPv6Address) -> bool:
+    def allows_address(self, address: IPv4Address | IPv6Address) -> bool:
         """Return whether connecting to this IP address of the host is allowed."""
-        return any(address in network for network in self.networks) or (
-            self.url.lower().startswith("https:") and is_public(address)
-        )
+        if any(address in network for network in self.networks):
+            return True
+        return self.url.lower().startswith("https:") and is_public(address)
 
     @property
     def is_out_of_reach(self) -> bool:
@@ -89,9 +89,9 @@ class Webhook:
         is_local = self.host.rstrip(".").rpartition(".")[2] == "localhost"
         try:
             addresses = _LOOPBACK if is_local else [ip_address(self.host)]
-        except ValueError:
+        except ValueError:  # The host is a name, whose addresses are not known yet.
             return not self.networks and not self.url.lower().startswith("https:")
-        return not any(map(self.may_reach, addresses))
+        return not any(map(self.allows_address, addresses))
 
 
 def new_secret() -> str:
@@ -126,7 +126,8 @@ def mask_webhook_url(url: str) -> str:
 def is_public(address: IPv4Address | IPv6Address) -> bool:
     """Return whether an IP address is public. IPv4 embedded in IPv6 is judged as IPv4."""
     if isinstance(address, IPv6Address):
-        ipv4 = address.ipv4_mapped or address.sixtofour or (address.teredo or (None, None))[1]
+        _teredo_server, teredo_client = address.teredo or (None, None)
+        ipv4 = address.ipv4_mapped or address.sixtofour or teredo_client
         if address in _NAT64_NETWORK:
             ipv4 = IPv4Address(address.packed[-4:])
         if ipv4 is not None:
@@ -154,7 +155,7 @@ def post(webhook: Webhook, body: bytes, *, message_id: str, within: timedelta = 
         "webhook-timestamp": str(timestamp),
         "webhook-signature": sign(webhook.secret, message_id, timestamp, body),
     }
-    send_json(webhook.url, body, within=within, headers=headers, allow=webhook.may_reach)
+    send_json(webhook.url, body, within=within, headers=headers, allow=webhook.allows_address)
 
 
 def send_json(
@@ -180,7 +181,7 @@ def send_json(
         parts._replace(fragment="").geturl(),
         {"content-type": "application/json", **(headers or {})},
         body,
-        MAX_ANSWER_BYTES,
+        MAX_RESPONSE_BYTES,
         read=range(HTTPStatus.BAD_REQUEST, 600),  # Only error responses have their body read.
         allow=allow,
     )
@@ -211,9 +212,8 @@ def _raise_for_status(url: str, response: http.Response) -> None:
     if reason := _redact(_error_text(response.body), url):
         problem += f": “{reason}”"
     is_deleted = status == HTTPStatus.NOT_FOUND and service_of(url) in _HOSTED_SERVICES
-    if is_deleted or (
-        status < HTTPStatus.INTERNAL_SERVER_ERROR and status not in _RETRYABLE_STATUSES
-    ):
+    is_retryable = status >= HTTPStatus.INTERNAL_SERVER_ERROR or status in _RETRYABLE_STATUSES
+    if is_deleted or not is_retryable:
         raise MessageRefused(problem)
     header = response.headers.get("retry-after")
     raise MessageNotSent(

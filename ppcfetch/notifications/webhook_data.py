@@ -2,7 +2,7 @@
 
 There is one object per domain with news, and one per result of a brand alert. Most arrays are cut
 to `MAX_NAMES` entries: 13 new *wordings* (distinct ad texts) give ten `new_wordings` and
-`"more_wordings": 3`. A *move* is a change to a phrase or offer, such as a price cut.
+`"more_wordings": 3`. The key `move` has the kind of a copy change, such as a price cut.
 """
 
 from collections import defaultdict
@@ -64,10 +64,8 @@ def read_domains_data(
             connection, list(advertiser_keys), viewer, with_quiet=True
         )
     }
-    wordings, by_domain = (
-        _read_wordings(connection, ranked),
-        group_events(ranked, lambda event: event.domain),
-    )
+    wordings = _read_wordings(connection, ranked)
+    by_domain = group_events(ranked, lambda event: event.domain)
     event_fields = _read_event_fields(connection, ranked, domains)
     return tuple(
         {
@@ -173,19 +171,17 @@ def _read_wordings(
     by_domain = group_events(
         (event for event in detailed if event.shown), lambda event: event.domain.name
     )
+    return {name: list(map(_wording_data, changes)) for name, changes in by_domain.items()}
+
+
+def _wording_data(event: Event) -> Mapping[str, Any]:
     return {
-        name: [
-            {
-                # `shown` has the event's example ads, and `face` is the one that represents them.
-                "text": event.phrase or quote(SameAds(tuple(event.shown)).face),
-                "replaces": _replaced_text(event),
-                "ads": len(event.shown),
-                "move": event.move and event.move.kind.value,
-                "sentence": str(describe(event)),
-            }
-            for event in domain_events
-        ]
-        for name, domain_events in by_domain.items()
+        # `shown` has the event's example ads, and `face` is the one that represents them.
+        "text": event.phrase or quote(SameAds(tuple(event.shown)).face),
+        "replaces": _replaced_text(event),
+        "ads": len(event.shown),
+        "move": event.move and event.move.kind.value,
+        "sentence": str(describe(event)),
     }
 
 

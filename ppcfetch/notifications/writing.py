@@ -44,25 +44,25 @@ class NoticeUrls:
         return f"{self.site}/messages"
 
 
-def write_text(notice: Notice, places: NoticeUrls) -> str:
+def write_text(notice: Notice, urls: NoticeUrls) -> str:
     """Return the plain-text body of the e-mail."""
     parts = [_wrap(_lead_sentence(notice)) + _quote_block(notice.evidence)]
     if notice.ad:
         ad_texts = filter(None, (notice.ad.headline, notice.ad.description))
         parts.append("\n".join(indent(_wrap(text, WIDTH - 4), "    ") for text in ad_texts))
-    parts.append(_links_as_text(notice.links, places))
+    parts.append(_links_as_text(notice.links, urls))
     for title, section_lines in groupby(_body_lines(notice), lambda line: line.heading):
         lines = map(_line_as_text, section_lines)
         parts += [f"\n{title}\n{'=' * min(len(title), WIDTH)}" if title else "", "\n".join(lines)]
     parts.append(_running_ads_as_text(notice))
-    parts.append(_links_as_text(_closing_links(notice), places))
+    parts.append(_links_as_text(_closing_links(notice), urls))
     parts += map(_wrap, notice.notes)
     change, stop = _("Change this"), _("Stop these notifications")
-    parts.append(f"-- \n{_wrap(notice.reason)}\n{change}: {places.change}\n{stop}: {places.stop}")
+    parts.append(f"-- \n{_wrap(notice.reason)}\n{change}: {urls.change}\n{stop}: {urls.stop}")
     return "\n\n".join(filter(None, parts)) + "\n"
 
 
-def write_html(notice: Notice, places: NoticeUrls) -> str:
+def write_html(notice: Notice, urls: NoticeUrls) -> str:
     """Return the HTML body of the e-mail."""
     return render(
         "notice.html",
@@ -74,35 +74,41 @@ def write_html(notice: Notice, places: NoticeUrls) -> str:
             if section.news or section.shared
         ],
         closing_links=_closing_links(notice),
-        places=places,
+        places=urls,
         number=number,
         _=_,
     )
 
 
 def write_json(
-    notice: Notice, places: NoticeUrls, host: str, service: chat.Service | None = None
+    notice: Notice, urls: NoticeUrls, host: str, service: chat.Service | None = None
 ) -> bytes:
     """Return a webhook's body: a chat service's own format, or else text plus structured data.
 
     If `service` is None, it is detected from `host`.
     """
     all_links = (*notice.links, *_closing_links(notice))
-    links = [(link.words, f"{places.site}{link.path}") for link in all_links]
-    more_url = places.site + (notice.path or places.overview)
+    links = [(link.words, f"{urls.site}{link.path}") for link in all_links]
+    more_url = urls.site + (notice.path or urls.overview)
     message = chat.ChatMessage(
-        _lead_sentence(notice), (), notice.notes, links, more_url, _body_lines(notice)
+        _lead_sentence(notice),
+        notes=notice.notes,
+        links=links,
+        rest=more_url,
+        ranked=_body_lines(notice),
     )
     text = [*map(chat.neutralise, message.paragraphs), *(f"{label}: {url}" for label, url in links)]
     data: dict[str, object] = {
         "text": "\n".join(text),
         "links": [{"text": label, "url": url} for label, url in links],
         "domains": notice.data,
-        **({"findings": notice.findings} if notice.findings else {}),
-        **({"list": notice.subscribed_list} if notice.subscribed_list else {}),
     }
+    if notice.findings:
+        data["findings"] = notice.findings
+    if notice.subscribed_list:
+        data["list"] = notice.subscribed_list
     if notice.more_data:
-        api_url = places.site + notice.more_data["api_url"]
+        api_url = urls.site + notice.more_data["api_url"]
         data["more"] = {**notice.more_data, "url": more_url, "api_url": api_url}
     return chat.write_body(service or chat.service_of(f"//{host}"), message, data)
 
@@ -117,9 +123,8 @@ def _wrap(text: str, width: int = WIDTH) -> str:
 
 
 def _line_as_text(line: chat.RankedLine) -> str:
-    return fill(line.text, WIDTH, subsequent_indent="    ", **_WRAP_OPTIONS) + _quote_block(
-        line.evidence
-    )
+    wrapped = fill(line.text, WIDTH, subsequent_indent="    ", **_WRAP_OPTIONS)
+    return wrapped + _quote_block(line.evidence)
 
 
 def _running_ads_as_text(notice: Notice) -> str:
@@ -156,8 +161,8 @@ def _closing_links(notice: Notice) -> Sequence[NoticeLink]:
     return [NoticeLink(notice.more or _("Open your inbox"), notice.path)] if notice.path else []
 
 
-def _links_as_text(links: Sequence[NoticeLink], places: NoticeUrls) -> str:
-    lines = (f"{link.words}:\n{places.site}{link.path}" for link in links)
+def _links_as_text(links: Sequence[NoticeLink], urls: NoticeUrls) -> str:
+    lines = (f"{link.words}:\n{urls.site}{link.path}" for link in links)
     return "\n".join(lines).replace("?:\n", "?\n")
 
 
