@@ -73,11 +73,13 @@ def read_brand_accounts(
     offered = []
     for account_id, name, ads in rows:
         account = accounts[domain.name, account_id]
-        has_name = account.record.likeness is Likeness.SAME
+        is_named_like_domain = account.record.likeness is Likeness.SAME
         # Ticking stores "own" for a likely own account, or for "somebody else" who is named like
         # the domain. Any other advertiser becomes a partner.
         likely_verdict = account.verdict or suggest_verdict(account.record, 0)
-        is_own = likely_verdict is Verdict.OWN or (likely_verdict is Verdict.OTHER and has_name)
+        is_own = likely_verdict is Verdict.OWN or (
+            likely_verdict is Verdict.OTHER and is_named_like_domain
+        )
         offered.append(
             BrandAccount(
                 advertiser_id=account_id,

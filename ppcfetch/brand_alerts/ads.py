@@ -39,7 +39,7 @@ MAX_BATCH_COMPARISONS = 20_000
 """Limits ads times brand words per batch: a batch that timed out would be retried forever."""
 MAX_ADVERTISERS = 1_000
 """An alert tracks the ads of at most this many advertisers."""
-MAX_QUOTE = 300
+MAX_QUOTE_LENGTH = 300
 
 _AD_KEY = "domain, advertiser_id, creative_id"
 # `earlier` is a JSON array of the ad's previous texts, so its last `until` is the latest edit.
@@ -52,16 +52,16 @@ array_remove(ARRAY[headline, description, call_to_action] || sitelinks || pictur
 
 # Removes a batch from the queue and returns its texts. `OFFSET 0` forces one index look-up per ad.
 _DEQUEUE_ADS = text(f"""
-WITH taken AS (
+WITH dequeued AS (
     DELETE FROM brand_queue WHERE id = ANY(ARRAY(
         SELECT id FROM brand_queue ORDER BY id LIMIT :count FOR UPDATE SKIP LOCKED
     ))
     RETURNING {_AD_KEY}, is_quiet
 )
-SELECT said.*, is_quiet FROM taken CROSS JOIN LATERAL (
+SELECT content.*, is_quiet FROM dequeued CROSS JOIN LATERAL (
     SELECT {_TEXT_COLUMNS} FROM ad_content
-    WHERE ({_AD_KEY}) = (taken.domain, taken.advertiser_id, taken.creative_id) OFFSET 0
-) said
+    WHERE ({_AD_KEY}) = (dequeued.domain, dequeued.advertiser_id, dequeued.creative_id) OFFSET 0
+) content
 """)
 _COUNT_BRAND_WORDS = text("SELECT sum(cardinality(words)) FROM brand_alerts")
 _SELECT_ALERTS = text("SELECT id, domain, words, changed_at FROM brand_alerts ORDER BY id")
@@ -91,50 +91,51 @@ SELECT :alert, unnest(CAST(:advertisers AS text[])), :now,
 ON CONFLICT (alert_id, target) DO UPDATE SET said_at = excluded.said_at
 """)
 
-_SOMEBODY_ELSE_SQL = f"""
+_CONFIRMED_SUSPECTS_SQL = f"""
 SELECT target FROM ({FINDINGS}) finding WHERE alert_id = :alert AND review = '{Review.OTHER}'
 """
 # Stores hits, and returns for each stored row whether it is news (`is_new`). An old ad is not news
-# just because we read it late. `:since` is when the alert's words were saved, `found.at` is when a
-# check first fetched the ad, and `compared.at` is the end of the last complete check before that.
-# A hit with `is_fresh` is news in three cases (the third follows the rule of `events.checks`):
-# 1. The ad was reworded in the last 7 days, and after `:since`.
-# 2. It resumed after a gap in the last 30 days, and after `:since`.
-# 3. It was first fetched in the last 30 days, and either
-#    - began no earlier than 7 days before both `:since` and `compared.at` (else `found.at`), or
-#    - was listed late: the earlier check lacked it, and it was fetched after `:since`. It must have
-#      begun within `MAX_LISTING_DELAY` of that, or else belong to a confirmed third party and have
-#      run until about the earlier check or later.
-# `IS true` turns NULL into false. An existing hit is updated only if its ad has resumed since.
-_ADD_ADS = text(f"""
-INSERT INTO brand_ads AS held
+# just because we read it late. `:since` is when the alert's words were saved. A hit with `is_fresh`
+# is news in three cases, of which the third follows the rule of `events.checks`.
+_UPSERT_HITS = text(f"""
+INSERT INTO brand_ads AS stored
     (alert_id, advertiser_id, creative_id, word, quote, from_picture, found_at, is_new)
 SELECT :alert, advertiser, creative, word, quote, from_picture, :now, (is_fresh AND (
-    reworded_at > greatest(:since, :now - interval '{RECENT_PERIOD.days} days') OR EXISTS (
+    -- 1. The ad was reworded recently, and after the words were saved.
+    reworded_at > greatest(:since, :now - interval '{RECENT_PERIOD.days} days')
+    -- 2. It resumed after a gap recently, and after the words were saved.
+    OR EXISTS (
         SELECT FROM resumed_ads
         WHERE advertiser_id = hit.advertiser AND creative_id = hit.creative
             AND found_at > greatest(:since, :now - interval '{ACTIVE_PERIOD.days} days')
     ) OR (
+        -- 3. A recent check was the first to find the ad, and either of the following is true.
         SELECT found.at > :now - interval '{ACTIVE_PERIOD.days} days' AND (
+            -- It began at most a week before both the saving of the words and the previous check.
             coalesce(first_shown, last_shown, :now) + interval '{RECENT_PERIOD.days} days'
-                > greatest(:since, coalesce(compared.at, found.at))
-            OR found.at > :since AND compared.at IS NOT NULL AND (
+                > greatest(:since, coalesce(previous_check.at, found.at))
+            -- The archive listed it late, so the previous check lacked it. It must have begun
+            -- within the longest listing delay, or else belong to a confirmed third party and
+            -- have run until about the previous check or later.
+            OR found.at > :since AND previous_check.at IS NOT NULL AND (
                 {archive_day_sql("first_shown")}
                     >= {archive_day_sql("found.at")} - {MAX_LISTING_DELAY.days}
                 OR {archive_day_sql("last_shown")}
-                    >= {archive_day_sql("compared.at")} - {ARCHIVE_LAG.days}
-                    AND hit.advertiser IN ({_SOMEBODY_ELSE_SQL})
+                    >= {archive_day_sql("previous_check.at")} - {ARCHIVE_LAG.days}
+                    AND hit.advertiser IN ({_CONFIRMED_SUSPECTS_SQL})
             )
         )
         FROM (
             SELECT * FROM ads WHERE advertiser_id = hit.advertiser AND creative_id = hit.creative
             ORDER BY first_fetch_id LIMIT 1
         ) ads, LATERAL (
+            -- The end of the check that first found the ad.
             SELECT max(coalesce(finished_at, :now)) AS at FROM fetches WHERE id = first_fetch_id
         ) found, LATERAL (
+            -- The end of the last complete check before that one, or NULL.
             SELECT max(finished_at) AS at FROM complete_checks
             WHERE domain = ads.domain AND id < first_fetch_id
-        ) compared
+        ) previous_check
     )
 )) IS true
 FROM jsonb_to_recordset(CAST(:hits AS jsonb)) AS hit (
@@ -143,10 +144,11 @@ FROM jsonb_to_recordset(CAST(:hits AS jsonb)) AS hit (
 )
 ON CONFLICT (alert_id, advertiser_id, creative_id) DO UPDATE SET word = excluded.word,
     quote = excluded.quote, from_picture = excluded.from_picture, found_at = :now, is_new = true
+-- An existing hit is updated only if its ad has resumed since.
 WHERE excluded.is_new AND EXISTS (
     SELECT FROM resumed_ads
-    WHERE advertiser_id = held.advertiser_id AND creative_id = held.creative_id
-        AND found_at > held.found_at
+    WHERE advertiser_id = stored.advertiser_id AND creative_id = stored.creative_id
+        AND found_at > stored.found_at
 )
 RETURNING is_new
 """)
@@ -189,9 +191,8 @@ _Hit = dict[str, Any]
 
 def match_queued(connection: Connection) -> int:
     """Match a batch of queued ads against all alerts, and return the number of ads."""
-    batch_size = min(
-        QUEUE_BATCH, ceil(MAX_BATCH_COMPARISONS / (connection.scalar(_COUNT_BRAND_WORDS) or 1))
-    )
+    word_count = connection.scalar(_COUNT_BRAND_WORDS) or 1
+    batch_size = min(QUEUE_BATCH, ceil(MAX_BATCH_COMPARISONS / word_count))
     ads = connection.execute(_DEQUEUE_ADS, {"count": batch_size}).all()
     # Read the alerts after the ads: brand words saved later will find these ads in their own scan.
     alerts = connection.execute(_SELECT_ALERTS).all() if ads else ()
@@ -207,10 +208,10 @@ def match_queued(connection: Connection) -> int:
             current_words = connection.scalar(_LOCK_ALERT, {"alert": alert.id}) or ()
             valid = [hit for hit in hits[alert.id] if hit["word"] in current_words]
             _correct_hits(connection, alert, ocr_hits[alert.id], valid)
-            _record_hits(connection, alert, [hit for hit in valid if not hit["is_quiet"]])
-            _record_hits(
-                connection, alert, [hit for hit in valid if hit["is_quiet"]], is_quiet=True
-            )
+            quiet_hits = [hit for hit in valid if hit["is_quiet"]]
+            other_hits = [hit for hit in valid if not hit["is_quiet"]]
+            _record_hits(connection, alert, other_hits)
+            _record_hits(connection, alert, quiet_hits, is_quiet=True)
     record_mentions(connection, ads)
     return len(ads)
 
@@ -241,18 +242,20 @@ def _first_hit(ad: Row[Any], alert: Row[Any], *, is_fresh: bool) -> _Hit | None:
     Without `is_fresh` the hit cannot be news: its text is older than the alert's words, or is only
     our own correction.
     """
-    for word, ad_text in _find_brand_words(ad, alert):
-        return {
-            "target": ad.domain,
-            "advertiser": ad.advertiser_id,
-            "creative": ad.creative_id,
-            "word": word,
-            "quote": sanitise_text(" ".join(ad_text.split()), MAX_QUOTE),
-            "from_picture": ad.source == "picture" or ad_text == ad.picture_text,
-            "is_fresh": is_fresh,
-            "reworded_at": ad.reworded_at,
-        }
-    return None
+    match = next(_find_brand_words(ad, alert), None)
+    if match is None:
+        return None
+    word, ad_text = match
+    return {
+        "target": ad.domain,
+        "advertiser": ad.advertiser_id,
+        "creative": ad.creative_id,
+        "word": word,
+        "quote": sanitise_text(" ".join(ad_text.split()), MAX_QUOTE_LENGTH),
+        "from_picture": ad.source == "picture" or ad_text == ad.picture_text,
+        "is_fresh": is_fresh,
+        "reworded_at": ad.reworded_at,
+    }
 
 
 def _find_brand_words(ad: Row[Any], alert: Row[Any]) -> Iterator[tuple[str, str]]:
@@ -281,8 +284,9 @@ def _read_ocr_hits(
         "reworded": [ad.reworded_at for ad in ads],
     }
     ads_by_alert = defaultdict[int, set[tuple[str, str]]](set)
-    for row in connection.execute(_SELECT_OCR_HITS, params) if ads and alerts else ():
-        ads_by_alert[row.alert_id].add((row.advertiser_id, row.creative_id))
+    if ads and alerts:
+        for row in connection.execute(_SELECT_OCR_HITS, params):
+            ads_by_alert[row.alert_id].add((row.advertiser_id, row.creative_id))
     return ads_by_alert
 
 
@@ -310,7 +314,8 @@ def _record_hits(
         return
     params = {"alert": alert.id, "now": read_now(connection), "since": alert.changed_at}
     tracked = set(connection.scalars(_SELECT_TRACKED_IDS, params))
-    added = sorted({hit["advertiser"] for hit in hits} - tracked)[: MAX_ADVERTISERS - len(tracked)]
+    untracked = sorted({hit["advertiser"] for hit in hits} - tracked)
+    added = untracked[: MAX_ADVERTISERS - len(tracked)]
     if added:
         connection.execute(_ADD_ADVERTISERS, params | {"advertisers": added, "is_quiet": is_quiet})
         plan_checks(connection, alert.id)
@@ -318,5 +323,6 @@ def _record_hits(
     # An ad can be stored under several domains. Reversing keeps its first hit.
     first_hits = {(hit["advertiser"], hit["creative"]): hit for hit in reversed(hits)}
     rows = json.dumps([hit for hit in first_hits.values() if hit["advertiser"] in tracked])
-    if any(connection.scalars(_ADD_ADS, params | {"hits": rows}).all()) or (added and not is_quiet):
+    has_new_ads = any(connection.scalars(_UPSERT_HITS, params | {"hits": rows}).all())
+    if has_new_ads or (added and not is_quiet):
         connection.execute(_SET_NEWS_TIME, params)

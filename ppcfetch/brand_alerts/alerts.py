@@ -178,8 +178,8 @@ class Alerts:
             for target in targets:
                 # The finding's row stores a domain's review, or "unrelated". Any other review of an
                 # advertiser is stored as a verdict, after the loop.
-                on_finding = review is not Review.UNKNOWN and not (target.advertiser_id and verdict)
-                finding_review = review.value if on_finding else None
+                is_verdict = target.advertiser_id and verdict
+                finding_review = None if is_verdict or review is Review.UNKNOWN else review.value
                 params = {"alert": alert_id, "target": target.name, "review": finding_review}
                 if not connection.execute(_SET_REVIEW, params).rowcount:
                     raise NotFound(f"{target} is no finding of this alert")

@@ -25,7 +25,7 @@ from ppcfetch.verdicts.store import own_verdict_sql
 
 MAX_ADS = 10_000
 """A case includes at most this many ads, the most recently shown."""
-MAX_PAYERS = 50
+MAX_LISTED_ADVERTISERS = 50
 """Only this many of a look-alike domain's largest advertisers are listed."""
 
 _SELECT_ALERT = text(f"""
@@ -85,7 +85,7 @@ ORDER BY wanted.place
 
 _SELECT_ADVERTISERS = text(f"""
 SELECT advertiser_id, name, ads FROM domain_advertisers LEFT JOIN advertisers USING (advertiser_id)
-WHERE domain = :target ORDER BY ads DESC, advertiser_id LIMIT {MAX_PAYERS}
+WHERE domain = :target ORDER BY ads DESC, advertiser_id LIMIT {MAX_LISTED_ADVERTISERS}
 """)
 
 # One row per alert of the user. A finding counts only while a brand word is in its ads (`said_at`)
@@ -185,24 +185,19 @@ def read_case(connection: Connection, user_id: int, brand: DomainName, suspect: 
     rows = {row.target: row for row in connection.execute(_SELECT_FINDINGS, params)}
     if alert is None or not rows:
         raise NotFound(f"your brand alert for {brand} has not found {suspect}")
-    # `direct` is the suspect's own finding, or None if it only advertises a look-alike.
-    direct, details = rows.get(suspect.name), connection.execute(_SELECT_SUSPECT, params).one()
+    own_finding = rows.get(suspect.name)  # None if the suspect only advertises a look-alike.
+    details = connection.execute(_SELECT_SUSPECT, params).one()
     # Without a finding or verdict of its own, an advertiser takes the review of its domains,
-    # preferring a domain that is still under suspicion (False sorts first).
-    worst_review = min(
-        (row.review for row in rows.values()), key=lambda value: value not in _UNCLEARED
-    )
-    review = Review(direct.review if direct else details.verdict or worst_review)
+    # preferring a domain that is still under suspicion.
+    reviews = [row.review for row in rows.values()]
+    worst_review = next((value for value in reviews if value in _UNCLEARED), reviews[0])
+    review = Review(own_finding.review if own_finding else details.verdict or worst_review)
     # While the suspect is not cleared, omit its domains that the user has cleared: an agency may
     # also work for an innocent company of the same name.
-    findings = [
-        DomainName(target)
-        for target, row in rows.items()
-        if row is direct
-        or row.review in _UNCLEARED
-        or row.review == review
-        or review not in _UNCLEARED
-    ] or list(map(DomainName, rows))
+    targets = list(rows)
+    if review in _UNCLEARED:
+        targets = [target for target in rows if rows[target].review in _UNCLEARED] or targets
+    findings = list(map(DomainName, targets))
     domains = [target.name for target in findings if not target.advertiser_id]
     ads = connection.execute(_SELECT_CASE_ADS, {**params, "domains": domains}).all()
     return Case(
@@ -210,9 +205,9 @@ def read_case(connection: Connection, user_id: int, brand: DomainName, suspect: 
         brand=brand,
         words=alert.words,
         suspect=suspect,
-        name=sanitise_text(direct.name if direct else details.name) or suspect.unicode,
+        name=sanitise_text(own_finding.name if own_finding else details.name) or suspect.unicode,
         review=review,
-        named=direct.named if direct else None,
+        named=own_finding.named if own_finding else None,
         findings=findings,
         ads=[row.creative_id for row in ads],
         with_word=sum(row.has_word for row in ads),

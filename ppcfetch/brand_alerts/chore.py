@@ -1,4 +1,4 @@
-"""The background work for brand alerts, run in each sweep (a worker's periodic maintenance)."""
+"""The maintenance task for brand alerts, which a worker runs in each of its periodic sweeps."""
 
 import time
 from collections.abc import Callable
@@ -32,15 +32,17 @@ def update_alerts(
             return step(connection) > 0
 
     cancel_oversized_checks(engine)
-    deadline, batches = time.monotonic() + length.total_seconds(), 0
+    deadline = time.monotonic() + length.total_seconds()
+    batches = 0
     steps: list[Callable[[Connection], int]] = [
         scan_for_mentions,
         match_queued,
         match_stored,
         partial(update_suspects, pages_per_day=pages_per_day, searches_names=searches_names),
     ]
-    # A step drops out once it finds nothing to do.
-    while steps := list(filter(run_batch, steps)):
+    while steps:
+        # Run one batch of each step. A step drops out once it finds nothing to do.
+        steps = [step for step in steps if run_batch(step)]
         batches += len(steps)
         if time.monotonic() >= deadline:
             break

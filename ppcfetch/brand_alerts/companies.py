@@ -18,18 +18,20 @@ from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.lists.rivalries import read_rivals_of
 from ppcfetch.verdicts.rule import YEAR
 
-# One row per finding with the given review, with the fields of `Suspect`. `finding` collects them
-# alert by alert (`OFFSET 0` forces that plan), and `paid` assigns each look-alike domain to its
-# largest advertiser among them. `named` is the brand word in the finding's name, if there is one.
+# One row per finding with the given review, with the fields of `Suspect`. `named` is the brand word
+# in the finding's name, if there is one.
 _SELECT_SUSPECTS = planned_once(f"""
 WITH finding AS MATERIALIZED (
-    SELECT every.*, brand.domain AS brand
-    FROM brand_alerts brand
-    CROSS JOIN LATERAL (SELECT * FROM ({FINDINGS}) one WHERE alert_id = brand.id OFFSET 0) every
+    -- OFFSET 0 forces Postgres to collect the findings alert by alert.
+    SELECT found.*, brand.domain AS brand
+    FROM brand_alerts brand CROSS JOIN LATERAL (
+        SELECT * FROM ({FINDINGS}) findings WHERE alert_id = brand.id OFFSET 0
+    ) found
     WHERE brand.id = ANY(ARRAY({user_alerts_sql(":user")}))
         AND brand.id = coalesce(:alert, brand.id)
         AND review = :review
-), paid AS MATERIALIZED (
+), main_advertiser AS MATERIALIZED (
+    -- The largest advertiser of each look-alike domain, among the advertisers that are findings.
     SELECT DISTINCT ON (alert_id, target) alert_id, target, advertiser_id
     FROM finding JOIN domain_advertisers ON domain = target
     WHERE {is_domain_sql("target")}
@@ -41,9 +43,9 @@ SELECT alert_id, brand, target, coalesce(advertiser_id, target) AS company,
     EXISTS (SELECT FROM domains WHERE domain = target AND ads > 0) AS has_ads,
     named IS NOT NULL AND (
         SELECT min(first_shown) < now() - :year AND NOT bool_or(domain = brand)
-        FROM domain_advertisers held WHERE held.advertiser_id = target
+        FROM domain_advertisers advertised WHERE advertised.advertiser_id = target
     ) IS true AS is_namesake
-FROM finding LEFT JOIN paid USING (alert_id, target)
+FROM finding LEFT JOIN main_advertiser USING (alert_id, target)
 ORDER BY found_at DESC, target, brand
 """)
 
@@ -98,11 +100,9 @@ def without_listed_rivals(
     An advertiser stays if it also runs ads that lead to the brand's domain.
     """
     suspects = [suspect for company in companies for suspect in company]
-    rivals_by_brand = (
-        read_rivals_of(connection, user_id, {suspect.brand for suspect in suspects})
-        if suspects
-        else {}
-    )
+    if not suspects:
+        return companies
+    rivals_by_brand = read_rivals_of(connection, user_id, {suspect.brand for suspect in suspects})
     if not any(rivals_by_brand.values()):
         return companies
     params = {
@@ -121,9 +121,8 @@ def without_listed_rivals(
         is_rival = rivals_by_brand[suspect.brand] & {suspect.target, *owned_domains[suspect.target]}
         return not is_rival or (suspect.brand, suspect.target) in advertised
 
-    return [
-        to_review for company in companies if (to_review := list(filter(needs_review, company)))
-    ]
+    filtered = [list(filter(needs_review, company)) for company in companies]
+    return [company for company in filtered if company]
 
 
 def _sort_key(company: Sequence[Suspect]) -> tuple[bool, bool, int]:

@@ -134,17 +134,19 @@ WHERE said_at IS NOT NULL OR named IS NOT NULL
 finding's stored review, and an inherited review. `OFFSET 0` forces a look-up by key."""
 
 FINDING_ADS_SQL = "brand_ads WHERE alert_id = finding.alert_id AND advertiser_id = finding.target"
+"""Follows FROM, to select the ads of the row `finding` that contain a brand word."""
 QUOTE_SQL = "jsonb_build_array(creative_id, word, quote, from_picture)"
+"""The fields of an `AdExcerpt`, from a row of `brand_ads`."""
 
-# One row per finding that matches the filter `{chosen}`, with the columns for a `Finding`. Its
-# quotes are distinct texts, from new ads first. `is_failing` means that the latest attempt to fetch
-# the suspect's ads did not complete, or that checks have missed some.
+# One row per finding that matches the filter `{chosen}`, with the columns for a `Finding`.
 _DETAILS_SQL = f"""
 SELECT finding.*, checked_at, coalesce(domains.ads, 0) AS stored_ads,
     (SELECT political FROM advertisers WHERE advertiser_id = target) IS true AS is_political,
+    -- The latest check of the suspect did not complete, or checks have missed some of its ads.
     attempted_at > coalesce(checked_at, '-infinity') OR {IS_LOWER_BOUND_SQL} AS is_failing,
     (SELECT count(*) FROM {FINDING_ADS_SQL}) AS ads,
     ARRAY(
+        -- Distinct texts, those of new ads first.
         SELECT {QUOTE_SQL} FROM (
             SELECT DISTINCT ON (quote) * FROM {FINDING_ADS_SQL}
             ORDER BY quote, found_at DESC, creative_id
@@ -158,7 +160,7 @@ SELECT finding.*, checked_at, coalesce(domains.ads, 0) AS stored_ads,
         ORDER BY paying.ads DESC, advertiser_id LIMIT {SAMPLES_PER_FINDING}
     ) AS payers
 FROM (
-    SELECT * FROM ({FINDINGS}) every WHERE alert_id = :alert AND {{chosen}}
+    SELECT * FROM ({FINDINGS}) findings WHERE alert_id = :alert AND {{chosen}}
 ) finding LEFT JOIN domains ON domains.domain = target
 ORDER BY found_at DESC, target
 """
@@ -172,7 +174,7 @@ _SELECT_BY_TARGET = planned_once(
 
 _SELECT_ALERT = planned_once("SELECT domain, user_id FROM brand_alerts WHERE id = :alert")
 _COUNT_BY_REVIEW = text(
-    f"SELECT review, count(*) FROM ({FINDINGS}) every WHERE alert_id = :alert GROUP BY 1"
+    f"SELECT review, count(*) FROM ({FINDINGS}) findings WHERE alert_id = :alert GROUP BY 1"
 )
 
 

@@ -28,7 +28,7 @@ MAX_WORDS = 10
 MIN_LETTERS, MAX_LENGTH = 2, 60
 DISTINCTIVE_LENGTH = 6
 """A word with this many letters rarely matches by chance, inside another word or with l for i."""
-MIN_PREFIX = 4
+MIN_PREFIX_LENGTH = 4
 """A word needs this many letters to match as a prefix in a domain: "fern" in `fernshop.example`."""
 
 _WORD_PART_PATTERN = re.compile(f"(?:{LETTER}|{UNSPACED}{VOWEL_MARK}*)+")
@@ -73,13 +73,13 @@ def brand_word_parts(word: str) -> list[str]:
 
 def has_brand_word(text: str, word: str) -> bool:
     """Return whether a text contains a brand word as a whole word."""
-    return is_in_readings(normalised_forms(text), word)
+    return has_brand_word_in_forms(normalised_forms(text), word)
 
 
-def is_in_readings(of_text: Iterable[str], word: str) -> bool:
+def has_brand_word_in_forms(forms: Iterable[str], word: str) -> bool:
     """Like `has_brand_word`, but take a text's `normalised_forms`, to reuse them for many words."""
     prefilter = _prefilter_pattern(word)
-    return any(prefilter.search(form) and _text_pattern(word).search(form) for form in of_text)
+    return any(prefilter.search(form) and _text_pattern(word).search(form) for form in forms)
 
 
 def domain_has_word(domain: DomainName, word: str) -> bool:
@@ -118,7 +118,7 @@ def _domain_pattern(word: str) -> re.Pattern[str]:
     """
     return _compile_any(
         _whole_word_pattern(variant)
-        if variant.letters < MIN_PREFIX
+        if variant.letters < MIN_PREFIX_LENGTH
         else variant.pattern(
             _letter_expander(variant), starts=variant.letters < DISTINCTIVE_LENGTH, ends=False
         )
@@ -145,18 +145,15 @@ def _letter_expander(spelling: Spelling) -> LetterRegex:
 def _letter_pattern(letter: str, *, is_long: bool) -> str:
     """Return a pattern for all ways to write a letter."""
     swaps = _LONG_WORD_SWAPS if is_long else _SHORT_WORD_SWAPS
-    return (
-        f"(?:{_look_alike_class(letter)}|{swaps[letter]})"
-        if letter in swaps
-        else _look_alike_class(letter)
-    )
+    look_alikes = _look_alike_class(letter)
+    return f"(?:{look_alikes}|{swaps[letter]})" if letter in swaps else look_alikes
 
 
 @lru_cache(maxsize=2_000)
 def _look_alike_class(letter: str) -> str:
     """Return a regex class of the characters that look like a letter, in upper or lower case."""
-    # The third is the letter's form at the end of a word, which differs for sigma.
-    cases = {letter, letter.upper()[0], f"A{letter.upper()}".lower()[1]}
+    final_form = f"A{letter.upper()}".lower()[1]  # Sigma differs at the end of a word.
+    cases = {letter, letter.upper()[0], final_form}
     # Look up twice: the table links a character to a prototype, which links to all the others.
     glyphs = _confusables(cases | _confusables(cases))
     with suppress(KeyError):

@@ -20,7 +20,7 @@ from ppcfetch.brand_alerts.matching import (
     MIN_LETTERS,
     brand_word_parts,
     has_brand_word,
-    is_in_readings,
+    has_brand_word_in_forms,
 )
 from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.days import ACTIVE_PERIOD
@@ -61,15 +61,16 @@ WHERE (known.client, known.rival, known.advertiser_id, known.checksum, known.cre
     )
 """)
 
-# Inserts one row per ad, client and phrase (identified by `checksum`). A mention is news only if
-# its ad is active (EXISTS), and no active ad of the same advertiser is already known to have that
-# phrase (NOT EXISTS). So a phrase is reported once, however many ads repeat it.
+# Inserts one row per ad, client and phrase (identified by `checksum`). A phrase is reported only
+# once, however many ads repeat it.
 _INSERT_MENTIONS = text(f"""
 INSERT INTO mentions (client, rival, advertiser_id, creative_id, checksum, word, is_news)
 SELECT client, rival, advertiser, creative, checksum, word, NOT is_quiet AND EXISTS (
+    -- A mention is news only if its ad is active,
     SELECT FROM ads WHERE (domain, advertiser_id, creative_id) = (rival, advertiser, creative)
         AND coalesce(last_shown, now()) > now() - interval '{ACTIVE_PERIOD.days} days'
 ) AND NOT EXISTS (
+    -- and no active ad of the same advertiser is already known to have the phrase.
     SELECT FROM mentions known JOIN ads USING (advertiser_id, creative_id)
     WHERE (known.client, known.rival, advertiser_id, known.checksum, ads.domain)
         = (hit.client, hit.rival, hit.advertiser, hit.checksum, hit.rival)
@@ -102,10 +103,7 @@ def scan_for_mentions(connection: Connection) -> int:
 def record_mentions(connection: Connection, ads: Sequence[Row[Any]]) -> bool:
     """Store the mentions in the given ads. Return whether any ad belongs to a client's rival."""
     clients_by_rival = read_clients_of(connection, {ad.domain for ad in ads}) if ads else {}
-    domains = {
-        *clients_by_rival,
-        *(client for group in clients_by_rival.values() for client in group),
-    }
+    domains = set(clients_by_rival).union(*clients_by_rival.values())
     names = {domain: _read_names(connection, DomainName(domain)) for domain in domains}
     hits: list[dict[str, object]] = []
     for rival, candidates in clients_by_rival.items():
@@ -117,7 +115,7 @@ def record_mentions(connection: Connection, ads: Sequence[Row[Any]]) -> bool:
         mentioned = [
             client
             for client in candidates
-            if any(is_in_readings(batch_text, word) for word in names[client])
+            if any(has_brand_word_in_forms(batch_text, word) for word in names[client])
         ]
         hits += (hit for ad in rival_ads for hit in _find_mentions(ad, mentioned, names))
     if hits:
@@ -129,22 +127,25 @@ def record_mentions(connection: Connection, ads: Sequence[Row[Any]]) -> bool:
 
 def phrases_with(word: str, texts: Sequence[str]) -> Mapping[int, str]:
     """Map the checksum of each phrase that contains `word` to the first text with that phrase."""
-    return {
-        # Each text is split like a headline (at separators), and then like a description (into
-        # sentences). The checksum ignores case and punctuation.
-        crc32(" ".join(brand_word_parts(sentence.text)).encode()): ad_text
-        for ad_text in reversed(texts)
-        if has_brand_word(ad_text, word)
-        for part in split_ad(ad_text, None, (), is_exact=True)
-        for sentence in split_ad(None, part.text, (), is_exact=True)
-        if has_brand_word(sentence.text, word)
-    }
+    text_by_checksum = {}
+    for ad_text in reversed(texts):
+        if not has_brand_word(ad_text, word):
+            continue
+        # Split the text like a headline (at separators), then like a description (into sentences).
+        for part in split_ad(ad_text, None, (), is_exact=True):
+            for sentence in split_ad(None, part.text, (), is_exact=True):
+                if has_brand_word(sentence.text, word):
+                    # The checksum ignores case and punctuation.
+                    checksum = crc32(" ".join(brand_word_parts(sentence.text)).encode())
+                    text_by_checksum[checksum] = ad_text
+    return text_by_checksum
 
 
 def _read_names(connection: Connection, domain: DomainName) -> Sequence[str]:
     """Return how ads may name a domain's business: "Fern Hill" and "fernhill"."""
     name = read_brand_names(connection, [domain])[domain.name]
-    names = [*([name] if name != domain.unicode else []), domain.unicode.partition(".")[0]]
+    first_label = domain.unicode.partition(".")[0]
+    names = [first_label] if name == domain.unicode else [name, first_label]
     return [
         spelling for spelling in names if len("".join(brand_word_parts(spelling))) >= MIN_LETTERS
     ]

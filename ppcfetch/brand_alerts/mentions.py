@@ -34,14 +34,11 @@ _MAX_QUOTE_LENGTH = 140
 _CONTEXT_LENGTH = 60
 """An excerpt of a long text starts at most this many characters before the client's name."""
 
-# One row per stored mention (client, ad and phrase), with the ad's days (`shown`) and texts
-# (`said`); `OFFSET 0` makes Postgres look up both by key. The limits come from an `EventFilter`:
-# `:after` and `:until` bound `position`, the serial number in the news. `IS NOT false` lets a row
-# pass a limit that is NULL. NOT EXISTS omits rivals that the user has reviewed as harmless in the
-# client's brand alert. Exact texts come before OCR texts, and then the newest ads first.
+# One row per stored mention (client, ad and phrase), with the ad's days and texts; `OFFSET 0` makes
+# Postgres look up both by key. Exact texts come before OCR texts, and then the newest ads first.
 _SELECT_MENTIONS = planned_once(f"""
 SELECT client, rival, advertiser_id, creative_id, checksum, word, found_at, position,
-said.*, shown.*, precedes_alert, EXISTS (
+    content.*, shown.*, precedes_alert, EXISTS (
     SELECT FROM brand_ads
     WHERE (alert_id, advertiser_id, creative_id)
         = (alert.id, mention.advertiser_id, mention.creative_id)
@@ -73,13 +70,15 @@ CROSS JOIN LATERAL (
     FROM ad_content
     WHERE (domain, advertiser_id, creative_id) = (rival, mention.advertiser_id, mention.creative_id)
     OFFSET 0
-) said
+) content
 WHERE (is_news OR NOT CAST(:only_news AS boolean))
+    -- The limits of an EventFilter. IS NOT false lets a row pass a limit that is NULL.
     AND (
         position > CAST(:after AS bigint) AND position <= CAST(:until AS bigint)
         AND found_at > CAST(:known_after AS timestamptz)
     ) IS NOT false
     AND (last_day >= CAST(:first_day AS date) AND first_day <= CAST(:last_day AS date)) IS NOT false
+    -- Omit rivals that the user has reviewed as harmless in the brand alert of the client.
     AND NOT EXISTS (
         SELECT FROM brand_findings
         WHERE alert_id = alert.id AND target IN (rival, mention.advertiser_id) AND review <> 'other'
@@ -154,8 +153,9 @@ def read_mentions(
     )
     groups = defaultdict(list)
     for row in _without_allowed(connection, rows, user_id):
-        if (row.rival, row.advertiser_id) in rival_accounts and _current_text(row):
-            groups[row.client, row.rival, _current_text(row) if by_quote else ""].append(row)
+        is_rivals_own = (row.rival, row.advertiser_id) in rival_accounts
+        if is_rivals_own and (ad_text := _current_text(row)):
+            groups[row.client, row.rival, ad_text if by_quote else ""].append(row)
     names = read_brand_names(connection, {DomainName(rival) for _client, rival, _text in groups})
     return [_build_mention(group, names[group[0].rival]) for _key, group in sorted(groups.items())]
 

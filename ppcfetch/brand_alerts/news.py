@@ -98,15 +98,9 @@ count(creative_id) AS ads, count(*) FILTER (WHERE is_new) AS new_ads,
 
 # One row per alert and suspect with news in that alert's span, unless the user has cleared the
 # suspect. A suspect's first report counts all its ads, and later reports count only new ads.
-# - `asked` has each alert's span: positions in (after, until], and times in (since, before].
-# - `touched` has the suspects that were found (`is_found`), or had an ad found, in the span.
-# - `finding` adds the review, and `named`, the brand word in the suspect's name. `OFFSET 0` makes
-#   Postgres compute these only for the touched suspects.
-# - `earlier` tests whether the suspect's first ad, found at `said_at`, falls in the span. A silent
-#   correction sets `said_at` to the epoch, which only a span without a start includes.
-# - `said` counts the ads to report.
 _SELECT_NEWS = planned_once(f"""
-WITH asked AS (
+WITH alert_span AS (
+    -- The span of each alert has the positions in (after, until] and the times in (since, before].
     SELECT alert_id, coalesce(after, 0) AS after, coalesce(until, last_position()) AS until,
         coalesce(since, CASE WHEN after IS NULL THEN timestamptz '-infinity' ELSE 'epoch' END)
             AS since,
@@ -116,56 +110,65 @@ WITH asked AS (
         CAST(:since AS timestamptz[]), CAST(:before AS timestamptz[])
     ) AS span (alert_id, after, until, since, before)
 ), touched AS MATERIALIZED (
-    SELECT asked.*, target, bool_or(is_found) AS is_found, max(position) AS position,
+    -- The suspects that were found (is_found), or had an ad found, in the span.
+    SELECT alert_span.*, target, bool_or(is_found) AS is_found, max(position) AS position,
         max(found_at) AS known_at
-    FROM asked CROSS JOIN LATERAL (
+    FROM alert_span CROSS JOIN LATERAL (
         SELECT target, position, found_at, true AS is_found FROM brand_findings
-        WHERE alert_id = asked.alert_id
+        WHERE alert_id = alert_span.alert_id
         UNION ALL
         SELECT advertiser_id, position, found_at, false FROM brand_ads
-        WHERE alert_id = asked.alert_id
+        WHERE alert_id = alert_span.alert_id
     ) found
     WHERE position > after AND position <= until AND found_at > since AND found_at <= before
-    GROUP BY asked.alert_id, after, until, since, before, target
+    GROUP BY alert_span.alert_id, after, until, since, before, target
 )
-SELECT brand.domain, finding.*, said.*, touched.position, known_at, is_first OR is_found AS is_first
+SELECT brand.domain, finding.*, totals.*, touched.position, known_at,
+    is_first OR is_found AS is_first
 FROM touched JOIN brand_alerts brand ON brand.id = touched.alert_id
 CROSS JOIN LATERAL (
-    SELECT * FROM ({FINDINGS}) every
+    -- OFFSET 0 makes Postgres compute the review only for the touched suspects.
+    SELECT * FROM ({FINDINGS}) findings
     WHERE alert_id = touched.alert_id AND target = touched.target OFFSET 0
 ) finding
 CROSS JOIN LATERAL (
+    -- Whether the first ad of the suspect, found at said_at, falls in the span. A silent correction
+    -- sets said_at to the epoch, which only a span without a start includes.
     SELECT said_at > since
         AND NOT EXISTS (SELECT FROM {FINDING_ADS_SQL} AND position <= after) AS is_first
-) earlier
+) first_ad
 CROSS JOIN LATERAL (
     SELECT {_AD_TOTALS_SQL} FROM {FINDING_ADS_SQL} AND (is_new OR is_first)
         AND position > after AND position <= until AND found_at > since AND found_at <= before
-) said
+) totals
+-- There must be ads to report, or the suspect is newly found and has a brand word in its name.
 WHERE review IN {UNCLEARED_SQL} AND (ads > 0 OR named IS NOT NULL AND is_found)
 ORDER BY new_ads DESC, ads DESC, brand.domain, finding.target
 """)
 
 _SELECT_ALERT_IDS = planned_once(user_alerts_sql(":user"))
 
-# One row per suspect and time at which something was found. The first half of the UNION gives its
-# new ads and its first ads; the second gives a match by name, unless that coincided with the first
-# ads. Rows with the same alert and time share an `entry` number, which counts from the newest.
+# One row per suspect and time at which something was found. Rows with the same alert and time share
+# an `entry` number, which counts from the newest.
 _SELECT_FEED = text(f"""
 SELECT * FROM (
-    SELECT brand.domain, target, name, named, review, said.*,
-        dense_rank() OVER (ORDER BY said.found_at DESC, brand.domain) AS entry
+    SELECT brand.domain, target, name, named, review, totals.*,
+        dense_rank() OVER (ORDER BY totals.found_at DESC, brand.domain) AS entry
     FROM brand_alerts brand
-    CROSS JOIN LATERAL (SELECT * FROM ({FINDINGS}) every WHERE alert_id = brand.id OFFSET 0) finding
     CROSS JOIN LATERAL (
+        SELECT * FROM ({FINDINGS}) findings WHERE alert_id = brand.id OFFSET 0
+    ) finding
+    CROSS JOIN LATERAL (
+        -- The new ads of the suspect, and its first ads.
         SELECT found_at, {_AD_TOTALS_SQL} FROM {FINDING_ADS_SQL} AND (is_new OR found_at = said_at)
         GROUP BY found_at
         UNION ALL
+        -- A match by name, unless it coincided with the first ads.
         SELECT finding.found_at, 0, 0, NULL
         WHERE named IS NOT NULL AND said_at IS DISTINCT FROM finding.found_at
-    ) said
+    ) totals
     WHERE brand.id IN ({user_alerts_sql(":user")}) AND review IN {UNCLEARED_SQL}
-        AND said.found_at > now() - CAST(:age AS interval)
+        AND totals.found_at > now() - CAST(:age AS interval)
 ) recent WHERE entry <= coalesce(CAST(:most AS bigint), entry) ORDER BY entry, ads DESC, target
 """)
 
@@ -225,21 +228,21 @@ def read_alert_events(
     unique_names = read_disambiguated_names(connection, {row.target for row in rows})
     # Colleagues may each have an alert for the same brand. Reversing keeps the first duplicate.
     unique = {(row.domain, row.target): row for row in reversed(rows)}
-    return [
-        Event(
-            Kind.BRAND,
-            news.domain,
-            archive_day(row.known_at),
-            row.known_at,
-            position=row.position,
-            advertiser_id=news.target.advertiser_id,
-            ads=news.ads,
-            verdict=news.review.verdict,
-            finding=replace(news, is_first=bool(row.is_first)),
-        )
-        for row in unique.values()
-        for news in [_build_news(row, unique_names)]
-    ]
+    return [_alert_event(row, _build_news(row, unique_names)) for row in unique.values()]
+
+
+def _alert_event(row: Row[Any], news: BrandNews) -> Event:
+    return Event(
+        Kind.BRAND,
+        news.domain,
+        archive_day(row.known_at),
+        row.known_at,
+        position=row.position,
+        advertiser_id=news.target.advertiser_id,
+        ads=news.ads,
+        verdict=news.review.verdict,
+        finding=replace(news, is_first=bool(row.is_first)),
+    )
 
 
 def read_brand_feed(

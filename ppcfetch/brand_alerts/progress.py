@@ -2,15 +2,14 @@
 
 from sqlalchemy import Connection, text
 
-# Only a suspect's ads show who advertises a look-alike domain, and which ads use the brand. So work
-# is pending if name suggestions have arrived since the alert last processed them (`planned_at`), or
-# if a scheduled suspect has ads that are not yet fetched (`attempted_at`), read (`preview_backlog`)
-# or searched for brand words (`brand_queue`).
 _HAS_PENDING_WORK = text("""
 SELECT EXISTS (
+    -- Name suggestions have arrived since the alert last processed them.
     SELECT FROM brand_alerts alert JOIN suggestions ON text = ANY(searches)
     WHERE alert.id = :alert AND read_at > coalesce(planned_at, '-infinity')
 ) OR EXISTS (
+    -- A scheduled suspect is not checked yet, or its ads are not yet read or searched for brand
+    -- words. Only those ads show who advertises a look-alike domain, and which ads use the brand.
     SELECT FROM brand_findings LEFT JOIN domains ON domains.domain = target
     WHERE alert_id = :alert AND check_every IS NOT NULL AND (
         attempted_at IS NULL

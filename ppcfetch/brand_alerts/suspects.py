@@ -1,9 +1,8 @@
 """Find a brand alert's suspects by name, and choose which suspects are checked regularly.
 
-A suspect is an advertiser or look-alike domain that uses a brand word; a check fetches its ads. The
-names come from the suggestions that the ad archive returns for a search text. A user can clear a
-suspect, or confirm it as somebody else (the review 'other'). Workers run this via
-`brand_alerts.chore`.
+The names come from the suggestions that the ad archive returns for a search text. A user can clear
+a suspect, or confirm it as somebody else (the review 'other'). Workers call this module through
+`update_alerts`.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -34,7 +33,7 @@ from ppcfetch.watches.news import read_now
 
 MAX_CHECKED_SUSPECTS = 50
 """At most this many suspects per alert are checked regularly."""
-MAX_WAITING = 100
+MAX_WAITING_SEARCHES = 100
 """Limits a user's queued name searches, since words can change faster than the archive responds."""
 LARGE_SUSPECT_ADS = 10_000
 """A suspect with this many ads is checked only once the user confirms it. Otherwise one matching ad
@@ -68,29 +67,29 @@ WHERE id = :alert
 """)
 
 # Sets `check_every` for an alert's most important suspects (`chosen`), and unsets it for the rest.
-# - A suspect is checked daily, or weekly if it had no ads.
-# - A cleared suspect is not checked. But a domain that is cleared only through its advertisers is
-#   checked weekly, because a new advertiser would make it a suspect again.
-# - A large suspect must be confirmed. `total_lower` is the archive's lower estimate of its number
-#   of ads, and `IS NOT true` lets a suspect of unknown size pass.
-# Confirmed suspects rank first, and cleared or empty ones last. Among equals, a brand word in the
-# name (`named`) wins, and then the newer finding.
 _SET_CHECK_INTERVALS = text(f"""
 WITH chosen AS MATERIALIZED (
     SELECT target,
+        -- A suspect is checked daily, or weekly if it had no ads or is cleared.
         CASE WHEN is_empty OR is_cleared THEN interval '7 days' ELSE interval '1 day' END AS every
     FROM ({FINDINGS}) finding, LATERAL (
         SELECT (SELECT ads = 0 AND checked_at IS NOT NULL FROM domains WHERE domain = target)
             IS true AS is_empty, review NOT IN {UNCLEARED_SQL} AS is_cleared
     ) checked
+    -- A cleared suspect is not checked, except a domain that is cleared only through its
+    -- advertisers, because a new advertiser would make it a suspect again.
     WHERE alert_id = :alert AND (NOT is_cleared OR target IN (
         SELECT target FROM brand_findings
         WHERE alert_id = :alert AND review IS NULL AND {is_domain_sql("target")}
     )) AND (
+        -- A large suspect must be confirmed. total_lower is the lower estimate that the archive
+        -- gives of its number of ads, and IS NOT true lets a suspect of unknown size pass.
         review = 'other'
         OR (SELECT total_lower >= {LARGE_SUSPECT_ADS} FROM domains WHERE domain = target)
             IS NOT true
     )
+    -- Confirmed suspects rank first, and cleared or empty ones last. Among equals, a brand word in
+    -- the name wins, and then the newer finding.
     ORDER BY review = 'other' DESC, is_cleared, is_empty, named IS NULL, found_at DESC, target
     LIMIT {MAX_CHECKED_SUSPECTS}
 )
@@ -115,16 +114,10 @@ ORDER BY alert.id FOR NO KEY UPDATE OF alert SKIP LOCKED
 
 def searches_for(words: Sequence[str]) -> list[str]:
     """Return the name searches for brand words: each word as typed, and as domains spell it."""
-    spellings = (
-        spelling
-        for word in words
-        for spelling in (
-            word,
-            "".join(brand_word_parts(word)),
-            "-".join(brand_word_parts(word)),
-            _spelled_out(word),
-        )
-    )
+    spellings = []
+    for word in words:
+        parts = brand_word_parts(word)
+        spellings += [word, "".join(parts), "-".join(parts), _spelled_out(word)]
     return list(dict.fromkeys(map(search_text, spellings)))
 
 
@@ -161,20 +154,28 @@ def update_suspects(
         return 0
     params = {"alert": alert.id, "now": read_now(connection)}
     suggestions = read_cached_suggestions(connection, alert.searches).values()
-    if matches := [params | match for match in _matching_suggestions(alert, suggestions)]:
+    matches = [params | match for match in _matching_suggestions(alert, suggestions)]
+    if matches:
         connection.execute(_UPSERT_NAME_MATCH, matches)
     plan_checks(connection, alert.id)
     connection.execute(_SET_PLANNED_AT, params)
-    free_slots = MAX_WAITING - count_waiting(connection, alert.user_id, Pool.BULK)
-    # If the user's share of paid searches is too small, a factor above 1 spaces out the repeats.
+    if searches_names:
+        _request_searches(connection, alert, pages_per_day)
+    return 1
+
+
+def _request_searches(connection: Connection, alert: Row[Any], pages_per_day: int | None) -> None:
+    """Queue the alert's name searches whose cached results are too old."""
+    free_slots = MAX_WAITING_SEARCHES - count_waiting(connection, alert.user_id, Pool.BULK)
+    # If the user's budget of paid searches is too small, a factor above 1 spaces out the repeats.
     max_age = FRESH_SECONDS * read_billed_stretch(connection, alert.user_id)
-    for search in sorted(alert.searches) if searches_names else ():
+    for search in sorted(alert.searches):
         if free_slots > 0 and checks_left(connection, alert.user_id, pages_per_day) != 0:
-            # The call returns True, which counts as 1, only if it has queued a search.
-            free_slots -= request_suggestions(
+            was_queued = request_suggestions(
                 connection, search, user_id=alert.user_id, pool=Pool.BULK, max_age_s=max_age
             )
-    return 1
+            if was_queued:
+                free_slots -= 1
 
 
 def _matching_suggestions(
