@@ -35,7 +35,7 @@ from ppcfetch.formatting import country, day, format_moment, number, sanitise_te
 from ppcfetch.infrastructure.database.driver import driver, extended_timeout
 from ppcfetch.infrastructure.database.snapshot import snapshot
 
-ADS_A_PAGE = 100
+ADS_PER_PAGE = 100
 # An export may be large: allow slow statements, and plan cursors for reading every row.
 _CONFIGURE_TRANSACTION = b"""
 SET LOCAL statement_timeout = '30min'; SET LOCAL plan_cache_mode = force_custom_plan;
@@ -91,7 +91,7 @@ def _write_ads(
         archive=archive,
         invented=invented,
         country_note=country_note(read_only_country(connection)),
-        pages=ceil(subject.ads / ADS_A_PAGE),
+        pages=ceil(subject.ads / ADS_PER_PAGE),
     )
     csv_row = partial(
         ad_row,
@@ -105,12 +105,10 @@ def _write_ads(
     with (
         scratch_file() as ads_file,
         scratch_file() as versions_file,
-        closing(read_records(connection, subject, ADS_A_PAGE)) as batches,
+        closing(read_records(connection, subject, ADS_PER_PAGE)) as batches,
     ):
-        ads_csv, versions_csv = (
-            CsvTable(Member("ads.csv", ads_file)),
-            CsvTable(Member("earlier.csv", versions_file)),
-        )
+        ads_csv = CsvTable(Member("ads.csv", ads_file))
+        versions_csv = CsvTable(Member("earlier.csv", versions_file))
         for page, records in enumerate(batches, 1):
             for record in records:
                 totals.update(_categories(record))

@@ -24,42 +24,43 @@ _SELECT_MAX_AD_COUNT = text(
     "SELECT max(ads) FROM domain_advertisers WHERE advertiser_id = :advertiser"
 )
 
-# One row, with the fields of `EvidenceGaps` that follow `advertiser_id`, in the same order. `each`
-# has one row per ad, merged over the domains that it is stored under. A `look` (perceptual hash)
-# without a picture means that the picture was pruned. `is_asked` means that the content is
-# requested already, and `has_job` that the countries are. OFFSET 0 forces one lookup per ad.
+# One row, with the fields of `EvidenceGaps` that follow `advertiser_id`, in the same order.
 _SELECT_GAPS = text(f"""
-WITH each AS MATERIALIZED (
+WITH per_ad AS MATERIALIZED (
+    -- One row per ad, merged over the domains that it is stored under.
     SELECT creative_id, min(domain) AS domain, max(last_shown) AS last_shown,
-        bool_and(coalesce(is_unread, true)) AS is_unread, bool_or(asked_at IS NOT NULL) AS is_asked,
+        bool_and(coalesce(is_unread, true)) AS is_unread,
+        bool_or(asked_at IS NOT NULL) AS content_requested,
         creative_id NOT IN (
             SELECT creative_id FROM ad_details WHERE advertiser_id = :advertiser
         ) AS lacks_countries,
-        creative_id IN ({PENDING_DETAILS_SQL}) AS has_job,
-        creative_id IN ({FAILED_DETAILS_SQL}) AS has_failed
+        creative_id IN ({PENDING_DETAILS_SQL}) AS countries_requested,
+        creative_id IN ({FAILED_DETAILS_SQL}) AS countries_failed
     FROM ads LEFT JOIN LATERAL (
+        -- A look (perceptual hash) without a picture means that the picture was pruned.
         SELECT asked_at, state = 'waiting'
             OR state = 'read' AND picture IS NULL AND look IS NOT NULL AS is_unread
         FROM ad_content
         WHERE domain = ads.domain AND advertiser_id = :advertiser AND creative_id = ads.creative_id
-        OFFSET 0
-    ) said ON true
+        OFFSET 0 -- Forces one lookup per ad.
+    ) content ON true
     WHERE advertiser_id = :advertiser
         AND (CAST(:chosen AS text[]) IS NULL OR creative_id = ANY(CAST(:chosen AS text[])))
     GROUP BY creative_id
 )
 SELECT count(*) FILTER (WHERE is_unread), count(*) FILTER (WHERE lacks_countries),
-    count(*) FILTER (WHERE is_asked OR (has_job AND lacks_countries)),
+    count(*) FILTER (WHERE content_requested OR (countries_requested AND lacks_countries)),
     ARRAY(
-        SELECT ARRAY[domain, creative_id] FROM each WHERE is_unread AND NOT is_asked
+        SELECT ARRAY[domain, creative_id] FROM per_ad WHERE is_unread AND NOT content_requested
         ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {MAX_DETAILS_ADS}
     ),
     ARRAY(
-        SELECT creative_id FROM each WHERE lacks_countries AND NOT has_job AND NOT has_failed
+        SELECT creative_id FROM per_ad
+        WHERE lacks_countries AND NOT countries_requested AND NOT countries_failed
         ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {MAX_DETAILS_ADS}
     ),
-    count(*) FILTER (WHERE lacks_countries AND has_failed)
-FROM each
+    count(*) FILTER (WHERE lacks_countries AND countries_failed)
+FROM per_ad
 """)
 
 
@@ -83,10 +84,8 @@ class EvidenceGaps:
 
 def min_ad_count(connection: Connection, advertiser_id: str) -> int:
     """Return a lower bound for an advertiser's number of ads, without scanning the ads."""
-    return (
-        connection.scalar(_SELECT_MAX_AD_COUNT, {"advertiser": advertiser_id.replace("\0", "")})
-        or 0
-    )
+    storable_id = advertiser_id.replace("\0", "")  # PostgreSQL refuses NUL.
+    return connection.scalar(_SELECT_MAX_AD_COUNT, {"advertiser": storable_id}) or 0
 
 
 def read_gaps(
@@ -97,8 +96,8 @@ def read_gaps(
     return EvidenceGaps(advertiser_id, *connection.execute(_SELECT_GAPS, parameters).one())
 
 
-def request_unread(gaps: EvidenceGaps, content: ContentRequests, person: int) -> None:
-    """Request the content of the next batch of unread ads, for the user with the ID `person`.
+def request_unread(gaps: EvidenceGaps, content: ContentRequests, user_id: int) -> None:
+    """Request the content of the next batch of unread ads, on behalf of a user.
 
     Raises: NotAllowedNow if the first target's ads are refused. A later refusal ends the batch.
     """
@@ -108,7 +107,9 @@ def request_unread(gaps: EvidenceGaps, content: ContentRequests, person: int) ->
     for targets_done, (target, ads) in enumerate(ads_by_target.items()):
         try:
             for start in range(0, len(ads), MAX_OPENED_ADS):
-                content.request_ads(DomainName(target), ads[start : start + MAX_OPENED_ADS], person)
+                content.request_ads(
+                    DomainName(target), ads[start : start + MAX_OPENED_ADS], user_id
+                )
         except NotAllowedNow:
             if targets_done:
                 return
@@ -116,9 +117,9 @@ def request_unread(gaps: EvidenceGaps, content: ContentRequests, person: int) ->
 
 
 def request_countries(
-    gaps: EvidenceGaps, content: ContentRequests, person: int, pages_per_day: int | None = None
+    gaps: EvidenceGaps, content: ContentRequests, user_id: int, pages_per_day: int | None = None
 ) -> None:
     """Request the next batch's countries. Raises: NotAllowedNow if no ad can be queued."""
     content.request_many_details(
-        gaps.advertiser_id, gaps.next_countries, person, pages_per_day=pages_per_day
+        gaps.advertiser_id, gaps.next_countries, user_id, pages_per_day=pages_per_day
     )

@@ -27,13 +27,15 @@ MAX_KEPT_PICTURES = 10_000
 _MARKS_SQL = f"{MARKED_OTHER} UNION ALL {LOOK_ALIKE_ADVERTISERS_SQL}"
 
 # Ads saved by a deleted user count towards the quota of the list's owner.
-_SAVED = f"""
+_SAVED_ADS_SQL = f"""
 SELECT coalesce(saved_ads.user_id, owners.user_id) AS set_by, saved_at, domain, advertiser_id,
     creative_id
 FROM saved_ads JOIN ({LIST_OWNERS}) owners USING (list_id)
 """
 
-_LINKED_SQL = "SELECT DISTINCT user_id AS set_by, advertiser_id, picture FROM report_pictures"
+_REPORT_PICTURES_SQL = (
+    "SELECT DISTINCT user_id AS set_by, advertiser_id, picture FROM report_pictures"
+)
 
 
 def _pins_sql(user_filter: str) -> str:
@@ -41,30 +43,31 @@ def _pins_sql(user_filter: str) -> str:
 
     `user_filter` is a SQL condition on `set_by`, the ID of the user who pinned the picture.
     """
-    # `marks` has each user's marked advertisers, and `shown` their current and replaced pictures.
-    # `claimed` lists the three kinds of pin, which `saved_id` distinguishes: NULL for a mark, the
-    # ad's ID for a saved ad, and '' for a report link, whose time 'infinity' sorts it last. OFFSET
-    # 0 forces one lookup per advertiser and domain.
     return f"""
     WITH marks AS (
+        -- The advertisers that each user has marked.
         SELECT set_by, advertiser_id, min(set_at) AS set_at, bool_or(by_operator) AS by_operator
         FROM ({_MARKS_SQL}) marked WHERE {user_filter} GROUP BY set_by, advertiser_id
     ), shown AS (
-        SELECT advertiser_id, picture FROM domain_advertisers held
+        -- Their current and replaced pictures. OFFSET 0 forces a lookup per advertiser and domain.
+        SELECT advertiser_id, picture FROM domain_advertisers advertised
         CROSS JOIN LATERAL (
             SELECT picture FROM ad_content
-            WHERE domain = held.domain AND advertiser_id = held.advertiser_id
+            WHERE domain = advertised.domain AND advertiser_id = advertised.advertiser_id
                 AND picture IS NOT NULL
             OFFSET 0
         ) own
         WHERE advertiser_id IN (SELECT advertiser_id FROM marks)
         UNION SELECT advertiser_id, picture FROM earlier_pictures
         WHERE advertiser_id IN (SELECT advertiser_id FROM marks)
-    ), claimed AS (
+    ), pins AS (
+        -- Pins by a mark, for which saved_id is NULL.
         SELECT set_by, by_operator, set_at, advertiser_id, NULL AS saved_id, picture
         FROM marks JOIN shown USING (advertiser_id)
         UNION ALL
-        SELECT set_by, false, saved_at, advertiser_id, creative_id, picture FROM ({_SAVED}) saved
+        -- Pins by a saved ad, for which saved_id is the ID of the ad.
+        SELECT set_by, false, saved_at, advertiser_id, creative_id, picture
+        FROM ({_SAVED_ADS_SQL}) saved
         CROSS JOIN LATERAL (
             SELECT picture FROM ad_content
             WHERE domain = saved.domain AND advertiser_id = saved.advertiser_id
@@ -74,19 +77,20 @@ def _pins_sql(user_filter: str) -> str:
         ) own
         WHERE {user_filter}
         UNION ALL
-        SELECT set_by, false, 'infinity', advertiser_id, '', picture FROM ({_LINKED_SQL}) linked
-        WHERE {user_filter}
+        -- Pins by a report link, for which saved_id is empty. Their infinite time sorts them last.
+        SELECT set_by, false, 'infinity', advertiser_id, '', picture
+        FROM ({_REPORT_PICTURES_SQL}) linked WHERE {user_filter}
     )
     SELECT set_by, by_operator, advertiser_id, saved_id, picture, by_operator OR row_number() OVER (
         PARTITION BY set_by, by_operator
         ORDER BY saved_id IS NOT NULL, set_at, advertiser_id, stored_at, picture
     ) <= {MAX_KEPT_PICTURES} AS is_kept
-    FROM claimed JOIN pictures ON hash = picture
+    FROM pins JOIN pictures ON hash = picture
     """
 
 
 KEPT_PICTURES = (
-    f"SELECT DISTINCT advertiser_id, picture FROM ({_pins_sql('true')}) one WHERE is_kept"
+    f"SELECT DISTINCT advertiser_id, picture FROM ({_pins_sql('true')}) pinned WHERE is_kept"
 )
 """A query of all kept pictures, under any domain, including those that an ad has replaced."""
 

@@ -135,13 +135,14 @@ def _parse_words(values: Mapping[str, Any]) -> Words:
 
 
 def _current_version(row: Row[Any]) -> AdSnapshot:
+    source = None
+    if row.source:
+        source = WordsOrigin(row.source)
+    elif row.picture_text:
+        source = WordsOrigin.PICTURE
     return AdSnapshot(
         words=_parse_words(row._asdict()),
-        source=WordsOrigin(row.source)
-        if row.source
-        else WordsOrigin.PICTURE
-        if row.picture_text
-        else None,
+        source=source,
         picture_text=row.picture_text or None,
         picture=row.picture,
         # `look` is the picture's perceptual hash, which stays when the picture is deleted.

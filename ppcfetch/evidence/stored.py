@@ -36,17 +36,17 @@ SELECT creative_id FROM ads WHERE {_AD_FILTER_SQL}
 GROUP BY creative_id ORDER BY max(last_shown) DESC NULLS LAST, creative_id
 """)
 
-# When the fetch (download of ads) with the ID {0} ran. `fetch_times` covers deleted fetches.
-_FETCH_TIME_SQL = """coalesce(
+# When the check with the ID {0} ran. `fetch_times` covers deleted checks.
+_CHECK_TIME_SQL = """coalesce(
     (SELECT coalesce(finished_at, started_at) FROM fetches WHERE id = {0}),
     (SELECT finished_at FROM fetch_times WHERE fetch_id = {0})
 )"""
 
-# One row per ad and domain, with the ad's content (`said`) and details (`page`). OFFSET 0 forces a
-# lookup per ad, even if the planner has no statistics for this advertiser yet.
+# One row per ad and domain, with the ad's content and details. OFFSET 0 forces a lookup per ad,
+# even if the planner has no statistics for this advertiser yet.
 _SELECT_AD_ROWS = text(f"""
-SELECT ad.*, said.*, page.*, {_FETCH_TIME_SQL.format("first_fetch_id")} AS first_found_at,
-    {_FETCH_TIME_SQL.format("last_fetch_id")} AS last_found_at
+SELECT ad.*, content.*, page.*, {_CHECK_TIME_SQL.format("first_fetch_id")} AS first_found_at,
+    {_CHECK_TIME_SQL.format("last_fetch_id")} AS last_found_at
 FROM unnest(CAST(:creatives AS text[])) AS wanted (id)
 CROSS JOIN LATERAL (
     SELECT * FROM ads WHERE advertiser_id = :advertiser AND creative_id = wanted.id OFFSET 0
@@ -58,7 +58,7 @@ LEFT JOIN LATERAL (
     FROM ad_content
     WHERE domain = ad.domain AND advertiser_id = :advertiser AND creative_id = wanted.id
     OFFSET 0
-) said ON true
+) content ON true
 LEFT JOIN LATERAL (
     SELECT details, read_at AS details_at FROM ad_details
     WHERE advertiser_id = :advertiser AND creative_id = wanted.id
@@ -103,7 +103,7 @@ class EvidenceSubject:
     read_at: datetime
     ads: int
     checked_at: datetime | None
-    """When all the advertiser's ads were last fetched; None if only some domains' ads were."""
+    """When all the advertiser's ads were last checked; None if only some domains' ads were."""
     legal_name: str | None = None
     is_verified: bool | None = None
     is_political: bool = False

@@ -94,9 +94,15 @@ def _content_columns(version: AdSnapshot) -> dict[str, object]:
         "picture_text": version.picture_text,
         "words_from": version.source,
         "picture": version.file,
-        "picture_state": "re-encoded" if version.picture else "pruned" if version.is_pruned else "",
+        "picture_state": _picture_state(version),
         "captured_at": version.captured_at,
     }
+
+
+def _picture_state(version: AdSnapshot) -> str:
+    if version.picture:
+        return "re-encoded"
+    return "pruned" if version.is_pruned else ""
 
 
 def _format_cell(value: object) -> object:
