@@ -1,7 +1,7 @@
 """Read the cached results of name searches, and the progress of a user's search.
 
 Given a name, Google's ad archive suggests matching advertisers and domains. `request` queues such a
-search, `job` caches the response (an *answer*) for all users, and the site and the API poll here.
+search, `job` caches the response for all users, and the site and the API poll here.
 """
 
 import re
@@ -28,7 +28,7 @@ MIN_LENGTH, MAX_LENGTH = 2, 100
 MIN_DISTINCTIVE_LENGTH = 6
 """The minimum length at which the first word of a name is worth a search of its own."""
 FRESH_SECONDS = 86_400
-"""How long a cached answer is served to all users without another request."""
+"""How long a cached result is served to all users without another request."""
 
 
 class InvalidName(InvalidDomain):
@@ -95,6 +95,7 @@ def search_text(typed: str) -> str:
 
 def validate_search_text(typed: str) -> str:
     """Normalise a name and validate its length. Raises: InvalidName."""
+    # Input that is far too long is refused without being normalised.
     text = search_text(typed) if len(typed) <= 10 * MAX_LENGTH else typed
     if not MIN_LENGTH <= len(text) <= MAX_LENGTH:
         raise InvalidName(_("Enter a name of {} to {} characters.").format(MIN_LENGTH, MAX_LENGTH))
@@ -108,7 +109,7 @@ def spellings(text: str) -> Sequence[str]:
     a long first word also finds the name run together, or with another legal form.
     """
     words = re.findall(r"[^\W_]+", re.sub("['\u2019]", "", text))
-    if " " not in text or not words[1:]:
+    if " " not in text or len(words) <= 1:
         return [text]
     broad = words[0] if len(words[0]) >= MIN_DISTINCTIVE_LENGTH else "".join(words)
     return [text, "-".join(words), broad]
@@ -117,7 +118,7 @@ def spellings(text: str) -> Sequence[str]:
 def read_cached_suggestions(
     connection: Connection, texts: Iterable[str]
 ) -> dict[str, CachedSuggestions]:
-    """Return the cached answers by their `search_text`, whoever requested them."""
+    """Return the cached results by their `search_text`, whoever requested them."""
     return {
         row.text: CachedSuggestions(
             text=row.text,
@@ -133,7 +134,7 @@ def read_cached_suggestions(
 def read_search(connection: Connection, typed: str, user_id: int) -> NameSearch:
     """Return a user's search. A name that only other users searched for is `NOT_REQUESTED`.
 
-    The answers for all `spellings` are merged, the exact spelling first. Raises: InvalidName.
+    The results for all `spellings` are merged, the exact spelling first. Raises: InvalidName.
     """
     exact, *others = (
         _read_spelling(connection, text, user_id) for text in spellings(validate_search_text(typed))
@@ -145,20 +146,20 @@ def read_search(connection: Connection, typed: str, user_id: int) -> NameSearch:
     failed = [search for search in searches if search.state is SearchState.FAILED]
     # The merged search is waiting if any spelling is, and otherwise has failed if any has.
     decisive = [*waiting, *failed, exact][0]
-    answers = [search.answer for search in searches if search.answer]
+    results = [search.answer for search in searches if search.answer]
     is_fresh = all(search.is_fresh for search in searches)
-    answer = _merge_answers(exact.text, answers) if answers else None
-    return replace(decisive, text=exact.text, answer=answer, is_fresh=is_fresh)
+    merged = _merge_results(exact.text, results) if results else None
+    return replace(decisive, text=exact.text, answer=merged, is_fresh=is_fresh)
 
 
-def _merge_answers(text: str, answers: Sequence[CachedSuggestions]) -> CachedSuggestions:
-    advertisers = {entry.advertiser_id: entry for answer in answers for entry in answer.advertisers}
+def _merge_results(text: str, results: Sequence[CachedSuggestions]) -> CachedSuggestions:
+    advertisers = {entry.advertiser_id: entry for result in results for entry in result.advertisers}
     return CachedSuggestions(
         text=text,
-        read_at=min(answer.read_at for answer in answers),
+        read_at=min(result.read_at for result in results),
         advertisers=tuple(advertisers.values()),
-        domains=tuple(dict.fromkeys(domain for answer in answers for domain in answer.domains)),
-        truncated=any(answer.truncated for answer in answers),
+        domains=tuple(dict.fromkeys(domain for result in results for domain in result.domains)),
+        truncated=any(result.truncated for result in results),
     )
 
 

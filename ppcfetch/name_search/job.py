@@ -15,7 +15,7 @@ from ppcfetch.queue.postgres.kinds import JobStepStore
 from ppcfetch.queue.worker_ports import JobRun
 
 _SELECT_SEARCH = text("""
-SELECT text, advertisers <> '[]' OR cardinality(domains) > 0 AS had_some FROM suggestions
+SELECT text, advertisers <> '[]' OR cardinality(domains) > 0 AS had_results FROM suggestions
 WHERE id = :id AND job_id = :job
 """)
 
@@ -42,7 +42,7 @@ def fetch_suggestions(
     database: Engine,
     steps: JobStepStore,
 ) -> Iterator[None]:
-    """Refresh the cached suggestions, unless the search has been deleted or has a newer job.
+    """Update the cached suggestions, unless the search has been deleted or has a newer job.
 
     The task's only key is `id`, the search's ID in `suggestions`. The checkpoint stays empty.
 
@@ -56,7 +56,7 @@ def fetch_suggestions(
     if search is None:
         steps.save(run, {}, ended=True)
         return
-    request = partial(names.suggestions, search.text, expects_some=search.had_some)
+    request = partial(names.suggestions, search.text, expects_some=search.had_results)
     result = yield from ask_archive(run, request, access=access)
     steps.save(run, {}, write=partial(_store, row_id=row_id, result=result), ended=True)
 

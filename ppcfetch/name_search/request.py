@@ -119,7 +119,8 @@ class SuggestionRequests:
 
         Raises: InvalidName, BudgetUsed; NotAllowedNow if the user has too many searches waiting.
         """
-        texts, requester = sorted(spellings(validate_search_text(typed))), _requester(user_id)
+        texts = sorted(spellings(validate_search_text(typed)))
+        requester = _requester(user_id)
         with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(_LOCK_USER, {"user": user_id})
             waiting_count = count_waiting(connection, user_id, Pool.INTERACTIVE)
