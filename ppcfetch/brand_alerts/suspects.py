@@ -33,7 +33,7 @@ from ppcfetch.watches.news import read_now
 
 MAX_CHECKED_SUSPECTS = 50
 """At most this many suspects per alert are checked regularly."""
-MAX_WAITING_SEARCHES = 100
+MAX_WAITING_BULK_SEARCHES = 100
 """Limits a user's queued name searches, since words can change faster than the archive responds."""
 LARGE_SUSPECT_ADS = 10_000
 """A suspect with this many ads is checked only once the user confirms it. Otherwise one matching ad
@@ -166,7 +166,7 @@ def update_suspects(
 
 def _request_searches(connection: Connection, alert: Row[Any], pages_per_day: int | None) -> None:
     """Queue the alert's name searches whose cached results are too old."""
-    free_slots = MAX_WAITING_SEARCHES - count_waiting(connection, alert.user_id, Pool.BULK)
+    free_slots = MAX_WAITING_BULK_SEARCHES - count_waiting(connection, alert.user_id, Pool.BULK)
     # If the user's budget of paid searches is too small, a factor above 1 spaces out the repeats.
     max_age = FRESH_SECONDS * read_billed_stretch(connection, alert.user_id)
     for search in sorted(alert.searches):

@@ -264,11 +264,11 @@ def _subject_line(item: NotificationItem) -> str:
     if len(subject) > max_length:
         subject = _BEFORE_AMOUNT_PATTERN.sub(r"\1 … ", subject, count=1)
     if len(subject) > max_length:
-        subject = _truncate(subject, max_length)
+        subject = _cut(subject, max_length)
     return subject + (_(" (unconfirmed)") if item.line.is_doubted else "")
 
 
-def _truncate(text: str, length: int) -> str:
+def _cut(text: str, length: int) -> str:
     """Truncate text without splitting an amount, and close any open quotation or bidi isolate."""
     # Drop the last word, which may be incomplete, or else trailing digits: "$80" must not be "$8".
     prefix = re.sub(r"\s\S{0,20}$|[\d.,]+$", "", text[:length])

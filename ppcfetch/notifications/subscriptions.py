@@ -103,7 +103,7 @@ SELECT subscriptions.id, subscriptions.user_id, subscriptions.list_id, channel, 
     CASE channel WHEN 'mail' THEN users.email ELSE address END AS address,
     coalesce(active_job.error, problem) AS problem, chosen.name AS list_name,
     active_job.id IS NOT NULL AS is_active,
-    rhythm = 'at once' AND next_at IS NOT NULL AS is_active_at_once
+    rhythm = 'at once' AND next_at IS NOT NULL AS is_unpaused_at_once
 FROM subscriptions JOIN users ON users.id = subscriptions.user_id
 LEFT JOIN LATERAL ({visible_lists_sql("users.id")}) chosen ON chosen.id = subscriptions.list_id
 LEFT JOIN LATERAL (
@@ -404,7 +404,7 @@ def _require_found(result: object) -> None:
 
 
 def _from_rows(connection: Connection, rows: Sequence[Row[Any]]) -> Sequence[Subscription]:
-    facts = read_due_facts(connection, [row.id for row in rows if row.is_active_at_once])
+    facts = read_due_facts(connection, [row.id for row in rows if row.is_unpaused_at_once])
     return [_from_row(row, is_pending=row.id in facts and facts[row.id].is_owed) for row in rows]
 
 
