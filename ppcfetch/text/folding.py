@@ -50,13 +50,14 @@ def wording_key(headline: str | None, description: str | None) -> str | None:
 
 def edit_distance(one: str, other: str) -> int:
     """Return the edit distance, counting insertions, deletions, changes and adjacent swaps."""
+    # In the usual table, a cell is the distance between `one[:row]` and `other[:column]`.
     second_last, last = list[int](), list(range(len(other) + 1))
     for row, letter in enumerate(one, start=1):
         current = [row]
         for column, target in enumerate(other, start=1):
             cost = min(last[column] + 1, current[-1] + 1, last[column - 1] + (letter != target))
-            if row > 1 < column and letter == other[column - 2] and one[row - 2] == target:
-                cost = min(cost, second_last[column - 2] + 1)
+            if row > 1 and column > 1 and letter == other[column - 2] and one[row - 2] == target:
+                cost = min(cost, second_last[column - 2] + 1)  # a swap
             current.append(cost)
         second_last, last = last, current
     return last[-1]

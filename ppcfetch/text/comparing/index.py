@@ -40,9 +40,8 @@ def index_words(text: str) -> list[str]:
 
 def words_of_term(typed: str) -> list[str]:
     """Return a term's normalised words, ignoring invisible characters and an & at either end."""
-    return _split_into_lexemes(
-        normalised_forms(typed)[0].casefold().replace(ZERO_WIDTH, "").strip("& ")
-    )
+    form = normalised_forms(typed)[0].casefold()
+    return _split_into_lexemes(form.replace(ZERO_WIDTH, "").strip("& "))
 
 
 def build_tsvector(*texts: str | None) -> str:
@@ -56,7 +55,8 @@ def build_tsvector(*texts: str | None) -> str:
         for match in _WORD_PATTERN.finditer(plain):
             # Skip a position, so that separated syllables do not match as one word.
             follows_gap = not is_spaced(match[0]) and match.start() > end
-            position, end = position + 1 + follows_gap, match.end()
+            position += 2 if follows_gap else 1
+            end = match.end()
             positioned.append(f"{_to_lexeme(match[0])}:{position}")
         position += 1
         for form in (plain, *written_out):
@@ -69,7 +69,8 @@ def build_tsvector(*texts: str | None) -> str:
 
 def exact_tsquery(term: SearchTerm) -> str:
     """Return a `tsquery` without false positives: the term's words, adjacent and in order."""
-    return " <-> ".join(f"'{word}'" for word in words_of_term(term.typed)) + ":*" * term.is_open
+    phrase = " <-> ".join(f"'{word}'" for word in words_of_term(term.typed))
+    return f"{phrase}:*" if term.is_open else phrase
 
 
 def candidate_tsquery(term: SearchTerm) -> str:
@@ -83,7 +84,8 @@ def _spelling_query(spelling: Spelling, *, is_open: bool) -> str:
     "copper kettle" gives `('copper' & 'kettle' | 'copperkettle':*)`. Words after the first pair
     that is run together are not required.
     """
-    query = _and_query(_lexemes_of_part(spelling.parts[-1])) + ":*" * is_open
+    last_word = _and_query(_lexemes_of_part(spelling.parts[-1]))
+    query = f"{last_word}:*" if is_open else last_word
     # Work backwards from the last word. `:*` matches a prefix. Where the term has "&" or "and", the
     # text may attach that to either word: "pikeand perch", "pike andperch".
     joints = zip(pairwise(spelling.parts), spelling.joints, strict=True)
@@ -92,7 +94,8 @@ def _spelling_query(spelling: Spelling, *, is_open: bool) -> str:
         and_prefixed = _prefix_queries(and_words, [following]) if is_spaced(following) else []
         separate = f"{_and_query(_lexemes_of_part(part))} & {_or_query([query, *and_prefixed])}"
         ends = (*and_words, following) if is_spaced(following) else and_words
-        query = _or_query([separate, *(_prefix_queries([part], ends) if is_spaced(part) else ())])
+        run_together = _prefix_queries([part], ends) if is_spaced(part) else []
+        query = _or_query([separate, *run_together])
     return query
 
 
@@ -105,7 +108,8 @@ def _lexemes_of_part(part: str) -> Sequence[str]:
     if is_spaced(part):
         return [_to_lexeme(part)]
     syllables = SYLLABLE.findall(part)
-    return [_to_lexeme(token) for token in [*map("".join, pairwise(syllables))] or syllables]
+    pairs = [left + right for left, right in pairwise(syllables)]
+    return [_to_lexeme(token) for token in pairs or syllables]
 
 
 def _compounds(form: str) -> Iterator[str]:
@@ -119,9 +123,8 @@ def _compounds(form: str) -> Iterator[str]:
                 compound += link  # noqa: PLW2901 - it grows
                 yield _to_lexeme(compound)
     for syllables in _SYLLABLES_PATTERN.findall(form):
-        yield from (
-            _to_lexeme(left + right) for left, right in pairwise(SYLLABLE.findall(syllables))
-        )
+        for left, right in pairwise(SYLLABLE.findall(syllables)):
+            yield _to_lexeme(left + right)
 
 
 def _split_into_lexemes(form: str) -> list[str]:

@@ -125,9 +125,8 @@ def _normalise_letters(text: str, *, written_out: bool) -> str:
     """Strip accents and unify letter forms. With `written_out`, ö becomes oe and å becomes aa."""
     if text.isascii():
         return text.replace("`", "'")
-    decomposed = unicodedata.normalize("NFKD", text.translate(_REPLACEMENTS)).translate(
-        _REPLACEMENTS
-    )
+    decomposed = unicodedata.normalize("NFKD", text.translate(_REPLACEMENTS))
+    decomposed = decomposed.translate(_REPLACEMENTS)
     if written_out:
         decomposed = _UMLAUT_PATTERN.sub(
             lambda mark: "a" if mark[0] == "\u030a" else "e", decomposed

@@ -28,6 +28,8 @@ JOINABLE_AND_WORDS = ("and", "und")
 AND_WORDS = (*JOINABLE_AND_WORDS, "et", "y")
 
 _LETTER = f"[{WORD_CHARS}]"
+_NOT_AFTER_LETTER = f"(?<!{_LETTER})"
+_NOT_BEFORE_LETTER = f"(?!{_LETTER})"
 _SEPARATOR = f"[^{WORD_CHARS}]*+"
 """Matches the non-word characters between two words. Possessive, to avoid slow backtracking."""
 _UP_TO_AND_SIGN = f"[^{WORD_CHARS}&+]*+[&+]"
@@ -67,15 +69,15 @@ class Spelling:
 
         `starts` and `ends` require a word boundary before and after the match.
         """
-        # The term "and" also finds "&". Multiplying by a bool includes or omits a boundary.
-        if self.parts == ("and",):
-            return f"(?:&|(?<!{_LETTER}){_word_regex('and', alike)}{f'(?!{_LETTER})' * ends})"
-        first, *later_parts = self.parts
-        pieces = [f"(?<!{_LETTER})" * (starts and is_spaced(first)), _word_regex(first, alike)]
+        start_boundary = _NOT_AFTER_LETTER if starts and is_spaced(self.parts[0]) else ""
+        end_boundary = _NOT_BEFORE_LETTER if ends and is_spaced(self.parts[-1]) else ""
+        if self.parts == ("and",):  # The term "and" also finds "&".
+            return f"(?:&|{_NOT_AFTER_LETTER}{_word_regex('and', alike)}{end_boundary})"
         is_short = self.letters <= SHORT_TERM_LETTERS and all(map(is_spaced, self.parts))
-        for joint, part in zip(self.joints, later_parts, strict=True):
-            pieces += [_joint_regex(joint, is_short=is_short), _word_regex(part, alike)]
-        return "".join(pieces) + f"(?!{_LETTER})" * (ends and is_spaced(self.parts[-1]))
+        regex = _word_regex(self.parts[0], alike)
+        for joint, part in zip(self.joints, self.parts[1:], strict=True):
+            regex += _joint_regex(joint, is_short=is_short) + _word_regex(part, alike)
+        return start_boundary + regex + end_boundary
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,13 +123,16 @@ def _parse_spelling(form: str) -> Spelling:
     joints: list[Joint] = []
     follows_and, end = False, 0
     for word in words:
-        has_sign, end = bool({"&", "+"} & {*form[end : word.start()]}), word.end()
+        gap = form[end : word.start()]
+        end = word.end()
         # An "and" between two words is a separator. At either end it is an ordinary word.
         if parts and word[0] in AND_WORDS and not follows_and and word is not words[-1]:
             follows_and = True
             continue
-        if parts:
-            joints.append(Joint.AND if follows_and else Joint.SIGN if has_sign else Joint.PLAIN)
+        if follows_and:
+            joints.append(Joint.AND)
+        elif parts:
+            joints.append(Joint.SIGN if "&" in gap or "+" in gap else Joint.PLAIN)
         parts.append(word[0])
         follows_and = False
     return Spelling(tuple(parts), tuple(joints))
@@ -135,9 +140,8 @@ def _parse_spelling(form: str) -> Spelling:
 
 @lru_cache(maxsize=1_000)
 def _compile_term(term: SearchTerm) -> re.Pattern[str]:
-    regex = (
-        "|".join(spelling.pattern(ends=not term.is_open) for spelling in term.spellings) or "(?!)"
-    )
+    alternatives = [spelling.pattern(ends=not term.is_open) for spelling in term.spellings]
+    regex = "|".join(alternatives) or "(?!)"  # A term without letters matches nothing.
     return re.compile(f"(?:{regex}){_LETTER}*" if term.is_open else regex)
 
 
@@ -152,8 +156,8 @@ def _word_regex(part: str, alike: LetterRegex) -> str:
 def _joint_regex(joint: Joint, *, is_short: bool) -> str:
     """Return a regex for the text between two words; in a short term it may not be empty."""
     if joint is Joint.PLAIN:
-        return f"(?!{_LETTER})" * is_short + _SEPARATOR
-    and_word = f"(?<!{_LETTER})(?i:{'|'.join(AND_WORDS)})(?!{_LETTER})"
+        return _NOT_BEFORE_LETTER + _SEPARATOR if is_short else _SEPARATOR
+    and_word = f"{_NOT_AFTER_LETTER}(?i:{'|'.join(AND_WORDS)}){_NOT_BEFORE_LETTER}"
     if not is_short:
         and_word += f"|(?i:{'|'.join(JOINABLE_AND_WORDS)})"
     # The text may omit a typed "&" ("PikePerch") unless the term is short, but never a typed "and".

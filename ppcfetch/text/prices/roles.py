@@ -21,8 +21,9 @@ from ppcfetch.text.languages.loader import (
 )
 from ppcfetch.text.prices.amounts import PERCENT, Amount
 
+_WORD_START = r"(?<![^\s|])"
 _NEAR_PERCENT_PATTERN = re.compile(
-    r"(?:(?<![^\s|])[^\s|]+\s+){0,5}(?<![^\s|])[^\s|]*%\s*(?:[^\s|,.:!–-]+\s*){0,2}"
+    rf"(?:{_WORD_START}[^\s|]+\s+){{0,5}}{_WORD_START}[^\s|]*%\s*(?:[^\s|,.:!–-]+\s*){{0,2}}"
 )
 """Matches a percentage with up to five words before it and two after it."""
 # In these patterns, `#` is the sum being classified. This matches a clause's end after the sum.
@@ -30,7 +31,7 @@ _CLAUSE_END_PATTERN = re.compile(r"(?:[,;!|·]|\s[-–+&]\s)(?!.*#)")
 _MAX_USUAL_DISCOUNT = 90
 """A higher percentage is a discount only if the next word says so, unlike "Sale: 95% Cotton"."""
 _MAX_DISCOUNT = 100
-_NAME_THEN_SUM_PATTERN = re.compile(r"\W*(?:\w+\W+){0,3}\w*#\W*")
+_NAME_THEN_SUM_PATTERN = re.compile(r"\W*(?:\w+\W+){0,3}\w*#\W*")  # as in "oak sofa #"
 _ROUND_DIGITS = 2
 """A round sum has at most this many significant digits."""
 _MAX_FEE_PERCENT = 40
@@ -120,22 +121,22 @@ def _is_beside_product(mention: AmountInContext) -> bool:
     """Return whether the text is like "Tents $40", not "See what $40 can do for a family"."""
     words = [word for word in mention.around.split() if any(map(str.isalpha, word))]
     # A sum without words is a price if a neighbouring phrase may name the product.
-    if not words or not mention.language:
-        return not words and mention.is_named
+    if not words:
+        return mention.is_named
+    if not mention.language:
+        return False
     digits = mention.amount.value.normalize().as_tuple().digits
     is_round = len(digits) <= _ROUND_DIGITS and mention.amount.value % 5 == 0
-    is_in_sentence = len(words) > _MAX_NAME_WORDS and not _CLAUSE_EDGE_PATTERN.search(
-        mention.around
-    )
+    is_in_mid_clause = not _CLAUSE_EDGE_PATTERN.search(mention.around)
+    is_in_sentence = len(words) > _MAX_NAME_WORDS and is_in_mid_clause
     return not (is_round and is_in_sentence) or bool(mention.says("sold_for"))
 
 
 def _is_percent_discount(mention: AmountInContext) -> bool:
     if not 0 < mention.amount.value <= _MAX_USUAL_DISCOUNT:
         match = mention.says("discount")
-        return (
-            bool(match and match[0].startswith("%")) and 0 < mention.amount.value <= _MAX_DISCOUNT
-        )
+        word_follows = match is not None and match[0].startswith("%")
+        return word_follows and 0 < mention.amount.value <= _MAX_DISCOUNT
     near = _NEAR_PERCENT_PATTERN.search(mention.around)
     words = vocab_pattern(mention.language, "discount_words")
     return bool(mention.says("discount") or (near and words.search(near[0])))

@@ -1,8 +1,10 @@
 """Parse what a phrase of an ad offers: its *terms*.
 
 Terms are amounts with their roles ("Tents From $80" has a price of $80), a bundle, a free trial, a
-perk or a sale. `ad_copy` compares them to detect price changes. The vocabulary, in named
-lists such as "trial", is in `ppcfetch.text.languages`; `roles` classifies each amount.
+perk or a sale. `ad_copy` compares them to detect price changes, and `roles` classifies each amount.
+
+`vocab_pattern(language, "trial")` matches the expressions listed under "trial" in that language's
+file in `ppcfetch.text.languages`. It searches normalised text: lower case, without accents.
 """
 
 import re
@@ -10,6 +12,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from decimal import Decimal
 from enum import StrEnum
+from itertools import zip_longest
 
 from ppcfetch.text.languages import language_of
 from ppcfetch.text.languages.loader import (
@@ -25,11 +28,14 @@ _CONTEXT_CHARS = 40
 """This many characters on each side of an amount are used to classify it."""
 _MAX_PERK_GAP = 24
 """At most this many characters may separate "free" from the thing that is free."""
+_MAX_BUNDLE_RATIO = 3
+"""A bundle is implausible if the buyer gets over this many times what is paid for."""
 _PERIOD_DAYS = {"day": 1, "week": 7, "month": 30, "year": 365}
 _MARKER_PATTERN = re.compile("[#%¤]")
-_INTEGER_PATTERN = re.compile(
-    r"(?<![\d.,])(?:[1-9]\d{0,2}(?:[, ]\d{3}){1,3}|[1-9]\d{1,6})(?![.,]?\d)"
-)
+_GROUPED_INTEGER = r"[1-9]\d{0,2}(?:[, ]\d{3}){1,3}"  # 1,500 or 1 500
+_PLAIN_INTEGER = r"[1-9]\d{1,6}"  # 1500
+_INTEGER_PATTERN = re.compile(rf"(?<![\d.,])(?:{_GROUPED_INTEGER}|{_PLAIN_INTEGER})(?![.,]?\d)")
+"""Matches a whole number of at least two digits that is not part of a decimal."""
 
 
 class OfferKind(StrEnum):
@@ -59,7 +65,8 @@ class Terms:
     kind: OfferKind
     amounts: tuple[OfferTerm, ...] = ()
     detail: str = ""
-    """A price's period or unit, `finance` or `deposit`, a trial's days, `3/2`, or a perk's name."""
+    """For amounts, a period, a unit, `finance` or `deposit`. For a trial, its days. For a bundle,
+    a value such as `3/2`. For a perk, its name."""
     former: Amount | None = None
     """An earlier price or list price stated in the phrase, as in "Was $80, Now $60"."""
     is_up_to: bool = False
@@ -87,26 +94,27 @@ def read_terms(text: str, *, context: str = "", is_named: bool = True) -> Terms 
     prize. `is_named` says that a neighbouring phrase names a product, so a lone amount is a price.
     """
     language = language_of(text, context)
-    # Blank out misleading expressions with "_", so that all indexes stay those of `text`.
-    words = vocab_pattern(language, "ignored").sub(
-        lambda match: "_" * len(match[0]), lower_unaccented(text)
-    )
-    perk = _find_perk(words, language)
-    mentions = _find_mentions(text, words, language, has_perk=bool(perk), is_named=is_named)
-    mentions = [replace(mention, ad=context) for mention in mentions]
-    # The first kind of offer that fits wins: amounts, a bundle, a trial, a perk, and then a sale.
+    normalised = _normalise(text, language)
+    free_perk = _find_perk(normalised, language)
+    mentions = [
+        replace(mention, ad=context)
+        for mention in _find_mentions(
+            text, normalised, language, has_perk=bool(free_perk), is_named=is_named
+        )
+    ]
+    # The first kind of offer that fits wins.
     if terms := _amount_terms([mention for mention in mentions if not _perk_of_zero(mention)]):
         return terms
-    perk = _payment_perk(lower_unaccented(text), language) or perk
-    perk = perk or next(filter(None, map(_perk_of_zero, mentions)), "")
-    if bundle := _parse_bundle(words, language):
+    if bundle := _parse_bundle(normalised, language):
         return Terms(OfferKind.BUNDLE, detail=bundle, language=language)
-    if vocab_pattern(language, "trial").search(words):
-        return Terms(OfferKind.TRIAL, detail=_trial_days(words, language), language=language)
-    if perk:
+    if vocab_pattern(language, "trial").search(normalised):
+        return Terms(OfferKind.TRIAL, detail=_trial_days(normalised, language), language=language)
+    zero_perk = _first_non_empty(_perk_of_zero(mention) for mention in mentions)
+    if perk := _payment_perk(text, language) or free_perk or zero_perk:
         return Terms(OfferKind.PERK, detail=perk, language=language)
-    is_sale = vocab_pattern(language, "sale").search(words) and not _is_vague(words, language)
-    return Terms(OfferKind.SALE, language=language) if is_sale else None
+    if vocab_pattern(language, "sale").search(normalised) and not _is_vague(normalised, language):
+        return Terms(OfferKind.SALE, language=language)
+    return None
 
 
 def changed_terms(old: Terms, new: Terms) -> list[tuple[OfferTerm, OfferTerm]]:
@@ -119,72 +127,103 @@ def changed_terms(old: Terms, new: Terms) -> list[tuple[OfferTerm, OfferTerm]]:
     ]
 
 
+def _normalise(text: str, language: str) -> str:
+    """Normalise a text and blank out misleading expressions with "_", keeping all its indexes."""
+    ignored = vocab_pattern(language, "ignored")
+    return ignored.sub(lambda match: "_" * len(match[0]), lower_unaccented(text))
+
+
 def _find_mentions(
-    text: str, words: str, language: str, *, has_perk: bool, is_named: bool
+    text: str, normalised: str, language: str, *, has_perk: bool, is_named: bool
 ) -> list[AmountInContext]:
-    """Return each amount in `text` with its context. `words` is the normalised text."""
-    # In "$0 delivery", the amount only means "free".
-    amounts = [amount for amount in find_amounts(text) if amount.value or not has_perk]
-    amounts = [amount for amount in amounts if words[amount.start : amount.end].strip("_")]
-    if language and all(amount.unit == PERCENT for amount in amounts):
-        amounts = sorted(
-            [*amounts, *_unitless_prices(text, words, language)], key=lambda amount: amount.start
-        )
+    """Return each amount in `text` with the context that is needed to classify it."""
+    amounts = []
+    for amount in find_amounts(text):
+        means_free = has_perk and amount.value == 0  # $0 delivery
+        is_blanked_out = not normalised[amount.start : amount.end].strip("_")
+        if not means_free and not is_blanked_out:
+            amounts.append(amount)
+    has_money = any(amount.unit != PERCENT for amount in amounts)
+    if language and not has_money:
+        amounts.extend(_unitless_prices(text, normalised, language))
+        amounts.sort(key=lambda amount: amount.start)
     if not amounts:
         return []
-    contexts = [_nearby_text(words, amount, amounts) for amount in amounts]
-    promises = has_perk or is_promise(words.replace("0", "_"), language)
-    promises = promises or any(map(vocab_pattern(language, "discount").search, contexts))
+    nearby_texts = [_nearby_text(normalised, amount, amounts) for amount in amounts]
+    promises_benefit = (
+        has_perk
+        or is_promise(normalised.replace("0", "_"), language)
+        or any(vocab_pattern(language, "discount").search(nearby) for nearby in nearby_texts)
+    )
     return [
-        AmountInContext(*pair, language, promises, is_named)
-        for pair in zip(amounts, contexts, strict=True)
+        AmountInContext(amount, nearby, language, promises_benefit, is_named)
+        for amount, nearby in zip(amounts, nearby_texts, strict=True)
     ]
 
 
-def _nearby_text(words: str, amount: Amount, amounts: Sequence[Amount]) -> str:
-    """Return the text near an amount, with `#` or `%` for that amount and `¤` for the others."""
-    start, end, parts = max(0, amount.start - _CONTEXT_CHARS), amount.end + _CONTEXT_CHARS, []
-    for nearby in (nearby for nearby in amounts if nearby.end > start and nearby.start < end):
-        marker = "¤" if nearby is not amount else "%" if nearby.unit == PERCENT else "#"
-        parts += [_MARKER_PATTERN.sub(" ", words[start : nearby.start]), marker]
-        start = nearby.end
-    return "".join([*parts, _MARKER_PATTERN.sub(" ", words[start:end])])
+def _nearby_text(normalised: str, target: Amount, amounts: Sequence[Amount]) -> str:
+    """Return the text near `target`, with `#` or `%` for that amount and `¤` for the others.
+
+    For $60 in "was $80, now $60", the result is "was ¤, now #".
+    """
+    target_marker = "%" if target.unit == PERCENT else "#"
+    position = max(0, target.start - _CONTEXT_CHARS)
+    end = target.end + _CONTEXT_CHARS
+    nearby = ""
+    for amount in amounts:
+        if amount.end > position and amount.start < end:
+            nearby += _MARKER_PATTERN.sub(" ", normalised[position : amount.start])
+            nearby += target_marker if amount is target else "¤"
+            position = amount.end
+    return nearby + _MARKER_PATTERN.sub(" ", normalised[position:end])
 
 
-def _unitless_prices(text: str, words: str, language: str) -> Iterator[Amount]:
+def _unitless_prices(text: str, normalised: str, language: str) -> Iterator[Amount]:
     """Yield the numbers that have no currency, but that the nearby words mark as money."""
     for match in _INTEGER_PATTERN.finditer(text):
         amount = Amount(match[0], Decimal(re.sub("[, ]", "", match[0])), "", *match.span())
-        is_percentage = words[amount.end :].lstrip().startswith(PERCENT)
-        around = _nearby_text(words, amount, [amount])
-        if not is_percentage and vocab_pattern(language, "bare_price").search(around):
+        is_percentage = normalised[amount.end :].lstrip().startswith(PERCENT)
+        nearby = _nearby_text(normalised, amount, [amount])
+        if not is_percentage and vocab_pattern(language, "bare_price").search(nearby):
             yield amount
 
 
 def _amount_terms(mentions: Sequence[AmountInContext]) -> Terms | None:
     """Build terms from a phrase's amounts, or return None if the amounts offer nothing."""
-    amounts, former, period = [], None, ""
-    for index, mention in enumerate(mentions):
-        if _is_former_price(mention, mentions[index + 1 : index + 2]):
+    terms = []
+    former = None
+    detail = ""
+    for mention, following in zip_longest(mentions, mentions[1:]):
+        if _is_former_price(mention, following):
             former = mention.amount
         elif role := role_of(mention):
-            amounts.append(OfferTerm(role, mention.amount))
-            if role is AmountRole.PRICE and (per := mention.says("per")):
-                period = _parse_period(per[0], mention.language)
-            elif role is AmountRole.PRICE:
-                period = period or mention.named_by("units")
-    if not amounts:
+            terms.append(OfferTerm(role, mention.amount))
+            if role is AmountRole.PRICE:
+                detail = _period_or_unit(mention, so_far=detail)
+    if not terms:
         return None
-    roles, first = {term.role for term in amounts}, mentions[0]
-    if roles == {AmountRole.THRESHOLD} and first.language and not first.is_promise:
+    roles = {term.role for term in terms}
+    language = mentions[0].language
+    if roles == {AmountRole.THRESHOLD} and language and not mentions[0].is_promise:
         return None  # A minimum order that earns nothing.
     if roles == {AmountRole.UNKNOWN}:
-        period = next(filter(None, (mention.named_by("payment") for mention in mentions)), "")
-    is_up_to = any(mention.says("up_to") or mention.says("ceiling") for mention in mentions)
-    says_was = any(mention.amount is former and mention.says("was") for mention in mentions)
+        detail = _first_non_empty(mention.named_by("payment") for mention in mentions)
     return Terms(
-        OfferKind.AMOUNT, tuple(amounts), period, former, is_up_to, first.language, says_was
+        OfferKind.AMOUNT,
+        amounts=tuple(terms),
+        detail=detail,
+        former=former,
+        is_up_to=any(mention.says("up_to") or mention.says("ceiling") for mention in mentions),
+        language=language,
+        says_was=any(mention.amount is former and mention.says("was") for mention in mentions),
     )
+
+
+def _period_or_unit(price: AmountInContext, *, so_far: str) -> str:
+    """Return a price's period ("month"), else the result for earlier prices, else its unit."""
+    if per := price.says("per"):
+        return _parse_period(per[0], price.language)
+    return so_far or price.named_by("units")
 
 
 def _perk_of_zero(mention: AmountInContext) -> str:
@@ -196,89 +235,100 @@ def _perk_of_zero(mention: AmountInContext) -> str:
 
 def _payment_perk(text: str, language: str) -> str:
     """Return `finance` for "Interest-Free Credit", `deposit` for "No Money Down", or ""."""
-    return next((name for name, _words in named_matches(language, "free_payment", text)), "")
+    matches = named_matches(language, "free_payment", lower_unaccented(text))
+    return next((name for name, _match in matches), "")
 
 
-def _is_vague(words: str, language: str) -> bool:
+def _is_vague(normalised: str, language: str) -> bool:
     """Return whether a phrase says that there is an offer and no more, as "Special Offer!" does."""
-    remainder, match_count = vocab_pattern(language, "vague_offers").subn(" ", words)
-    is_sale = vocab_pattern(language, "sale").search(remainder)
-    remainder = vocab_pattern(language, "stop_words").sub("", remainder)
-    return bool(match_count) and not is_sale and not any(map(str.isalpha, remainder))
+    remainder, vague_count = vocab_pattern(language, "vague_offers").subn(" ", normalised)
+    if vague_count == 0 or vocab_pattern(language, "sale").search(remainder):
+        return False
+    without_stop_words = vocab_pattern(language, "stop_words").sub("", remainder)
+    return not any(char.isalpha() for char in without_stop_words)
 
 
-def _is_former_price(mention: AmountInContext, following: Sequence[AmountInContext]) -> bool:
-    """Return whether an amount is an earlier price, as in "Was $80".
-
-    If the matching words include the next amount (marked `¤`), that must be a lower price.
-    """
-    amount, match = mention.amount, mention.says("was") or mention.says("former")
-    if not match or not match[0].endswith("¤"):
-        return bool(match)
-    return any(
-        later.amount.currency == amount.currency
-        and later.amount.value < amount.value
-        and role_of(later) in {AmountRole.PRICE, AmountRole.UNKNOWN}
-        for later in following
+def _is_former_price(mention: AmountInContext, following: AmountInContext | None) -> bool:
+    """Return whether an amount is an earlier price, as in "Was $80"."""
+    match = mention.says("was") or mention.says("former")
+    if match is None:
+        return False
+    if not match[0].endswith("¤"):
+        return True
+    # The matching words include the next amount, so that must be a lower price.
+    return (
+        following is not None
+        and following.amount.currency == mention.amount.currency
+        and following.amount.value < mention.amount.value
+        and role_of(following) in {AmountRole.PRICE, AmountRole.UNKNOWN}
     )
 
 
-def _parse_bundle(words: str, language: str) -> str:
+def _parse_bundle(normalised: str, language: str) -> str:
     """Return "3/2" for "3 for 2" or "Buy 2, Get 1", "half" or a fraction of the price, or ""."""
-    if match := vocab_pattern(language, "pay_for").search(words):
-        counts = _parse_numbers(match[0], language)[:2] or [2]
-        gets, pays = max(counts), min(counts) if counts[1:] else counts[0] - 1
-        # Reject implausible bundles, in which the buyer gets over three times what is paid for.
-        if pays < gets <= 3 * pays:
-            return f"{gets}/{pays}"
-    if match := vocab_pattern(language, "get_more").search(words):
-        # A number that the text omits defaults to 1.
-        paid, free, *_ = *_parse_numbers(match[0], language), 1, 1
+    if match := vocab_pattern(language, "pay_for").search(normalised):
+        counts = _parse_numbers(match[0], language)[:2]
+        received = max(counts, default=2)
+        paid = min(counts) if len(counts) > 1 else received - 1  # By default, one item is free.
+        if paid < received <= _MAX_BUNDLE_RATIO * paid:
+            return f"{received}/{paid}"
+    if match := vocab_pattern(language, "get_more").search(normalised):
+        counts = _parse_numbers(match[0], language)
+        paid = counts[0] if counts else 1
+        free = counts[1] if len(counts) > 1 else 1
         return f"{paid + free}/{paid}"
-    if match := vocab_pattern(language, "part_price").search(words):
-        return match[0].replace(" ", "") if match[0][0].isnumeric() else "half"
+    if match := vocab_pattern(language, "part_price").search(normalised):
+        is_fraction = match[0][0].isnumeric()
+        return match[0].replace(" ", "") if is_fraction else "half"
     return ""
 
 
-def _trial_days(words: str, language: str) -> str:
+def _trial_days(normalised: str, language: str) -> str:
     """Return for how many days a trial runs, or "" if the phrase does not say."""
-    match = vocab_pattern(language, "length").search(words)
-    if match is None:
+    length = vocab_pattern(language, "length").search(normalised)
+    if length is None:
         return ""
-    count, *_ = *_parse_numbers(match[0], language), 1
-    return str(count * _PERIOD_DAYS.get(_parse_period(match[0], language), 1))
+    numbers = _parse_numbers(length[0], language)
+    period_count = numbers[0] if numbers else 1
+    return str(period_count * _PERIOD_DAYS.get(_parse_period(length[0], language), 1))
 
 
-def _parse_period(words: str, language: str) -> str:
-    """Return the last period in a text, such as "month", or ""."""
-    matches = named_matches(language, "periods", words)
-    return max(matches, key=lambda pair: (pair[1].end(), len(pair[1][0])), default=("", None))[0]
+def _parse_period(normalised: str, language: str) -> str:
+    """Return the last period in a text, such as "month", or "". A tie goes to the longer match."""
+    matches = list(named_matches(language, "periods", normalised))
+    if not matches:
+        return ""
+    name, _match = max(matches, key=lambda pair: (pair[1].end(), len(pair[1][0])))
+    return name
 
 
-def _parse_numbers(words: str, language: str) -> list[int]:
-    numerals, numbers = (
-        vocab_table(language, "numerals"),
-        vocab_pattern(language, "number").findall(words),
-    )
+def _parse_numbers(normalised: str, language: str) -> list[int]:
+    """Return the numbers in a text, whether in digits (the first four count) or in words."""
+    numerals = vocab_table(language, "numerals")
+    numbers = vocab_pattern(language, "number").findall(normalised)
     return [int(number[:4]) if number.isdecimal() else numerals[number] for number in numbers]
 
 
-def _find_perk(words: str, language: str) -> str:
+def _find_perk(normalised: str, language: str) -> str:
     """Return the name of the perk nearest to a word such as "free", or ""."""
-    free = vocab_pattern(language, "free").search(words)
+    free = vocab_pattern(language, "free").search(normalised)
     if free is None:
         return ""
-    perk = _nearest_perk(free, named_matches(language, "perks", words))
+    perk = _nearest_perk(free, named_matches(language, "perks", normalised))
     if perk == "other":
-        return _nearest_perk(free, named_matches(language, "amenities", words)) or perk
+        return _nearest_perk(free, named_matches(language, "amenities", normalised)) or perk
     return perk
 
 
 def _nearest_perk(free: re.Match[str], matches: Iterable[tuple[str, re.Match[str]]]) -> str:
     """Return the name of the match nearest to `free`, preferring any name to "other"."""
-    near = [
-        (name == "other", gap, name)
-        for name, match in matches
-        if (gap := max(match.start() - free.end(), free.start() - match.end(), 0)) <= _MAX_PERK_GAP
-    ]
-    return min(near)[-1] if near else ""
+    ranked = []
+    for name, match in matches:
+        gap = max(match.start() - free.end(), free.start() - match.end(), 0)
+        if gap <= _MAX_PERK_GAP:
+            ranked.append((name == "other", gap, name))
+    return min(ranked)[-1] if ranked else ""
+
+
+def _first_non_empty(names: Iterable[str]) -> str:
+    return next((name for name in names if name), "")
