@@ -34,14 +34,15 @@ _DOTS = ".\u3002\uff0e\uff61"
 _DOT_PATTERN = re.compile(f"[{_DOTS}]")
 _DOMAIN_HINT = re.compile(rf"[{_DOTS}](?:[^\W\d_]|\ufffd)[^\s{_DOTS}]|://")
 """Matches a plausible top-level domain or "://", but neither "1.2M" nor "e.g."."""
-_WORD_PATTERN = re.compile(
-    r'[^\s,;|<>"()\[\]{}“”„«»—•→\u3001\u300c-\u3011\uff01\uff08\uff09\uff0c\uff1a\uff1b\uff1f]+'
-)
-_LABEL_PATTERN = re.compile(r"\A(?:[^/?]*?(?=https?://)|[^./@]*[:=](?!/))", re.IGNORECASE)
-"""What is written before a domain without a space, as in Shop:a.example."""
+_CJK_PUNCTUATION = r"\u3001\u300c-\u3011\uff01\uff08\uff09\uff0c\uff1a\uff1b\uff1f"
+_WORD_PATTERN = re.compile(rf'[^\s,;|<>"()\[\]{{}}“”„«»—•→{_CJK_PUNCTUATION}]+')
+_BEFORE_SCHEME = r"[^/?]*?(?=https?://)"  # "see" in seehttps://a.example
+_FIELD_NAME = r"[^./@]*[:=](?!/)"  # "Shop:" in Shop:a.example
+_LABEL_PATTERN = re.compile(rf"\A(?:{_BEFORE_SCHEME}|{_FIELD_NAME})", re.IGNORECASE)
 _UNSPACED = "\u0e00-\u0e7f\u3040-\u30ff\u3400-\u9fff\uac00-\ud7af"
 """Scripts that need no space between a word and a domain."""
 _UNSPACED_SENTENCE = re.compile(rf"\.[a-zA-Z]{{2,63}}[\u3001\u3002\uff0c{_UNSPACED}]")
+"""A top-level domain followed directly by such a script or its punctuation."""
 _UNSPACED_EDGE = re.compile(
     rf"(?<=[{_UNSPACED}])(?=[a-zA-Z0-9])|(?<=[a-zA-Z0-9/])(?=[{_UNSPACED}])|\u3002"
 )
@@ -51,10 +52,12 @@ _SPLIT_NAME_PATTERN = re.compile(r"(?:https?://)?(?:www\.)?[a-z][a-z0-9-]* (?!ww
 """A domain that may contain an accidental space, as in "oak shop.example"."""
 _PROSE = re.compile(r"[^\W\d_]+\.[A-Z][a-z]+|[\w-]+\.(?:zip|mov)")
 """In a sentence, "sale.Shop" is probably a missing space, and "list.zip" a file."""
-_SHORT_LINK_PATTERN = re.compile(r"(?:https?://)?[\w.-]+/(?=\w*?[a-z0-9][A-Z])(?=\w*[a-z])\w{4,14}")
-"""A link whose path is a random code, such as "/x7Kq2", which suggests an unknown URL shortener."""
-_COMMENT_PATTERN = re.compile(r"(?:\A|(?<=\s))#(?!\d+[.:)]?(?:\s|\Z)|N/A|DIV/0!|[A-Z]+[!?])")
-"""Neither a rank such as #1 nor a spreadsheet's #N/A begins a comment."""
+_RANDOM_CODE = r"(?=\w*?[a-z0-9][A-Z])(?=\w*[a-z])\w{4,14}"  # mixed case, as in x7Kq2
+_SHORT_LINK_PATTERN = re.compile(rf"(?:https?://)?[\w.-]+/{_RANDOM_CODE}")
+"""A link whose path is a random code, which suggests an unknown URL shortener."""
+_RANK = r"\d+[.:)]?(?:\s|\Z)"  # as in #1
+_SPREADSHEET_ERROR = r"N/A|DIV/0!|[A-Z]+[!?]"  # as in #N/A or #REF!
+_COMMENT_PATTERN = re.compile(rf"(?:\A|(?<=\s))#(?!{_RANK}|{_SPREADSHEET_ERROR})")
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,15 +80,16 @@ def scan_domains(text: str) -> Iterator[DomainCandidate]:
     tokens = words(text)
     is_sentence = len(tokens) > 2 and not all(map(_DOT_PATTERN.search, tokens))  # noqa: PLR2004
     for token in tokens:
-        word = _trim(token) if _DOMAIN_HINT.search(token) else ""
+        if not _DOMAIN_HINT.search(token):
+            continue
+        word = _trim(token)
         if not _DOMAIN_HINT.search(word):
             continue
         result = _parse_word(word)
         if result.domain and is_sentence and word[0].islower() and _PROSE.fullmatch(word):
             message = _("“{}” looks like part of a sentence. If it is a domain, write https://{}.")
-            result = DomainCandidate(
-                word, reason=message.format(short_excerpt(word), result.domain)
-            )
+            reason = message.format(short_excerpt(word), result.domain)
+            result = DomainCandidate(word, reason=reason)
         yield result
         if result.domain and "/" in word and "//" not in word:
             yield from _second_domain_warning(word)
@@ -114,8 +118,10 @@ def may_be_misread(text: str, found: DomainCandidate) -> bool:
 
 def other_site_in(found: DomainCandidate) -> DomainName | None:
     """Return another domain embedded in a link, which may be an unknown redirect's destination."""
-    domains = (_parse_word(url).domain for url in embedded_urls(found.word)) if found.domain else ()
-    return next((site for site in domains if site not in {None, found.domain}), None)
+    if found.domain is None:
+        return None
+    domains = (_parse_word(url).domain for url in embedded_urls(found.word))
+    return next((domain for domain in domains if domain and domain != found.domain), None)
 
 
 def may_have_domain(text: str) -> bool:
@@ -137,15 +143,12 @@ def count_dotted(text: str) -> int:
 
 def no_domain_result(text: str) -> DomainCandidate:
     """Return a rejection, with its reason, for a text in which `scan_domains` found nothing."""
-    if (
-        len(text.split()) == 1
-        and (result := _parse_word(text.strip())).reason
-        and _DOT_PATTERN.search(text)
-    ):
-        return result
-    return DomainCandidate(
-        text, reason=_("There is no domain in “{}”.").format(short_excerpt(text.strip()))
-    )
+    if len(text.split()) == 1 and _DOT_PATTERN.search(text):
+        result = _parse_word(text.strip())
+        if result.reason:
+            return result
+    reason = _("There is no domain in “{}”.").format(short_excerpt(text.strip()))
+    return DomainCandidate(text, reason=reason)
 
 
 def is_comment(text: str) -> bool:
@@ -160,7 +163,7 @@ def split_comment(text: str) -> tuple[str, str]:
     if is_comment(text):
         return "", text
     domain = _DOMAIN_HINT.search(text)
-    match = domain and _COMMENT_PATTERN.search(text, domain.end())
+    match = _COMMENT_PATTERN.search(text, domain.end()) if domain else None
     return (text[: match.start()], text[match.start() :]) if match else (text, "")
 
 

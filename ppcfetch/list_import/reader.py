@@ -116,7 +116,8 @@ class DomainList:
                 entry = ListEntry(line, item.domain, item.reason, item.is_rival)
                 if item.unless_stored and item.unless_stored in stored_domains:
                     entry = ListEntry(line, item.unless_stored, None, item.is_rival)
-                self._rival_count += bool(entry.domain and entry.is_rival)
+                if entry.domain and entry.is_rival:
+                    self._rival_count += 1
                 yield entry
 
     @cached_property
@@ -134,7 +135,7 @@ class DomainList:
             names = [short_excerpt(source.heading[1][0].strip())]
         if not names:
             return _("{} without the name of a column").format(kind)
-        template = _("{} with the columns {}") if names[1:] else _("{} with the column {}")
+        template = _("{} with the columns {}") if len(names) > 1 else _("{} with the column {}")
         summary = template.format(kind, _quote_names(names))
         if source.separator is None or source.kind:
             return summary
@@ -150,7 +151,7 @@ class DomainList:
     def notes(self) -> Sequence[str]:
         """Warnings for the user, other than rejected entries and skipped columns."""
         notes = self._warnings[:MAX_NAMES]
-        if self._warnings[MAX_NAMES:]:
+        if len(self._warnings) > MAX_NAMES:
             notes.append(_("There are more such lines."))
         notes += self._roles.notes
         if self._rival_count:
@@ -202,7 +203,7 @@ class DomainList:
         tables = self._source.tables
         for table, selected in zip(tables, _select_columns(tables, self._requested), strict=True):
             tally = _ColumnTally()
-            self._roles.begin_table(table, is_read=selected is None or bool(selected))
+            self._roles.begin_table(table, is_read=_is_imported(selected))
             for row in table.rows:
                 if row[0] in table.hidden_lines:
                     # The row is still scanned, because it may be a heading such as "Competitors".
@@ -229,29 +230,28 @@ class DomainList:
         `selected` has the indexes of the columns to import, or is None for all. If it is empty, the
         table's domains are only counted, so that its columns can be offered to the user.
         """
-        (line, cells), layout = row, table.layout
+        line, cells = row
+        layout, text = table.layout, " ".join(cells)
         header_line = layout.header[0] if layout.header else -1
-        is_imported = selected is None or bool(selected)
+        is_imported = _is_imported(selected)
+        is_title = line < header_line
         # Strict means that the header or the user named the column, so it is not a guess.
         is_strict = selected is not None and (layout.is_named or bool(self._requested))
         if line == header_line or cells == layout.names:
             return
-        if is_imported and self._roles.take_heading(
-            line, " ".join(cells), is_title=line < header_line
-        ):
+        if is_imported and self._roles.take_heading(line, text, is_title=is_title):
             return
+        is_ragged_csv_row = self._source.separator and len(cells) != layout.width
         if free_text.is_comment(cells[0]):
-            self._commented_count += len(self._domains(" ".join(cells)))
-        elif is_imported and line < header_line and (is_strict or (selected and layout.is_regular)):
+            self._commented_count += len(self._domains(text))
+        elif is_imported and is_title and (is_strict or (selected and layout.is_regular)):
             # A domain in a title above the table is reported, but not imported.
-            for domain in self._domains(" ".join(cells)):
+            for domain in self._domains(text):
                 reason = _("{} stands above the header of the table.").format(domain.unicode)
                 yield line, DomainCandidate(domain.name, reason=reason)
-        elif (
-            is_imported and not is_strict and self._source.separator and len(cells) != layout.width
-        ):
-            # The columns are a guess and this CSV row does not fit them, so read it as free text.
-            yield from self._scan_line(line, " ".join(cells), needs_domain=line > header_line)
+        elif is_imported and not is_strict and is_ragged_csv_row:
+            # The columns are a guess and this row does not fit them, so read it as free text.
+            yield from self._scan_line(line, text, needs_domain=line > header_line)
         else:
             results = list(self._scan_cells(row, layout, selected, tally))
             if is_imported and not is_strict and not layout.header:
@@ -264,25 +264,23 @@ class DomainList:
         self, row: Row, layout: Layout, selected: Collection[int] | None, tally: "_ColumnTally"
     ) -> _Results:
         line, cells = row
-        is_imported = selected is None or bool(selected)
-        has_role = is_imported and any(map(free_text.may_have_domain, cells))
-        row_role = self._roles.of_row(line, cells, layout) if has_role else None
-        step = int(self._source.separator is not None)  # only CSV counts line breaks in cells
+        needs_role = _is_imported(selected) and any(map(free_text.may_have_domain, cells))
+        row_role = self._roles.role_of_row(line, cells, layout) if needs_role else None
+        # Only in CSV does a line break within a cell begin a new line of the file.
+        lines_per_break = 0 if self._source.separator is None else 1
         for index, cell in enumerate(cells):
             if not cell:
                 continue
             if selected is None or index in selected:
-                is_rival = self._roles.of_cell(index, layout, of_row=row_role)
-                for n, text in enumerate(cell.split("\n")):
-                    for line_no, item in self._scan_text(line + n * step, text, needs_domain=False):
+                is_rival = self._roles.role_in_column(index, layout, row_role=row_role)
+                for breaks, text in enumerate(cell.split("\n")):
+                    text_line = line + breaks * lines_per_break
+                    for line_no, item in self._scan_text(text_line, text, needs_domain=False):
                         tally.add(index, [item.domain] if item.domain else ())
-                        yield (
-                            line_no,
-                            item if is_rival is None else replace(item, is_rival=is_rival),
-                        )
+                        yield line_no, _with_role(item, is_rival=is_rival)
             else:
                 tally.add(index, self._domains(cell))
-            line += cell.count("\n") * step
+            line += cell.count("\n") * lines_per_break
 
     def _explain_no_domain(
         self, cells: Sequence[str], selected: Collection[int]
@@ -295,9 +293,9 @@ class DomainList:
         return DomainCandidate("", reason=reason or _("There is no domain on this line."))
 
     def _scan_line(self, line: int, text: str, *, needs_domain: bool) -> _Results:
-        is_rival = None if free_text.is_comment(text) else self._roles.of_line(line, text)
+        is_rival = None if free_text.is_comment(text) else self._roles.role_of_line(line, text)
         for line_no, item in self._scan_text(line, text, needs_domain=needs_domain):
-            yield line_no, item if is_rival is None else replace(item, is_rival=is_rival)
+            yield line_no, _with_role(item, is_rival=is_rival)
 
     def _scan_text(self, line: int, text: str, *, needs_domain: bool) -> _Results:
         """Yield a text's candidates. With `needs_domain`, a text without any is rejected."""
@@ -371,17 +369,26 @@ def _select_columns(
         return [None] * len(tables)
     if not requested:
         # By default, import only the first table, from its detected columns or else from all.
-        return [tables[0].layout.chosen or None, *[()] * len(tables[1:])]
+        return [tables[0].layout.chosen or None, *(() for _table in tables[1:])]
     selected: list[set[int]] = [set() for _table in tables]
     for name in requested:
         for table, indexes in zip(tables, selected, strict=True):
-            index = table.layout.place_of(name.removeprefix(f"{table.sheet}!"))
+            index = table.layout.column_index(name.removeprefix(f"{table.sheet}!"))
             if index is not None:
                 indexes.add(index)
                 break
         else:
             raise _unknown_column_error(name, tables[0].layout.names)
     return selected
+
+
+def _is_imported(selected: Collection[int] | None) -> bool:
+    """Return whether any column of a table is selected. None selects all."""
+    return selected is None or len(selected) > 0
+
+
+def _with_role(item: DomainCandidate, *, is_rival: bool | None) -> DomainCandidate:
+    return item if is_rival is None else replace(item, is_rival=is_rival)
 
 
 def _rejections_in_other_cells(row: Row, selected: Collection[int]) -> _Results:
@@ -403,4 +410,4 @@ def _unknown_column_error(name: str, names: Iterable[str]) -> UnknownColumn:
 
 def _quote_names(names: Sequence[str]) -> str:
     quoted = ", ".join(f"“{name}”" for name in names[:MAX_NAMES])
-    return f"{quoted}, …" if names[MAX_NAMES:] else quoted
+    return f"{quoted}, …" if len(names) > MAX_NAMES else quoted

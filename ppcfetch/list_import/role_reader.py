@@ -25,6 +25,7 @@ from ppcfetch.list_import.roles import (
     says_rival,
     says_yes,
 )
+from ppcfetch.list_import.rows import cell_at
 from ppcfetch.list_import.sections import RoleSection
 from ppcfetch.list_import.sources import InputTable
 from ppcfetch.list_import.table import (
@@ -53,7 +54,9 @@ class RoleReader:
         self._section: RoleSection | None = None
         self._ended_section: int | None = None
         """The first line of a section of rivals that has just ended."""
-        self._last_line, self._spacing = 0, 1
+        self._last_line = 0
+        self._spacing = 1
+        """The distance between the latest two lines that inherited their role."""
         self._title_role: bool | None = None
 
     @property
@@ -111,7 +114,7 @@ class RoleReader:
             self._begin_section(RoleSection(role, header_key(text), line, line))
         return role is not None
 
-    def of_line(self, line: int, text: str) -> bool | None:
+    def role_of_line(self, line: int, text: str) -> bool | None:
         """Return the role of the domains in free text, such as "Rivals: a.example, b.example"."""
         if not may_have_domain(text):
             return None
@@ -127,27 +130,26 @@ class RoleReader:
             suggests_client = self._is_under_rivals and (
                 mentions_client(text) or _compares_domains(text)
             )
-            return self._inherit_role(line, text, is_odd=suggests_client)
+            return self._inherit_role(line, text, suggests_client=suggests_client)
         if self._section:
             self._section.add(line, text)
         return role
 
-    def of_row(self, line: int, cells: Sequence[str], layout: Layout) -> bool | None:
+    def role_of_row(self, line: int, cells: Sequence[str], layout: Layout) -> bool | None:
         """Return the role given by a row's own cells, or else by the heading of its section."""
         role_text, row = layout.role_in(cells), " ".join(cells)
         # `layout.marks` maps each yes/no column, such as "Competitor?", to the role that yes means.
-        # `flags` has this row's cells in those columns; slicing tolerates a short row.
-        flags = {i: "".join(cells[i : i + 1]).strip() for i in layout.marks}
-        # A "no" counts only if neither the role column nor a "yes" gives a role.
-        roles = {role_of_cell(role_text), *_roles_from_yes(flags, layout)} - {
-            None
-        } or _roles_from_no(flags, layout)
+        flags = {column: cell_at(cells, column).strip() for column in layout.marks}
+        roles = {role_of_cell(role_text), *_roles_from_yes(flags, layout)} - {None}
+        if not roles:  # A "no" counts only if neither the role column nor a "yes" gives a role.
+            roles = _roles_from_no(flags, layout)
         if len(roles) == 1:
             return roles.pop()
         # The cells give no role, or contradict each other. Warn where that is suspicious.
-        if text := role_text or " ".join(flags.values()).strip():
+        unclear_text = role_text or " ".join(flags.values()).strip()
+        if unclear_text:
             message = _("Check line {}: “{}” is neither client nor rival.")
-            self._warn(text, message.format(number(line), short_excerpt(text)))
+            self._warn(unclear_text, message.format(number(line), short_excerpt(unclear_text)))
         # If the table only flags rivals, a row without a flag is a client.
         elif {*layout.marks.values()} == {True}:
             return False
@@ -162,14 +164,14 @@ class RoleReader:
         self._inherit_role(line, row)
         return self._section.is_rival if self._section else None
 
-    def of_cell(self, place: int, layout: Layout, *, of_row: bool | None) -> bool | None:
-        """Return the role of the domains in column `place`, given the row's role `of_row`."""
-        by_header = layout.rivals_by_header.get(place)
+    def role_in_column(self, column: int, layout: Layout, *, row_role: bool | None) -> bool | None:
+        """Return the role of the domains in a column, given the role of their row."""
+        by_header = layout.rivals_by_header.get(column)
         header_roles = {*map(layout.rivals_by_header.get, layout.with_domains)}
         if by_header is not None and len(header_roles) > 1:
             return by_header
         by_title = None if True in header_roles else self._title_role
-        return next((role for role in (of_row, by_header, by_title) if role is not None), None)
+        return next((role for role in (row_role, by_header, by_title) if role is not None), None)
 
     @property
     def _is_under_rivals(self) -> bool:
@@ -178,7 +180,8 @@ class RoleReader:
     def _begin_section(self, section: RoleSection) -> None:
         prior = self._section
         # If "Competitors" is repeated for each client, the line before it is probably a client.
-        if prior and prior.is_rival and prior.last_text and prior.heading == section.heading != "":
+        is_repeated = prior and section.heading and prior.heading == section.heading
+        if prior and is_repeated and prior.is_rival and prior.last_text:
             self._warn_may_be_client(prior.last_line)
         self._section, self._ended_section = section, None
 
@@ -186,17 +189,18 @@ class RoleReader:
         if self._section and self._section.is_rival:
             self._ended_section, self._section = self._section.first_line, None
 
-    def _inherit_role(self, line: int, text: str, *, is_odd: bool = False) -> bool | None:
-        """Return the role of the current section or title, and warn if it may not apply.
-
-        `is_odd` means that the line's wording suggests a client.
-        """
+    def _inherit_role(self, line: int, text: str, *, suggests_client: bool = False) -> bool | None:
+        """Return the role of the current section or title, and warn if it may not apply."""
         section = self._section
-        # The number of the previous line with a domain; falsy at the start of a section or table.
-        previous = (section.last_text and section.last_line) if section else self._last_line
+        # The number of the previous line with a domain; 0 at the start of a section or table.
+        if section is None:
+            previous_line = self._last_line
+        else:
+            previous_line = section.last_line if section.last_text else 0
         # Warn only when the gap between lines grows, so a double-spaced list gets one warning.
-        last_spacing, self._spacing = self._spacing, line - previous if previous else 1
-        if self._is_under_rivals and (is_odd or self._spacing > last_spacing):
+        last_spacing = self._spacing
+        self._spacing = line - previous_line if previous_line else 1
+        if self._is_under_rivals and (suggests_client or self._spacing > last_spacing):
             self._warn_may_be_client(line)
         elif self._ended_section and not self._title_role:
             message = _("Check line {}: the rivals of line {} seem to end above it.")
@@ -250,10 +254,15 @@ def _roles_from_yes(flags: Mapping[int, str], layout: Layout) -> set[bool | None
 
 def _roles_from_no(flags: Mapping[int, str], layout: Layout) -> set[bool | None]:
     """Return the roles implied by a "no": under "Client" a rival, under "New client" nothing."""
-    columns = (i for i, cell in flags.items() if says_yes(cell) is False)
-    # A dash may also mean "unknown", so it never implies a rival.
-    columns = (i for i in columns if layout.marks[i] or flags[i].strip("-\u2013"))
-    return {not layout.marks[i] for i in columns if is_unqualified(layout.names[i])}
+    roles: set[bool | None] = set()
+    for column, cell in flags.items():
+        if says_yes(cell) is not False or not is_unqualified(layout.names[column]):
+            continue
+        is_rival = not layout.marks[column]
+        is_dash = not cell.strip("-\u2013")
+        if not (is_rival and is_dash):  # A dash may also mean "unknown", so it implies no rival.
+            roles.add(is_rival)
+    return roles
 
 
 def _names_own_site(cells: Sequence[str]) -> bool:
@@ -274,8 +283,9 @@ def _calls_all_rivals(text: str, label: str, *, is_leading: bool) -> bool:
 
     It does not in "a.example competitors" or "Rivals: a.example. Website: b.example".
     """
-    head, *tail = _COLON.split(text, maxsplit=1)
-    if text.rstrip().endswith(":") or (tail and may_have_domain(head) and may_have_domain(tail[0])):
+    sides = _COLON.split(text, maxsplit=1)
+    has_domains_around_colon = len(sides) > 1 and all(map(may_have_domain, sides))
+    if text.rstrip().endswith(":") or has_domains_around_colon:
         return False
     if not is_leading:
         return not names_several(label) and not _POSSESSIVE.search(text)

@@ -116,10 +116,9 @@ def role_of_cell(text: str) -> bool | None:
     # competitors" and "High competition" describe a company's market, not its role.
     head = _QUALIFIER_PATTERN.split(text[:_MAX_LENGTH])[0]
     adjective, _space, noun = _normalise(head).partition(" ")
-    is_described = adjective not in {"has", "with", "high", "medium", "low"} and not names_several(
-        noun
-    )
-    return role_of_label(head) or (is_described and role_of_label(noun)) or None
+    is_about_market = adjective in {"has", "with", "high", "medium", "low"} or names_several(noun)
+    is_rival = role_of_label(head) or (not is_about_market and role_of_label(noun))
+    return True if is_rival else None
 
 
 def is_unqualified(label: str) -> bool:

@@ -27,6 +27,11 @@ def csv_rows(lines: Iterable[Line], separator: str) -> Iterator[Row]:
             yield line, cells
 
 
+def cell_at(cells: Sequence[str], column: int) -> str:
+    """Return a row's cell in a column, or "" if the row is too short."""
+    return cells[column] if column < len(cells) else ""
+
+
 class _Lines:
     """An iterator of numbered lines that can backtrack after an unclosed quote."""
 

@@ -47,9 +47,8 @@ class RoleSection:
         if not self.last_text:
             return True
         if self.is_sentence:
-            return (
-                line == self.last_line + 1 and not name and bool(_CONTINUED.search(self.last_text))
-            )
+            is_next_line = line == self.last_line + 1
+            return is_next_line and not name and bool(_CONTINUED.search(self.last_text))
         has_bullet, had_bullet = _BULLET.match(text), _BULLET.match(self.last_text)
         # Allow one space less of indentation, for a right-aligned "10." below "9.".
         if (had_bullet and not has_bullet) or _indent(text) + 1 < _indent(self.last_text):

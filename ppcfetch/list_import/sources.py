@@ -97,8 +97,8 @@ def _open_workbook(content: bytes, wanted: Collection[str]) -> FileContents:
         length = 0 if layout.is_named else -layout.listed
         rank = (not layout.has_domains, sheet.is_hidden, is_cover, not layout.is_named, length)
         name = short_excerpt(sheet.name)
-        table = InputTable(sheet.rows, layout, name if sheets[1:] else "", name, sheet.hidden_lines)
-        ranked.append((rank, table))
+        label = name if len(sheets) > 1 else ""
+        ranked.append((rank, InputTable(sheet.rows, layout, label, name, sheet.hidden_lines)))
     beginning = [
         " ".join(cells) for first in sheets[:1] for _line, cells in first.rows[:SHOWN_LINES]
     ]
@@ -130,13 +130,11 @@ def _open_text(
     lines = chain(head, stream)
     # `is_named`: there is a header such as "Website". `is_regular`: most rows are equally wide.
     if layout.width > 1 and (layout.is_named or layout.is_regular or wanted):
-        return FileContents(
-            kind, beginning, [InputTable(csv_rows(lines, separator), layout)], separator
-        )
+        table = InputTable(csv_rows(lines, separator), layout)
+        return FileContents(kind, beginning, [table], separator)
     has_heading = len(layout.names) == 1 and (layout.is_named or _has_column(layout, wanted))
-    return FileContents(
-        kind, beginning, lines=lines, heading=layout.header if has_heading else None
-    )
+    heading = layout.header if has_heading else None
+    return FileContents(kind, beginning, lines=lines, heading=heading)
 
 
 def _take_lines(lines: Iterator[Line], count: int, size: int) -> list[Line]:
@@ -175,4 +173,5 @@ def _detect_separator(
 
 
 def _has_column(layout: Layout, wanted: Collection[str]) -> bool:
-    return bool({*map(header_key, wanted)} & {*map(header_key, layout.names)} - {""})
+    wanted_keys = {header_key(name) for name in wanted} - {""}
+    return any(header_key(name) in wanted_keys for name in layout.names)

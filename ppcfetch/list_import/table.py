@@ -2,7 +2,7 @@
 
 Users upload arbitrary spreadsheets of domains, so `find_layout` guesses from the header names and a
 sample of rows, which `sources` supplies. A role says whether a domain is the user's client or a
-rival. Columns are identified by their zero-based index (`place` in method names and parameters).
+rival. Columns are identified by their zero-based index.
 """
 
 import re
@@ -19,7 +19,7 @@ from ppcfetch.list_import.free_text import (
     words,
 )
 from ppcfetch.list_import.roles import may_state_roles, role_of_label, says_rival, says_yes
-from ppcfetch.list_import.rows import Row
+from ppcfetch.list_import.rows import Row, cell_at
 
 DOMAIN_HEADERS = (
     *("domain", "domains", "domain name", "root domain", "website", "websites", "web site"),
@@ -32,7 +32,7 @@ MAX_TITLE_ROWS = 50
 MAX_HEADER_WORDS = 4
 MAX_CELL_CHARS = 500
 """How many characters of a cell are inspected."""
-REGULAR = 0.8
+MIN_REGULAR_FRACTION = 0.8
 """The fraction of rows that must have equal width for text without a known header to be a table."""
 
 _NOT_IN_HEADER = frozenset(
@@ -82,18 +82,17 @@ class Layout:
         """The cells of the header."""
         return self.header[1] if self.header else ()
 
-    def name_of(self, place: int) -> str:
+    def name_of(self, column: int) -> str:
         """Return what a column is called: its header if that is unique, or else its number."""
         names = [short_excerpt(" ".join(name.split())) for name in self.names]
-        is_unique = (
-            place < len(names) and [*map(header_key, names)].count(header_key(names[place])) == 1
-        )
-        is_word = is_unique and any(char.isalpha() for char in names[place])
-        return names[place] if is_word else str(place + 1)
+        name = cell_at(names, column)
+        is_unique = [header_key(other) for other in names].count(header_key(name)) == 1
+        has_letters = any(char.isalpha() for char in name)
+        return name if is_unique and has_letters else str(column + 1)
 
     def role_in(self, cells: Sequence[str]) -> str:
         """Return a row's cell in the column of roles, or an empty string."""
-        return "" if self.roles is None else "".join(cells[self.roles : self.roles + 1]).strip()
+        return "" if self.roles is None else cell_at(cells, self.roles).strip()
 
     @cached_property
     def rivals_by_header(self) -> Mapping[int, bool]:
@@ -106,15 +105,13 @@ class Layout:
         """Whether the first column has the names of rivals, as in "Competitor, Website"."""
         return self.rivals_by_header == {0: True} and bool(role_of_label(self.names[0]))
 
-    def place_of(self, name: str) -> int | None:
+    def column_index(self, name: str) -> int | None:
         """Return a column's index, given its header or 1-based number; None if not found."""
         if re.fullmatch("[1-9][0-9]{0,2}", name):
             return int(name) - 1
         for index, header in enumerate(self.names):
-            if header_key(name) in {
-                header_key(header),
-                header_key(short_excerpt(" ".join(header.split()))),
-            }:
+            shortened = short_excerpt(" ".join(header.split()))
+            if header_key(name) in {header_key(header), header_key(shortened)}:
                 return index
         return None
 
@@ -166,7 +163,9 @@ def find_layout(rows: Sequence[Row], wanted: Collection[str] = ()) -> Layout:
         header,
         chosen,
         is_named,
-        is_regular=width > 1 and row_count + bool(header) > 1 and row_count >= REGULAR * len(body),
+        is_regular=width > 1
+        and row_count + bool(header) > 1
+        and row_count >= MIN_REGULAR_FRACTION * len(body),
         width=len(header[1]) if header and (is_named or not width) else width,
         has_domains=bool(body),
         listed=widths.total(),
@@ -174,9 +173,7 @@ def find_layout(rows: Sequence[Row], wanted: Collection[str] = ()) -> Layout:
         marks=_find_yes_no_columns(names, other_texts),
         with_domains=frozenset(col for _cells, domains in body for col in domains),
         unclear_roles=[
-            col
-            for col, texts in other_texts.items()
-            if may_state_roles("".join(names[col : col + 1]), texts)
+            col for col, texts in other_texts.items() if may_state_roles(cell_at(names, col), texts)
         ],
     )
 
@@ -200,19 +197,23 @@ def _find_role_column(names: Sequence[str], columns: Mapping[int, Sequence[str]]
         if 2 * hits[col] >= len(columns[col])
         and any(role_of_label(text) is not None for text in columns[col])
     ]
-    return next(iter(candidates + [col for col in type_cols if hits.get(col)] + role_cols), None)
+    candidates += [col for col in type_cols if hits.get(col)]
+    candidates += role_cols
+    return candidates[0] if candidates else None
 
 
 def _find_yes_no_columns(
     names: Sequence[str], columns: Mapping[int, Sequence[str]]
 ) -> Mapping[int, bool]:
     """Return the columns that answer a header such as "Competitor?" with yes or no."""
-    return {
-        col: role
-        for col, name in enumerate(names)
-        if (role := role_of_label(name)) is not None and col in columns
-        if 2 * sum(says_yes(text) is not None for text in columns[col]) >= len(columns[col])
-    }
+    roles = {}
+    for col, name in enumerate(names):
+        role = role_of_label(name)
+        if role is not None and col in columns:
+            answer_count = sum(says_yes(text) is not None for text in columns[col])
+            if answer_count >= len(columns[col]) / 2:
+                roles[col] = role
+    return roles
 
 
 def _parse_cell(text: str) -> _DomainCell | None:
@@ -237,11 +238,9 @@ def _header_rank(name: str) -> float | None:
     # The name only contains a known word. If that word is better than "URL", as in "Company
     # Website", a fraction puts it just ahead of "URL". Otherwise it follows all exact names.
     url_rank = DOMAIN_HEADERS.index("url")
-    return (
-        url_rank - 1 / (min(ranks) + 2)
-        if min(ranks) < url_rank
-        else len(DOMAIN_HEADERS) + min(ranks)
-    )
+    if min(ranks) < url_rank:
+        return url_rank - 1 / (min(ranks) + 2)
+    return len(DOMAIN_HEADERS) + min(ranks)
 
 
 def _find_header(
@@ -254,7 +253,8 @@ def _find_header(
     """
     # For each column, the last row with a domain in it. A header must be above that row.
     last_row = {col: row for row, domains in enumerate(domain_cells) for col in domains}
-    candidates, after_data = [], False
+    scores: dict[int, tuple[int, ...]] = {}
+    after_data = False
     for row, (_line, cells) in enumerate(rows[:MAX_TITLE_ROWS]):
         if any(cell.is_alone for cell in domain_cells[row].values()):
             after_data = after_data or not is_comment(cells[0])
@@ -267,14 +267,11 @@ def _find_header(
         heads_domains = any(last_row.get(col, -1) > row for col in url_cols)
         is_wanted = any(header_key(cell) in wanted and not cell.isdecimal() for cell in cells)
         filled = sum(bool(cell.strip()) for cell in cells)
-        if (
-            is_wanted
-            or heads_domains
-            or (not after_data and not domain_cells[row] and (url_cols or filled > 1))
-        ):
+        precedes_domains = not after_data and not domain_cells[row]
+        if is_wanted or heads_domains or (precedes_domains and (url_cols or filled > 1)):
             is_exact = any(header_key(cells[col]) in DOMAIN_HEADERS for col in url_cols)
-            candidates.append((is_wanted, heads_domains and filled > 1, filled, is_exact, -row))
-    return -max(candidates)[-1] if candidates else None
+            scores[row] = (is_wanted, heads_domains and filled > 1, filled, is_exact)
+    return max(scores, key=lambda row: scores[row], default=None)
 
 
 def _choose_domain_columns(
@@ -284,8 +281,9 @@ def _choose_domain_columns(
 
     Use the single column with the best header, or else all columns that are mostly domains.
     """
-    if _AD_EXPORT_HEADERS.issubset(header := [*map(header_key, names)]):
-        return {header.index("domain")}, True
+    keys = [header_key(name) for name in names]
+    if _AD_EXPORT_HEADERS.issubset(keys):
+        return {keys.index("domain")}, True
     columns: dict[int, list[_DomainCell]] = {}
     filled: Counter[int] = Counter()
     for cells, domains in body:
@@ -301,18 +299,15 @@ def _choose_domain_columns(
     if named_cols := site_cols & ranks.keys():
         # A good header loses if its column has under half as many domains as another candidate.
         top_count = max(len(columns[col]) for col in named_cols)
-        return {
-            min(named_cols, key=lambda col: (2 * len(columns[col]) < top_count, ranks[col], col))
-        }, True
+        is_sparse = {col: len(columns[col]) < top_count / 2 for col in named_cols}
+        return {min(named_cols, key=lambda col: (is_sparse[col], ranks[col], col))}, True
     # No column with domains has a fitting header. An empty "Website" column still beats domains
     # that are scattered through remarks.
-    exact_cols = [col for col in ranks if header_key(names[col]) in DOMAIN_HEADERS]
+    exact_cols = [col for col in ranks if keys[col] in DOMAIN_HEADERS]
     if exact_cols and not mostly_domains:
         return {min(exact_cols, key=ranks.__getitem__)}, True
-    person_cols = {
-        col for col, name in enumerate(names) if _PERSON_HEADERS & {*header_key(name).split()}
-    }
-    return mostly_domains - person_cols or mostly_domains or site_cols, False
+    person_cols = {col for col, key in enumerate(keys) if _PERSON_HEADERS.intersection(key.split())}
+    return (mostly_domains - person_cols) or mostly_domains or site_cols, False
 
 
 def _are_profiles(cells: Sequence[_DomainCell]) -> bool:

@@ -36,10 +36,10 @@ _Rows = Iterable[tuple[int, list[str]]]
 
 
 class _Link(NamedTuple):
-    """A hyperlink on a range of cells. `lines` are rows from 1, and `places` columns from 0."""
+    """A hyperlink on a range of cells. `lines` count from 1, and `columns` from 0."""
 
     lines: range
-    places: range
+    columns: range
     address: str
     is_formula: bool = False
     """From a `HYPERLINK` formula. Exporters often omit the result, so the cell may look empty."""
@@ -142,11 +142,14 @@ def _is_ods(content: bytes) -> bool:
 def _fill_down(rows: dict[int, list[str]], links: list[_Link]) -> Iterator[tuple[int, int, str]]:
     """Yield (row, column, text) to repeat a merged cell downwards, unless it may be a domain."""
     lines = list(rows)
-    for area, column in ((link.lines, link.places.start) for link in links if link.is_merged):
-        text = "".join(rows.get(area.start, [])[column : column + 1])
+    for area in links:
+        if not area.is_merged:
+            continue
+        column = area.columns.start
+        text = "".join(rows.get(area.lines.start, [])[column : column + 1])
         if text and not _DOMAIN_HINT_PATTERN.search(text):
-            below = lines[bisect_left(lines, area.start + 1) : bisect_left(lines, area.stop)]
-            yield from ((line, column, text) for line in below)
+            for line in _lines_within(lines, range(area.lines.start + 1, area.lines.stop)):
+                yield line, column, text
 
 
 def _cell_links(rows: dict[int, list[str]], links: list[_Link]) -> Iterator[tuple[int, int, str]]:
@@ -155,13 +158,11 @@ def _cell_links(rows: dict[int, list[str]], links: list[_Link]) -> Iterator[tupl
     for link in links:
         if link.is_formula:
             cells = rows.setdefault(link.lines[0], [])
-            cells += [""] * (link.places.stop - len(cells))
-            yield link.lines[0], link.places[0], link.address
+            cells += [""] * (link.columns.stop - len(cells))
+            yield link.lines[0], link.columns[0], link.address
         elif _WEB_URL_PATTERN.match(link.address):
-            for line in lines[
-                bisect_left(lines, link.lines.start) : bisect_left(lines, link.lines.stop)
-            ]:
-                filled = (i for i in link.places[: len(rows[line])] if any(rows[line][i : i + 1]))
+            for line in _lines_within(lines, link.lines):
+                filled = (i for i in link.columns[: len(rows[line])] if any(rows[line][i : i + 1]))
                 yield from ((line, column, link.address) for column in filled)
 
 
@@ -172,9 +173,15 @@ def _hidden_rows(first: int, count: int = 1) -> _Link:
 def _hidden_lines(rows: dict[int, list[str]], links: list[_Link]) -> list[int]:
     """Return the numbers of the rows that are hidden and not empty."""
     lines, hidden = sorted(rows), set[int]()
-    for area in (link.lines for link in links if link.is_hidden):
-        hidden.update(lines[bisect_left(lines, area.start) : bisect_left(lines, area.stop)])
+    for area in links:
+        if area.is_hidden:
+            hidden.update(_lines_within(lines, area.lines))
     return sorted(hidden)
+
+
+def _lines_within(sorted_lines: list[int], area: range) -> list[int]:
+    start, stop = bisect_left(sorted_lines, area.start), bisect_left(sorted_lines, area.stop)
+    return sorted_lines[start:stop]
 
 
 def _zipped_links(content: bytes) -> dict[str, list[_Link]]:
@@ -305,7 +312,8 @@ def _xml_cells(row: ET.Element, lines: range, links: list[_Link]) -> list[str]:
         elif url := _formula_url(_attribute(cell, "formula") or _attribute(cell, "Formula")):
             links.append(_Link(lines, columns, url, is_formula=True))
         below = _int_attribute(cell, "MergeDown", 0)
-        if (height := _int_attribute(cell, "number-rows-spanned", below + 1)) > 1:
+        height = _int_attribute(cell, "number-rows-spanned", below + 1)
+        if height > 1:
             links.append(_Link(range(lines[0], lines[0] + height), columns, "", is_merged=True))
         column += count + _int_attribute(cell, "MergeAcross", 0)
     return cells
