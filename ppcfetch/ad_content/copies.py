@@ -29,13 +29,13 @@ WHERE other.domain <> :domain
 # Another job's reservation is valid only while that job is running under the lease that made it.
 # `fence` is the number of that lease.
 _RESERVE_ADS = text("""
-INSERT INTO preview_claims AS held (advertiser_id, creative_id, job_id, fence)
+INSERT INTO preview_claims AS claim (advertiser_id, creative_id, job_id, fence)
 SELECT advertiser, creative, :job, :fence
 FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[])) AS ad (advertiser, creative)
 ORDER BY advertiser, creative
 ON CONFLICT (advertiser_id, creative_id) DO UPDATE SET job_id = :job, fence = :fence
-WHERE held.job_id = :job OR NOT EXISTS (
-    SELECT FROM jobs WHERE id = held.job_id AND fence = held.fence AND state = 'running'
+WHERE claim.job_id = :job OR NOT EXISTS (
+    SELECT FROM jobs WHERE id = claim.job_id AND fence = claim.fence AND state = 'running'
 )
 """)
 
@@ -45,9 +45,9 @@ DELETE FROM preview_claims WHERE job_id = :job AND creative_id = ANY(CAST(:creat
 
 _DELETE_STALE_RESERVATIONS = text("""
 DELETE FROM preview_claims WHERE (advertiser_id, creative_id) IN (
-    SELECT advertiser_id, creative_id FROM preview_claims held
+    SELECT advertiser_id, creative_id FROM preview_claims claim
     WHERE NOT EXISTS (
-        SELECT FROM jobs WHERE id = held.job_id AND fence = held.fence AND state = 'running'
+        SELECT FROM jobs WHERE id = claim.job_id AND fence = claim.fence AND state = 'running'
     )
     FOR UPDATE SKIP LOCKED
 )

@@ -34,6 +34,9 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.queue.postgres.kinds import JobStepStore
 from ppcfetch.queue.worker_ports import JobRun
 
+_END_OF_RESULTS = -1
+"""The Unix time that a complete search has gone back to. It precedes undated ads, at time 0."""
+
 _SELECT_ACTIVE_ADS = text(f"""
 SELECT advertiser_id, creative_id, last_shown FROM ({CURRENT_ADS_SQL}) newest
 """)  # noqa: S608 -- our own names
@@ -48,7 +51,7 @@ SELECT advertiser_id FROM domain_advertisers WHERE domain = :domain AND is_remov
 # Adds placements and never removes any: `united` is our SQL function for the union of two arrays.
 # Inserts the row if the ad's preview has not been read yet.
 _MERGE_PLACEMENTS = text("""
-INSERT INTO ad_content AS held (
+INSERT INTO ad_content AS stored (
     domain, advertiser_id, creative_id, countries, platforms, looked_up, looked_up_at
 )
 SELECT :domain, advertiser_id, creative_id, countries, platforms, looked_up,
@@ -56,10 +59,10 @@ SELECT :domain, advertiser_id, creative_id, countries, platforms, looked_up,
 FROM json_populate_recordset(NULL::ad_content, CAST(:ads AS json))
 ORDER BY advertiser_id, creative_id
 ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE
-SET countries = united(excluded.countries, held.countries),
-    platforms = united(excluded.platforms, held.platforms),
-    looked_up = united(excluded.looked_up, held.looked_up),
-    looked_up_at = held.looked_up_at || excluded.looked_up_at
+SET countries = united(excluded.countries, stored.countries),
+    platforms = united(excluded.platforms, stored.platforms),
+    looked_up = united(excluded.looked_up, stored.looked_up),
+    looked_up_at = stored.looked_up_at || excluded.looked_up_at
 """)
 
 
@@ -161,26 +164,22 @@ def _search_next_page(
             "rejected_after": [*rejected, search["pages"]],
         }
         return {**checkpoint, "search": {**search, **restart}}
-    ads, page_ids = checkpoint["ads"], {ad.creative_id for ad in page.ads}
-    indexes = (index for index, (_, creative) in enumerate(ads) if creative in page_ids)
-    listed, pages = sorted({*search["listed"], *indexes}), search["pages"] + 1
+    page_ids = {ad.creative_id for ad in page.ads}
+    ads = checkpoint["ads"]
+    on_page = [index for index, (_advertiser, creative) in enumerate(ads) if creative in page_ids]
+    listed = sorted({*search["listed"], *on_page})
+    pages = search["pages"] + 1
     cutoff = search.get("passed") and datetime.fromtimestamp(search["passed"], UTC)
     # `without_strays` returns None if too many of the page's ads are out of order.
     is_unordered = (
         search.get("is_unordered") or without_strays(last_shown_times(page.ads), cutoff) is None
     )
     back_to = None if is_unordered else listed_back_to(page.ads)
-    # The Unix time that the search has gone back to. At the end of the results it is -1, which also
-    # rules out undated ads, whose time counts as 0.
-    reached_at = -1 if page.next_cursor is None else back_to.timestamp() if back_to else None
-    # The placement is finished once all ads are found or passed, or at the page limit.
-    if (
-        len(listed) == len(ads)
-        or (
-            reached_at is not None and all((time or 0) > reached_at for time in checkpoint["times"])
-        )
-        or pages >= max_search_pages(len(ads))
-    ):
+    reached_at = back_to.timestamp() if back_to else None
+    if page.next_cursor is None:
+        reached_at = _END_OF_RESULTS
+    has_passed_all = all(_has_passed(reached_at, last_shown) for last_shown in checkpoint["times"])
+    if len(listed) == len(ads) or has_passed_all or pages >= max_search_pages(len(ads)):
         return {
             **checkpoint,
             "search": None,
@@ -216,17 +215,15 @@ def _store_results(
     ads = {}
     for index, (advertiser, creative) in enumerate(checkpoint["ads"]):
         # Keep only definite results: the ad was found, or the search would have had to find it.
-        was_shown_in = {
-            placement: index in listed
-            for placement, listed in indexes_by_placement.items()
-            if index in listed
-            or (
-                advertiser not in removed_advertisers
-                and _would_list(
-                    placement, checkpoint["reached"][placement], checkpoint["times"][index]
-                )
-            )
-        }
+        was_shown_in = {}
+        last_shown = checkpoint["times"][index]
+        for placement, listed in indexes_by_placement.items():
+            if index in listed:
+                was_shown_in[placement] = True
+            elif advertiser in removed_advertisers:
+                continue
+            elif _would_list(placement, checkpoint["reached"][placement], last_shown):
+                was_shown_in[placement] = False
         if was_shown_in:
             ads[advertiser, creative] = _to_placements(was_shown_in)
     add_placements(connection, domain.name, ads)
@@ -236,6 +233,11 @@ def _would_list(placement: str, reached_at: float | None, last_shown: float | No
     """Return whether a search would have listed an ad, had it been shown in the placement."""
     if is_platform(placement) and (last_shown or inf) < PLATFORMS_BEGIN.timestamp():
         return False
+    return _has_passed(reached_at, last_shown)
+
+
+def _has_passed(reached_at: float | None, last_shown: float | None) -> bool:
+    """Return whether a search that has gone back to `reached_at` is past an ad's last showing."""
     return reached_at is not None and (last_shown or 0) > reached_at
 
 

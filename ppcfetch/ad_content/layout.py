@@ -1,13 +1,17 @@
 """Split the OCR lines of a text ad's screenshot into the ad's fields, for `screenshots`.
 
-From the top, an ad shows a business name, a display URL (`address`), a blue headline, a grey
-description, and blue sitelinks (extra links). Fields are recognised by position and colour, so the
-rules work in any language.
+Fields are recognised by position and colour, so the rules work in any language:
+
+    Oak Furniture                   business name
+    www.oak.example/sofas           display URL (`address`)
+    Sofas From £599                 headline (blue)
+    Free delivery on all orders.    description (grey)
+    Beds · Tables · Sale            sitelinks (blue)
 """
 
 import re
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import groupby, pairwise, takewhile
 from unicodedata import bidirectional
 
@@ -29,9 +33,11 @@ _OCR_CORRECTIONS = (
     (re.compile(rf"(?<={_UNSPACED})- | -(?={_UNSPACED})"), " - "),
 )
 """Fixes for punctuation that OCR doubles or shortens, and for spaces beside wide characters."""
+_AND_OR = "and|or|und|oder|en|of|och|og|eller|ja"
 _MID_WORD_BREAK_PATTERN = re.compile(
-    rf"(?<=\w-)\n(?!(?:and|or|und|oder|en|of|och|og|eller|ja) )|(?<={_UNSPACED})\n(?![-–|] )"
-    rf"|(?<![-–|])\n(?={_UNSPACED})"
+    rf"(?<=\w-)\n(?!(?:{_AND_OR}) )"
+    rf"|(?<={_UNSPACED})\n(?![-–|] )"  # after unspaced text, unless a separator follows
+    rf"|(?<![-–|])\n(?={_UNSPACED})"  # before unspaced text, unless a separator precedes
 )
 """A line break that needs no space: in unspaced scripts, or after a hyphen as in "low-cost".
 
@@ -42,7 +48,7 @@ _SITELINK_GAP = 20
 """A gap of more pixels than this separates two sitelinks in one line."""
 _SHADE_TOLERANCE = 22
 """By how much the brightness of lines in the same colour may differ."""
-_MAX_PITCH = 2.1
+_MAX_LINE_SPACING = 2.1
 """Lines of one paragraph follow each other within this many times their height."""
 
 
@@ -74,7 +80,7 @@ class OcrLine:
     @property
     def text(self) -> str:
         """The words in reading order, with common OCR punctuation errors corrected."""
-        text = " ".join(word.text for word in _reading_order(self.words, self.is_right_to_left))
+        text = " ".join(word.text for word in _reading_order(self))
         for pattern, replacement in _OCR_CORRECTIONS:
             text = pattern.sub(replacement, text)
         return text
@@ -90,7 +96,7 @@ class Parts:
     sitelinks: Sequence[int]
 
 
-def parts_of(lines: Sequence[OcrLine]) -> Parts | None:
+def detect_layout(lines: Sequence[OcrLine]) -> Parts | None:
     """Assign lines to fields without using their text; None if the layout is not an ad's.
 
     The headline is the first blue text, with the display URL above and the description below it.
@@ -101,16 +107,20 @@ def parts_of(lines: Sequence[OcrLine]) -> Parts | None:
         blocks = blocks[1:]  # a logo
     if len(blocks) <= 1 or blocks[1][0] > MAX_ABOVE_HEADLINE:
         return None
-    # The extra [] stands in for a missing description. Every later blue block holds sitelinks.
-    header, headline, grey, *_ = *blocks, []
-    links = [index for block in blocks[3::2] for index in block]
-    return Parts(header[-1], headline, _description_indexes(lines, grey, lines[header[-1]]), links)
+    header, headline, *below = blocks
+    grey_block = below[0] if below else []
+    return Parts(
+        address=header[-1],
+        headline=headline,
+        description=_description_indexes(lines, grey_block, lines[header[-1]]),
+        sitelinks=[index for block in below for index in block if lines[index].is_blue],
+    )
 
 
 def fields_of(lines: Sequence[OcrLine]) -> Words | None:
     """Return the fields of an ad; None if its lines are not laid out as one."""
-    parts = parts_of(lines)
-    if parts is None or (address := address_in(lines[parts.address])) is None:
+    parts = detect_layout(lines)
+    if parts is None or (address := find_display_url(lines[parts.address])) is None:
         return None
     return Words(
         headline=_join_lines([lines[index] for index in parts.headline]),
@@ -121,11 +131,13 @@ def fields_of(lines: Sequence[OcrLine]) -> Words | None:
     )
 
 
-def address_in(line: OcrLine) -> Word | None:
+def find_display_url(line: OcrLine) -> Word | None:
     """Return the URL that makes up most of a line, if any. The remainder may be a misread logo."""
-    longest = max(line.words, key=lambda word: len(word.text), default=None)
-    is_alone = longest and 2 * len(longest.text) > sum(len(word.text) for word in line.words)
-    return longest if longest and is_alone and _URL_PATTERN.fullmatch(longest.text) else None
+    if not line.words:
+        return None
+    longest = max(line.words, key=lambda word: len(word.text))
+    fills_line = len(longest.text) > sum(len(word.text) for word in line.words) / 2
+    return longest if fills_line and _URL_PATTERN.fullmatch(longest.text) else None
 
 
 def is_right_to_left(text: str) -> bool:
@@ -145,10 +157,9 @@ def _description_indexes(
         indexes = indexes[1:]
     height = max((lines[index].bottom - lines[index].top for index in indexes), default=0)
     for count, (above, below) in enumerate(pairwise(lines[index] for index in indexes), 1):
-        if (
-            below.shade < above.shade - _SHADE_TOLERANCE
-            or below.top - above.top > _MAX_PITCH * height
-        ):
+        is_darker = below.shade < above.shade - _SHADE_TOLERANCE
+        is_set_apart = below.top - above.top > _MAX_LINE_SPACING * height
+        if is_darker or is_set_apart:
             return indexes[:count]
     return indexes
 
@@ -164,55 +175,46 @@ def _is_location(first: OcrLine, second: OcrLine, address: OcrLine) -> bool:
 
 def _business_name(line: OcrLine, address: Word) -> str | None:
     """Return the words from the URL's margin onwards. Logos and labels begin before it."""
-    words = [
-        word
-        for word in line.words
-        if (
-            word.right <= address.right + _MARGIN_TOLERANCE
-            if line.is_right_to_left
-            else word.left >= address.left - _MARGIN_TOLERANCE
-        )
-    ]
-    return OcrLine(words, line.is_blue, is_right_to_left=line.is_right_to_left).text or None
+    if line.is_right_to_left:
+        words = [word for word in line.words if word.right <= address.right + _MARGIN_TOLERANCE]
+    else:
+        words = [word for word in line.words if word.left >= address.left - _MARGIN_TOLERANCE]
+    return replace(line, words=words).text or None
 
 
 def _join_lines(lines: Sequence[OcrLine]) -> str:
-    return _MID_WORD_BREAK_PATTERN.sub("", "\n".join(line.text for line in lines)).replace(
-        "\n", " "
-    )
+    text = "\n".join(line.text for line in lines)
+    return _MID_WORD_BREAK_PATTERN.sub("", text).replace("\n", " ")
 
 
-def _reading_order(words: Sequence[Word], is_reversed: bool) -> list[Word]:  # noqa: FBT001
+def _reading_order(line: OcrLine) -> list[Word]:
     """Return words in reading order, also with mixed directions, such as English within Arabic.
 
     Numbers and symbols belong to an embedded phrase only if they are between its words.
     """
-    words = words[::-1] if is_reversed else words
     ordered: list[Word] = []
-    # `embedded` collects a phrase of the opposite direction, reversing it. `neutral` holds numbers
-    # and symbols after it, until the next word shows whether the phrase continues.
-    embedded: list[Word] = []
-    neutral: list[Word] = []
-    for word in words:
-        if not any(map(str.isalpha, word.text)):
-            (neutral if embedded else ordered).append(word)
-        elif is_right_to_left(word.text) != is_reversed:
-            embedded, neutral = [word, *neutral[::-1], *embedded], []
+    embedded: list[Word] = []  # the current phrase that runs against the line's direction
+    undecided: list[Word] = []  # numbers and symbols, which join that phrase if it continues
+    for word in reversed(line.words) if line.is_right_to_left else line.words:
+        has_letters = any(char.isalpha() for char in word.text)
+        if not has_letters and embedded:
+            undecided.append(word)
+        elif has_letters and is_right_to_left(word.text) != line.is_right_to_left:
+            embedded = [word, *reversed(undecided), *embedded]
+            undecided = []
         else:
-            ordered, embedded, neutral = [*ordered, *embedded, *neutral, word], [], []
-    return [*ordered, *embedded, *neutral]
+            ordered += [*embedded, *undecided, word]
+            embedded, undecided = [], []
+    return [*ordered, *embedded, *undecided]
 
 
-def _sitelinks(line: OcrLine) -> Iterator[str]:
+def _sitelinks(line: OcrLine) -> list[str]:
     """Split a line into sitelinks, also at bullets. Drop single characters: misread arrows."""
-    parts = [
-        OcrLine(part, line.is_blue, is_right_to_left=line.is_right_to_left)
-        for part in _word_groups(line)
-    ]
-    for part in parts[::-1] if line.is_right_to_left else parts:
-        yield from (
-            link.strip() for link in _BULLET_PATTERN.split(part.text) if len(link.strip()) > 1
-        )
+    texts = [replace(line, words=group).text for group in _word_groups(line)]
+    if line.is_right_to_left:
+        texts.reverse()
+    links = [link.strip() for text in texts for link in _BULLET_PATTERN.split(text)]
+    return [link for link in links if len(link) > 1]
 
 
 def _word_groups(line: OcrLine) -> Iterator[list[Word]]:

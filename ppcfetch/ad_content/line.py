@@ -4,8 +4,6 @@ If 1,000 imported domains each got a job at once, they would occupy every thread
 order. Instead they wait in this queue, the table `preview_backlog`. The most urgent domain (lowest
 `priority`) gets a job in the background pool, 'bulk', when one of a few slots is free. The module
 `request` fills the queue and creates the jobs, and `previews` runs them.
-
-The parameter `lanes` is the number of slots. It is unrelated to `Lane`, which selects a rate limit.
 """
 
 from collections.abc import Sequence
@@ -58,8 +56,8 @@ WHERE domain = ANY(ARRAY(
     ORDER BY priority, due_at
     LIMIT greatest(0, (
         SELECT least(
-            :lanes - count(*) FILTER (WHERE due_at <= statement_timestamp()),
-            :lanes * {MAX_JOBS_PER_SLOT} - count(*)
+            :slots - count(*) FILTER (WHERE due_at <= statement_timestamp()),
+            :slots * {MAX_JOBS_PER_SLOT} - count(*)
         )
         FROM jobs WHERE {_ACTIVE_JOB_SQL} AND pool = 'bulk'
     ))
@@ -91,7 +89,7 @@ SELECT
         SELECT FROM jobs
         WHERE pool = :pool AND state = 'queued' AND admitted AND kind <> 'previews'
             AND due_at <= statement_timestamp() AND (pool = 'interactive' OR needs_permit)
-    ) AS look_up_waits
+    ) AS thread_is_needed
 """)  # noqa: S608 -- our own names
 
 
@@ -107,17 +105,17 @@ class CompetingWork:
     """The number of queued or running preview jobs in the job's pool, including this job."""
     older: int
     """How many of those jobs are running and were queued before this job."""
-    look_up_waits: bool
+    thread_is_needed: bool
     """Whether a non-preview job needs a thread: an interactive one, or one ready to search."""
 
 
-def enqueue_domain(connection: Connection, domain: str, plan: PendingPreviews) -> None:
+def enqueue_domain(connection: Connection, domain: str, pending: PendingPreviews) -> None:
     """Queue a domain last within its priority, or remove it if no previews are pending."""
-    if not plan.due and plan.retry_at is None:
+    if not pending.due and pending.retry_at is None:
         connection.execute(_DEQUEUE_DOMAIN, {"domain": domain})
         return
-    due_at = None if plan.due else plan.retry_at
-    connection.execute(_ENQUEUE_DOMAIN, {**_backlog_columns(domain, plan.due), "due_at": due_at})
+    due_at = None if pending.due else pending.retry_at
+    connection.execute(_ENQUEUE_DOMAIN, {**_backlog_columns(domain, pending.due), "due_at": due_at})
 
 
 def update_backlog(connection: Connection, domain: str, due: Sequence[DueAd]) -> None:
@@ -125,7 +123,7 @@ def update_backlog(connection: Connection, domain: str, due: Sequence[DueAd]) ->
     connection.execute(_UPDATE_COUNTS, _backlog_columns(domain, due))
 
 
-def take_next_domains(connection: Connection, lanes: int) -> Sequence[str]:
+def take_next_domains(connection: Connection, slots: int) -> Sequence[str]:
     """Return the domains that should get a job now, one for each free slot.
 
     Return nothing while the archive blocks us or the request budget is used up. Each job would be
@@ -134,7 +132,7 @@ def take_next_domains(connection: Connection, lanes: int) -> Sequence[str]:
     """
     if read_pace(connection, Lane.PICTURES).continues_at:
         return []
-    return connection.scalars(_TAKE_NEXT_DOMAINS, {"lanes": lanes}).all()
+    return connection.scalars(_TAKE_NEXT_DOMAINS, {"slots": slots}).all()
 
 
 def read_competing_work(database: Engine, job: Job) -> CompetingWork:

@@ -39,9 +39,8 @@ _SELECT_NEWEST = text(_PLACEMENT_STATES_SQL.format(NEWEST_ADS_SQL))
 
 def max_search_pages(ads: int) -> int:
     """Return the page limit for finding this many ads in one placement."""
-    return (
-        ads // ARCHIVE_PAGE_SIZE + 2
-    )  # one more, for ads that were shown again since they were stored
+    # One page to round up, and one for ads that were shown again since they were stored.
+    return ads // ARCHIVE_PAGE_SIZE + 2
 
 
 def unknown_placements(

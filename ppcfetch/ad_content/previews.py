@@ -19,7 +19,12 @@ from ppcfetch.ad_content.broken import BROKEN_PREVIEW_ERROR, is_broken_address
 from ppcfetch.ad_content.copies import PreviewReservations
 from ppcfetch.ad_content.line import PREVIEW_SLOTS, read_competing_work, update_backlog
 from ppcfetch.ad_content.request import queue_successors
-from ppcfetch.ad_content.store import PreviewResult, picture_at, script_at, store_readings
+from ppcfetch.ad_content.store import (
+    PreviewResult,
+    store_readings,
+    stored_picture,
+    stored_script_content,
+)
 from ppcfetch.ad_content.window import FORBIDDEN_ERROR, NO_RESPONSE_ERROR, DueAd, Priority, due_ads
 from ppcfetch.archive.ad import AdFormat, PreviewKind
 from ppcfetch.archive.content import AdContent, Previews
@@ -88,7 +93,7 @@ def read_previews(
         due = due_ads(connection, run.lease.job.task["domain"], window)
     if due:
         yield from _PreviewRun(run, due, access, steps, window=window).read()
-    finish = partial(queue_successors, job=run.lease.job, window=window, lanes=access.lanes)
+    finish = partial(queue_successors, job=run.lease.job, window=window, slots=access.lanes)
     steps.save(run, run.lease.job.checkpoint, write=finish, ended=True)
 
 
@@ -143,20 +148,20 @@ def _cached_content(ad: DueAd, database: Engine) -> AdContent | None:
     if content := _content_in_url(ad):
         return content
     with translate_db_errors(), database.connect() as connection:
-        if ad.preview.kind is not PreviewKind.IMAGE and (
-            content := script_at(connection, ad.address)
-        ):
-            return content
-        picture = picture_at(connection, ad.address)
+        if ad.preview.kind is not PreviewKind.IMAGE:
+            stored_script = stored_script_content(connection, ad.address)
+            if stored_script:
+                return stored_script
+        picture = stored_picture(connection, ad.address)
     return AdContent(picture=picture) if picture else None
 
 
 def _content_in_url(ad: DueAd) -> AdContent | None:
     """Return a text ad's words if they are encoded in the URL of its preview script."""
     overlay = read_overlay(ad.preview.url or "") if ad.format is AdFormat.TEXT else None
-    return (
-        AdContent(overlay.words) if overlay and overlay.words and overlay.words.headline else None
-    )
+    if overlay and overlay.words and overlay.words.headline:
+        return AdContent(overlay.words)
+    return None
 
 
 class _PreviewRun:
@@ -233,10 +238,10 @@ class _PreviewRun:
             cutoff = int(Priority.FIRST_SCREEN)
         elif waiting_priority is None:
             cutoff = Priority.ACTIVE
+        elif self._saved_count < MAX_ADS_PER_TURN:
+            cutoff = waiting_priority
         else:
-            cutoff = (
-                waiting_priority if self._saved_count < MAX_ADS_PER_TURN else waiting_priority - 1
-            )
+            cutoff = waiting_priority - 1  # Yield to domains of the same priority too.
         # Every run must make progress, even if its first ad is beyond the cutoff.
         return cutoff if self._saved_count else max(cutoff, self._top_priority)
 
@@ -244,12 +249,12 @@ class _PreviewRun:
         """Return whether to end this run, although previews remain.
 
         It ends if users have opened more of the domain's ads, if another kind of job needs the
-        thread (`look_up_waits`), or if an interactive job has used up its time.
+        thread, or if an interactive job has used up its time.
         """
         if self._competing.opened > self._opened_count:
             return True  # the next job begins with the ads that were opened meanwhile
         is_late = self._saved_at - self._started_at > INTERACTIVE_SECONDS
-        return self._competing.look_up_waits or (self._job.pool is Pool.INTERACTIVE and is_late)
+        return self._competing.thread_is_needed or (self._job.pool is Pool.INTERACTIVE and is_late)
 
     def _read_next(self, kinds: Sequence[PreviewKind]) -> timedelta | None:
         """Read one preview and return None, or return the wait if all kinds are rate limited."""

@@ -1,9 +1,9 @@
 """Queue the jobs that download ad previews, placements, ad details and advertiser profiles.
 
-Workers call `queue_content` after updating a domain's ads (a check), and the site uses
-`ContentRequests` for users who view ads. A preview has an ad's text and picture; a placement is a
-country or platform. In the functions, `window` and `previews` limit the ads read automatically per
-domain, `lanes` limits concurrent background preview jobs, and `person` is a user ID.
+Workers call `queue_content` after a check, and the site uses `ContentRequests` for users who view
+ads. A preview has an ad's text and picture; a placement is a country or platform. In the functions,
+`window` and `previews` limit the ads read automatically per domain, `slots` limits concurrent
+background preview jobs, and `person` is a user ID.
 
 The job queue serves requesters round-robin. These jobs have separate requesters, such as
 `previews:7`, so they alternate with the same user's checks.
@@ -22,10 +22,10 @@ from ppcfetch.ad_content.window import (
     PendingPreviews,
     Priority,
     mark_opened,
-    plan_reading,
+    pending_previews,
+    request_deleted_pictures,
     transcribe_first,
     unread_among,
-    want_pictures_again,
 )
 from ppcfetch.archive.only_country import allowed_placements
 from ppcfetch.archive.postgres.country import read_only_country
@@ -150,38 +150,36 @@ def queue_previews(
     pool: Pool = Pool.BULK,
 ) -> int | None:
     """Return the ID of a preview job that skips the waiting domains; None if nothing is due."""
-    job = NewJob(PREVIEWS, {"domain": domain}, domain, requester, pool)
-    return (
-        _enqueue_once(connection, job) if _requeue_domain(connection, domain, window).due else None
-    )
+    if not _requeue_domain(connection, domain, window).due:
+        return None
+    return _enqueue_once(connection, NewJob(PREVIEWS, {"domain": domain}, domain, requester, pool))
 
 
-def queue_next(connection: Connection, lanes: int = PREVIEW_SLOTS) -> int:
+def queue_next_domains(connection: Connection, slots: int = PREVIEW_SLOTS) -> int:
     """Create jobs for the next domains in the preview queue; return how many were taken."""
-    domains = take_next_domains(connection, lanes)
+    domains = take_next_domains(connection, slots)
     for domain in domains:
         # If the lock is taken, its holder is about to requeue the domain anyway.
         if connection.scalar(_TRY_LOCK_SUBJECT, {"kind": PREVIEWS, "subject": domain}):
-            _enqueue_once(
-                connection, NewJob(PREVIEWS, {"domain": domain}, domain, PREVIEWS, Pool.BULK)
-            )
+            job = NewJob(PREVIEWS, {"domain": domain}, domain, PREVIEWS, Pool.BULK)
+            _enqueue_once(connection, job)
     return len(domains)
 
 
-def fill_preview_slots(database: Engine, lanes: int = PREVIEW_SLOTS) -> int:
+def fill_preview_slots(database: Engine, slots: int = PREVIEW_SLOTS) -> int:
     """Fill preview slots that an upgrade or a postponed job left free. Called periodically."""
     with translate_db_errors(), database.begin() as connection:
-        return queue_next(connection, lanes)
+        return queue_next_domains(connection, slots)
 
 
-def queue_successors(connection: Connection, job: Job, *, window: int, lanes: int) -> None:
+def queue_successors(connection: Connection, job: Job, *, window: int, slots: int) -> None:
     """Queue the successors of an ending preview job: for opened ads, and for the next domain."""
     domain = job.task["domain"]
     due = _requeue_domain(connection, domain, window).due
     if due and due[0].priority is Priority.OPENED:
         requester = connection.execute(_SELECT_REQUESTER, {"id": job.id}).scalar_one()
         _enqueue_once(connection, NewJob(PREVIEWS, job.task, domain, requester, Pool.INTERACTIVE))
-    queue_next(connection, lanes)
+    queue_next_domains(connection, slots)
 
 
 def queue_countries(
@@ -191,16 +189,15 @@ def queue_countries(
 
     `placements` are searched automatically. If empty, a result for any country is enough.
     """
+    if not unknown_placements(connection, domain, placements, window, only_active=True):
+        return
     # An active job without placements is automatic, and already does this work.
-    if unknown_placements(connection, domain, placements, window, only_active=True) and all(
-        job.placements for job in _lock_placement_jobs(connection, domain)
-    ):
-        requester = _background_requester(COUNTRIES, _last_check_user(connection, domain))
-        limit = with_margin(len(placements) * max_search_pages(window))
-        task = {"domain": domain}
-        enqueue_jobs(
-            connection, [NewJob(COUNTRIES, task, domain, requester, Pool.BULK, max_searches=limit)]
-        )
+    if any(not active.placements for active in _lock_placement_jobs(connection, domain)):
+        return
+    requester = _background_requester(COUNTRIES, _last_check_user(connection, domain))
+    limit = with_margin(len(placements) * max_search_pages(window))
+    job = NewJob(COUNTRIES, {"domain": domain}, domain, requester, Pool.BULK, max_searches=limit)
+    enqueue_jobs(connection, [job])
 
 
 def queue_profile(connection: Connection, advertiser_id: str, person: int | None = None) -> None:
@@ -221,7 +218,7 @@ def queue_content(
 ) -> None:
     """Queue the preview, placement and profile jobs that a domain needs after a check."""
     if _requeue_domain(connection, domain, previews).due:
-        queue_next(connection)
+        queue_next_domains(connection)
     advertiser_id = DomainName(domain).advertiser_id
     if placements:
         placements = allowed_placements(read_only_country(connection), placements)
@@ -246,8 +243,8 @@ class ContentRequests:
         """
         self._engine = engine
         self._publisher = publisher
-        self._previews = previews
-        self._window = window
+        self._preview_limit = previews
+        self._stream_window = window
 
     def request_previews(self, domain: DomainName, person: int) -> bool:
         """Prioritise the previews of a domain's newest ads, for a user who opened its page.
@@ -259,8 +256,8 @@ class ContentRequests:
             job_id = _active_job(connection, PREVIEWS, domain.name)
             if job_id is None:
                 _enforce_job_limit(connection, person)
-                want_pictures_again(connection, domain.name)
-                job_id = self._queue(connection, domain, person)
+                request_deleted_pictures(connection, domain.name)
+                job_id = self._queue_previews(connection, domain, person)
         return self._promote(job_id, person)
 
     def request_ads(self, domain: DomainName, ads: Iterable[AdKey], person: int) -> bool:
@@ -281,7 +278,7 @@ class ContentRequests:
             if _active_job(connection, PREVIEWS, domain.name) is None:
                 _enforce_job_limit(connection, person)
             mark_opened(connection, domain.name, unread)
-            job_id = self._queue(connection, domain, person)
+            job_id = self._queue_previews(connection, domain, person)
         return self._promote(job_id, person)
 
     def request_details(
@@ -369,10 +366,12 @@ class ContentRequests:
             [job_id] = enqueue_jobs(connection, [job])
         return self._publish(job_id)
 
-    def _queue(self, connection: Connection, domain: DomainName, person: int) -> int | None:
+    def _queue_previews(
+        self, connection: Connection, domain: DomainName, person: int
+    ) -> int | None:
         requester = _requester(person)
         return queue_previews(
-            connection, domain.name, self._previews, requester=requester, pool=Pool.INTERACTIVE
+            connection, domain.name, self._preview_limit, requester=requester, pool=Pool.INTERACTIVE
         )
 
     def _promote(self, job_id: int | None, person: int) -> bool:
@@ -393,16 +392,18 @@ class ContentRequests:
         """
         if job_id is None:
             return False
-        publish_committed(self._publisher, admit_committed(self._engine, self._window, [job_id]))
+        publish_committed(
+            self._publisher, admit_committed(self._engine, self._stream_window, [job_id])
+        )
         return True
 
 
 def _requeue_domain(connection: Connection, domain: str, window: int) -> PendingPreviews:
     """Return a domain's pending previews, and update its entry in the preview queue."""
     connection.execute(_LOCK_SUBJECT, {"kind": PREVIEWS, "subject": domain})
-    plan = plan_reading(connection, domain, window)
-    enqueue_domain(connection, domain, plan)
-    return plan
+    pending = pending_previews(connection, domain, window)
+    enqueue_domain(connection, domain, pending)
+    return pending
 
 
 def _lock_placement_jobs(connection: Connection, domain: str) -> Sequence[Row[Any]]:
@@ -457,9 +458,8 @@ def _enqueue_once(connection: Connection, job: NewJob) -> int:
 
 
 def _enforce_job_limit(connection: Connection, person: int, pool: Pool = Pool.INTERACTIVE) -> None:
-    job_count = (
-        connection.scalar(_COUNT_USER_JOBS, {"requester": _requester(person), "pool": pool}) or 0
-    )
+    parameters = {"requester": _requester(person), "pool": pool}
+    job_count = connection.scalar(_COUNT_USER_JOBS, parameters) or 0
     if job_count >= MAX_JOBS_PER_USER:
         raise NotAllowedNow(
             plural(

@@ -18,10 +18,10 @@ from PIL import Image, ImageOps
 from ppcfetch.ad_content.layout import (
     OcrLine,
     Word,
-    address_in,
+    detect_layout,
     fields_of,
+    find_display_url,
     is_right_to_left,
-    parts_of,
 )
 from ppcfetch.ad_content.model import WRITING_SYSTEMS, installed_engines
 from ppcfetch.ad_content.ocr.choice import (
@@ -100,9 +100,11 @@ class PictureReader:
         scale = WIDTH / picture.width
         cleaned = without_photos(picture) if picture.height * scale <= 2 * MAX_HEIGHT else None
         rows = rows_of(_scale_and_pad(cleaned, scale)) if cleaned else []
-        parts = parts_of([_to_line(row) for row in rows])
-        url_words = parts and self._read_url(rows[parts.address])
-        if not parts or not url_words:
+        parts = detect_layout([_to_line(row) for row in rows])
+        if parts is None:
+            return None
+        url_words = self._read_url(rows[parts.address])
+        if not url_words:
             return None
         # The headline and description decide the model. A string result is the reason for failure.
         main_rows = [*parts.headline, *parts.description]
@@ -111,7 +113,8 @@ class PictureReader:
             return Transcript(unread=attempt)
         words_by_row = {parts.address: url_words, **dict(zip(main_rows, attempt.rows, strict=True))}
         # The business name (the row above the URL) and the sitelinks are dropped if illegible.
-        for index in (*range(parts.address)[-1:], *parts.sitelinks):
+        name_rows = [parts.address - 1] if parts.address > 0 else []
+        for index in (*name_rows, *parts.sitelinks):
             words = self._models.row(attempt.model, rows[index].picture)
             words_by_row[index] = words if is_legible(words, MIN_CONFIDENCE) else ()
         is_rtl = _is_rtl([word for row in attempt.rows for word in row])
@@ -129,7 +132,8 @@ class PictureReader:
         best: Sequence[OcrWord] = ()
         for model in self._models.names(LATIN):
             words = self._models.row(model, row.picture)
-            best = words if address_in(_to_line(row, words)) else best
+            if find_display_url(_to_line(row, words)):
+                best = words
             if confidence_in(best) >= MIN_URL_CONFIDENCE:
                 break
         return best
@@ -143,8 +147,11 @@ class PictureReader:
             words, row = line, _crop_line(line, large)
             if writing_system := _other_writing_system(line, row):
                 models = self._models.names(writing_system)
-                words = self._models.row(model := models[0], row) if models else ()
-                empty_reason = empty_reason if models else writing_system
+                if models:
+                    model = models[0]
+                    words = self._models.row(model, row)
+                else:
+                    words, empty_reason = (), writing_system
             confident = [
                 Word(word.text, 0, 0) for word in words if word.confidence >= HIGH_CONFIDENCE
             ]

@@ -118,13 +118,13 @@ _EMPTY_CONTENT: Mapping[str, Any] = {
 }
 
 
-def picture_at(connection: Connection, address: str) -> Picture | None:
+def stored_picture(connection: Connection, address: str) -> Picture | None:
     """Return the stored picture of this address, so that it need not be requested again."""
     row = connection.execute(_SELECT_PICTURE, {"address": address}).one_or_none()
     return None if row is None else Picture(**row._mapping)  # noqa: SLF001 - part of its interface
 
 
-def script_at(connection: Connection, address: str) -> AdContent | None:
+def stored_script_content(connection: Connection, address: str) -> AdContent | None:
     """Return a script's content as stored for any ad; None if missing or partly deleted."""
     row = connection.execute(_SELECT_SCRIPT_CONTENT, {"address": address}).one_or_none()
     if row is None:
@@ -142,23 +142,21 @@ def store_pictures(connection: Connection, pictures: Sequence[Picture]) -> None:
         connection.execute(_INSERT_PICTURES, [asdict(picture) for picture in in_order])
 
 
-def store_readings(connection: Connection, domain: str, readings: Sequence[PreviewResult]) -> None:
+def store_readings(connection: Connection, domain: str, results: Sequence[PreviewResult]) -> None:
     """Store download results for a domain's ads, and notify OCR processes of new pictures."""
     pictures = [
-        result.content.picture for result in readings if result.content and result.content.picture
+        result.content.picture for result in results if result.content and result.content.picture
     ]
     store_pictures(connection, pictures)
-    lock_advertisers(connection, (result.ad.advertiser_id for result in readings))
-    creatives = [result.ad.creative_id for result in readings]
+    lock_advertisers(connection, (result.ad.advertiser_id for result in results))
+    creatives = [result.ad.creative_id for result in results]
     rows = connection.execute(_LOCK_CONTENT, {"domain": domain, "creatives": creatives}).mappings()
     old_rows = {(row["advertiser_id"], row["creative_id"]): dict(row) for row in rows}
     now = connection.execute(text("SELECT clock_timestamp()")).scalar_one()
     new_rows = []
-    for result in sorted(
-        readings, key=lambda result: (result.ad.advertiser_id, result.ad.creative_id)
-    ):
-        advertiser, creative = result.ad.advertiser_id, result.ad.creative_id
-        before = old_rows.get((advertiser, creative))
+    for result in sorted(results, key=lambda result: result.ad.key):
+        advertiser, creative = result.ad.key
+        before = old_rows.get(result.ad.key)
         row = _build_row(before, result, now)
         if before and before["picture"] not in {None, row["picture"]}:
             connection.execute(_RECORD_REPLACED_PICTURE, {**before, "now": now})
@@ -216,14 +214,15 @@ def _build_row(
     if result.content is not None:
         values = _merge_content(before, result.content, same_address=same_address)
         values["earlier"] = _updated_history(before, values, now)
+    # `tries` counts consecutive failures at one address.
+    earlier_failures = before["tries"] if same_address else 0
     return {
         **values,
         **derived_columns(values),
         "earlier": json.dumps(values["earlier"]),
         "state": result.state,
         "problem": result.problem,
-        # `tries` counts consecutive failures at one address.
-        "tries": 0 if result.content else 1 + (before["tries"] if old_row and same_address else 0),
+        "tries": 0 if result.content else earlier_failures + 1,
         "read_at": now,
         "captured_at": None if result.state is ContentState.READ else before.get("captured_at"),
         "read_from": result.ad.address,
@@ -241,16 +240,11 @@ def _merge_content(
     words, picture = content.words, content.picture
     if picture is not None:
         # A picture that was deleted is recognised by its address and perceptual hash.
-        unchanged = picture.hash == before["picture"] or (
-            same_address and picture.look == before["look"]
-        )
+        looks_the_same = same_address and picture.look == before["look"]
         values |= {"picture": picture.hash, "look": picture.look}
-        if not unchanged:
-            values |= {
-                **words_to_columns(Words(), None),
-                "picture_text": None,
-                "transcribe_at": None,
-            }
+        if picture.hash != before["picture"] and not looks_the_same:
+            values |= words_to_columns(Words(), None)
+            values |= {"picture_text": None, "transcribe_at": None}
     # Text without a picture keeps a stored picture only if it is from the same address.
     elif words is not None and (not same_address or before["picture"] is None):
         values |= {"picture": None, "look": None, "picture_text": None}

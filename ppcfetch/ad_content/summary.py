@@ -1,4 +1,4 @@
-"""Follow-up work after a worker has finished updating a domain's ads (a check)."""
+"""Follow-up work after a worker has finished a check of a domain."""
 
 from collections.abc import Sequence
 from datetime import date, timedelta

@@ -153,9 +153,8 @@ def _transcript_columns(ad: Row[Any], transcript: Transcript) -> dict[str, Any]:
     # The ad may be listed under several domains; correct its URL towards the most similar.
     nearest = min(ad.targets, key=lambda target: edit_distance(host, target))
     words = replace(words, display_url=correct_display_url(words.display_url, nearest))
-    values = words_to_columns(words, WordsOrigin.PICTURE if banner is None else None) | {
-        "picture_text": banner
-    }
+    source = WordsOrigin.PICTURE if banner is None else None
+    values = {**words_to_columns(words, source), "picture_text": banner}
     earlier: list[Any] = ad.earlier
     if earlier and _has_same_text(earlier[-1], values):
         earlier = earlier[:-1]  # only the picture has changed

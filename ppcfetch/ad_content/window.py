@@ -31,7 +31,7 @@ FIRST_DELAY = timedelta(minutes=10)
 MAX_TRIES = 5
 """After this many failures a preview is abandoned, until the archive lists another for the ad."""
 NO_RESPONSE_ERROR = _("The archive did not show its preview.")
-"""This error is retried without limit, and without waiting for the next update of the domain."""
+"""This error is retried without limit, and without waiting for the next check of the domain."""
 FORBIDDEN_ERROR = _("The archive refused to show its preview.")
 """The error for HTTP 403, which is retried like `NO_RESPONSE_ERROR`."""
 SCREEN_ADS = 24
@@ -91,26 +91,23 @@ WHERE place <= {SCREEN_ADS} OR last_shown > {READ_SINCE_SQL}
 """Selects the ads of `NEWEST_ADS_SQL` that are active or on the first screen."""
 
 # One row per ad of the subquery `{}`, saying whether its preview must be downloaded.
-# - `seen` is the ad's latest preview (kind 0 means none). An ad can be listed under several domains
-#   and its advertiser, whose updates would otherwise alternate between an old and a new preview.
-# - `held` is the outcome of the last download. `look` is the picture's perceptual hash, and
-#   `OFFSET 0` makes Postgres look up each ad by its key.
-# - `judged` calls a download due if there has been none, a user has opened the ad (`asked_at`), the
-#   preview differs from the one downloaded (`read_from`), or it is time for a retry.
 _STATES_SQL = f"""
 WITH chosen AS MATERIALIZED ({{}})
-SELECT chosen.advertiser_id, chosen.creative_id, format, seen.preview_kind, seen.preview_width,
-    seen.preview_height, address, held.problem, held.is_pruned, held.retry_at, is_due,
-    CASE WHEN is_due THEN seen.preview_url END AS preview_url
+SELECT chosen.advertiser_id, chosen.creative_id, format, latest.preview_kind, latest.preview_width,
+    latest.preview_height, address, stored.problem, stored.is_pruned, stored.retry_at, is_due,
+    CASE WHEN is_due THEN latest.preview_url END AS preview_url
 FROM chosen
+-- The latest preview (kind 0 means none). An ad can be listed under several domains and its
+-- advertiser, whose checks would otherwise alternate between an old and a new preview.
 CROSS JOIN LATERAL (
     SELECT preview_kind, preview_url, preview_width, preview_height, {_URL_KEY} AS address FROM ads
     WHERE advertiser_id = chosen.advertiser_id AND creative_id = chosen.creative_id
     ORDER BY preview_kind = 0, last_fetch_id DESC LIMIT 1
-) seen
+) latest
+-- The outcome of the last download.
 LEFT JOIN LATERAL (
     SELECT state, problem, read_from, asked_at,
-        -- Only a picture that was deleted leaves its look behind.
+        -- Only a picture that was deleted leaves its perceptual hash (look) behind.
         state = 'read' AND picture IS NULL AND look IS NOT NULL AS is_pruned,
         CASE WHEN state IN ('failed', 'gone')
                 AND (tries < {MAX_TRIES} OR problem IN (:unanswered, :forbidden))
@@ -118,14 +115,15 @@ LEFT JOIN LATERAL (
     FROM ad_content
     WHERE domain = chosen.domain AND advertiser_id = chosen.advertiser_id
         AND creative_id = chosen.creative_id
-    OFFSET 0
-) held ON true
+    OFFSET 0 -- makes Postgres look up each ad by its key
+) stored ON true
 CROSS JOIN LATERAL (
-    SELECT held.state IS NULL OR held.state = 'waiting' OR held.asked_at IS NOT NULL
-        OR held.read_from IS DISTINCT FROM address
-        OR coalesce(held.retry_at <= statement_timestamp(), false) AS is_due
-) judged
-ORDER BY held.asked_at DESC NULLS LAST, last_shown DESC NULLS LAST, chosen.advertiser_id,
+    SELECT stored.state IS NULL OR stored.state = 'waiting' -- never downloaded
+        OR stored.asked_at IS NOT NULL -- opened by a user
+        OR stored.read_from IS DISTINCT FROM address -- changed since the download
+        OR coalesce(stored.retry_at <= statement_timestamp(), false) AS is_due
+) due
+ORDER BY stored.asked_at DESC NULLS LAST, last_shown DESC NULLS LAST, chosen.advertiser_id,
     chosen.creative_id
 """  # noqa: S608 -- our own names
 
@@ -190,14 +188,14 @@ ORDER BY first_shown DESC, advertiser_id, creative_id LIMIT :window / 4
 )
 
 _SELECT_ACTIVE_ADVERTISERS = text(f"""
-SELECT held.advertiser_id, held.ads, held.advertiser_id IN (
+SELECT listed.advertiser_id, listed.ads, listed.advertiser_id IN (
     SELECT advertiser_id FROM events
     WHERE domain = :domain AND kind = '{Kind.ADVERTISER_ACTIVE}'
         AND day > {archive_day_sql("now()")} - {RECENT_PERIOD.days}
 ) AS is_new
-FROM domain_advertisers held
-WHERE domain = :domain AND held.last_shown > {READ_SINCE_SQL}
-ORDER BY held.first_shown DESC NULLS LAST, held.advertiser_id LIMIT {MAX_ADVERTISERS}
+FROM domain_advertisers listed
+WHERE domain = :domain AND listed.last_shown > {READ_SINCE_SQL}
+ORDER BY listed.first_shown DESC NULLS LAST, listed.advertiser_id LIMIT {MAX_ADVERTISERS}
 """)  # noqa: S608 -- our own names
 
 _LOCK_ADVERTISERS = text("SELECT lock_content(CAST(:advertisers AS text[]), true)")
@@ -250,12 +248,12 @@ class PendingPreviews:
     """The earliest future retry of a preview that got no response or was refused."""
 
 
-def plan_reading(connection: Connection, domain: str, window: int) -> PendingPreviews:
+def pending_previews(connection: Connection, domain: str, window: int) -> PendingPreviews:
     """Return the ads whose previews were not read, have changed or are due for another try."""
     values = {**newest_ads_parameters(domain, window), **_RETRY_PARAMETERS}
     rows = {_key(row): row for row in connection.execute(_SELECT_ACTIVE, values)} if window else {}
     # If the limit is reached, it may have cut off new ads and other advertisers' ads.
-    is_at_limit = 0 < window == len(rows)
+    is_at_limit = window > 0 and len(rows) == window
     # Advertisers only affect the order, so skip their query if there is nothing to order.
     needs_order = is_at_limit or any(row.is_due for row in rows.values())
     others = _other_advertisers(connection, domain) if needs_order else ()
@@ -284,23 +282,18 @@ def plan_reading(connection: Connection, domain: str, window: int) -> PendingPre
 
 def due_ads(connection: Connection, domain: str, window: int) -> Sequence[DueAd]:
     """Return the ads whose previews are due, most urgent first."""
-    return plan_reading(connection, domain, window).due
+    return pending_previews(connection, domain, window).due
 
 
 def unread_among(connection: Connection, domain: str, ads: Collection[AdKey]) -> Sequence[AdKey]:
     """Filter `ads` to those whose preview is due, or whose picture was deleted."""
-    rows = connection.execute(
-        _SELECT_BY_KEYS, {**_key_parameters(domain, ads), **_RETRY_PARAMETERS}
-    )
+    rows = _select_states(connection, domain, ads)
     return [_key(row) for row in rows if row.is_due or row.is_pruned]
 
 
 def due_among(connection: Connection, domain: str, ads: Collection[AdKey]) -> Sequence[AdKey]:
     """Filter `ads` to those whose preview is due."""
-    rows = connection.execute(
-        _SELECT_BY_KEYS, {**_key_parameters(domain, ads), **_RETRY_PARAMETERS}
-    )
-    return [_key(row) for row in rows if row.is_due]
+    return [_key(row) for row in _select_states(connection, domain, ads) if row.is_due]
 
 
 def lock_advertisers(connection: Connection, advertisers: Iterable[str]) -> None:
@@ -322,7 +315,7 @@ def transcribe_first(connection: Connection, domain: str, ads: Collection[AdKey]
     connection.execute(_TRANSCRIBE_FIRST, _key_parameters(domain, ads))
 
 
-def want_pictures_again(connection: Connection, domain: str) -> None:
+def request_deleted_pictures(connection: Connection, domain: str) -> None:
     """Request again the first screen's pictures that were deleted to free space."""
     rows = connection.execute(
         _SELECT_NEWEST, {**newest_ads_parameters(domain, SCREEN_ADS), **_RETRY_PARAMETERS}
@@ -370,6 +363,13 @@ def _prioritise(newest: Sequence[AdKey], others: Sequence[str]) -> Sequence[tupl
         for key in keys:
             ranked.setdefault(key, priority)
     return list(ranked.items())
+
+
+def _select_states(
+    connection: Connection, domain: str, ads: Collection[AdKey]
+) -> Iterable[Row[Any]]:
+    parameters = {**_key_parameters(domain, ads), **_RETRY_PARAMETERS}
+    return connection.execute(_SELECT_BY_KEYS, parameters)
 
 
 def _key_parameters(domain: str, ads: Collection[AdKey]) -> dict[str, object]:

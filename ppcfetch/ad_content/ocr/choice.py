@@ -71,12 +71,11 @@ class OcrAttempt:
     @property
     def has_doubts(self) -> bool:
         """Whether a word's confidence is so low that it may be in another writing system."""
-        return any(
-            word.confidence
-            < (HIGH_CONFIDENCE if _ACCENT_PATTERN.search(word.text) else MIN_CONFIDENCE)
-            and _TWO_LETTERS_PATTERN.search(word.text)
-            for word in self.words
-        )
+        for word in self.words:
+            required = HIGH_CONFIDENCE if _ACCENT_PATTERN.search(word.text) else MIN_CONFIDENCE
+            if word.confidence < required and _TWO_LETTERS_PATTERN.search(word.text):
+                return True
+        return False
 
     @property
     def may_be_vietnamese(self) -> bool:
@@ -85,7 +84,8 @@ class OcrAttempt:
             normalize("NFD", word.text) for word in self.words if _ACCENT_PATTERN.search(word.text)
         ]
         # A Vietnamese word is one syllable, so it has only one group of vowels.
-        return 5 * sum(len(_VOWELS_PATTERN.findall(text)) > 1 for text in accented) < len(accented)
+        polysyllabic_count = sum(len(_VOWELS_PATTERN.findall(text)) > 1 for text in accented)
+        return 5 * polysyllabic_count < len(accented)
 
     def shows(self, writing_system: str) -> bool:
         """Return whether a confident word has a letter peculiar to the writing system.
@@ -131,11 +131,9 @@ class Models:
         odds = [likelihoods(row) for row in rows]
         to_try = _rank_writing_systems(odds, [row.width for row in rows])
         # The writing systems that appear to be present: the likeliest, and any likely in one row.
-        present = [
-            to_try[0],
-            *(name for name in to_try if any(row_odds[name] > LIKELY for row_odds in odds)),
-        ]
-        present = [name for name in present if name != VIETNAMESE]  # French has the same shapes
+        likely = [name for name in to_try if any(row_odds[name] > LIKELY for row_odds in odds)]
+        # Vietnamese is left out, because French has the same shapes.
+        present = [name for name in (to_try[0], *likely) if name != VIETNAMESE]
         attempts: list[OcrAttempt] = []
         for name in to_try:  # The loop may append to this list.
             if name not in {*present, LATIN, VIETNAMESE} and _any_confident(attempts):
@@ -147,18 +145,17 @@ class Models:
                     # the model has clearly misread that system, its result is discarded.
                     other_system = _non_latin_system(attempt, rows, to_try[0])
                     hint = other_system or (VIETNAMESE if attempt.may_be_vietnamese else LATIN)
-                    to_try += [] if hint in to_try else [hint]
+                    if hint not in to_try:
+                        to_try.append(hint)
                     if other_system:
                         present.append(other_system)
                         continue
-                # Keep a legible result that has the letters typical of its writing system. Return
-                # it at once if it is confident, unless it is Latin with a doubtful word.
-                if all(map(is_legible, attempt.rows)) and attempt.shows(name):
-                    if attempt.confidence >= HIGH_CONFIDENCE and not (
-                        name == LATIN and attempt.has_doubts
-                    ):
-                        return attempt
-                    attempts.append(attempt)
+                if not all(map(is_legible, attempt.rows)) or not attempt.shows(name):
+                    continue
+                is_doubtful_latin = name == LATIN and attempt.has_doubts
+                if attempt.confidence >= HIGH_CONFIDENCE and not is_doubtful_latin:
+                    return attempt
+                attempts.append(attempt)
         # No result was beyond doubt. Report a missing model, or else settle for the best result.
         if missing := [name for name in present if not self.names(name)]:
             return missing[0] if missing[0] in WRITING_SYSTEMS else UNSUPPORTED
@@ -173,10 +170,8 @@ class Models:
         if model not in _MODELS_WITHOUT_LATIN:
             return words
         latin = self.row(self.names(LATIN)[0], row)
-        if (
-            min((word.confidence for word in latin), default=0) >= HIGH_CONFIDENCE
-            and likelihoods(row)[LATIN] > LIKELY
-        ):
+        lowest_confidence = min((word.confidence for word in latin), default=0)
+        if lowest_confidence >= HIGH_CONFIDENCE and likelihoods(row)[LATIN] > LIKELY:
             return latin
         # The row mixes alphabets, so choose between the two models word by word.
         return [next((alt for alt in latin if _prefer_latin(alt, word)), word) for word in words]
@@ -210,7 +205,8 @@ def _rank_writing_systems(odds: Sequence[Mapping[str, float]], widths: Sequence[
     means = {name: fmean([row[name] for row in odds], widths) for name in SYSTEM_NAMES}
     ranked = sorted(SYSTEM_NAMES, key=means.__getitem__, reverse=True)
     others = [name for name in ranked if name != LATIN and means[name] >= POSSIBLE][:MAX_TRIED]
-    others += _HAN if ranked[0] in _HAN else []
+    if ranked[0] in _HAN:
+        others += _HAN
     return [name for name in ranked if name == LATIN or name in others]
 
 

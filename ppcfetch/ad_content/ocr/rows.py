@@ -6,8 +6,10 @@ becomes a row, after logos are erased, accents attached and touching rows separa
 """
 
 import re
+from bisect import bisect_left
 from collections.abc import Iterator
 from dataclasses import dataclass
+from itertools import accumulate
 from statistics import median
 
 from PIL import Image, ImageChops, ImageOps, ImageStat
@@ -107,8 +109,10 @@ def _columns(ink: Image.Image, gap: float) -> list[Span]:
     """Return the horizontal spans that contain ink, merging any less than `gap` apart."""
     spans: list[Span] = []
     for left, right in _spans(_profile(ink.transpose(Image.Transpose.TRANSPOSE))):
-        is_near = spans and left - spans[-1][1] < gap
-        spans.append((spans.pop()[0] if is_near else left, right))
+        if spans and left - spans[-1][1] < gap:
+            spans[-1] = (spans[-1][0], right)
+        else:
+            spans.append((left, right))
     return spans
 
 
@@ -167,9 +171,7 @@ def _build_row(picture: Image.Image, ink: Image.Image, band: Span) -> RowImage:
     gold_pixels = sum(ImageChops.subtract(red, blue).histogram()[GOLD:])
     histogram = cropped.convert("L").histogram(mask)
     # The row's shade is the 10th percentile of its ink's brightness.
-    remaining, shade = sum(histogram) / 10, 0
-    while (remaining := remaining - histogram[shade]) > 0:
-        shade += 1
+    shade = bisect_left(list(accumulate(histogram)), sum(histogram) / 10)
     padded = picture.crop((left - 2, top - 1, right + 2, bottom + 1))
     return RowImage(
         picture=ImageOps.expand(padded, MARGIN, "white"),
