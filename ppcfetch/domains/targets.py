@@ -60,14 +60,14 @@ def is_domain_sql(column: str) -> str:
     return f"NOT starts_with({column}, 'AR')"
 
 
-def ads_once_sql(held: str) -> str:
+def ads_once_sql(alias: str) -> str:
     """Return an SQL aggregate that counts one advertiser's ads without duplicates.
 
-    `held` is the alias of `domain_advertisers`. A check of the advertiser finds the same ads as the
-    checks of its domains, so the larger count is used instead of the sum.
+    `alias` names the table `domain_advertisers`. A check of the advertiser finds the same ads as
+    the checks of its domains, so the larger count is used instead of the sum.
     """
-    by_domain = f"sum({held}.ads) FILTER (WHERE {is_domain_sql(f'{held}.domain')})"
-    return f"CAST(greatest({by_domain}, max({held}.ads), 0) AS bigint)"
+    by_domain = f"sum({alias}.ads) FILTER (WHERE {is_domain_sql(f'{alias}.domain')})"
+    return f"CAST(greatest({by_domain}, max({alias}.ads), 0) AS bigint)"
 
 
 @lru_cache(maxsize=4096)

@@ -31,44 +31,43 @@ from ppcfetch.verdicts.store import (
     read_user_verdicts,
 )
 
-# One row per requested key (`asked`), with the advertiser's name, ad count and dates (`held`).
-# `whole` adds the domain's totals: its ads, the start of its first established advertiser (one
-# whose ads span :established), and whether any advertiser has no start date. `came_later` means
-# that our first download of the domain's ads missed the advertiser.
+# One row per requested key, with the advertiser's name, ads and dates, and its domain's totals.
 _SELECT_RECORDS = planned_once("""
-WITH asked AS (
-    SELECT * FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[])) AS one (domain, id)
-), whole AS MATERIALIZED (
-    SELECT *, (SELECT created_at FROM domains WHERE domain = each.domain) AS tracked_since
-    FROM (SELECT DISTINCT domain FROM asked) each CROSS JOIN LATERAL (
+WITH requested AS (
+    SELECT * FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[])) AS pair (domain, id)
+), domain_totals AS MATERIALIZED (
+    SELECT *, (SELECT created_at FROM domains WHERE domain = target.domain) AS tracked_since
+    FROM (SELECT DISTINCT domain FROM requested) target CROSS JOIN LATERAL (
         SELECT CAST(sum(ads) AS bigint) AS all_ads,
+            -- When the first established advertiser began.
             min(first_shown) FILTER (WHERE last_shown - first_shown >= :established)
                 AS established_since,
             bool_or(first_shown IS NULL AND ads > 0) AS has_undated
-        FROM domain_advertisers WHERE domain = each.domain
+        FROM domain_advertisers WHERE domain = target.domain
     ) counted
 )
-SELECT asked.domain, asked.id, all_ads, established_since, has_undated, tracked_since, held.*,
-    (SELECT name FROM advertisers WHERE advertiser_id = asked.id) AS name
-FROM asked JOIN whole USING (domain)
+SELECT requested.domain, requested.id, all_ads, established_since, has_undated, tracked_since,
+    history.*, (SELECT name FROM advertisers WHERE advertiser_id = requested.id) AS name
+FROM requested JOIN domain_totals USING (domain)
 LEFT JOIN LATERAL (
+    -- came_later means that the first check of the domain missed the advertiser.
     SELECT ads, first_shown, last_shown, came_later FROM domain_advertisers
-    WHERE domain = asked.domain AND advertiser_id = asked.id LIMIT 1
-) held ON true
+    WHERE domain = requested.domain AND advertiser_id = requested.id LIMIT 1
+) history ON true
 """)
 
 # One row per key: how many ads started after the given day, for the advertiser and for the whole
 # domain. `ad_days` stores the domain's totals under an empty advertiser ID.
 _COUNT_RECENT_ADS = planned_once("""
-SELECT asked.domain, asked.id, late.*
+SELECT requested.domain, requested.id, recent.*
 FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[]), CAST(:days AS date[]))
-    AS asked (domain, id, day)
+    AS requested (domain, id, day)
 CROSS JOIN LATERAL (
     SELECT CAST(coalesce(sum(started) FILTER (WHERE advertiser_id <> ''), 0) AS bigint) AS ads,
         CAST(coalesce(sum(started) FILTER (WHERE advertiser_id = ''), 0) AS bigint) AS all_ads
     FROM ad_days
-    WHERE domain = asked.domain AND advertiser_id IN (asked.id, '') AND day > asked.day
-) late
+    WHERE domain = requested.domain AND advertiser_id IN (requested.id, '') AND day > requested.day
+) recent
 """)
 
 
@@ -96,9 +95,10 @@ def read_verdicts_and_owners(
         key: AdvertiserAccount(record).verdict for key, record in records.items()
     }
     fractions = {key: record.share for key, record in records.items()}
-    return verdicts, {
+    owners = {
         key for key, verdict in verdicts.items() if speaks_for_owner(verdict, fractions.get(key, 0))
     }
+    return verdicts, owners
 
 
 def accounts_for_viewer(
@@ -137,9 +137,8 @@ def read_records(
             _COUNT_RECENT_ADS, {**_key_parameters(candidates), "days": cutoffs}
         ):
             key = recent.domain, recent.id
-            early_fraction = (rows[key].ads - recent.ads) / max(
-                1, rows[key].all_ads - recent.all_ads
-            )
+            early_ads = rows[key].ads - recent.ads
+            early_fraction = early_ads / max(1, rows[key].all_ads - recent.all_ads)
             records[key] = replace(records[key], early_share=early_fraction)
     return records
 

@@ -2,7 +2,7 @@
 
 A verdict from the viewing user or their team wins, then one from a site operator. Failing both, the
 advertiser's name and ad history may prove that it is the own account. `verdicts.accounts` loads the
-inputs. A check is an update of a domain's ads from Google's ad archive.
+inputs.
 
 An impostor can choose any name, and can also sign up here. So a name counts only together with a
 history of ads, and an unrelated user's verdict merely flags the advertiser for review.
@@ -212,7 +212,9 @@ def advertises_for_owner(
 
 def speaks_for_owner(verdict: Verdict | None, share: float) -> bool:
     """Return whether a warning may blame the owner for an advertiser with this `share` of ads."""
-    return verdict is not Verdict.OTHER if verdict else share >= _MAIN_FRACTION
+    if verdict:
+        return verdict is not Verdict.OTHER
+    return share >= _MAIN_FRACTION
 
 
 def suggest_verdict(record: AccountRecord, other_domains: int) -> Verdict:
@@ -224,9 +226,8 @@ def suggest_verdict(record: AccountRecord, other_domains: int) -> Verdict:
         is_owner = record.likeness is Likeness.SAME and record.has_most_ads
         return Verdict.OWN if is_owner and record.paid_for >= MIN_OWNER_HISTORY else Verdict.OTHER
     # Small advertisers are unrelated, and so are short-lived ones without the exact name.
-    if record.share < LARGE_FRACTION or not (
-        record.is_established or record.likeness is Likeness.SAME
-    ):
+    is_short_lived = not record.is_established
+    if record.share < LARGE_FRACTION or (is_short_lived and record.likeness is not Likeness.SAME):
         return Verdict.OTHER
     if record.likeness or (record.has_most_ads and other_domains < MIN_AGENCY_DOMAINS):
         return Verdict.OWN

@@ -185,7 +185,8 @@ def change_own_verdicts(
 
     `said` maps advertiser IDs to their new verdicts, where None deletes the verdict.
     """
-    current = {key: dated[0] for key, dated in own_verdicts(connection, domain, user_id).items()}
+    stored = own_verdicts(connection, domain, user_id)
+    current = {advertiser_id: verdict for advertiser_id, (verdict, _set_at) in stored.items()}
     for advertiser_id, verdict in sorted(said.items()):
         if verdict is not current.get(advertiser_id):
             _write_verdict(connection, domain, advertiser_id, verdict=verdict, user_id=user_id)
@@ -273,7 +274,7 @@ def _write_verdict(
     parameters = {
         "domain": domain.name,
         "advertiser": advertiser_id,
-        "verdict": verdict and verdict.value,
+        "verdict": verdict.value if verdict else None,
         "user": user_id,
         "operator": bool(connection.scalar(_SELECT_IS_OPERATOR, {"user": user_id})),
     }
