@@ -58,6 +58,7 @@ _SHORT_LINK_PATTERN = re.compile(rf"(?:https?://)?[\w.-]+/{_RANDOM_CODE}")
 _RANK = r"\d+[.:)]?(?:\s|\Z)"  # as in #1
 _SPREADSHEET_ERROR = r"N/A|DIV/0!|[A-Z]+[!?]"  # as in #N/A or #REF!
 _COMMENT_PATTERN = re.compile(rf"(?:\A|(?<=\s))#(?!{_RANK}|{_SPREADSHEET_ERROR})")
+"""The # that begins a comment. Neither a rank nor a spreadsheet error begins one."""
 
 
 @dataclass(frozen=True, slots=True)

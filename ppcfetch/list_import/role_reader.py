@@ -56,7 +56,7 @@ class RoleReader:
         """The first line of a section of rivals that has just ended."""
         self._last_line = 0
         self._spacing = 1
-        """The distance between the latest two lines that inherited their role."""
+        """The distance from the latest line that inherited its role to the domain line above it."""
         self._title_role: bool | None = None
 
     @property

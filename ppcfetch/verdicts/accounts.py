@@ -50,7 +50,7 @@ SELECT requested.domain, requested.id, all_ads, established_since, has_undated, 
     history.*, (SELECT name FROM advertisers WHERE advertiser_id = requested.id) AS name
 FROM requested JOIN domain_totals USING (domain)
 LEFT JOIN LATERAL (
-    -- came_later means that the first check of the domain missed the advertiser.
+    -- came_later means that the first complete check of the domain missed the advertiser.
     SELECT ads, first_shown, last_shown, came_later FROM domain_advertisers
     WHERE domain = requested.domain AND advertiser_id = requested.id LIMIT 1
 ) history ON true

@@ -4,7 +4,8 @@ Terms are amounts with their roles ("Tents From $80" has a price of $80), a bund
 perk or a sale. `ad_copy` compares them to detect price changes, and `roles` classifies each amount.
 
 `vocab_pattern(language, "trial")` matches the expressions listed under "trial" in that language's
-file in `ppcfetch.text.languages`. It searches normalised text: lower case, without accents.
+file in `ppcfetch.text.languages`, and in the English file. It searches normalised text: lower case,
+without accents.
 """
 
 import re
@@ -303,7 +304,7 @@ def _parse_period(normalised: str, language: str) -> str:
 
 
 def _parse_numbers(normalised: str, language: str) -> list[int]:
-    """Return the numbers in a text, whether in digits (the first four count) or in words."""
+    """Return the numbers in a text, in digits or in words. Digits after the fourth are dropped."""
     numerals = vocab_table(language, "numerals")
     numbers = vocab_pattern(language, "number").findall(normalised)
     return [int(number[:4]) if number.isdecimal() else numerals[number] for number in numbers]
