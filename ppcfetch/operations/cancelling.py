@@ -23,6 +23,5 @@ def cancel_job(
             record_audit(connection, action, job_target(job_id))
             return JobActionResult(job_id)
         state = connection.scalar(_SELECT_JOB_STATE, {"id": job_id})
-    return JobActionResult(
-        job_id, refused=f"it is already {state}" if state else "there is no such job"
-    )
+    refusal = f"it is already {state}" if state else "there is no such job"
+    return JobActionResult(job_id, refused=refusal)

@@ -14,16 +14,16 @@ from urllib.parse import urlsplit
 from ppcfetch.errors import Unavailable
 from ppcfetch.operations.servers import Diagnosis, good, warn
 
-_CHECK_NAME = "certificate"
+_TOPIC = "certificate"
 _WARNING_PERIOD = timedelta(days=14)
 _MAX_WARNING_FRACTION = 1 / 6
 """The warning period is at most this fraction of a certificate's lifetime. ACME clients renew
 earlier, when a third is left."""
 _TIMEOUT_SECONDS = 3
 _CACHE_SECONDS = 600
-_VALIDITY_PATTERN = re.compile(
-    rb"\x30[\x1e\x20\x22]" + rb"(?:\x17\x0d|\x18\x0f)(\d{12}|\d{14})Z" * 2
-)
+_DER_SEQUENCE = rb"\x30[\x1e\x20\x22]"  # The tag, and the possible lengths of two times.
+_DER_TIME = rb"(?:\x17\x0d|\x18\x0f)(\d{12}|\d{14})Z"  # A UTCTime or a GeneralizedTime.
+_VALIDITY_PATTERN = re.compile(_DER_SEQUENCE + _DER_TIME + _DER_TIME)
 """Matches the start and end time in a DER certificate (`Validity` in RFC 5280). Python's `ssl`
 decodes only certificates that it has verified."""
 
@@ -32,7 +32,7 @@ class SiteCertificate:
     """The certificate that an HTTPS URL serves, whoever has issued it."""
 
     def __init__(self, address: str) -> None:
-        self._address = address
+        self._url = address
         self._cached_result: Diagnosis | str = ""
         """The last diagnosis, or an error message if the certificate could not be read."""
         self._cache_expires_at = 0.0
@@ -43,7 +43,7 @@ class SiteCertificate:
             return self._diagnose()
         except Unavailable as error:
             return warn(
-                _CHECK_NAME, str(error), "let this machine reach it, or watch its expiry yourself"
+                _TOPIC, str(error), "let this machine reach it, or watch its expiry yourself"
             )
 
     def problem(self) -> str | None:
@@ -55,11 +55,9 @@ class SiteCertificate:
         if monotonic() >= self._cache_expires_at:
             self._cache_expires_at = monotonic() + _CACHE_SECONDS
             try:
-                self._cached_result = _diagnose_expiry(
-                    self._address, *_read_validity(self._address)
-                )
+                self._cached_result = _diagnose_expiry(self._url, *_read_validity(self._url))
             except (OSError, ValueError) as error:
-                self._cached_result = f"the certificate of {self._address} cannot be read: {error}"
+                self._cached_result = f"the certificate of {self._url} cannot be read: {error}"
         if isinstance(self._cached_result, str):
             raise Unavailable(self._cached_result)
         return self._cached_result
@@ -70,10 +68,8 @@ def _diagnose_expiry(address: str, start: datetime, end: datetime) -> Diagnosis:
     verb = "expires" if remaining > timedelta(0) else "expired"
     summary = f"the certificate of {address} {verb} on {end:%Y-%m-%d %H:%M} UTC"
     if remaining > min(_WARNING_PERIOD, (end - start) * _MAX_WARNING_FRACTION):
-        return good(_CHECK_NAME, summary)
-    return warn(
-        _CHECK_NAME, summary, "renew it and reload the proxy; `certbot renew` says what fails"
-    )
+        return good(_TOPIC, summary)
+    return warn(_TOPIC, summary, "renew it and reload the proxy; `certbot renew` says what fails")
 
 
 def _read_validity(address: str) -> list[datetime]:

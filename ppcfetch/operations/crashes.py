@@ -22,20 +22,20 @@ _MIN_CRASH_FREE_LEASES = 20
 """The shortest crash-free period, in lease durations. A death is only recorded when the next worker
 starts, which Kubernetes may delay by five minutes."""
 
-# One row per pool in a crash loop. `runs` has a row per dead worker, and `earlier_death` is the
-# pool's first death in the hour up to that worker's. HAVING looks for a worker that started after
-# that death, and whose crash-free period (at least `:calm`) has not passed. For example, a worker
-# that died after running for 10 minutes keeps the alarm on for 30 minutes.
+# One row per pool in a crash loop. `:calm` is the shortest crash-free period.
 _SELECT_CRASHING_POOLS = text("""
 SELECT pool, count(*) AS deaths, min(died_at) AS first_at, max(died_at) AS last_at,
     (array_agg(process ORDER BY died_at DESC))[1] AS last_process
 FROM (
+    -- One row per dead worker, with the first death in its pool in the hour up to its own.
     SELECT pool, process, started_at, died_at, min(died_at) OVER (
         PARTITION BY pool ORDER BY died_at RANGE interval '1 hour' PRECEDING
     ) AS earlier_death
     FROM worker_runs WHERE died_at > now() - interval '2 hours'
 ) runs
 GROUP BY pool
+-- A worker started after that death, and its crash-free period has not passed. For example, a
+-- worker that died after running for 10 minutes keeps the alarm on for 30 minutes.
 HAVING bool_or(earlier_death <= started_at AND now() - died_at < least(
     greatest(3 * (died_at - started_at), CAST(:calm AS interval)), interval '1 hour'
 ))
@@ -67,9 +67,9 @@ def describe_crash_loop(connection: Connection, lease: timedelta) -> str | None:
     parameters = {"pools": list(map(str, Pool)), "calm": lease * _MIN_CRASH_FREE_LEASES}
     pools = connection.execute(_SELECT_CRASHING_POOLS, parameters).all()
     jobs = connection.execute(_SELECT_RECOVERED_JOBS, parameters).all()
-    if not pools and not any(map(_is_looping, jobs)):
+    if not pools and not any(_is_looping(job) for job in jobs):
         return None
-    clauses = list(map(_describe_deaths, pools)) or ["jobs keep losing their workers"]
+    clauses = [_describe_deaths(pool) for pool in pools] or ["jobs keep losing their workers"]
     clauses.append("look for crashes or a lack of memory in the workers' logs")
     if suspect := _find_suspect(jobs):
         clauses.append(_describe_suspect(suspect))

@@ -5,8 +5,7 @@ bulk", "no worker is alive", "start one")`. `cli.status` gathers the facts, so n
 a server.
 
 A pool is a job queue with its workers. One worker at a time has the *turn* to run the *sweep*, a
-periodic round of maintenance tasks (*chores*). The archive is Google's ad archive, and an *egress*
-is a route to it, such as a proxy.
+periodic round of maintenance tasks. An *egress* is a route to Google's ad archive, such as a proxy.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -27,6 +26,7 @@ from ppcfetch.operations.servers import Diagnosis, Severity, good, warn
 from ppcfetch.operations.status import MAX_COUNTED_JOBS, PoolState
 from ppcfetch.operations.sweeper import FailedChore, SweeperTurn
 from ppcfetch.operations.verification import Verification
+from ppcfetch.queue.pause import Pause
 
 
 class PoolCondition(StrEnum):
@@ -42,39 +42,40 @@ class PoolCondition(StrEnum):
     RUNNING = "running"
 
 
-def condition_of(pool: PoolState, patience: timedelta) -> PoolCondition:
-    """Classify a pool. `patience` is how long a due job may wait, or a heartbeat may be missing."""
+def condition_of(pool: PoolState, timeout: timedelta) -> PoolCondition:
+    """Classify a pool. `timeout` is how long a due job may wait, or a heartbeat may be missing."""
     if pool.pause is not None:
         return PoolCondition.PAUSED
     if not pool.workers:
-        return PoolCondition.UNKNOWN if _has_live_worker(pool, patience) else PoolCondition.STOPPED
+        return PoolCondition.UNKNOWN if _has_live_worker(pool, timeout) else PoolCondition.STOPPED
     if pool.is_paced:
         return PoolCondition.PACED
-    is_behind = pool.oldest is not None and pool.oldest > patience
+    is_behind = pool.oldest is not None and pool.oldest > timeout
     return PoolCondition.BEHIND if is_behind else PoolCondition.RUNNING
 
 
-def diagnose_alarms(alarms: Sequence[Alarm], chores: Sequence[FailedChore]) -> Iterator[Diagnosis]:
-    """Report alarms, and chores that failed in the last sweep."""
+def diagnose_alarms(
+    alarms: Sequence[Alarm], failures: Sequence[FailedChore]
+) -> Iterator[Diagnosis]:
+    """Report alarms, and the maintenance tasks that failed in the last sweep."""
     for alarm in alarms:
         yield Diagnosis("alarm", Severity.BAD, str(alarm))
-    for chore in chores:
-        yield warn("sweep", str(chore), "nothing, if this passes; else read the workers' logs")
+    for failure in failures:
+        yield warn("sweep", str(failure), "nothing, if this passes; else read the workers' logs")
 
 
 def diagnose_queue(
-    pools: Sequence[PoolState], turn: SweeperTurn | None, *, patience: timedelta
+    pools: Sequence[PoolState], turn: SweeperTurn | None, *, timeout: timedelta
 ) -> Iterator[Diagnosis]:
     """Diagnose the pools, the sweep and dead jobs. These problems are at most warnings.
 
-    `patience` is how long a due job may wait, or a heartbeat may be missing.
+    `timeout` is how long a due job may wait, or a heartbeat may be missing.
     """
     for pool in pools:
-        yield _diagnose_pool(pool, patience)
+        yield _diagnose_pool(pool, timeout)
         yield _diagnose_stream(pool)
-    yield _diagnose_sweeper(
-        turn, has_worker=any(_has_live_worker(pool, patience) for pool in pools)
-    )
+    has_worker = any(_has_live_worker(pool, timeout) for pool in pools)
+    yield _diagnose_sweeper(turn, has_worker=has_worker)
     if dead := sum(pool.dead for pool in pools):
         advice = "ppcfetch dead list, then dead retry JOB or dead discard JOB"
         prefix = "at least " if dead >= MAX_COUNTED_JOBS else ""
@@ -83,30 +84,26 @@ def diagnose_queue(
         yield good("dead jobs", "none")
 
 
-def _has_live_worker(pool: PoolState, patience: timedelta) -> bool:
+def _has_live_worker(pool: PoolState, timeout: timedelta) -> bool:
     """Return whether Redis or the database has recently heard from a worker."""
-    is_renewed = pool.last_beat is not None and pool.last_beat <= patience
+    is_renewed = pool.last_beat is not None and pool.last_beat <= timeout
     return bool(pool.workers) or (is_renewed and not pool.has_dead_worker)
 
 
-def _diagnose_pool(status: PoolState, patience: timedelta) -> Diagnosis:
+def _diagnose_pool(status: PoolState, timeout: timedelta) -> Diagnosis:
     pool, topic = status.pool, f"pool {status.pool}"
     counts = f"workers: {status.workers}, jobs due: {status.due:,}, running: {status.running:,}"
     if status.pause is not None:
-        until = f" until {status.pause.ends_at:%Y-%m-%d %H:%M} UTC" if status.pause.ends_at else ""
-        reason = f": {status.pause.reason}" if status.pause.reason else ""
-        since = f"{status.pause.since:%Y-%m-%d %H:%M} UTC{until} by {status.pause.by}{reason}"
-        return warn(
-            topic, f"paused since {since}; {counts}", f"to resume it: ppcfetch resume {pool}"
-        )
-    condition = condition_of(status, patience)
+        summary = f"{_describe_pause(status.pause)}; {counts}"
+        return warn(topic, summary, f"to resume it: ppcfetch resume {pool}")
+    condition = condition_of(status, timeout)
     if condition is PoolCondition.STOPPED:
         advice = f"start one: ppcfetch worker --pool {pool}"
         return warn(topic, f"no worker is alive; {counts}", advice)
     if condition is PoolCondition.UNKNOWN and status.last_beat is not None:
         ago = f"{duration(status.last_beat)} ago"
         summary = f"Redis knows no worker, but one renewed a lease {ago}; {counts}"
-        return warn(topic, summary, f"nothing, if this passes within {duration(patience)}")
+        return warn(topic, summary, f"nothing, if this passes within {duration(timeout)}")
     if condition is PoolCondition.PACED:
         return good(
             topic, f"{counts}; they wait for the rate limit, so more workers would not help"
@@ -115,10 +112,15 @@ def _diagnose_pool(status: PoolState, patience: timedelta) -> Diagnosis:
         summary = f"{counts}; the oldest has waited for {duration(status.oldest)}"
         inspect = f"see why (ppcfetch jobs --pool {pool}, ppcfetch explain JOB)"
         probe = f"run ppcfetch worker --pool {pool} --check beside each worker"
-        return warn(
-            topic, summary, f"{inspect}, or {'start more workers' if status.running else probe}"
-        )
+        remedy = "start more workers" if status.running else probe
+        return warn(topic, summary, f"{inspect}, or {remedy}")
     return good(topic, counts)
+
+
+def _describe_pause(pause: Pause) -> str:
+    until = f" until {pause.ends_at:%Y-%m-%d %H:%M} UTC" if pause.ends_at else ""
+    reason = f": {pause.reason}" if pause.reason else ""
+    return f"paused since {pause.since:%Y-%m-%d %H:%M} UTC{until} by {pause.by}{reason}"
 
 
 def _diagnose_stream(status: PoolState) -> Diagnosis:
@@ -160,11 +162,11 @@ def diagnose_recovery(
         "sessions": f"within seconds if killed, after {wait} if frozen or without power",
         "pooler": f"after {wait}, since a pooler or missing rights hide database sessions",
     }
-    clauses = [
-        f"jobs of {', '.join(names)} are taken over {outcome}"
-        for evidence, outcome in outcomes.items()
-        if (names := [worker.name for worker in running if worker.evidence == evidence])
-    ]
+    clauses = []
+    for evidence, outcome in outcomes.items():
+        names = [worker.name for worker in running if worker.evidence == evidence]
+        if names:
+            clauses.append(f"jobs of {', '.join(names)} are taken over {outcome}")
     if cut_off := ", ".join(worker.name for worker in running if worker.is_cut_off):
         summary = f"alive, but cut off from the database: {cut_off}; jobs there wait for {wait}"
         return warn("recovery", summary, "check the proxy or network between worker and database")
@@ -267,11 +269,14 @@ def diagnose_failed_checks(dead: Sequence[DeadGroup]) -> Iterator[Diagnosis]:
     """Warn about failed checks of domains, showing the commonest error for each known remedy."""
     errors: dict[Advice, str] = {}
     for group in dead:
-        if group.kind == WALK and (advice := advice_for(group.error)):  # WALK jobs run checks.
+        advice = advice_for(group.error) if group.kind == WALK else None
+        if advice:
             errors.setdefault(advice, f"{group.examples[0]}: {group.error}")
     for advice, error in errors.items():
         yield warn("failed checks", error, advice)
 
 
 def _combined_advice(errors: Iterable[str]) -> str:
-    return "; ".join(dict.fromkeys(filter(None, map(advice_for, errors))))
+    """Join the advice for these errors, without repeating any."""
+    distinct = dict.fromkeys(advice_for(error) for error in errors)
+    return "; ".join(advice for advice in distinct if advice)

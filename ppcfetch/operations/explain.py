@@ -44,53 +44,54 @@ from ppcfetch.queue.pause import Pause
 from ppcfetch.queue.sweep import max_sweep_gap
 from ppcfetch.settings import Settings
 
-NOTHING = timedelta(0)
-PUBLISHING_CHORES = frozenset({"rebuilt", "admitted", "published"})
-"""If one of these sweep tasks fails, a job may stay unpublished."""
+_PUBLISHING_TASKS = frozenset({"rebuilt", "admitted", "published"})
+"""If one of these maintenance tasks fails, a job may stay unpublished."""
 _MAX_JOBS_AHEAD = 1000
 """The maximum number of jobs that are counted to find a job's queue position."""
 
 Reason = tuple[str, str]
 """Two clauses: why a job is delayed, and what will end the delay."""
 
-# One row per job, with its `JobView` columns and two computed ones.
-#
-# `is_suspect` means that the job may crash workers: a run reported no outcome (`starts`), or the
-# job was taken over in the last hour, at least once if it is running and otherwise twice.
-#
-# `ahead` counts the jobs before it in the queue. The CASE distinguishes a job that
-# - waits for the rate limit (`needs_permit`): 0, because `_with_forecast` describes that wait;
-# - waits for admission: the waiting jobs with an earlier round-robin `turn`;
-# - is admitted: the admitted, queued jobs that became due earlier.
-_JOB_FACTS_SQL = f"""
+# One row per job, with its `JobView` columns and the inputs of its `Situation`.
+_JOB_STATUS_SQL = f"""
 SELECT {VIEW_COLUMNS}, jobs.admitted, jobs.needs_permit, statement_timestamp() AS now,
+    -- The job may crash workers if a run reported no outcome (starts), or if it was taken over in
+    -- the last hour, at least once if it is running and otherwise twice.
     jobs.starts > 0 OR CASE jobs.state WHEN 'running' THEN 0 ELSE 1 END < (
         SELECT count(*) FROM recoveries
         WHERE job_id = jobs.id AND recovered_at > now() - interval '1 hour'
     ) AS is_suspect,
-    CASE WHEN jobs.needs_permit THEN 0 WHEN jobs.state = 'queued' AND NOT jobs.admitted THEN (
-        SELECT count(*) FROM (
-            SELECT FROM jobs AS other
-            WHERE other.pool = jobs.pool AND other.state = 'queued' AND NOT other.admitted
-                AND NOT other.needs_permit AND (other.turn, other.id) < (jobs.turn, jobs.id)
-            LIMIT {_MAX_JOBS_AHEAD}
-        ) line
-    ) WHEN jobs.state = 'queued' THEN (
-        SELECT count(*) FROM (
-            SELECT id, due_at, state FROM jobs AS other
-            WHERE other.pool = jobs.pool AND other.state IN ('queued', 'running')
-                AND other.admitted
-            ORDER BY other.id LIMIT {_MAX_JOBS_AHEAD}
-        ) line
-        WHERE line.state = 'queued' AND line.due_at <= statement_timestamp()
-            AND (line.due_at, line.id) < (jobs.due_at, jobs.id)
-    ) ELSE 0 END AS ahead
+    CASE
+        -- The forecast describes a wait for the rate limit, so no jobs are counted here.
+        WHEN jobs.needs_permit THEN 0
+        -- Before admission, count the waiting jobs with an earlier round-robin turn.
+        WHEN jobs.state = 'queued' AND NOT jobs.admitted THEN (
+            SELECT count(*) FROM (
+                SELECT FROM jobs AS other
+                WHERE other.pool = jobs.pool AND other.state = 'queued' AND NOT other.admitted
+                    AND NOT other.needs_permit AND (other.turn, other.id) < (jobs.turn, jobs.id)
+                LIMIT {_MAX_JOBS_AHEAD}
+            ) earlier
+        )
+        -- After admission, count the admitted, queued jobs that became due earlier.
+        WHEN jobs.state = 'queued' THEN (
+            SELECT count(*) FROM (
+                SELECT id, due_at, state FROM jobs AS other
+                WHERE other.pool = jobs.pool AND other.state IN ('queued', 'running')
+                    AND other.admitted
+                ORDER BY other.id LIMIT {_MAX_JOBS_AHEAD}
+            ) active
+            WHERE active.state = 'queued' AND active.due_at <= statement_timestamp()
+                AND (active.due_at, active.id) < (jobs.due_at, jobs.id)
+        )
+        ELSE 0
+    END AS ahead
 FROM jobs
 """  # noqa: S608 -- interpolates only constants
 _SELECT_JOBS = text(
-    f"{_JOB_FACTS_SQL} WHERE jobs.id = ANY(CAST(:ids AS bigint[])) ORDER BY jobs.id DESC"
+    f"{_JOB_STATUS_SQL} WHERE jobs.id = ANY(CAST(:ids AS bigint[])) ORDER BY jobs.id DESC"
 )
-_SELECT_JOB = text(f"""{_JOB_FACTS_SQL}
+_SELECT_JOB = text(f"""{_JOB_STATUS_SQL}
 WHERE jobs.id = coalesce(CAST(:id AS bigint), (
     SELECT job_id FROM fetches
     WHERE domain = :domain ORDER BY state = 'active' DESC, id DESC LIMIT 1
@@ -106,7 +107,7 @@ class Situation:
     now: datetime
     """The time of the database."""
     limits: LeaseLimits
-    sweep: timedelta
+    max_sweep_gap: timedelta
     """The longest time until the next sweep."""
     ahead: int = 0
     """How many jobs are ahead in the queue, up to `_MAX_JOBS_AHEAD`."""
@@ -122,7 +123,7 @@ class Situation:
     message: MessageLocation | None = None
     owner: str | None = None
     """The process that now uses the lease holder's consumer name, such as `bulk.1`."""
-    rest: timedelta = NOTHING
+    cooldown: timedelta = timedelta(0)
     """The remaining cooldown, during which no request may be sent to the ad archive."""
     needs_permit: bool = False
     """Whether the job's admission depends on the rate limit."""
@@ -130,18 +131,22 @@ class Situation:
     is_holder_cut_off: bool = False
     is_suspect: bool = False
     """Whether the job recently lost a worker. Each worker runs only one such job at a time."""
-    living: frozenset[str] = frozenset()
-    """The consumer names of the workers that are alive."""
-    hold: Reason | None = None
+    live_consumers: frozenset[str] = frozenset()
+    budget_reason: Reason | None = None
     """Why the provider's plan or the daily budget allows none of the job's requests, if so."""
 
     @property
-    def beat(self) -> datetime:
+    def last_heartbeat_at(self) -> datetime:
         """The time of the job's last heartbeat, or else of its creation."""
         return self.job.beat_at or self.job.created_at
 
     @property
-    def moved(self) -> datetime | None:
+    def lease_ends_at(self) -> datetime:
+        """When the job's lease expires, unless a heartbeat renews it."""
+        return self.last_heartbeat_at + self.limits.lease
+
+    @property
+    def last_progress_at(self) -> datetime | None:
         """When the job last saved a page or was leased, whichever is later."""
         return max(filter(None, (self.job.progressed_at, self.job.taken_at)), default=None)
 
@@ -188,12 +193,10 @@ def explain_job(
     if row is None:
         raise NotFound(f"no job of {what} is stored" if domain else f"there is no job {what}")
     [explanation] = _explain_rows(engine, inspector, settings, [row], broken=broken)
-    if row.needs_permit and explanation.job.state is JobState.QUEUED and not explanation.is_held:
+    job = explanation.job
+    if row.needs_permit and job.state is JobState.QUEUED and not explanation.is_held:
         explanation = _with_forecast(engine, explanation)
-    if (
-        explanation.job.state in {JobState.QUEUED, JobState.RUNNING}
-        and explanation.job.kind != MESSAGE
-    ):
+    if job.state in {JobState.QUEUED, JobState.RUNNING} and job.kind != MESSAGE:
         explanation = _with_rate_limit(engine, explanation, needs_permit=row.needs_permit)
     return _with_backlog(engine, explanation)
 
@@ -219,57 +222,63 @@ def _explain_rows(
     jobs = [job_view_from_row(row) for row in rows]
     with translate_db_errors(), engine.connect() as connection:
         pauses = {pool: read_any_pause(connection, pool) for pool in Pool}
-        pace_of = cache(partial(read_pace, connection))
-        holds = {
-            job.id: _hold_reason(pace_of(_lane_of(job), job.pool))
+        cached_pace = cache(partial(read_pace, connection))
+        budget_reasons = {
+            job.id: _budget_reason(cached_pace(_request_kind(job), job.pool))
             for job, row in zip(jobs, rows, strict=True)
             if _waits_for_requests(job, needs_permit=row.needs_permit)
         }
-    errors = tuple(
-        str(failure) for failure in failed_chores(engine) if failure.chore in PUBLISHING_CHORES
+    sweep_errors = tuple(
+        str(failure) for failure in failed_chores(engine) if failure.chore in _PUBLISHING_TASKS
     )
     situations = [
         Situation(
-            job,
-            row.now,
-            settings.limits,
-            max_sweep_gap(settings.sweep_every),
-            row.ahead,
-            row.admitted,
-            pauses[row.pool],
-            tuple(diagnosis for diagnosis in broken if diagnosis.away),
-            errors,
+            job=job,
+            now=row.now,
+            limits=settings.limits,
+            max_sweep_gap=max_sweep_gap(settings.sweep_every),
+            ahead=row.ahead,
+            admitted=row.admitted,
+            pause=pauses[row.pool],
+            refusals=tuple(diagnosis for diagnosis in broken if diagnosis.away),
+            sweep_errors=sweep_errors,
             needs_permit=row.needs_permit,
             is_suspect=row.is_suspect,
-            hold=holds.get(job.id),
+            budget_reason=budget_reasons.get(job.id),
         )
         for job, row in zip(jobs, rows, strict=True)
     ]
     with suppress(StreamUnavailable):
-        # Add what Redis knows. `owners` maps each worker's name, such as `bulk.1`, to its process.
-        owners, cooldown = inspector.owners(), inspector.resting(settings.egresses)
-        liveness = read_liveness(engine, inspector) if owners else Liveness()
-        dead = dict(owners.items() & liveness.dead)
-        cut_off = dict(owners.items() & liveness.cut_off)
-        situations = [
-            replace(
-                situation,
-                workers=sum(
-                    Keys.pool_of(name) is situation.job.pool for name in owners.keys() - dead
-                ),
-                message=inspector.where(situation.job.id),
-                owner=owners.get(situation.job.holder or ""),
-                rest=cooldown,
-                is_holder_dead=situation.job.holder in dead,
-                is_holder_cut_off=situation.job.holder in cut_off,
-                living=frozenset(owners.keys() - dead),
-            )
-            for situation in situations
-        ]
-    return list(map(explain, situations))
+        situations = _with_redis_state(engine, inspector, settings, situations)
+    return [explain(situation) for situation in situations]
 
 
-def _lane_of(job: JobView) -> Lane:
+def _with_redis_state(
+    engine: Engine, inspector: RedisInspector, settings: Settings, situations: Sequence[Situation]
+) -> list[Situation]:
+    """Add the workers, each job's message and the cooldown. Raises: StreamUnavailable."""
+    owners = inspector.owners()  # Maps each worker's name, such as `bulk.1`, to its process.
+    cooldown = inspector.resting(settings.egresses)
+    liveness = read_liveness(engine, inspector) if owners else Liveness()
+    dead = {name for name, process in owners.items() if (name, process) in liveness.dead}
+    cut_off = {name for name, process in owners.items() if (name, process) in liveness.cut_off}
+    alive = frozenset(owners.keys() - dead)
+    return [
+        replace(
+            situation,
+            workers=sum(Keys.pool_of(name) is situation.job.pool for name in alive),
+            message=inspector.where(situation.job.id),
+            owner=owners.get(situation.job.holder or ""),
+            cooldown=cooldown,
+            is_holder_dead=situation.job.holder in dead,
+            is_holder_cut_off=situation.job.holder in cut_off,
+            live_consumers=alive,
+        )
+        for situation in situations
+    ]
+
+
+def _request_kind(job: JobView) -> Lane:
     return Lane.PICTURES if job.kind == PREVIEWS else Lane.SEARCHES
 
 
@@ -278,7 +287,7 @@ def _waits_for_requests(job: JobView, *, needs_permit: bool) -> bool:
     return needs_permit or job.kind == PREVIEWS or job.wait_reason == WaitReason.RATE_LIMIT
 
 
-def _hold_reason(pace: Pace) -> Reason | None:
+def _budget_reason(pace: Pace) -> Reason | None:
     """Return why the provider's plan or the daily budget allows no request; None if both do."""
     if pace.quota and pace.hold:
         diagnosis = diagnose_plan(pace.quota, is_automatic=False)
@@ -292,10 +301,8 @@ def _hold_reason(pace: Pace) -> Reason | None:
 def _with_forecast(engine: Engine, explanation: Explanation) -> Explanation:
     """Add when the rate limit will allow the job's next request, and who is served next."""
     with translate_db_errors(), engine.connect() as connection:
-        forecast, upcoming = (
-            read_forecast(connection, explanation.job.id),
-            read_upcoming(connection),
-        )
+        forecast = read_forecast(connection, explanation.job.id)
+        upcoming = read_upcoming(connection)
     why = list(explanation.why)
     if forecast:
         when = f"its own is in about {duration(forecast.next)}"
@@ -316,15 +323,16 @@ def _with_rate_limit(
 ) -> Explanation:
     """Add an outage of the archive, or else the rate limit that the job waits for."""
     job = explanation.job
-    lane = _lane_of(job)
+    lane = _request_kind(job)
     with translate_db_errors(), engine.connect() as connection:
-        plan, outage = read_pace_limits(connection), read_pace(connection, lane, job.pool).outage
+        limits = read_pace_limits(connection)
+        outage = read_pace(connection, lane, job.pool).outage
     if outage:
         why = "all requests to the archive fail; ppcfetch status --egresses shows the last error"
         return replace(explanation, why=(why, *explanation.why))
     is_limited = _waits_for_requests(job, needs_permit=needs_permit) and not explanation.is_held
-    if is_limited and plan and plan.rates.get(lane):
-        return replace(explanation, why=(*explanation.why, describe_rate(plan, lane)))
+    if is_limited and limits and limits.rates.get(lane):
+        return replace(explanation, why=(*explanation.why, describe_rate(limits, lane)))
     return explanation
 
 
@@ -339,100 +347,105 @@ def _with_backlog(engine: Engine, explanation: Explanation) -> Explanation:
     return replace(explanation, backlog=backlog)
 
 
-def explain(it: Situation) -> Explanation:
-    """Return where a job is, since when, who runs it, what holds it up, and what comes next."""
-    job = it.job
-    match job.state:
+def explain(situation: Situation) -> Explanation:
+    """Return where a job is, since when, who runs it, what delays it, and what comes next."""
+    match situation.job.state:
         case JobState.QUEUED:
-            return _explain_queued(it)
+            return _explain_queued(situation)
         case JobState.RUNNING:
-            return _explain_running(it)
+            return _explain_running(situation)
         case JobState.DEAD:
-            why = [job.error or "no reason was stored"]
-            if job.discarded_at is not None:
-                why.append(f"discarded by an operator at {format_utc_time(job.discarded_at)}")
-            retry = f"retry it from page {job.pages + 1:,}: ppcfetch dead retry {job.id}"
-            return Explanation(
-                job, "dead", job.finished_at, tuple(why), f"nothing, unless you {retry}"
-            )
+            return _explain_dead(situation.job)
+    return _explain_ended(situation.job)
+
+
+def _explain_dead(job: JobView) -> Explanation:
+    why = [job.error or "no reason was stored"]
+    if job.discarded_at is not None:
+        why.append(f"discarded by an operator at {format_utc_time(job.discarded_at)}")
+    retry = f"retry it from page {job.pages + 1:,}: ppcfetch dead retry {job.id}"
+    return Explanation(job, "dead", job.finished_at, tuple(why), f"nothing, unless you {retry}")
+
+
+def _explain_ended(job: JobView) -> Explanation:
     if job.needs_consent:
         why = [f"{job.error}; `ppcfetch fetch {job.subject} --read-all` does, and so does its page"]
-        then = "nothing, unless the domain is watched and the rest fits the watcher's share"
+        next_step = "nothing, unless the domain is watched and the rest fits the watcher's share"
         place = "stopped by a user" if job.error == STOPPED_BY_USER else "stopped at its ceiling"
-        return Explanation(job, place, job.finished_at, tuple(why), then)
+        return Explanation(job, place, job.finished_at, tuple(why), next_step)
     place = "finished" if job.state is JobState.DONE else "cancelled before it had finished"
     return Explanation(job, place, job.finished_at, (), "nothing: it has ended")
 
 
-def _explain_queued(facts: Situation) -> Explanation:
-    job = facts.job
-    is_due = job.due_at <= facts.now
-    reasons = list(_obstacles(facts))
-    if is_due and facts.needs_permit and not facts.admitted:
-        then = "it is published when its turn comes; those who wait come first, and take turns"
-        if facts.hold is None:
-            reasons.append(("it waits for the rate limit, without a thread", then))
-    elif is_due and not facts.admitted:
+def _explain_queued(situation: Situation) -> Explanation:
+    job = situation.job
+    is_due = job.due_at <= situation.now
+    reasons = list(_obstacles(situation))
+    if is_due and situation.needs_permit and not situation.admitted:
+        next_step = "it is published when its turn comes; those who wait come first, and take turns"
+        if situation.budget_reason is None:
+            reasons.append(("it waits for the rate limit, without a thread", next_step))
+    elif is_due and not situation.admitted:
         # A job has no message until it is admitted.
-        why = f"it waits for its turn; jobs ahead of it: {facts.ahead:,}"
-        then = f"it is published when the pool {job.pool} has room; requesters take turns"
-        reasons.append((why, then))
-    elif is_due and facts.workers is not None:
-        reasons.append(_queue_position_reason(facts))
-    since = job.due_at if is_due else facts.beat
+        why = f"it waits for its turn; jobs ahead of it: {situation.ahead:,}"
+        next_step = f"it is published when the pool {job.pool} has room; requesters take turns"
+        reasons.append((why, next_step))
+    elif is_due and situation.workers is not None:
+        reasons.append(_queue_position_reason(situation))
+    since = job.due_at if is_due else situation.last_heartbeat_at
     return Explanation(
         job,
-        _describe_location(facts),
+        _describe_location(situation),
         since,
         tuple(why for why, _ in reasons),
         reasons[0][1],
-        is_held=facts.hold is not None,
+        is_held=situation.budget_reason is not None,
     )
 
 
-def _explain_running(facts: Situation) -> Explanation:
-    job = facts.job
-    has_expired = facts.beat + facts.limits.lease <= facts.now
-    reasons = list(_expired_lease_reasons(facts) if has_expired else _live_lease_reasons(facts))
+def _explain_running(situation: Situation) -> Explanation:
+    job, progress_at = situation.job, situation.last_progress_at
+    if situation.lease_ends_at <= situation.now:
+        reasons = list(_expired_lease_reasons(situation))
+    else:
+        reasons = list(_live_lease_reasons(situation))
     return Explanation(
         job,
-        _describe_location(facts),
+        _describe_location(situation),
         job.taken_at,
         tuple(why for why, _ in reasons),
         reasons[0][1] if reasons else f"it saves page {job.pages + 1:,}",
         holder=job.holder,
-        beat_age=facts.now - facts.beat,
-        progress_age=None if facts.moved is None else facts.now - facts.moved,
+        beat_age=situation.now - situation.last_heartbeat_at,
+        progress_age=None if progress_at is None else situation.now - progress_at,
     )
 
 
-def _obstacles(facts: Situation) -> Iterator[Reason]:
+def _obstacles(situation: Situation) -> Iterator[Reason]:
     """Yield what keeps every worker from taking a job, the worst first."""
-    job = facts.job
-    if facts.workers is None:
-        then = f"start Redis; a sweep then publishes the job within {duration(facts.sweep)}"
-        yield "Redis does not answer, so no job can start", then
-    elif facts.refusals:
-        for refusal in facts.refusals:
+    job = situation.job
+    if situation.workers is None:
+        delay = duration(situation.max_sweep_gap)
+        next_step = f"start Redis; a sweep then publishes the job within {delay}"
+        yield "Redis does not answer, so no job can start", next_step
+    elif situation.refusals:
+        for refusal in situation.refusals:
             yield f"{refusal.found}, so no job can start", refusal.advice
-    elif not facts.workers:
-        then = f"start one: ppcfetch worker --pool {job.pool}"
-        yield f"no worker of the pool {job.pool} is alive", then
-    if facts.pause is not None:
-        yield _describe_pause(facts.pause), _describe_pause_end(facts.pause)
-    if facts.hold is not None:
-        yield facts.hold
-    if job.state is JobState.QUEUED and job.due_at > facts.now:
+    elif not situation.workers:
+        next_step = f"start one: ppcfetch worker --pool {job.pool}"
+        yield f"no worker of the pool {job.pool} is alive", next_step
+    if situation.pause is not None:
+        yield _describe_pause(situation.pause), _describe_pause_end(situation.pause)
+    if situation.budget_reason is not None:
+        yield situation.budget_reason
+    if job.state is JobState.QUEUED and job.due_at > situation.now:
         due = f"it is due at {format_utc_time(job.due_at)}"
-        yield (
-            _describe_postponement(facts),
-            f"{due}; a sweep publishes it within {duration(facts.sweep)}",
-        )
-    elif facts.rest:
-        yield _describe_cooldown(facts), "a worker that takes it earlier requeues it"
-    for error in facts.sweep_errors:
-        then = "the next sweep tries again; if that does not help, read the workers' logs"
-        yield error, then
+        yield _describe_postponement(situation), f"{due}; {_describe_next_sweep(situation)}"
+    elif situation.cooldown:
+        yield _describe_cooldown(situation), "a worker that takes it earlier requeues it"
+    for error in situation.sweep_errors:
+        next_step = "the next sweep tries again; if that does not help, read the workers' logs"
+        yield error, next_step
 
 
 def _describe_pause_end(pause: Pause) -> str:
@@ -447,102 +460,96 @@ def _describe_pause(pause: Pause) -> str:
     return f"the pool {pause.pool} is paused {pause.told}"
 
 
-def _describe_cooldown(facts: Situation) -> str:
-    return f"no requests are sent to the archive until {format_utc_time(facts.now + facts.rest)}"
+def _describe_cooldown(situation: Situation) -> str:
+    cooldown_end = format_utc_time(situation.now + situation.cooldown)
+    return f"no requests are sent to the archive until {cooldown_end}"
 
 
-def _describe_postponement(facts: Situation) -> str:
-    job = facts.job
+def _describe_postponement(situation: Situation) -> str:
+    job = situation.job
     error = f": {job.error}" if job.error else ""
     until = f"not due until {format_utc_time(job.due_at)}"
     if job.wait_reason == WaitReason.DISK_FULL:
         return f"{until}{error}"
-    if facts.rest:
-        return f"{until}; {_describe_cooldown(facts)}{error}"
+    if situation.cooldown:
+        return f"{until}; {_describe_cooldown(situation)}{error}"
     if job.attempts:
         return f"{until}; failed attempts since the last page: {job.attempts}{error}"
     return f"{until}{error}"
 
 
-def _queue_position_reason(facts: Situation) -> Reason:
+def _queue_position_reason(situation: Situation) -> Reason:
     """Explain a due, admitted job's wait from the location of its message."""
-    job, message = facts.job, facts.message
+    job, message = situation.job, situation.message
     if message is None:
-        return "it has no message yet", _describe_next_sweep(facts)
+        return "it has no message yet", _describe_next_sweep(situation)
     if message.pool is not job.pool:
         why = f"its message is in the stream of {message.pool}, but it belongs to {job.pool}"
         return why, f"the worker that receives the message moves it to {job.pool}"
-    if facts.is_suspect and message.consumer in facts.living:
+    if situation.is_suspect and message.consumer in situation.live_consumers:
         return _suspect_job_reason(message)
     if message.consumer is not None:
         why = f"{message.consumer} has received its message, but not started"
-        return (
-            why,
-            f"if it does not start, a free worker takes over in {_takeover_delay(facts, message)}",
-        )
-    if facts.ahead:
-        return f"jobs ahead of it: {facts.ahead:,}", "a worker takes it after them"
+        delay = _takeover_delay(situation, message)
+        return why, f"if it does not start, a free worker takes over in {delay}"
+    if situation.ahead:
+        return f"jobs ahead of it: {situation.ahead:,}", "a worker takes it after them"
     return "it is next", "a worker takes it as soon as a thread is free"
 
 
-def _live_lease_reasons(facts: Situation) -> Iterator[Reason]:
+def _live_lease_reasons(situation: Situation) -> Iterator[Reason]:
     """Yield what is unusual about a lease that has not expired."""
-    limits, silence = facts.limits, facts.now - facts.beat
-    expiry = (
-        f"its lease expires at {format_utc_time(facts.beat + limits.lease)}; "
-        "then another worker continues"
-    )
-    if facts.is_holder_dead:
-        yield from _obstacles(facts)
-        end = format_utc_time(facts.beat + limits.lease)
-        then = f"its lease ends by {end}; a free worker then continues, one suspect job at a time"
-        yield f"the worker {facts.job.holder} is dead, or cut off from both servers", then
+    limits, holder = situation.limits, situation.job.holder
+    silence = situation.now - situation.last_heartbeat_at
+    end = format_utc_time(situation.lease_ends_at)
+    expiry = f"its lease expires at {end}; then another worker continues"
+    if situation.is_holder_dead:
+        yield from _obstacles(situation)
+        yield (
+            f"the worker {holder} is dead, or cut off from both servers",
+            f"its lease ends by {end}; a free worker then continues, one suspect job at a time",
+        )
         return
-    if facts.is_holder_cut_off:
-        why = f"the worker {facts.job.holder} is cut off from the database"
+    if situation.is_holder_cut_off:
+        why = f"the worker {holder} is cut off from the database"
         yield why, f"unless the worker reconnects, {expiry}"
-    elif facts.workers is not None and facts.owner is None:
-        yield f"no process uses the consumer name {facts.job.holder}", expiry
+    elif situation.workers is not None and situation.owner is None:
+        yield f"no process uses the consumer name {holder}", expiry
     elif silence > 2 * limits.renew:  # `renew` is the interval between heartbeats.
         yield f"no heartbeat for {duration(silence)}", f"without one, {expiry}"
-    if facts.pause is not None:
-        yield _describe_pause(facts.pause), "it saves its current page and is requeued"
-    if facts.rest:
-        yield (
-            _describe_cooldown(facts),
-            "it waits, or is requeued if that takes longer than a lease",
-        )
-    if facts.moved is not None and facts.now - facts.moved > limits.lease:
-        end = format_utc_time(facts.moved + limits.stall)
-        then = f"unless one is saved by {end}, heartbeats stop and the lease expires"
-        yield f"no page was saved for {duration(facts.now - facts.moved)}", then
+    if situation.pause is not None:
+        yield _describe_pause(situation.pause), "it saves its current page and is requeued"
+    if situation.cooldown:
+        next_step = "it waits, or is requeued if that takes longer than a lease"
+        yield _describe_cooldown(situation), next_step
+    progress_at = situation.last_progress_at
+    if progress_at is not None and situation.now - progress_at > limits.lease:
+        deadline = format_utc_time(progress_at + limits.stall)
+        next_step = f"unless one is saved by {deadline}, heartbeats stop and the lease expires"
+        yield f"no page was saved for {duration(situation.now - progress_at)}", next_step
 
 
-def _expired_lease_reasons(facts: Situation) -> Iterator[Reason]:
+def _expired_lease_reasons(situation: Situation) -> Iterator[Reason]:
     """Yield what a job with an expired lease waits for."""
-    yield from _obstacles(facts)
-    why = (
-        f"the lease of {facts.job.holder} "
-        f"expired at {format_utc_time(facts.beat + facts.limits.lease)}"
-    )
-    if facts.workers is not None and facts.message is None:
-        yield f"{why}, and the job has no message", _describe_next_sweep(facts)
-    elif facts.message is None or facts.message.consumer is None:
+    yield from _obstacles(situation)
+    job, message = situation.job, situation.message
+    why = f"the lease of {job.holder} expired at {format_utc_time(situation.lease_ends_at)}"
+    if situation.workers is not None and message is None:
+        yield f"{why}, and the job has no message", _describe_next_sweep(situation)
+    elif message is None or message.consumer is None:
         yield why, "the worker that receives its message continues after the last page"
-    elif facts.is_suspect and _is_taken_over(facts, facts.message):
-        yield _suspect_job_reason(facts.message)
+    elif situation.is_suspect and _is_taken_over(situation, message):
+        yield _suspect_job_reason(message)
     else:
-        yield (
-            why,
-            f"a free worker takes over in {_takeover_delay(facts, facts.message)} at the latest",
-        )
+        delay = _takeover_delay(situation, message)
+        yield why, f"a free worker takes over in {delay} at the latest"
 
 
-def _is_taken_over(facts: Situation, message: MessageLocation) -> bool:
+def _is_taken_over(situation: Situation, message: MessageLocation) -> bool:
     """Return whether a living worker got the message well after the job's last heartbeat."""
     return (
-        message.consumer in facts.living
-        and facts.now - message.idle > facts.beat + facts.limits.renew
+        message.consumer in situation.live_consumers
+        and situation.now - message.idle > situation.last_heartbeat_at + situation.limits.renew
     )
 
 
@@ -551,19 +558,20 @@ def _suspect_job_reason(message: MessageLocation) -> Reason:
     return why, "it gets its turn: a worker runs one suspect at a time, the longest waiting first"
 
 
-def _takeover_delay(facts: Situation, message: MessageLocation) -> str:
+def _takeover_delay(situation: Situation, message: MessageLocation) -> str:
     """Format the longest wait for a takeover: the remaining lease plus one heartbeat interval."""
-    return duration(max(facts.limits.lease - message.idle, NOTHING) + facts.limits.renew)
+    remaining_lease = max(situation.limits.lease - message.idle, timedelta(0))
+    return duration(remaining_lease + situation.limits.renew)
 
 
-def _describe_next_sweep(facts: Situation) -> str:
-    return f"a sweep publishes it within {duration(facts.sweep)}"
+def _describe_next_sweep(situation: Situation) -> str:
+    return f"a sweep publishes it within {duration(situation.max_sweep_gap)}"
 
 
-def _describe_location(facts: Situation) -> str:
-    if facts.workers is None:
+def _describe_location(situation: Situation) -> str:
+    if situation.workers is None:
         return "unknown: Redis does not answer"
-    message = facts.message
+    message = situation.message
     if message is None:
         return "not yet offered to the workers"
     if message.consumer is None:

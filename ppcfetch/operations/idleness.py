@@ -1,10 +1,10 @@
 """Find the maintenance tasks and alarms that can be skipped, with one query instead of dozens.
 
-Periodically, a worker runs a sweep of maintenance tasks (chores), then looks for alarms. This
-continues even when nothing is queued, because it is how lost work is noticed.
+Periodically, a worker runs a sweep of maintenance tasks, then looks for alarms. This continues even
+when nothing is queued, because it is how lost work is noticed.
 
-Each column below is named after a chore or an alarm, and is true if that may have work to do. The
-conditions are deliberately broader than the exact ones in the chore or alarm itself. Anything
+Each column below is named after a task or an alarm, and is true if that may have work to do. The
+conditions are deliberately broader than the exact ones in the task or alarm itself. Anything
 without a column always runs.
 """
 
@@ -17,24 +17,26 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.operations.running_releases import MAY_HAVE_OTHER_RELEASE
 from ppcfetch.verdicts.store import MARKED_OTHER
 
-# One row with a flag per chore; no row while any chore is failing, so that all chores run.
-# - `admitted` and `published` pass queued jobs on to the workers.
-# - `alerts` updates brand alerts, and `messages` queues notifications.
-# - `wordings` analyses new ad texts, and recounts domains that were counted under older rules.
-# - `scheduled` starts work that has become due. It also runs at least once a minute to record the
-#   time in the key-value table `facts`, which is how a clock that was set back is noticed.
-_SELECT_NEEDED_CHORES = text(f"""
-SELECT has_jobs AS admitted, has_jobs AS published,
+# One row with a flag per task; no row while any task is failing, so that all tasks run.
+_SELECT_NEEDED_TASKS = text(f"""
+SELECT
+    -- Pass queued jobs on to the workers.
+    has_jobs AS admitted, has_jobs AS published,
+    -- Update brand alerts.
     has_alerts OR EXISTS (SELECT FROM brand_queue) OR EXISTS (SELECT FROM mention_queue) AS alerts,
+    -- Analyse new ad texts, and recount domains that were counted under older rules.
     EXISTS (SELECT FROM wording_queue) OR EXISTS (SELECT FROM event_queue)
         OR EXISTS (SELECT FROM domain_activity WHERE rules < {COUNTING_RULES}) AS wordings,
+    -- Start work that has become due.
     has_jobs OR has_alerts OR {IS_ANY_FOLLOWED}
         OR EXISTS (SELECT FROM pauses WHERE ends_at <= now())
         OR EXISTS (SELECT FROM preview_backlog WHERE due_at <= now())
+        -- The same task records the time at least once a minute, to notice a clock set back.
         OR NOT EXISTS (
             SELECT FROM facts WHERE CASE WHEN name = 'clock'
                 THEN CAST(value AS timestamptz) BETWEEN now() - interval '1 minute' AND now() END
         ) AS scheduled,
+    -- Queue notifications.
     EXISTS (SELECT FROM subscriptions) AS messages
 FROM (
     SELECT EXISTS (SELECT FROM jobs WHERE state IN ('queued', 'running')) AS has_jobs,
@@ -45,8 +47,6 @@ WHERE NOT EXISTS (SELECT FROM failed_chores)
 
 # One row with a flag per alarm; no row while any problem is stored, so that all are evaluated. Most
 # flags only test whether the alarm's subject exists: without jobs, no pool can be stuck.
-# `wrong_source` compares the workers' kind of ads (such as emulated) and their country restriction
-# with those of the stored ads.
 _SELECT_POSSIBLE_ALARMS = text(f"""
 SELECT has_jobs AS stuck_interactive, has_jobs AS stuck_bulk, has_jobs AS ledger_differs,
     has_jobs OR EXISTS (SELECT FROM worker_runs WHERE died_at > now() - interval '1 hour')
@@ -64,6 +64,7 @@ SELECT has_jobs AS stuck_interactive, has_jobs AS stuck_bulk, has_jobs AS ledger
     {IS_ANY_FOLLOWED} OR EXISTS (SELECT FROM brand_alerts) AS watches_stopped,
     EXISTS (SELECT FROM facts WHERE name = 'verification') AS archive_changed,
     has_other_release AS mixed_releases, has_other_release AS outdated_release,
+    -- Workers and stored ads differ in the kind of ads (such as emulated) or the country limit.
     (SELECT value FROM facts WHERE name = 'kind of ads') IS DISTINCT FROM (
         SELECT CAST(value AS json) ->> 'kind' FROM facts WHERE name = 'source of workers'
     ) OR coalesce((
@@ -78,8 +79,8 @@ WHERE NOT EXISTS (SELECT FROM alarms)
 
 
 def idle_chores(engine: Engine) -> frozenset[str]:
-    """Return the chores of a sweep that have nothing to do; none while a failure is stored."""
-    return _false_columns(engine, _SELECT_NEEDED_CHORES)
+    """Return the maintenance tasks that have nothing to do; none while a failure is stored."""
+    return _false_columns(engine, _SELECT_NEEDED_TASKS)
 
 
 def quiet_alarms(engine: Engine) -> frozenset[str]:
@@ -93,4 +94,6 @@ def _false_columns(engine: Engine, statement: TextClause) -> frozenset[str]:
             row = connection.execute(statement).mappings().one_or_none()
     except (PpcFetchError, exc.DBAPIError):
         return frozenset()  # Skip nothing: a locked or broken table must not stop other tasks.
-    return frozenset(name for name, is_needed in (row or {}).items() if not is_needed)
+    if row is None:
+        return frozenset()
+    return frozenset(name for name, is_needed in row.items() if not is_needed)

@@ -1,4 +1,4 @@
-"""Cancel the checks (updates of a domain's ads) that only `ppcfetch import` has requested.
+"""Cancel the checks that only `ppcfetch import` has requested.
 
 This implements `ppcfetch cancel --imports`. A check that has found no ads is deleted as if it had
 never been requested; any other ends and keeps its ads. Unlike the site's Stop button, this does not
@@ -70,27 +70,28 @@ def read_imported_checks(connection: Connection) -> Sequence[int]:
     return connection.scalars(_SELECT_IMPORTED_CHECKS).all()
 
 
-def cancel_imported_checks(engine: Engine, fetch_ids: Sequence[int]) -> Iterator[tuple[int, int]]:
+def cancel_imported_checks(engine: Engine, check_ids: Sequence[int]) -> Iterator[tuple[int, int]]:
     """Cancel the given checks that no user, list, watch or other command wants.
 
     After each committed batch, yield how many checks were examined and how many cancelled so far.
     Raises: DatabaseUnavailable: it is safe to try again.
     """
     cancelled = 0
-    for start in range(0, len(fetch_ids), BATCH):
-        batch = list(fetch_ids[start : start + BATCH])
+    for start in range(0, len(check_ids), BATCH):
+        batch = list(check_ids[start : start + BATCH])
         with translate_db_errors(), engine.begin() as connection:
             cancelled += _cancel_batch(connection, batch)
         yield start + len(batch), cancelled
 
 
-def _cancel_batch(connection: Connection, fetch_ids: Sequence[int]) -> int:
-    lock_requests(connection, fetch_ids)
+def _cancel_batch(connection: Connection, check_ids: Sequence[int]) -> int:
+    lock_requests(connection, check_ids)
     # Withdraw the import's request. Checks that no other requester takes over are `abandoned`.
-    abandoned = leave_checks(connection, lock_parties(connection, fetch_ids), [IMPORT])
+    abandoned = leave_checks(connection, lock_parties(connection, check_ids), [IMPORT])
     ids = [check.fetch_id for check in abandoned]
     unwanted = connection.execute(_SELECT_UNWANTED_CHECKS, {"ids": ids}).all()
-    jobs, domains = [row.job_id for row in unwanted], [row.domain for row in unwanted]
+    jobs = [row.job_id for row in unwanted]
+    domains = [row.domain for row in unwanted]
     cancel(connection, jobs, kinds={})  # Their checks end below.
     locked = connection.execute(_LOCK_DOMAINS, {"domains": domains})
     attempts = {row.domain: row.attempted_at for row in locked}
@@ -99,7 +100,8 @@ def _cancel_batch(connection: Connection, fetch_ids: Sequence[int]) -> int:
     connection.execute(_DELETE_UNCHECKED_DOMAINS, {"domains": domains})
     # End the checks that found ads. That sets `attempted_at`, which would delay the domain's next
     # check, so put the earlier value back.
-    if ended := close_fetches(connection, jobs):
+    ended = close_fetches(connection, jobs)
+    if ended:
         parameters = {"domains": list(attempts), "attempts": list(attempts.values())}
         connection.execute(_RESTORE_LAST_ATTEMPTS, parameters)
     return deleted + ended

@@ -57,7 +57,7 @@ class JobView:
     discarded_at: datetime | None = None
     """When an operator discarded the dead job."""
     fetch_id: int | None = None
-    """The check (update of a domain's ads) that the job performs, if any."""
+    """The check that the job performs, if any."""
     domain: str | None = None
     """The domain in the job's task, if any."""
     needs_consent: bool = False

@@ -59,8 +59,9 @@ def read_ledger_snapshot(engine: Engine, client: Redis) -> LedgerSnapshot:
 def differences(read: Callable[[], LedgerSnapshot]) -> list[Difference]:
     """Return the differences present in two consecutive snapshots; others are transient."""
     first_pass = set(_compare(*read()))
-    second_pass = _compare(*read()) if first_pass else ()
-    return [difference for difference in second_pass if difference in first_pass]
+    if not first_pass:
+        return []
+    return [difference for difference in _compare(*read()) if difference in first_pass]
 
 
 class Ledger:
@@ -73,7 +74,8 @@ class Ledger:
 
     def lasting(self) -> list[Difference]:
         """Take a snapshot, and return the differences that the previous call also saw."""
-        before, self._last_seen = self._last_seen, frozenset(_compare(*self._read()))
+        before = self._last_seen
+        self._last_seen = frozenset(_compare(*self._read()))
         return sorted(self._last_seen & before, key=lambda diff: (diff.kind, diff.job or 0))
 
 
@@ -88,11 +90,8 @@ def _compare(jobs: Mapping[int, Pool], messages: Sequence[Delivery]) -> Iterator
         elif message.pool is not pool:
             yield Difference(DifferenceKind.ELSEWHERE, pool, job, message.token.message_id)
     for message in messages:
-        if message.job_id is None or message.job_id not in jobs:
-            yield Difference(
-                DifferenceKind.STRAY, message.pool, message.job_id, message.token.message_id
-            )
-        elif message is not first_by_job[message.job_id]:
-            yield Difference(
-                DifferenceKind.TWICE, message.pool, message.job_id, message.token.message_id
-            )
+        job_id, message_id = message.job_id, message.token.message_id
+        if job_id is None or job_id not in jobs:
+            yield Difference(DifferenceKind.STRAY, message.pool, job_id, message_id)
+        elif message is not first_by_job[job_id]:
+            yield Difference(DifferenceKind.TWICE, message.pool, job_id, message_id)

@@ -8,7 +8,7 @@ from ppcfetch.archive.postgres.quota import Quota, QuotaHold
 from ppcfetch.archive.sources import SOURCES
 from ppcfetch.operations.servers import Diagnosis, good, warn
 
-_CHECK_NAME = "plan"
+_TOPIC = "plan"
 
 
 def diagnose_plan(quota: Quota, *, is_automatic: bool = True) -> Diagnosis:
@@ -20,8 +20,8 @@ def diagnose_plan(quota: Quota, *, is_automatic: bool = True) -> Diagnosis:
     renewal = f"; it renews on {quota.renews_on}" if quota.renews_on else ""
     remaining = f"searches left at {provider}: {quota.searches_left:,}"
     advice: str
-    # `hold` is the reason why checks of domains must wait, if there is one.
-    match hold := quota.hold(is_automatic=is_automatic):
+    wait_reason = quota.hold(is_automatic=is_automatic)
+    match wait_reason:
         case QuotaHold.KEY:
             summary = f"{provider} does not accept the key, so checks wait"
             advice = Advice.KEY
@@ -32,7 +32,7 @@ def diagnose_plan(quota: Quota, *, is_automatic: bool = True) -> Diagnosis:
             summary = f"the plan at {provider} is used up, so checks wait{renewal}"
             advice = Advice.USED_UP
         case QuotaHold.HOURLY:
-            until = f"{quota.end_of(hold):%Y-%m-%d %H:%M} UTC"
+            until = f"{quota.end_of(wait_reason):%Y-%m-%d %H:%M} UTC"
             summary = f"the hourly limit at {provider} is reached, so checks wait until {until}"
             advice = Advice.HOURLY
         case _ if quota.is_low:
@@ -47,4 +47,4 @@ def diagnose_plan(quota: Quota, *, is_automatic: bool = True) -> Diagnosis:
         summary += f"; {provider} charges for another month as soon as the plan is used up"
         advice = f"{advice}; also " if advice else ""
         advice += f"switch off automatic early renewal in your account at {provider}"
-    return warn(_CHECK_NAME, summary, advice) if advice else good(_CHECK_NAME, summary)
+    return warn(_TOPIC, summary, advice) if advice else good(_TOPIC, summary)

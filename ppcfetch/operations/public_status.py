@@ -1,7 +1,4 @@
-"""Data for the public `/status` page, which shows whether checks are working.
-
-A check (a row in `fetches`) is one update of a domain's ads from Google's ad archive.
-"""
+"""Data for the public `/status` page, which shows whether checks are working."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -23,7 +20,7 @@ _SELECT_SUMMARY = text("""
 SELECT clock_timestamp() AS now,
     (SELECT count(*) FROM (
         SELECT FROM fetches WHERE state = 'active' LIMIT :most
-    ) few) AS active,
+    ) capped) AS active,
     (SELECT finished_at FROM fetches WHERE state <> 'active' AND state = 'done'
         ORDER BY finished_at DESC LIMIT 1) AS last_done,
     EXISTS (
@@ -80,21 +77,21 @@ class PublicStatus:
 
 def read_status(connection: Connection) -> PublicStatus:
     """Read the current status from the database."""
-    facts = connection.execute(_SELECT_SUMMARY, {"most": MAX_COUNTED_CHECKS}).one()
+    summary = connection.execute(_SELECT_SUMMARY, {"most": MAX_COUNTED_CHECKS}).one()
     problem = read_origin(connection).problem
     pauses = connection.execute(_SELECT_ACTIVE_PAUSES).all()
     return PublicStatus(
-        now=facts.now,
-        active=facts.active,
-        last_done=facts.last_done,
+        now=summary.now,
+        active=summary.active,
+        last_done=summary.last_done,
         ended={
             FetchState(row.state): row.checks
             for row in connection.execute(_COUNT_ENDED_CHECKS, {"most": MAX_COUNTED_CHECKS})
         },
         pauses=[problem] if problem else sorted({pause.reason for pause in pauses}),
         is_only_bulk_paused=not problem and [pause.pool for pause in pauses] == [Pool.BULK],
-        has_alarm=facts.has_alarm,
-        has_workers=facts.has_workers,
+        has_alarm=summary.has_alarm,
+        has_workers=summary.has_workers,
         verification=last_verification(connection),
         pace=read_pace(connection),
         look_ups_wait=bool(read_pace(connection, pool=Pool.INTERACTIVE).wait),

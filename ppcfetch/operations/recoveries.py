@@ -47,4 +47,5 @@ def read_recent_recoveries(connection: Connection) -> tuple[int, list[Recovery]]
     rows = connection.execute(
         _SELECT_RECENT_RECOVERIES, {"pools": list(map(str, Pool)), "most": _MAX_LISTED}
     ).all()
-    return rows[0].total if rows else 0, [Recovery(*row[:-1]) for row in rows]
+    total = rows[0].total if rows else 0
+    return total, [Recovery(*row[:-1]) for row in rows]

@@ -2,9 +2,9 @@
 
 docs/retention.md lists each table's retention time. Pictures are limited by size instead of age.
 
-A check (a row in `fetches`) is one update of a domain's ads. A domain with ads always keeps its
-last check and its last complete check, because its page shows them. Ads may refer to a deleted
-check: IDs still give the order of checks, and `fetch_times` keeps the end time.
+A domain with ads always keeps its last check (a row in `fetches`) and its last complete check,
+because its page shows them. Ads may refer to a deleted check: IDs still give the order of checks,
+and `fetch_times` keeps the end time.
 """
 
 import time
@@ -91,27 +91,29 @@ DELETE FROM jobs WHERE state = 'dead' AND id IN (
 )
 """)
 
-# One row per check older than `:age`, after the cursor (`:at`, `:id`). `ripe` means that the check
-# may be deleted, which is so if the domain has a later check, with these exceptions:
-# - The domain's last complete check (`complete_fetch_id`) stays.
-# - Checks since then whose listing `broke_off` stay, because the next check is compared with them.
-# - A followed domain keeps one old complete check, as the baseline for what was new in the next.
-# All checks are `ripe` if the domain has no ads, no followers and no check within `:age`.
-_SELECT_OLD_FETCHES = text(f"""
+# One row per check older than `:age`, after the cursor (`:at`, `:id`). A check may be deleted
+# (`is_expired`) if its domain has a later check, with the exceptions noted below.
+_SELECT_OLD_CHECKS = text(f"""
 SELECT fetches.id, fetches.domain, fetches.finished_at,
+    -- Checks that broke off since the last complete one stay, as the next is compared with them.
     NOT (fetches.broke_off AND fetches.id > coalesce(domains.complete_fetch_id, 0))
-    AND fetches.id IS DISTINCT FROM domains.complete_fetch_id AND EXISTS (
+    -- The last complete check stays.
+    AND fetches.id IS DISTINCT FROM domains.complete_fetch_id
+    AND EXISTS (
         SELECT FROM fetches AS later
         WHERE later.domain = fetches.domain AND later.id > fetches.id AND (
+            -- A followed domain keeps one old complete check, to show what was new in the next.
             fetches.state <> 'done' OR NOT {is_tracked_sql("fetches.domain")} OR EXISTS (
                 SELECT FROM complete_checks WHERE id = later.id
                     AND finished_at < statement_timestamp() - CAST(:age AS interval)
             )
         )
-    ) OR domains.ads = 0
+    )
+    -- All checks expire if the domain has no ads, no recent check and no followers.
+    OR domains.ads = 0
         AND domains.attempted_at < statement_timestamp() - CAST(:age AS interval)
         AND NOT {is_tracked_sql("fetches.domain")}
-    AS ripe
+    AS is_expired
 FROM fetches JOIN domains ON domains.domain = fetches.domain
 WHERE fetches.state <> 'active'
     AND fetches.finished_at < statement_timestamp() - CAST(:age AS interval)
@@ -121,7 +123,7 @@ ORDER BY fetches.finished_at, fetches.id LIMIT :count
 
 # Jobs are locked before checks, as everywhere. If a concurrent retry has already reactivated a job,
 # both the job and its check are kept.
-_DELETE_JOBS_OF_FETCHES = text("""
+_DELETE_JOBS_OF_CHECKS = text("""
 WITH old AS (
     SELECT id FROM jobs
     WHERE id IN (SELECT job_id FROM fetches WHERE id = ANY(CAST(:ids AS bigint[])))
@@ -139,12 +141,12 @@ ORDER BY domain
 FOR UPDATE SKIP LOCKED
 """)
 
-_DELETE_FETCHES = text("""
+_DELETE_CHECKS = text("""
 WITH deleted AS (
     DELETE FROM fetches WHERE id = ANY(CAST(:ids AS bigint[])) AND state <> 'active'
         AND NOT EXISTS (SELECT FROM jobs WHERE jobs.id = fetches.job_id)
     RETURNING id, finished_at, found
-), noted AS (
+), end_times AS (
     INSERT INTO fetch_times SELECT id, finished_at FROM deleted WHERE found > 0
     ON CONFLICT DO NOTHING
 )
@@ -164,24 +166,23 @@ DELETE FROM audit WHERE id IN (
 )
 """)
 
-# Deletes pictures until they fit in `:bytes`, oldest first.
-# - Pictures of listed domains go later, and those of watched domains later still.
-# - Pictures of the last hour go last: they may be on screen, or await OCR. Protecting a whole day's
-#   pictures could fill the space and evict all those of watched domains.
-# - An extra 1% is freed, so that not every call has to sort all pictures.
-# - Evidence is exempt and not counted, since it could leave no space for other pictures.
-# `excess` is the number of bytes over the limit, and `freed` the running total in deletion order.
-# `is_wanted` is true for watched domains, false for merely listed ones, and NULL for all others.
+# Deletes pictures until they fit in `:bytes`, oldest first. Pictures of listed domains go later,
+# and those of watched domains later still.
 _EVICT_PICTURES = text(f"""
 WITH evidence AS MATERIALIZED ({KEPT_PICTURES}), ordinary AS NOT MATERIALIZED (
+    -- Evidence is exempt and not counted, since it could leave no space for other pictures.
     SELECT * FROM pictures WHERE NOT EXISTS (SELECT FROM evidence WHERE picture = hash)
 ), used AS MATERIALIZED (
     SELECT coalesce(sum(octet_length(body)), 0) - :bytes AS excess FROM ordinary
 ), oldest AS MATERIALIZED (
+    -- One row per picture in deletion order, with the running total of freed bytes.
     SELECT hash, octet_length(body) AS bytes, sum(octet_length(body)) OVER (
+        -- Pictures of the last hour go last, since they may be on screen or await OCR. Protecting
+        -- those of a whole day could fill the space and evict all pictures of watched domains.
         ORDER BY stored_at > now() - interval '1 hour', is_wanted NULLS FIRST, stored_at, hash
     ) AS freed
     FROM ordinary LEFT JOIN (
+        -- is_wanted is true for watched domains and false for merely listed ones. Others get NULL.
         SELECT picture, bool_or(is_wanted) AS is_wanted
         FROM ad_content JOIN (
             SELECT domain, {is_wanted("domains.domain")} AS is_wanted FROM domains
@@ -189,11 +190,12 @@ WITH evidence AS MATERIALIZED ({KEPT_PICTURES}), ordinary AS NOT MATERIALIZED (
             OFFSET 0
         ) listed USING (domain)
         WHERE picture IS NOT NULL GROUP BY picture
-    ) kept ON kept.picture = ordinary.hash
+    ) preferred ON preferred.picture = ordinary.hash
     WHERE (SELECT excess FROM used) > 0
     ORDER BY freed LIMIT :count
 )
 DELETE FROM pictures USING used, oldest
+-- An extra hundredth is freed, so that not every call has to sort all pictures.
 WHERE pictures.hash = oldest.hash AND (freed - bytes < excess OR freed <= excess + :bytes / 100)
 """)  # noqa: S608 -- interpolates only constants
 
@@ -248,12 +250,13 @@ class Pruner:
     retained rows cost no more per call than a thousand.
     """
 
-    def __init__(self, engine: Engine, keeping: RetentionPolicy, *, skip: int = 0) -> None:
+    def __init__(self, engine: Engine, policy: RetentionPolicy, *, skip: int = 0) -> None:
         """After a call that finds nothing to delete, the next `skip` calls do nothing."""
-        self._skip, self._skips_left = skip, 0
+        self._skips_when_idle = skip
+        self._skips_left = 0
         self._engine = engine
-        self._policy = keeping
-        self._fetch_cursor = _START_CURSOR
+        self._policy = policy
+        self._check_cursor = _START_CURSOR
         self._advertiser_cursor = ""
 
     def prune(self, length: timedelta) -> int:
@@ -270,7 +273,7 @@ class Pruner:
             partial(self._delete, _DELETE_PAGE_LOG, age=policy.page_log),
             partial(self._delete, _DELETE_FINISHED_JOBS, age=policy.jobs),
             partial(self._delete, _DELETE_DEAD_JOBS, age=policy.jobs),
-            self._prune_fetches,
+            self._prune_checks,
             partial(self._delete, _DELETE_SESSIONS, age=timedelta(0)),
             partial(self._delete, _DELETE_PASSWORD_LINKS),
             partial(self._delete, _DELETE_AUDIT_ENTRIES, age=policy.fetches),
@@ -287,7 +290,7 @@ class Pruner:
             total += sum(count for _, count in counts)
             # Repeat only the tasks that deleted something.
             tasks = [task for task, count in counts if count and time.monotonic() < deadline]
-        self._skips_left = 0 if total else self._skip
+        self._skips_left = 0 if total else self._skips_when_idle
         return total
 
     def _delete(self, statement: TextClause, **parameters: object) -> int:
@@ -295,22 +298,23 @@ class Pruner:
             parameters["count"] = self._policy.batch
             return connection.execute(statement, parameters).rowcount
 
-    def _prune_fetches(self) -> int:
+    def _prune_checks(self) -> int:
         """Delete the next batch of expired checks, their jobs, and the domains left empty."""
-        after_time, after_id = self._fetch_cursor
+        after_time, after_id = self._check_cursor
         age, count = self._policy.fetches, self._policy.batch
         with translate_db_errors(), self._engine.begin() as connection:
             parameters = {"age": age, "at": after_time, "id": after_id, "count": count}
-            rows = connection.execute(_SELECT_OLD_FETCHES, parameters).all()
+            rows = connection.execute(_SELECT_OLD_CHECKS, parameters).all()
             has_more = len(rows) == count
-            self._fetch_cursor = (rows[-1].finished_at, rows[-1].id) if has_more else _START_CURSOR
-            expired = [row for row in rows if row.ripe]
+            self._check_cursor = (rows[-1].finished_at, rows[-1].id) if has_more else _START_CURSOR
+            expired = [row for row in rows if row.is_expired]
             if not expired:
                 return 0
-            ids, domains = {"ids": [row.id for row in expired]}, {row.domain for row in expired}
-            connection.execute(_DELETE_JOBS_OF_FETCHES, ids)
+            ids = {"ids": [row.id for row in expired]}
+            domains = {row.domain for row in expired}
+            connection.execute(_DELETE_JOBS_OF_CHECKS, ids)
             locked = connection.scalars(_LOCK_DOMAINS, {"domains": sorted(domains)}).all()
-            deleted = len(connection.execute(_DELETE_FETCHES, ids).all())
+            deleted = len(connection.execute(_DELETE_CHECKS, ids).all())
             return deleted + connection.execute(_DELETE_DOMAINS, {"domains": locked}).rowcount
 
     def _prune_advertisers(self) -> int:

@@ -12,7 +12,7 @@ from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.formatting import _, number
 
 _SUM_CEILINGS = text("""
-SELECT CAST(sum(greatest(max_searches, :ordinary)) AS bigint) FROM jobs
+SELECT CAST(sum(greatest(max_searches, :default_ceiling)) AS bigint) FROM jobs
 WHERE id = ANY(CAST(:ids AS bigint[])) AND state = 'dead' AND kind NOT IN ('previews', 'message')
 """)
 
@@ -21,6 +21,6 @@ def describe_retry_price(connection: Connection, job_ids: Sequence[int]) -> str:
     """Return a sentence with the maximum cost of a retry; empty if the jobs cost nothing."""
     if read_quota(connection) is None:
         return ""
-    parameters = {"ids": list(job_ids), "ordinary": read_default_ceiling(connection)}
+    parameters = {"ids": list(job_ids), "default_ceiling": read_default_ceiling(connection)}
     cost = connection.scalar(_SUM_CEILINGS, parameters)
     return _("A retry may use up to {} searches of the plan.").format(number(cost)) if cost else ""

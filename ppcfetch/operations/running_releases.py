@@ -105,10 +105,8 @@ class RunningReleases:
 
 def read_running_releases(connection: Connection) -> RunningReleases:
     """Return the processes that the database can see."""
-    processes = sorted(
-        {*_read_workers(connection), *_read_sites_and_transcribers(connection)}, key=repr
-    )
-    return RunningReleases(processes, read_oldest_release(connection))
+    processes = {*_read_workers(connection), *_read_sites_and_transcribers(connection)}
+    return RunningReleases(sorted(processes, key=repr), read_oldest_release(connection))
 
 
 def advice_after_upgrade(running: RunningReleases) -> Iterator[str]:
@@ -141,7 +139,8 @@ def _read_workers(connection: Connection) -> Iterator[_RunningProcess]:
 def _read_sites_and_transcribers(connection: Connection) -> Iterator[_RunningProcess]:
     for application, address in connection.execute(text(_CONNECTIONS_SQL)):
         if match := _CONNECTION_PATTERN.fullmatch(application):
-            kind, host = _KIND_BY_CONNECTION[match["name"]], match["host"] or address
+            kind = _KIND_BY_CONNECTION[match["name"]]
+            host = match["host"] or address
             name = f"{kind} on {host}" if host else kind
             yield _RunningProcess(name, Release(match["version"], match["revision"]))
 

@@ -49,5 +49,6 @@ def differing_settings(engine: Engine, ours: Values) -> Iterator[str]:
     }
     for name in ours:
         values = {who: stored[name] for who, stored in by_process.items() if name in stored}
-        if len(set(map(str, values.values()))) > 1:
-            yield f"{name} is {', '.join(f'{value} for {who}' for who, value in values.items())}"
+        if len({str(value) for value in values.values()}) > 1:
+            listing = ", ".join(f"{value} for {who}" for who, value in values.items())
+            yield f"{name} is {listing}"

@@ -1,14 +1,11 @@
 """Read the state of the job queue for `ppcfetch status`, `doctor`, the web console and metrics.
 
 A pool (interactive or bulk) is a job queue with its workers. A job waits in PostgreSQL until it is
-admitted, and then gets a message in the pool's Redis stream; see `ppcfetch.queue`. A check
-(`Fetch`) is one update of a domain's ads, which its job downloads page by page from Google's ad
-archive.
+admitted, and then gets a message in the pool's Redis stream; see `ppcfetch.queue`.
 """
 
 from collections import Counter
 from collections.abc import Sequence
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import timedelta
 
@@ -21,14 +18,14 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.planned_waiting import is_pool_throttled
 from ppcfetch.operations.stream_inspector import PoolCounts, RedisInspector
-from ppcfetch.operations.worker_liveness import read_liveness
+from ppcfetch.operations.worker_liveness import Liveness, read_liveness
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
 from ppcfetch.queue.postgres.pauses import PostgresPauses
 from ppcfetch.watches.watches import PostgresWatches
 
 MAX_FETCHES = 50
-RECENT = timedelta(days=7)
+_RECENT_PERIOD = timedelta(days=7)
 MAX_COUNTED_JOBS = 10_000
 """The cap on counts of waiting or dead jobs, which keeps queries cheap however long the queue."""
 _MAX_ADMITTED = 100_000
@@ -36,38 +33,36 @@ _MAX_ADMITTED = 100_000
 _MAX_SCANNED = 1000
 """How many recent pages and finished jobs are searched for a pool's last progress."""
 
-# One row per pool (`one`), in the order of `:pools`. The columns fill `PoolState`'s fields from
-# `due` to `longest_lease` by position, followed by `recovered`.
-# - `ready` summarises the admitted jobs. `beat_at` is a job's last heartbeat, and `taken_at` the
-#   start of its lease.
-# - `line` summarises the jobs that await admission. Those that wait for the rate limit
-#   (`needs_permit`) are read separately, because they are queued in a different order.
-# - `dead` counts the permanently failed jobs that an operator has yet to retry or discard.
-# - `progressed` uses the latest page found in active jobs, finished jobs or the page log.
+# One row per pool, in the order of `:pools`. The columns fill `PoolState`'s fields from `due` to
+# `longest_lease` by position, followed by `recovered`.
 _SELECT_POOL_STATES = text(f"""
-SELECT ready.due, line.due AS waiting, ready.postponed + line.postponed AS not_yet_due,
-    ready.running, (
+SELECT ready.due, unadmitted.due AS waiting, ready.postponed + unadmitted.postponed AS not_yet_due,
+    ready.running,
+    -- Permanently failed jobs that an operator has yet to retry or discard.
+    (
         SELECT count(*) FROM (
             SELECT pool FROM undecided_jobs ORDER BY id DESC LIMIT :most
-        ) newest WHERE pool = one.pool
+        ) newest WHERE pool = pools.pool
     ) AS dead,
-    now() - least(ready.oldest, line.oldest) AS oldest,
+    now() - least(ready.oldest, unadmitted.oldest) AS oldest,
+    -- The age of the latest page found in active jobs, finished jobs or the page log.
     now() - greatest(ready.progressed, (
         SELECT max(progressed_at) FROM (
             SELECT pool, progressed_at FROM jobs WHERE state IN ('done', 'cancelled')
             ORDER BY finished_at DESC, id DESC LIMIT {_MAX_SCANNED}
-        ) newest WHERE pool = one.pool
+        ) newest WHERE pool = pools.pool
     ), (
         SELECT max(written_at) FROM (
             SELECT holder, written_at FROM page_log ORDER BY written_at DESC LIMIT {_MAX_SCANNED}
-        ) newest WHERE holder LIKE one.pool || '.%'
+        ) newest WHERE holder LIKE pools.pool || '.%'
     )) AS progressed,
-    now() - ready.last_beat AS last_beat, now() - ready.first_beat AS first_beat,
-    now() - ready.first_lease AS first_lease, (
+    now() - ready.last_beat AS last_beat, now() - ready.first_beat AS longest_silence,
+    now() - ready.first_lease AS longest_lease, (
         SELECT count(*) FROM recoveries
-        WHERE pool = one.pool AND recovered_at > now() - interval '24 hours'
+        WHERE pool = pools.pool AND recovered_at > now() - interval '24 hours'
     ) AS recovered
-FROM unnest(CAST(:pools AS text[])) WITH ORDINALITY AS one (pool, place)
+FROM unnest(CAST(:pools AS text[])) WITH ORDINALITY AS pools (pool, pool_order)
+-- The admitted jobs. beat_at is the last heartbeat of a job, and taken_at the start of its lease.
 CROSS JOIN LATERAL (
     SELECT count(*) FILTER (WHERE state = 'queued' AND due_at <= now()) AS due,
         count(*) FILTER (WHERE state = 'queued' AND due_at > now()) AS postponed,
@@ -79,10 +74,11 @@ CROSS JOIN LATERAL (
         min(taken_at) FILTER (WHERE state = 'running') AS first_lease
     FROM (
         SELECT state, due_at, progressed_at, beat_at, taken_at FROM jobs
-        WHERE pool = one.pool AND state IN ('queued', 'running') AND admitted
+        WHERE pool = pools.pool AND state IN ('queued', 'running') AND admitted
         ORDER BY id LIMIT {_MAX_ADMITTED}
     ) admitted
 ) ready
+-- The jobs that await admission.
 CROSS JOIN LATERAL (
     SELECT count(*) FILTER (WHERE due_at <= now()) AS due,
         count(*) FILTER (WHERE due_at > now()) AS postponed,
@@ -90,21 +86,22 @@ CROSS JOIN LATERAL (
     FROM (
         (
             SELECT due_at FROM jobs
-            WHERE pool = one.pool AND state = 'queued' AND NOT admitted AND NOT needs_permit
+            WHERE pool = pools.pool AND state = 'queued' AND NOT admitted AND NOT needs_permit
             ORDER BY turn, id LIMIT :most
         ) UNION ALL (
+            -- Jobs that wait for the rate limit are queued in a different order.
             SELECT due_at FROM jobs
-            WHERE pool = one.pool AND state = 'queued' AND NOT admitted AND needs_permit
+            WHERE pool = pools.pool AND state = 'queued' AND NOT admitted AND needs_permit
             ORDER BY requester, turn, id LIMIT :most
         )
         LIMIT :most
     ) next
-) line
-ORDER BY place
+) unadmitted
+ORDER BY pool_order
 """)  # noqa: S608 -- interpolates only constants
 
 # Each half of the union has its own index, so that successful checks cost nothing.
-_SELECT_NOTABLE_FETCHES = text(f"""
+_SELECT_NOTABLE_CHECKS = text(f"""
 (SELECT {FETCH_COLUMNS} FROM fetches WHERE state = 'active' ORDER BY id DESC LIMIT :most)
 UNION ALL
 (SELECT {FETCH_COLUMNS} FROM fetches
@@ -179,27 +176,35 @@ def pool_states(
         replace(PoolState(pool, pauses.pause_of(pool), *row[:-1]), recovered=row.recovered)
         for pool, row in zip(Pool, rows, strict=True)
     ]
-    with suppress(StreamUnavailable):
-        # Add what Redis knows. Workers are pairs of a name, such as `bulk.1`, and a process.
-        registered = inspector.owners().items()
-        dead = dict(registered & read_liveness(engine, inspector).dead) if registered else {}
-        alive = {name: process for name, process in registered if name not in dead}
-        worker_counts = Counter(map(Keys.pool_of, alive))
-        return [
-            replace(
-                state,
-                workers=worker_counts[state.pool],
-                has_dead_worker=state.pool in map(Keys.pool_of, dead),
-                processes=tuple(
-                    process for name, process in alive.items() if Keys.pool_of(name) == state.pool
-                ),
-                messages=inspector.counts(state.pool),
-                has_group=inspector.has_group(state.pool),
-                is_paced=is_pool_throttled(engine, inspector, state.pool),
-            )
-            for state in states
-        ]
-    return states
+    try:
+        return _with_redis_state(engine, inspector, states)
+    except StreamUnavailable:
+        return states
+
+
+def _with_redis_state(
+    engine: Engine, inspector: RedisInspector, states: Sequence[PoolState]
+) -> list[PoolState]:
+    """Add each pool's workers, messages and throttling. Raises: StreamUnavailable."""
+    owners = inspector.owners()  # Maps each worker's name, such as `bulk.1`, to its process.
+    liveness = read_liveness(engine, inspector) if owners else Liveness()
+    dead = {name for name, process in owners.items() if (name, process) in liveness.dead}
+    alive = {name: process for name, process in owners.items() if name not in dead}
+    worker_counts = Counter(map(Keys.pool_of, alive))
+    return [
+        replace(
+            state,
+            workers=worker_counts[state.pool],
+            has_dead_worker=state.pool in map(Keys.pool_of, dead),
+            processes=tuple(
+                process for name, process in alive.items() if Keys.pool_of(name) == state.pool
+            ),
+            messages=inspector.counts(state.pool),
+            has_group=inspector.has_group(state.pool),
+            is_paced=is_pool_throttled(engine, inspector, state.pool),
+        )
+        for state in states
+    ]
 
 
 def status_rows(
@@ -262,7 +267,8 @@ def notable_fetches(engine: Engine) -> list[Fetch]:
     There are at most MAX_FETCHES of each. Raises: DatabaseUnavailable.
     """
     with translate_db_errors(), engine.connect() as connection:
-        rows = connection.execute(_SELECT_NOTABLE_FETCHES, {"most": MAX_FETCHES, "recent": RECENT})
+        parameters = {"most": MAX_FETCHES, "recent": _RECENT_PERIOD}
+        rows = connection.execute(_SELECT_NOTABLE_CHECKS, parameters)
         return [fetch_of(row) for row in rows]
 
 

@@ -152,12 +152,12 @@ class RedisInspector:
         return [
             EgressFacts(
                 name=name,
-                rest=timedelta(milliseconds=rest_ms),
+                rest=timedelta(milliseconds=cooldown_ms),
                 trying=bool(trying),
                 rate=rate_ppm / 1_000_000,
                 why=why.decode(errors="replace"),
             )
-            for name, (rest_ms, trying, rate_ppm, why) in zip(names, reply, strict=True)
+            for name, (cooldown_ms, trying, rate_ppm, why) in zip(names, reply, strict=True)
         ]
 
     def resting(self, egresses: Sequence[str]) -> timedelta:

@@ -1,7 +1,7 @@
-"""Read which worker runs the sweep and which of its chores fail, for `doctor` and alarms.
+"""Read which worker runs the sweep and which of its tasks fail, for `doctor` and alarms.
 
-The sweep is a periodic maintenance round that one worker runs at a time; a chore is one of its
-tasks. See `ppcfetch.queue.sweep`.
+The sweep is a periodic round of maintenance tasks that one worker runs at a time. See
+`ppcfetch.queue.sweep`.
 """
 
 from collections.abc import Sequence
@@ -16,7 +16,7 @@ _SELECT_SWEEPER = text("""
 SELECT holder, expires_at - clock_timestamp() AS remaining FROM turns WHERE name = 'sweeper'
 """)
 
-_SELECT_FAILED_CHORES = text("SELECT chore, error, since FROM failed_chores ORDER BY since, chore")
+_SELECT_FAILED_TASKS = text("SELECT chore, error, since FROM failed_chores ORDER BY since, chore")
 
 
 CHORES = {
@@ -31,7 +31,7 @@ CHORES = {
     "messages": "queueing messages",
     "pruned": "deleting old records",
 }
-"""The display label of each chore, keyed by its field name in `SweepReport`."""
+"""The display label of each maintenance task, keyed by its field name in `SweepReport`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +50,7 @@ class SweeperTurn:
 
 @dataclass(frozen=True, slots=True)
 class FailedChore:
-    """A chore that failed in the last sweep."""
+    """A maintenance task that failed in the last sweep."""
 
     chore: str
     error: str
@@ -70,7 +70,7 @@ def read_sweeper_lock(engine: Engine) -> SweeperTurn | None:
 
 
 def failed_chores(engine: Engine) -> Sequence[FailedChore]:
-    """Return the chores that failed in the last sweep, oldest failure first."""
+    """Return the tasks that failed in the last sweep, oldest failure first."""
     with translate_db_errors(), engine.connect() as connection:
-        rows = connection.execute(_SELECT_FAILED_CHORES).all()
+        rows = connection.execute(_SELECT_FAILED_TASKS).all()
     return [FailedChore(row.chore, row.error, row.since) for row in rows]

@@ -22,7 +22,7 @@ _MAX_BACKUP_AGE = timedelta(days=2)
 """If the last backup is this old, a nightly run has been missed."""
 
 _RECORD_BACKUP = text("""
-WITH mended AS (DELETE FROM facts WHERE name = 'failed backup')
+WITH cleared AS (DELETE FROM facts WHERE name = 'failed backup')
 INSERT INTO facts (name, value) VALUES ('last backup', CAST(clock_timestamp() AS text))
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
 """)
@@ -55,8 +55,10 @@ def note_failed_backup(url: str, error: str) -> None:
 def read_backup_problem(connection: Connection, overdue: timedelta) -> str | None:
     """Describe a failed or overdue backup; None if all is well or no backup has ever succeeded."""
     age = read_backup_age(connection)
-    error = None if age is None else connection.scalar(_SELECT_FAILURE)
-    if age is None or (error is None and age < overdue):
+    if age is None:
+        return None
+    error = connection.scalar(_SELECT_FAILURE)
+    if error is None and age < overdue:
         return None
     problem = "a backup is overdue" if error is None else f"the latest backup failed ({error})"
     return (
@@ -74,7 +76,8 @@ def read_backup_age(connection: Connection) -> timedelta | None:
 def read_restore_findings(connection: Connection) -> list[Diagnosis]:
     """Warn about a drill (restore rehearsal), and about an undismissed notice of a restore."""
     warnings = []
-    if (origin := read_origin(connection)).drill:
+    origin = read_origin(connection)
+    if origin.drill:
         warnings.append(
             warn("drill", f"{origin.problem} Nothing is checked or sent.", origin.advice)
         )

@@ -80,12 +80,12 @@ class Verification:
         return timedelta(days=1 if self.broken else 7)
 
 
-def store_verification(engine: Engine, checks: Sequence[ProbeResult]) -> None:
+def store_verification(engine: Engine, probes: Sequence[ProbeResult]) -> None:
     """Replace the stored result with a summary of these probes. Raises: DatabaseUnavailable."""
     parameters = {
-        "checks": len(checks),
-        "held": sum(probe.holds is True for probe in checks),
-        "broken": [probe.name for probe in checks if probe.holds is False],
+        "checks": len(probes),
+        "held": sum(probe.holds is True for probe in probes),
+        "broken": [probe.name for probe in probes if probe.holds is False],
     }
     with translate_db_errors(), engine.begin() as connection:
         connection.execute(_UPSERT_VERIFICATION, parameters)
@@ -116,13 +116,13 @@ def find_due_verification(engine: Engine) -> DueVerification | None:
     Raises: DatabaseUnavailable.
     """
     with translate_db_errors(), engine.connect() as connection:
-        last, activity = (
-            last_verification(connection),
-            connection.execute(_SELECT_LATEST_ACTIVITY).one(),
-        )
+        last = last_verification(connection)
+        activity = connection.execute(_SELECT_LATEST_ACTIVITY).one()
     if last is None:
         return DueVerification.FIRST_PAGE
-    if activity.checked and activity.checked > last.at and activity.now - last.at > last.lasts:
+    has_expired = activity.now - last.at > last.lasts
+    if has_expired and activity.checked and activity.checked > last.at:
         return DueVerification.EVERYTHING
-    has_new_failure = activity.died and activity.died > max(last.at, activity.answered or last.at)
+    last_tested_at = max(last.at, activity.answered or last.at)
+    has_new_failure = activity.died and activity.died > last_tested_at
     return DueVerification.ONE_QUESTION if has_new_failure else None

@@ -25,13 +25,13 @@ SILENT_AFTER_LEASES = 0.4
 polls, are at most a third of a lease apart."""
 
 # One row per worker whose database sessions can be tracked by an advisory lock (`process_key`).
-# - `is_overdue`: the worker has not renewed its registration in time.
-# - `missing_for`: how long ago both its registration and its job leases would have run out.
-# - `was_busy`: it has a running job, or lost one to another worker since it was last seen.
 _SELECT_TRACKED_WORKERS = text("""
 SELECT consumer, process, lease, process_key, server_started_at, seen_at,
+    -- The worker has not renewed its registration in time.
     expires_at <= clock_timestamp() AS is_overdue,
+    -- How long ago both its registration and its job leases would have run out.
     clock_timestamp() - greatest(expires_at, seen_at + lease) AS missing_for,
+    -- It has a running job, or lost one to another worker since it was last seen.
     process_key IN (
         SELECT process_key FROM jobs WHERE state = 'running' AND admitted AND process_fence = fence
     ) OR EXISTS (
@@ -81,10 +81,11 @@ def _read_sessionless_workers(engine: Engine) -> list[Any]:
         rows = connection.execute(_SELECT_TRACKED_WORKERS).all()
         with driver(connection) as raw:
             sessions = read_sessions(raw) if rows else None
+    if not sessions:
+        return []
     return [
         row
         for row in rows
-        if sessions
-        and row.process_key == process_lock_key(row.process)
+        if row.process_key == process_lock_key(row.process)
         and sessions.lacks(row.process_key, locked_on=row.server_started_at, heard_at=row.seen_at)
     ]

@@ -72,35 +72,33 @@ def build_alarm_causes(  # noqa: PLR0913 - all but two are keyword-only
     `every` is the check interval of watched domains.
     """
     inspector = RedisInspector(redis, Keys())
-    by_name: dict[str, Cause] = {}
+    causes: dict[str, Cause] = {}
     for pool in Pool:
-        by_name[f"pending_{pool}"] = partial(pending_deliveries, engine, redis, pool, lease)
-        by_name[f"stuck_{pool}"] = partial(stuck_pool, engine, inspector, pool, lease)
-    by_name["ledger_differs"] = partial(
+        causes[f"pending_{pool}"] = partial(pending_deliveries, engine, redis, pool, lease)
+        causes[f"stuck_{pool}"] = partial(stuck_pool, engine, inspector, pool, lease)
+    causes["ledger_differs"] = partial(
         differing_ledger, engine, Ledger(partial(read_ledger_snapshot, engine, redis)), lease
     )
-    by_name["sweep_fails"] = partial(failing_chores, engine)
-    by_name["crash_loop"] = partial(crash_loop, engine, lease)
-    by_name["jobs_die"] = partial(dying_jobs, engine)
-    by_name["mail_fails"] = partial(failing_mail, engine)
-    by_name["backup_fails"] = partial(failing_backup, engine, backup_overdue, lease)
-    by_name["closed_after_restore"] = partial(closed_site, engine, lease)
-    by_name["redis_away"] = partial(refusing_redis, redis)
-    by_name["disk_full"] = partial(full_disk, engine, folder)
-    by_name["evidence_large"] = hourly_while_healthy(
+    causes["sweep_fails"] = partial(failing_chores, engine)
+    causes["crash_loop"] = partial(crash_loop, engine, lease)
+    causes["jobs_die"] = partial(dying_jobs, engine)
+    causes["mail_fails"] = partial(failing_mail, engine)
+    causes["backup_fails"] = partial(failing_backup, engine, backup_overdue, lease)
+    causes["closed_after_restore"] = partial(closed_site, engine, lease)
+    causes["redis_away"] = partial(refusing_redis, redis)
+    causes["disk_full"] = partial(full_disk, engine, folder)
+    causes["evidence_large"] = hourly_while_healthy(
         partial(large_evidence, engine, pictures_mb),
         partial(is_problem_stored, engine, "evidence_large"),
     )
-    by_name["archive_away"] = partial(unreachable_archive, engine, inspector, egresses)
-    by_name["plan_low"] = partial(provider_problem, engine, is_quota_low)
-    by_name["provider_refuses"] = partial(provider_problem, engine, is_account_unusable, lease)
-    by_name["archive_changed"] = partial(changed_archive, engine)
-    by_name["wrong_source"] = partial(wrong_source, engine, lease)
-    by_name[MIXED_RELEASES] = partial(release_problem, engine, lambda running: running.is_mixed)
-    by_name["outdated_release"] = partial(
-        release_problem, engine, lambda running: running.is_urgent
-    )
-    by_name["watches_stopped"] = partial(stopped_watches, engine, every)
+    causes["archive_away"] = partial(unreachable_archive, engine, inspector, egresses)
+    causes["plan_low"] = partial(provider_problem, engine, is_quota_low)
+    causes["provider_refuses"] = partial(provider_problem, engine, is_account_unusable, lease)
+    causes["archive_changed"] = partial(changed_archive, engine)
+    causes["wrong_source"] = partial(wrong_source, engine, lease)
+    causes[MIXED_RELEASES] = partial(release_problem, engine, lambda running: running.is_mixed)
+    causes["outdated_release"] = partial(release_problem, engine, lambda running: running.is_urgent)
+    causes["watches_stopped"] = partial(stopped_watches, engine, every)
     certificate = SiteCertificate(https_address) if https_address else None
-    by_name["certificate_expires"] = partial(expiring_certificate, engine, certificate, lease)
-    return by_name
+    causes["certificate_expires"] = partial(expiring_certificate, engine, certificate, lease)
+    return causes

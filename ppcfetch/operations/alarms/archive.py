@@ -50,27 +50,25 @@ def unreachable_archive(
     )
 
 
-def wrong_source(engine: Engine, patience: timedelta) -> AlarmProblem | None:
+def wrong_source(engine: Engine, grace_period: timedelta) -> AlarmProblem | None:
     """Report workers whose source of ads conflicts with the database, say emulated versus real.
 
     Waiting does not help, so the alarm is immediate: the problem claims to have already `lasted`
-    for the grace period, `patience`. Nothing is reported during a restore rehearsal (`drill`).
+    for the `grace_period`. Nothing is reported during a restore rehearsal (`drill`).
     """
     with translate_db_errors(), engine.begin() as connection:
         origin = read_origin(connection)
-    return (
-        AlarmProblem(origin.warning, lasted=patience)
-        if origin.problem and not origin.drill
-        else None
-    )
+    if not origin.problem or origin.drill:
+        return None
+    return AlarmProblem(origin.warning, lasted=grace_period)
 
 
 def provider_problem(
-    engine: Engine, applies: Callable[[Quota], bool], patience: timedelta = timedelta(0)
+    engine: Engine, applies: Callable[[Quota], bool], grace_period: timedelta = timedelta(0)
 ) -> AlarmProblem | None:
     """Report the state of the provider's search quota, if the predicate `applies` is true for it.
 
-    A rejected API key will not fix itself, so it is backdated by the grace period, `patience`.
+    A rejected API key will not fix itself, so it is backdated by the `grace_period`.
     """
     with translate_db_errors(), engine.connect() as connection:
         quota = read_quota(connection)
@@ -78,7 +76,7 @@ def provider_problem(
         return None
     diagnosis = diagnose_plan(replace(quota, refused_until=None))
     # `hold()` returns the reason why the quota currently blocks searches, if any.
-    lasted = patience if quota.hold() is QuotaHold.KEY else timedelta(0)
+    lasted = grace_period if quota.hold() is QuotaHold.KEY else timedelta(0)
     return AlarmProblem(f"{diagnosis.found}; {diagnosis.advice}", lasted)
 
 

@@ -17,14 +17,16 @@ from ppcfetch.operations.running_releases import (
 
 
 def expiring_certificate(
-    engine: Engine, certificate: SiteCertificate | None, patience: timedelta
+    engine: Engine, certificate: SiteCertificate | None, grace_period: timedelta
 ) -> AlarmProblem | None:
     """Report that the site's certificate expires soon, except during a drill (restore rehearsal).
 
-    Renewal has been failing for days, so the problem is backdated by the grace period, `patience`.
+    Renewal has been failing for days, so the problem is backdated by the `grace_period`.
     """
-    message = certificate.problem() if certificate and not is_drill(engine) else None
-    return AlarmProblem(message, lasted=patience) if message else None
+    if certificate is None or is_drill(engine):
+        return None
+    message = certificate.problem()
+    return AlarmProblem(message, lasted=grace_period) if message else None
 
 
 def release_problem(

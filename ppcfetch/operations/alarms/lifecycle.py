@@ -67,7 +67,7 @@ ON CONFLICT (name) DO UPDATE SET message = excluded.message
 _BEGIN_ALARMS = text(f"""
 UPDATE alarms SET began_at = clock_timestamp()
 WHERE began_at IS NULL AND since <= clock_timestamp()
-    - CASE name WHEN '{MIXED_RELEASES}' THEN interval '1 day' ELSE CAST(:patience AS interval) END
+    - CASE name WHEN '{MIXED_RELEASES}' THEN interval '1 day' ELSE CAST(:grace AS interval) END
 RETURNING name, message, since
 """)  # noqa: S608 -- interpolates only a constant
 
@@ -189,7 +189,7 @@ class Alarms:
             "messages": [problem.message for problem in problems.values()],
             "lasted": [problem.lasted for problem in problems.values()],
             "unknown": undetermined,
-            "patience": self._grace_period,
+            "grace": self._grace_period,
         }
         with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(_DELETE_STALE_PROBLEMS, parameters)
@@ -207,8 +207,10 @@ class Alarms:
         """Return the problems by alarm name, and the names of the causes that raised an error."""
         problems, undetermined = {}, []
         for name, cause in self._causes.items():
+            if name in skipped:
+                continue
             try:
-                if name not in skipped and (problem := cause()):
+                if problem := cause():
                     problems[name] = problem
             except PpcFetchError:
                 undetermined.append(name)

@@ -42,11 +42,9 @@ def failing_mail(engine: Engine) -> AlarmProblem | None:
         )
     with translate_db_errors(), engine.connect() as connection:
         error = connection.scalar(_SELECT_NOTIFICATION_ERROR, {"age": MAIL_ALARM_DELAY})
-    return (
-        AlarmProblem(f"people wait for notifications: {error}; {_MAIL_TEST_ADVICE}")
-        if error
-        else None
-    )
+    if not error:
+        return None
+    return AlarmProblem(f"people wait for notifications: {error}; {_MAIL_TEST_ADVICE}")
 
 
 def stopped_watches(engine: Engine, every: timedelta | None) -> AlarmProblem | None:
@@ -63,7 +61,8 @@ def stopped_watches(engine: Engine, every: timedelta | None) -> AlarmProblem | N
     pauses = PostgresPauses(engine)
     pause = pauses.pause_of(Pool.BULK)
     is_indefinite = pause is not None and pause.ends_at is None
-    if not (is_alarm_active or is_indefinite) and pauses.was_paused(Pool.BULK, _CATCH_UP_TIME):
+    may_be_excused = not is_alarm_active and not is_indefinite
+    if may_be_excused and pauses.was_paused(Pool.BULK, _CATCH_UP_TIME):
         return None
     return AlarmProblem(
         f"watched domains without a check for two intervals: {domains:,}, longest {oldest}; their"

@@ -32,7 +32,8 @@ def hourly_while_healthy(
         nonlocal due_at
         if clock() < due_at and not is_stored():
             return None
-        if (problem := cause()) is None:
+        problem = cause()
+        if problem is None:
             due_at = clock() + timedelta(hours=1).total_seconds()
         return problem
 

@@ -35,24 +35,24 @@ per lease, or taken over by another worker after one lease."""
 MAX_DELIVERIES = 5
 MAX_DEAD_PER_HOUR = 5
 
-# One row about a pool's due and running jobs:
-# - `wait` is the longest time that a due job has been queued.
-# - `silence` is the time since a job last had a heartbeat, became due or finished.
-# - `has_moved` says whether any job has saved a step or finished within `:limit`.
-# `active` reads the admitted jobs, which are few however long the queue. It adds up to 100 jobs
-# that wait for the rate limit (`needs_permit`), since only a worker admits them.
+# One row that summarises a pool's due and running jobs.
 _SELECT_POOL_PROGRESS = text("""
 SELECT count(*) AS jobs, clock_timestamp() - max(beat_at) AS last_beat,
+    -- The longest time that a due job has been queued.
     clock_timestamp() - min(due_at) FILTER (WHERE state = 'queued') AS wait,
+    -- The time since a job last had a heartbeat, became due or finished.
     clock_timestamp() - greatest(
         max(beat_at), max(due_at) FILTER (WHERE state = 'queued'), max(ended.at)
     ) AS silence,
+    -- Whether any job has saved a step or finished within the limit.
     coalesce(greatest(max(progressed_at), max(ended.at))
-        > clock_timestamp() - CAST(:limit AS interval), false) AS has_moved
+        > clock_timestamp() - CAST(:limit AS interval), false) AS has_progressed
 FROM (
+    -- The admitted jobs, which are few however long the queue.
     SELECT state, due_at, beat_at, progressed_at FROM jobs
     WHERE pool = :pool AND state IN ('queued', 'running') AND admitted
     UNION ALL (
+        -- Jobs that wait for the rate limit count too, since only a worker admits them.
         SELECT state, due_at, beat_at, progressed_at FROM jobs
         WHERE pool = :pool AND state = 'queued' AND needs_permit AND NOT admitted
         ORDER BY requester, turn, id LIMIT 100
@@ -98,8 +98,9 @@ def _find_delivery_problem(
         for delivery in live_messages(redis, Keys(), pool)
     }
     redelivered = {job for job, times in counts.items() if times > MAX_DELIVERIES}
-    if redelivered := redelivered - _jobs_with_live_lease(engine, redelivered, lease):
-        job = min(redelivered)
+    without_lease = redelivered - _jobs_with_live_lease(engine, redelivered, lease)
+    if without_lease:
+        job = min(without_lease)
         return AlarmProblem(
             f"job {job} of the pool {pool} was delivered {counts[job]} times: its workers die, or"
             " take it from each other; ppcfetch status --workers shows who they are"
@@ -149,7 +150,7 @@ def stuck_pool(
             f"the pool {pool} has work but no worker; start one: ppcfetch worker --pool {pool}",
             lasted=progress.silence,
         )
-    is_stalled = progress.wait is not None and progress.wait > limit and not progress.has_moved
+    is_stalled = progress.wait is not None and progress.wait > limit and not progress.has_progressed
     if is_stalled and not (
         pauses.was_paused(pool, limit) or is_pool_throttled(engine, inspector, pool)
     ):
@@ -167,15 +168,17 @@ def differing_ledger(engine: Engine, ledger: Ledger, lease: timedelta) -> AlarmP
     # A message without a runnable job (STRAY) never raises the alarm. A job without a message
     # (MISSING) does so only while sweeps work, because broken sweeps have their own alarm.
     sweeps_work = sweep_lock is not None and sweep_lock.is_current and not failed_chores(engine)
-    ignored_kinds = (
-        {DifferenceKind.STRAY} if sweeps_work else {DifferenceKind.STRAY, DifferenceKind.MISSING}
-    )
-    diffs = [diff for diff in ledger.lasting() if diff.kind not in ignored_kinds]
+    ignored_kinds = {DifferenceKind.STRAY}
+    if not sweeps_work:
+        ignored_kinds.add(DifferenceKind.MISSING)
+    lasting = [diff for diff in ledger.lasting() if diff.kind not in ignored_kinds]
     # If Redis has lost its data, running jobs can still finish without their messages.
-    missing = {diff.job for diff in diffs if diff.job and diff.kind is DifferenceKind.MISSING}
+    missing = {diff.job for diff in lasting if diff.job and diff.kind is DifferenceKind.MISSING}
     running = _jobs_with_live_lease(engine, missing, lease)
     diffs = [
-        diff for diff in diffs if diff.kind is not DifferenceKind.MISSING or diff.job not in running
+        diff
+        for diff in lasting
+        if not (diff.kind is DifferenceKind.MISSING and diff.job in running)
     ]
     if not diffs:
         return None

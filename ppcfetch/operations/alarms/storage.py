@@ -30,29 +30,31 @@ MIN_FREE_BYTES = 2**30
 
 # A job that hit a full disk had already started, so searching the oldest jobs is enough.
 _SELECT_DISK_FULL_ERROR = text("""
-SELECT left(error, 200) FROM unnest(CAST(:pools AS text[])) AS one (name)
+SELECT left(error, 200) FROM unnest(CAST(:pools AS text[])) AS pools (name)
 CROSS JOIN LATERAL (
     SELECT state, error, wait_reason FROM jobs
-    WHERE pool = one.name AND state IN ('queued', 'running') ORDER BY id LIMIT 1000
+    WHERE pool = pools.name AND state IN ('queued', 'running') ORDER BY id LIMIT 1000
 ) oldest
 WHERE state = 'queued' AND wait_reason = :reason LIMIT 1
 """)
 
 
-def failing_backup(engine: Engine, overdue: timedelta, patience: timedelta) -> AlarmProblem | None:
+def failing_backup(
+    engine: Engine, overdue: timedelta, grace_period: timedelta
+) -> AlarmProblem | None:
     """Report that the last backup failed or is older than `overdue`; zero disables this alarm.
 
-    The problem will not fix itself, so it is backdated by `patience`, the alarms' grace period.
+    The problem will not fix itself, so it is backdated by the alarms' `grace_period`.
     """
     with translate_db_errors(), engine.connect() as connection:
         message = read_backup_problem(connection, overdue) if overdue else None
-    return AlarmProblem(message, lasted=patience) if message else None
+    return AlarmProblem(message, lasted=grace_period) if message else None
 
 
-def closed_site(engine: Engine, patience: timedelta) -> AlarmProblem | None:
+def closed_site(engine: Engine, grace_period: timedelta) -> AlarmProblem | None:
     """Report that the site is closed after a restore.
 
-    The problem will not fix itself, so it is backdated by `patience`, the alarms' grace period.
+    The problem will not fix itself, so it is backdated by the alarms' `grace_period`.
     """
     with translate_db_errors(), engine.connect() as connection:
         if not is_closed_after_restore(connection):
@@ -60,7 +62,7 @@ def closed_site(engine: Engine, patience: timedelta) -> AlarmProblem | None:
     return AlarmProblem(
         "a backup was restored, so only operators get in and notifications wait; repeat the changes"
         " that ppcfetch doctor lists, and then run: ppcfetch db dismiss-restore",
-        lasted=patience,
+        lasted=grace_period,
     )
 
 
@@ -81,11 +83,12 @@ def refusing_redis(redis: Redis) -> AlarmProblem | None:
 
 def full_disk(engine: Engine, folder: Path | None) -> AlarmProblem | None:
     """Report that the database's disk is full, or nearly so."""
-    if folder is not None and (free := disk_usage(folder).free) < MIN_FREE_BYTES:
-        free_mib = free / 2**20
-        return AlarmProblem(
-            f"only {free_mib:,.0f} MiB of disk space are left in {folder}; make room"
-        )
+    if folder is not None:
+        free_bytes = disk_usage(folder).free
+        if free_bytes < MIN_FREE_BYTES:
+            return AlarmProblem(
+                f"only {free_bytes / 2**20:,.0f} MiB of disk space are left in {folder}; make room"
+            )
     with translate_db_errors(), engine.begin() as connection:
         error: str | None = connection.scalar(
             _SELECT_DISK_FULL_ERROR,

@@ -9,10 +9,10 @@ from sqlalchemy import Connection, text
 from ppcfetch.pool import Pool
 
 MINUTE = timedelta(minutes=1)
-MINUTES = 60
+_MINUTES_SHOWN = 60
 
 _COUNT_BY_MINUTE = text("""
-SELECT 'jobs' AS what, pool, date_trunc('minute', finished_at) AS minute, count(*) AS number
+SELECT 'jobs' AS metric, pool, date_trunc('minute', finished_at) AS minute, count(*) AS number
 FROM jobs WHERE state = 'done' AND finished_at BETWEEN :since AND :now GROUP BY 2, 3
 UNION ALL
 SELECT 'pages', split_part(holder, '.', 1), date_trunc('minute', written_at), count(*)
@@ -40,13 +40,17 @@ class ThroughputReader:
     def read(self, connection: Connection, now: datetime) -> Mapping[Pool, PoolThroughput]:
         """Return the throughput of each pool. Safe to call from several threads."""
         current = now.replace(second=0, microsecond=0)
-        minutes = [current - MINUTE * age for age in reversed(range(MINUTES))]
+        minutes = [current - MINUTE * age for age in reversed(range(_MINUTES_SHOWN))]
         # Reuse the cached minutes that are still within the hour, and query only from `since` on.
         cached_until, cached = self._cache or (minutes[0], {})
         since = max(min(cached_until, current), minutes[0])
-        counts = {key: number for key, number in cached.items() if minutes[0] <= key[2] < since}
+        counts = {
+            (metric, pool, minute): number
+            for (metric, pool, minute), number in cached.items()
+            if minutes[0] <= minute < since
+        }
         for row in connection.execute(_COUNT_BY_MINUTE, {"since": since, "now": now}):
-            counts[row.what, row.pool, row.minute] = row.number
+            counts[row.metric, row.pool, row.minute] = row.number
         # The previous minute may still have uncommitted rows, so it is recounted next time.
         self._cache = current - MINUTE, counts
 

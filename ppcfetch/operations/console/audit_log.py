@@ -16,6 +16,7 @@ from ppcfetch.formatting import _, sanitise_text
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.words import VERDICT_LABELS
 
+_MAX_BIGINT = 2**63 - 1
 _VERDICT_REASON_PATTERN = re.compile(
     r"(AR[0-9]+): (own|partner|other)(, set by user [0-9]+)?(.*)", re.DOTALL
 )
@@ -65,13 +66,9 @@ def read_audit_log(
 
     `action` restricts the result to one action, and `without` lists actions to exclude.
     """
-    parameters = {"count": count, "action": action, "before": after or 2**63 - 1}
-    return list(
-        map(
-            _format_entry,
-            connection.execute(_SELECT_ENTRIES, parameters | {"without": list(without)}),
-        )
-    )
+    before = after or _MAX_BIGINT
+    parameters = {"count": count, "action": action, "before": before, "without": list(without)}
+    return [_format_entry(row) for row in connection.execute(_SELECT_ENTRIES, parameters)]
 
 
 def _format_entry(row: Row[Any]) -> LogLine:

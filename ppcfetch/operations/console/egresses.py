@@ -28,24 +28,23 @@ class EgressPace:
 def read_egresses(
     connection: Connection,
     now: datetime,
-    plan: PaceLimits,
+    limits: PaceLimits,
     backoffs: Mapping[Lane, Sequence[EgressFacts]],
 ) -> Iterator[EgressPace]:
-    """Yield the status of each lane of each egress in `plan`. `backoffs` comes from Redis."""
-    # Searches and ad previews are blocked separately. A "rest" is the cooldown after a block.
-    blocks = {
-        previews: read_block_statuses(connection, now, of_previews=previews)
-        if plan.first_rest
-        else {}
-        for previews in (False, True)
-    }
+    """Yield the status of each lane of each egress in `limits`. `backoffs` comes from Redis."""
+    search_blocks: Mapping[str, BlockStatus] = {}
+    preview_blocks: Mapping[str, BlockStatus] = {}
+    if limits.first_rest:  # Blocks apply only if a cooldown after a block is configured.
+        search_blocks = read_block_statuses(connection, now, of_previews=False)
+        preview_blocks = read_block_statuses(connection, now, of_previews=True)
     backoff_by_route = {
         (egress.name, lane): egress for lane, egresses in backoffs.items() for egress in egresses
     }
-    for name in plan.egresses:
+    for name in limits.egresses:
         healthy = EgressFacts(name, timedelta(0), trying=False, rate=1, why="")
         for lane in Lane:
-            block = blocks[lane.is_preview].get(name, BlockStatus())
+            blocks = preview_blocks if lane.is_preview else search_blocks
+            block = blocks.get(name, BlockStatus())
             backoff = backoff_by_route.get((name, lane), healthy)
             facts = EgressFacts(
                 name,
@@ -54,4 +53,4 @@ def read_egresses(
                 rate=min(block.factor, backoff.rate),
                 why=backoff.why or block.reason,
             )
-            yield EgressPace(lane, facts, plan.rates.get(lane))
+            yield EgressPace(lane, facts, limits.rates.get(lane))

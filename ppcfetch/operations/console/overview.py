@@ -79,7 +79,7 @@ def read_overview(
     engine: Engine,
     inspectors: Mapping[Lane, RedisInspector],
     alarms: Alarms,
-    hour: ThroughputReader,
+    throughput_reader: ThroughputReader,
     *,
     lease: timedelta,
 ) -> ConsoleOverview:
@@ -87,7 +87,6 @@ def read_overview(
 
     Args:
         inspectors: a Redis reader for each lane (kind of request with its own rate limit).
-        hour: reads the last hour's throughput.
         lease: how long a job may wait, or lack a heartbeat, before its pool counts as unhealthy.
 
     Raises: DatabaseUnavailable.
@@ -98,7 +97,8 @@ def read_overview(
     active_alarms = [*alarms.unstorable(), *alarms.noted()]
     with translate_db_errors(), engine.connect() as connection:
         database_now, notice = connection.execute(_SELECT_TIME_AND_RESTORE_NOTICE).one()
-        now, limits = database_now.astimezone(UTC), read_pace_limits(connection)
+        now = database_now.astimezone(UTC)
+        limits = read_pace_limits(connection)
         backoffs = {}
         if limits and has_redis:
             with suppress(StreamUnavailable):
@@ -106,7 +106,7 @@ def read_overview(
                     lane: inspector.egresses(limits.egresses)
                     for lane, inspector in inspectors.items()
                 }
-        throughput = hour.read(connection, now)
+        throughput = throughput_reader.read(connection, now)
         pools = [
             PoolOverview(
                 state,

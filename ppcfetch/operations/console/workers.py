@@ -79,11 +79,13 @@ class WorkersSnapshot:
 def read_workers(engine: Engine, inspector: RedisInspector) -> WorkersSnapshot:
     """Return the workers sorted by name, relying on PostgreSQL where Redis is down or lost data."""
     try:
-        consumers, has_redis = inspector.consumers(), True
+        consumers = inspector.consumers()
         name_ttls = inspector.name_expiries([consumer.name for consumer in consumers])
         liveness = read_liveness(engine, inspector)
+        has_redis = True
     except StreamUnavailable:
-        consumers, has_redis, name_ttls, liveness = [], False, {}, Liveness()
+        consumers, name_ttls, liveness = [], {}, Liveness()
+        has_redis = False
     processes = {consumer.name: consumer.owner for consumer in consumers}
     message_counts = {consumer.name: consumer.held for consumer in consumers}
     jobs = defaultdict(list)
@@ -113,14 +115,12 @@ def read_workers(engine: Engine, inspector: RedisInspector) -> WorkersSnapshot:
             # Each heartbeat resets the name's TTL to a full lease.
             age = max(lease - name_ttls[name], timedelta(0))
         worker = Worker(name, process, message_counts.get(name, 0), jobs[name], threads, age, lease)
-        return (
-            # The row may be left over from an earlier process that used the same name.
-            _with_liveness(worker, row, liveness)
-            if row and _process_label(row) == process
-            else worker
-        )
+        # The row may be left over from an earlier process that used the same name.
+        if row is None or _process_label(row) != process:
+            return worker
+        return _with_liveness(worker, row, liveness)
 
-    workers = list(map(build_worker, sorted({*processes, *jobs})))
+    workers = [build_worker(name) for name in sorted({*processes, *jobs})]
     return WorkersSnapshot(now, workers, has_redis, recovered, recoveries)
 
 

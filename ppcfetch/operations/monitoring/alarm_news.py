@@ -1,6 +1,6 @@
 """Notify operators that an alarm has begun or ended, by log, webhook and e-mail.
 
-`Alarms` and `DatabaseAlarm` build a payload (`news`) with `build_alarm_payload`, and pass it to a
+`Alarms` and `DatabaseAlarm` build a payload with `build_alarm_payload`, and pass it to an
 `AlarmSender`.
 """
 
@@ -46,34 +46,33 @@ def log_alarm(name: str, state: str, message: str, **fields: object) -> None:
     write(f"alarm.{state}", alarm=name, pool=pool, message=message, **fields)
 
 
-def combine_senders(ways: Sequence[AlarmSender], url: str | None = None) -> AlarmSender:
+def combine_senders(senders: Sequence[AlarmSender], url: str | None = None) -> AlarmSender:
     """Combine several channels into one, adding the operators' console `url` to each payload.
 
     One success is enough: retrying for a broken channel would repeat the notification on the
     others.
     """
 
-    def send_all(news: Mapping[str, object]) -> bool:
+    def send_all(payload: Mapping[str, object]) -> bool:
         # A list, not a generator, so that `any` does not stop at the first success.
-        received = [post({**news, "url": url} if url else news) for post in ways]
+        received = [post({**payload, "url": url} if url else payload) for post in senders]
         return any(received)
 
     return send_all
 
 
-def mail_alarm(server: MailServer, address: str, news: Mapping[str, object]) -> bool:
+def mail_alarm(server: MailServer, address: str, payload: Mapping[str, object]) -> bool:
     """E-mail a notification; return whether the server accepted it, and log any failure."""
-    text = str(news["text"])
+    text = str(payload["text"])
     # A resent notification has the same Message-ID, so that most servers deliver it only once.
-    name = (
-        f"{news['alarm']}.{news['state']}.{datetime.fromisoformat(str(news['since'])):%Y%m%d%H%M%S}"
-    )
+    since = datetime.fromisoformat(str(payload["since"]))
+    name = f"{payload['alarm']}.{payload['state']}.{since:%Y%m%d%H%M%S}"
     body = (
-        f"{text}.\n\nFirst seen: {news['since']}\n\n"
+        f"{text}.\n\nFirst seen: {payload['since']}\n\n"
         "`ppcfetch status` lists all alarms, and `ppcfetch doctor` says what to do.\n"
     )
-    if "url" in news:
-        body += f"\n{news['url']}\n"
+    if "url" in payload:
+        body += f"\n{payload['url']}\n"
     message_id = f"<{name}@{server.sender.domain}>"
     try:
         send(server, Mail(address, text, body, message_id=message_id), within=MAIL_DEADLINE)
@@ -92,14 +91,13 @@ class AlarmWebhook:
     now: Callable[[], float] = time.monotonic
     _quiet_until: float = -inf
 
-    def __call__(self, news: Mapping[str, object]) -> bool:
+    def __call__(self, payload: Mapping[str, object]) -> bool:
         """Post in the receiving service's format; return whether that worked, and log failures."""
         if self.now() < self._quiet_until:
             return False
-        links = [("Open the operators' page", str(news["url"]))] if "url" in news else []
-        body = write_body(
-            service_of(self.address), ChatMessage(str(news.get("text")), links=links), news
-        )
+        links = [("Open the operators' page", str(payload["url"]))] if "url" in payload else []
+        message = ChatMessage(str(payload.get("text")), links=links)
+        body = write_body(service_of(self.address), message, payload)
         try:
             send_json(self.address, body, within=self.within, allow=None)
         except (MessageNotSent, MessageRefused) as error:

@@ -19,13 +19,13 @@ THREAD_JOIN_TIMEOUT = timedelta(seconds=5)
 
 
 @contextmanager
-def repeat_in_background(name: str, do: Callable[[], None], every: timedelta) -> Iterator[None]:
-    """Call `do` periodically in a thread until the block exits. Errors are logged, not fatal."""
+def repeat_in_background(name: str, task: Callable[[], None], every: timedelta) -> Iterator[None]:
+    """Call `task` periodically in a thread until the block exits. Errors are logged, not fatal."""
     stop = Event()
 
     def repeat() -> None:
         while not stop.wait(every.total_seconds()):
-            try_chore(name, do)
+            try_chore(name, task)
 
     thread = Thread(target=repeat, name=name, daemon=True)
     thread.start()

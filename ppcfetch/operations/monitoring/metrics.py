@@ -41,15 +41,14 @@ from ppcfetch.pool import Pool
 from ppcfetch.watches.lateness.lateness import count_stopped
 
 CONTENT_TYPE = CONTENT_TYPE_PLAIN_0_0_4
-NOTHING = timedelta(0)
 EGRESS_STATES = ("well", "slowed", "on trial", "resting")
 
 T = TypeVar("T")
-Labelled = Mapping[tuple[str, ...], int]
+CounterSamples = Mapping[tuple[str, ...], int]
 """A counter's samples, keyed by their label values."""
-Value = Callable[[PoolState], float | None]
+GaugeGetter = Callable[[PoolState], float | None]
 
-POOL_GAUGES: Mapping[str, tuple[str, Value]] = {
+POOL_GAUGES: Mapping[str, tuple[str, GaugeGetter]] = {
     "jobs_waiting": (
         "Jobs that could run now, counted up to 10,000 of those that wait for their turn",
         lambda pool: pool.due + pool.waiting,
@@ -101,12 +100,12 @@ FINAL_OUTCOME_LABELS = {"done": "done", "died": "dead", "stopped": "stopped"}
 """Maps the final job outcomes that workers count to their exported label values."""
 # Why a job was queued again, in this order: a shutdown or pause, a cooldown or similar delay, an
 # error, a move to the bulk pool after running too long, or the rate limit.
-REQUEUED = ("handed_back", "rested", "retried", "spilled", "waited")
+REQUEUE_REASONS = ("handed_back", "rested", "retried", "spilled", "waited")
 ARCHIVE_OUTCOMES = (
     "answered", "blocked", "proxy_failed", "rejected", "throttled", "unanswered", "unreadable",
 )  # fmt: skip
-CODES = ("2xx", "3xx", "4xx", "5xx")
-DURATIONS = {
+STATUS_CLASSES = ("2xx", "3xx", "4xx", "5xx")
+HISTOGRAM_HELP_TEXTS = {
     "archive_request_seconds": "How long the archive took to answer, or not to",
     "http_request_seconds": "How long the site took to answer, without files",
     "job_run_seconds": "How long a worker kept a job before it ended or others had their turn",
@@ -145,11 +144,12 @@ class Metrics(Collector):
         redis_ok = _try_read(lambda: not refused_write(self.redis, self.keys))
         works = {"database": bool(database_ok), "redis": bool(redis_ok)}
         yield _gauge("server_works", "Whether a server answers and accepts writes", "server", works)
-        readers = (
-            [] if database_ok is None else [self._read_pools, self._read_alarms, self._read_watches]
-        )
-        read_redis = partial(self._read_redis, has_database=database_ok is not None)
-        readers += [] if redis_ok is None else [read_redis, self._read_counts]
+        has_database = database_ok is not None
+        readers: list[Callable[[], Iterator[Metric]]] = []
+        if has_database:
+            readers += [self._read_pools, self._read_alarms, self._read_watches]
+        if redis_ok is not None:
+            readers += [partial(self._read_redis, has_database=has_database), self._read_counts]
         for read in readers:
             # Exhaust each generator inside `_try_read`, so that a failure omits only its metrics.
             yield from _try_read(partial(list, read())) or ()
@@ -160,7 +160,9 @@ class Metrics(Collector):
             values = {str(pool.pool): get_value(pool) for pool in pools}
             yield _gauge(name, help_text, "pool", values)
         with translate_db_errors(), self.engine.connect() as connection:
-            recovered: Labelled = {(pool,): n for pool, n in count_recoveries(connection).items()}
+            recovered: CounterSamples = {
+                (pool,): n for pool, n in count_recoveries(connection).items()
+            }
         help_text = "Jobs that were taken over from a worker that died or fell silent"
         yield _counter("jobs_recovered", help_text, ("pool",), recovered)
 
@@ -191,7 +193,7 @@ class Metrics(Collector):
         """Yield the counters that all processes add up in Redis, such as `jobs:done:bulk`."""
         counts = read_counts(self.redis, self.keys)
 
-        def job_counts(outcome: str) -> Labelled:
+        def job_counts(outcome: str) -> CounterSamples:
             return {(str(pool),): counts.get(f"jobs:{outcome}:{pool}", 0) for pool in Pool}
 
         finished = {
@@ -202,22 +204,24 @@ class Metrics(Collector):
         help_text = "Jobs that are done, dead or stopped at their ceiling"
         yield _counter("jobs_finished", help_text, ("pool", "outcome"), finished)
         requeued = {
-            (*pool, outcome): n for outcome in REQUEUED for pool, n in job_counts(outcome).items()
+            (*pool, outcome): n
+            for outcome in REQUEUE_REASONS
+            for pool, n in job_counts(outcome).items()
         }
         yield _counter("jobs_requeued", "Jobs that wait again", ("pool", "reason"), requeued)
         help_text = "Leases that ended before their worker could write the result"
         yield _counter("leases_lost", help_text, ("pool",), job_counts("lost"))
-        archive_requests: Labelled = {
+        archive_requests: CounterSamples = {
             (outcome,): counts.get(f"archive_requests:{outcome}", 0) for outcome in ARCHIVE_OUTCOMES
         }
         yield _counter(
             "archive_requests", "Requests to the archive", ("outcome",), archive_requests
         )
-        http_requests: Labelled = {
-            (code,): counts.get(f"http_requests:{code}", 0) for code in CODES
+        http_requests: CounterSamples = {
+            (code,): counts.get(f"http_requests:{code}", 0) for code in STATUS_CLASSES
         }
         yield _counter("http_requests", "Requests to the site", ("code",), http_requests)
-        for name, help_text in DURATIONS.items():
+        for name, help_text in HISTOGRAM_HELP_TEXTS.items():
             yield _histogram(name, help_text, counts)
 
 
@@ -230,7 +234,7 @@ def _try_read(read: Callable[[], T]) -> T | None:
 
 
 def _seconds(duration: timedelta | None, default: float) -> float:
-    return default if duration is None else max(duration, NOTHING).total_seconds()
+    return default if duration is None else max(duration, timedelta(0)).total_seconds()
 
 
 def _gauge(name: str, help_text: str, label: str, values: Mapping[str, float | None]) -> Metric:
@@ -241,7 +245,7 @@ def _gauge(name: str, help_text: str, label: str, values: Mapping[str, float | N
     return metric
 
 
-def _counter(name: str, help_text: str, labels: Sequence[str], values: Labelled) -> Metric:
+def _counter(name: str, help_text: str, labels: Sequence[str], values: CounterSamples) -> Metric:
     metric = CounterMetricFamily(f"ppcfetch_{name}", f"{help_text}.", labels=labels)
     for label_values, value in values.items():
         metric.add_metric(label_values, value)

@@ -11,10 +11,7 @@ from datetime import UTC, datetime, timedelta
 
 from sqlalchemy import Engine, text
 
-from ppcfetch.errors import (
-    DatabaseUnavailable,
-    DatabaseUnfit,
-)
+from ppcfetch.errors import DatabaseUnavailable, DatabaseUnfit
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.engine import forgotten_settings, translate_db_errors
 from ppcfetch.infrastructure.database.releases import why_outdated
@@ -39,7 +36,7 @@ SELECT current_setting('server_version') AS version, clock_timestamp() AS now,
 
 # One row per role outside ppcfetch that may read or write a table with secrets, whether through a
 # grant on the table or on a column, or as a member of another role such as `pg_read_all_data`.
-_SELECT_STRANGERS = text("""
+_SELECT_OUTSIDE_ROLES = text("""
 WITH secret_tables AS (
     SELECT oid, relowner,
         has_any_column_privilege('public', oid, 'SELECT, INSERT, UPDATE') AS is_public
@@ -192,7 +189,7 @@ def database_facts(engine: Engine, *others: Engine) -> DatabaseFacts:
     with translate_db_errors(), engine.connect() as connection:
         local_now = datetime.now(UTC)
         row = connection.execute(_SELECT_SERVER_FACTS).one()
-        strangers = connection.scalars(_SELECT_STRANGERS).all()
+        outside_roles = connection.scalars(_SELECT_OUTSIDE_ROLES).all()
         revision = migrate.revision_of(connection)
         ahead = revision is not None and revision not in migrate.revisions()
         outdated = why_outdated(connection) if ahead else ""
@@ -208,7 +205,7 @@ def database_facts(engine: Engine, *others: Engine) -> DatabaseFacts:
         read_only=row.read_only,
         forgotten=tuple(dict.fromkeys(lost_settings)),
         hidden=tuple(row.hidden),
-        strangers=tuple(strangers),
+        strangers=tuple(outside_roles),
         encoding=row.encoding,
         message_locale=row.message_locale,
         refusal="" if row.standby or row.read_only else _probe_write(engine),

@@ -23,10 +23,7 @@ from redis.exceptions import (
     ResponseError,
 )
 
-from ppcfetch.errors import (
-    ConfigurationError,
-    StreamUnavailable,
-)
+from ppcfetch.errors import ConfigurationError, StreamUnavailable
 from ppcfetch.infrastructure.redis.connections import command, translate_redis_errors
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.servers.finding import Diagnosis, bad, diagnose_clock, good, warn
@@ -173,10 +170,10 @@ def redis_facts(client: Redis, keys: Keys) -> RedisFacts:
         refusal = REPLICA  # A writable replica accepts writes, but loses them.
     version = str(info.get("valkey_version") or info.get("redis_version") or "")
     save_config = _run_if_allowed(client, "CONFIG", "GET", "save")
-    # The reply is ["save", schedule]. Either snapshots or the append-only file keep the data.
-    persistent = (
-        None if save_config is None else any(save_config[1:]) or bool(info.get("aof_enabled"))
-    )
+    persistent = None
+    if save_config is not None:
+        # The reply is ["save", schedule]. Either snapshots or the append-only file keep the data.
+        persistent = any(save_config[1:]) or bool(info.get("aof_enabled"))
     with translate_redis_errors():
         seconds, microseconds = (int(part) for part in command(client, "TIME"))
     server_now = datetime.fromtimestamp(seconds, UTC) + timedelta(microseconds=microseconds)

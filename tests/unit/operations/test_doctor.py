@@ -44,7 +44,7 @@ def judged(facts: DatabaseFacts | RedisFacts | PoolState, **changes: Any) -> lis
     elif isinstance(facts, RedisFacts):
         findings = list(diagnose_redis(facts, epoch="e"))
     else:
-        findings = list(diagnose_queue([facts], TURN, patience=timedelta(seconds=60)))
+        findings = list(diagnose_queue([facts], TURN, timeout=timedelta(seconds=60)))
     assert all(bool(one.advice) is (one.verdict is not GOOD) for one in findings)
     return findings
 
@@ -167,7 +167,7 @@ def test_a_pool_is_judged(change: dict[str, Any], check: str, found: str, advice
 def test_without_sweeps_a_worker_is_missing_unless_one_is_alive(
     turn: SweeperTurn | None, found: str, worker: dict[str, Any], advice: str
 ) -> None:
-    findings = diagnose_queue([replace(POOL, **worker)], turn, patience=timedelta(seconds=60))
+    findings = diagnose_queue([replace(POOL, **worker)], turn, timeout=timedelta(seconds=60))
 
     (finding,) = (one for one in findings if one.check == "sweeper")
 

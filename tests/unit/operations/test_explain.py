@@ -21,7 +21,7 @@ WAITING = MessageLocation(Pool.BULK, "7-0", None, timedelta(0), 0)
 RECEIVED = MessageLocation(Pool.BULK, "7-0", "bulk.1", timedelta(seconds=20), 2)
 LONG_AGO = replace(RECEIVED, idle=timedelta(hours=1))
 ELSEWHERE = replace(WAITING, pool=Pool.INTERACTIVE)
-REST = timedelta(minutes=10)
+COOLDOWN = timedelta(minutes=10)
 JOB_FIELDS = {field.name for field in fields(JobView)}
 
 
@@ -55,7 +55,8 @@ RUNNING = replace(
 def explained(job: JobView, **changes: Any) -> Explanation:
     """Explain a job after changes of its row and of everything else that is known."""
     row = {name: changes.pop(name) for name in JOB_FIELDS & changes.keys()}
-    known = {"sweep": timedelta(seconds=15), "workers": 1, "owner": "web-1 pid 9", **changes}
+    gap = timedelta(seconds=15)
+    known = {"max_sweep_gap": gap, "workers": 1, "owner": "web-1 pid 9", **changes}
     return explain(Situation(replace(job, **row), NOON, a_limits(), **known))
 
 
@@ -76,11 +77,19 @@ def explained(job: JobView, **changes: Any) -> Explanation:
         # it was asked to wait
         ({"pause": PAUSE}, ["11:00:00 UTC by ann: archive is being", "no message"], "resume bulk"),
         ({"pause": QUIET}, ["is paused since 2026-11-30", "no message"], "resume bulk"),
-        ({"rest": REST}, ["to the archive until 2026-11-30 12:10", "no message"], "requeues it"),
+        (
+            {"cooldown": COOLDOWN},
+            ["to the archive until 2026-11-30 12:10", "no message"],
+            "requeues it",
+        ),
         ({"due_at": LATER}, ["not due until"], "due at 2026-11-30 12:00:30 UTC"),
         ({"due_at": LATER, "error": "a new kind"}, ["12:00:30 UTC: a new kind"], "it is due at"),
         ({"due_at": LATER, "workers": None}, ["Redis does not", "not due until"], "start Redis"),
-        ({"due_at": LATER, "rest": REST, "error": "429"}, ["12:10:00 UTC: 429"], "it is due at"),
+        (
+            {"due_at": LATER, "cooldown": COOLDOWN, "error": "429"},
+            ["12:10:00 UTC: 429"],
+            "it is due at",
+        ),
         (
             {"due_at": LATER, "attempts": 2, "error": "cut body"},
             ["12:00:30 UTC; failed attempts since the last page: 2: cut body"],
@@ -111,7 +120,7 @@ def test_a_queued_job_says_what_it_waits_for(
         ({"beat_at": ago(40)}, ["no heartbeat for 40 s"], "12:00:20 UTC"),
         # it runs, but something is in its way
         ({"pause": PAUSE}, ["is paused since"], "is requeued"),
-        ({"rest": REST}, ["no requests are sent to the archive until"], "or is requeued"),
+        ({"cooldown": COOLDOWN}, ["no requests are sent to the archive until"], "or is requeued"),
         (
             {"progressed_at": ago(100), "taken_at": ago(110)},
             ["no page was saved for 100 s"],
