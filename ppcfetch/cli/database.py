@@ -77,7 +77,8 @@ def upgrade(*, dry_run: bool, as_json: bool) -> None:
         migrate.upgrade(url)
     new_revision = migrate.revision(url)
     with translate_db_errors(), maintenance_engine(url).connect() as connection:
-        why_too_old, releases = why_outdated(connection), read_running_releases(connection)
+        why_too_old = why_outdated(connection)
+        releases = read_running_releases(connection)
     if as_json:
         print_json({"before": old_revision, "after": new_revision})
     elif why_too_old:
@@ -144,13 +145,14 @@ def _upgrade_with_progress(url: str) -> None:
     def echo(line: str) -> None:
         click.echo(line, err=True)
 
-    size, needed = (size_bytes / 2**20 for size_bytes in migrate.disk_space(url))
+    old_mib, needed_mib = (size_bytes / 2**20 for size_bytes in migrate.disk_space(url))
     echo(
-        f"The database takes {size:,.0f} MiB, and the upgrade may need up to {needed:,.0f} MiB more"
-        " on its disk. Ctrl-C undoes it."
+        f"The database takes {old_mib:,.0f} MiB, and the upgrade may need up to"
+        f" {needed_mib:,.0f} MiB more on its disk. Ctrl-C undoes it."
     )
     migrate.upgrade(url, progress=lambda step, steps, title: echo(f"  {step} of {steps}, {title}"))
-    if (new_mib := migrate.disk_space(url)[0] / 2**20) > size + _VACUUM_HINT_MIB:
+    new_mib = migrate.disk_space(url)[0] / 2**20
+    if new_mib > old_mib + _VACUUM_HINT_MIB:
         echo(
             f"It now takes {new_mib:,.0f} MiB. New rows reuse the space of old ones; to get it back"
             " at once, run VACUUM FULL while ppcfetch is stopped."
@@ -306,9 +308,8 @@ def _dismiss_restore(reason: str | None, *, as_json: bool) -> None:
     First repeat the changes that the restore has undone; `doctor` shows the checklist.
     """
     with _open_database() as engine, engine.begin() as connection:
-        changed = dismiss_restore_notice(
-            connection, audit_entry(AuditAction.DISMISS_RESTORE, reason).record
-        )
+        action = audit_entry(AuditAction.DISMISS_RESTORE, reason)
+        changed = dismiss_restore_notice(connection, action.record)
     if as_json:
         print_json({"changed": changed})
     else:

@@ -1,8 +1,8 @@
-"""`ppcfetch import`: read domains from a file, and queue an update of the outdated ones' ads.
+"""`ppcfetch import`: read domains from a file, and queue a check of each outdated one.
 
 With `--list`, the domains are also saved in a user's domain list, each as a *client* (a company
 that the user works for) or a *rival* (a client's competitor). `DomainList` parses the file and
-`import_domains` queues the updates; this module handles options, progress and the summary.
+`import_domains` queues the checks; this module handles options, progress and the summary.
 """
 
 import shlex
@@ -37,7 +37,7 @@ from ppcfetch.wiring.commands import CommandServices, open_commands
 MAX_PRINTED_REFUSALS = 20
 """How many rejected lines are printed without `--json`."""
 EXIT_INTERRUPTED = 130
-STOPPED_BY_HAND = "interrupted"
+_INTERRUPTED = "interrupted"
 
 
 @click.command(name="import")
@@ -74,7 +74,7 @@ def import_list(
     If the import is interrupted, run the same command again. It skips domains that are up to date
     or being checked.
     """
-    if (name is None) is not (email is None):
+    if (name is None) != (email is None):
         raise click.UsageError("--list and --user belong together")
     if role and name is None:
         raise click.UsageError("--role needs --list and --user")
@@ -103,13 +103,13 @@ def import_list(
             request,
             imports=services.imports,
             publisher=services.publisher,
-            keep=target.keep,
+            keep=target.save_batch,
             dry_run=dry_run,
         )
         report, stop_reason = _run_with_progress(run_import, entries, quiet=as_json)
     _print_report(report, stop_reason, entries, dry_run=dry_run, as_json=as_json)
     if stop_reason:
-        sys.exit(EXIT_INTERRUPTED if stop_reason == STOPPED_BY_HAND else 1)
+        sys.exit(EXIT_INTERRUPTED if stop_reason == _INTERRUPTED else 1)
     if not report.valid:
         raise PpcFetchError(_no_domains_message(file, entries))
 
@@ -141,19 +141,19 @@ def _run_with_progress(
         try:
             run_import(told=on_progress)
         except KeyboardInterrupt:
-            return report, STOPPED_BY_HAND
+            return report, _INTERRUPTED
         except (Unavailable, NotAllowedNow, OSError) as error:
             return report, str(error)
     return report, None
 
 
 @dataclass(frozen=True, slots=True)
-class Target:
+class _ImportTarget:
     """On whose behalf domains are imported, and where they are saved."""
 
     requester: str
     """The key, such as `lists:7`, by which the queue serves jobs round-robin."""
-    keep: Callable[[Sequence[DomainName]], object] = lambda _domains: None
+    save_batch: Callable[[Sequence[DomainName]], object] = lambda _domains: None
     """Saves a batch of domains in the user's list, if there is one."""
 
 
@@ -165,7 +165,7 @@ def _prepare_target(
     *,
     role: str | None,
     dry_run: bool,
-) -> Target:
+) -> _ImportTarget:
     """Return the import's target, creating the user's list `name` if necessary.
 
     Raises: PpcFetchError if the user does not exist, or the domains do not fit.
@@ -173,25 +173,25 @@ def _prepare_target(
     if name is None or email is None:
         # Each import gets its own requester, so that a short one does not wait for a long one.
         requester = f"import:{uuid.uuid4().hex[:12]}"
-        return Target(requester)
+        return _ImportTarget(requester)
     account = services.users.by_email(EmailAddress.parse(email))
     if account is None:
         raise PpcFetchError(f"{email} has no account; `ppcfetch user add` creates one")
     owner = account.user.id
-    domains = [*dict.fromkeys(entry.domain for entry in entries if entry.domain)]
+    domains = list(dict.fromkeys(entry.domain for entry in entries if entry.domain))
     rivals = _rivals_among(entries)
     existing_id = services.lists.named(owner, name)
     services.lists.require_room(existing_id, owner, domains)
     if dry_run or not domains:
-        return Target(requester_of(owner))
+        return _ImportTarget(requester_of(owner))
     list_id = existing_id or services.lists.create(owner, name)
 
-    def keep(batch: Sequence[DomainName]) -> None:
+    def save_batch(batch: Sequence[DomainName]) -> None:
         services.lists.add(list_id, owner, batch, [domain for domain in batch if domain in rivals])
         if role:
             services.lists.set_role(list_id, owner, batch, Role(role))
 
-    return Target(requester_of(owner), keep)
+    return _ImportTarget(requester_of(owner), save_batch)
 
 
 def _rivals_among(entries: Sequence[ListEntry]) -> frozenset[DomainName]:
@@ -207,11 +207,11 @@ def _read_all(entries: DomainList) -> Sequence[ListEntry]:
         all_entries.append(entry)
         if entry.domain:
             domains.add(entry.domain)
-            _check_list_size(len(domains))
+            _require_list_size(len(domains))
     return all_entries
 
 
-def _check_list_size(domain_count: int) -> None:
+def _require_list_size(domain_count: int) -> None:
     if domain_count > MAX_DOMAINS:
         raise PpcFetchError(
             f"a list can have at most {MAX_DOMAINS:,} domains, so nothing was imported:"
@@ -223,13 +223,11 @@ def print_parser_notes(entries: DomainList) -> None:
     """Print to standard error which columns were read or skipped, and the parser's warnings."""
     if entries.columns:
         click.echo(f"Read as {entries.description}.", err=True)
-    for col in entries.columns:
-        if not col.taken:
-            count = plural(col.domains, "{} domain", "{} domains")
-            click.echo(
-                f"Not read: --column {shlex.quote(col.name)} has {count}, such as {col.example}.",
-                err=True,
-            )
+    for column in entries.columns:
+        if not column.taken:
+            count = plural(column.domains, "{} domain", "{} domains")
+            option = f"--column {shlex.quote(column.name)}"
+            click.echo(f"Not read: {option} has {count}, such as {column.example}.", err=True)
     for note in entries.notes:
         click.echo(note, err=True)
 
@@ -281,7 +279,7 @@ def _print_report(
             "refused": refused,
             "dry_run": dry_run,
             "read_as": entries.description,
-            "columns": [*map(asdict, entries.columns)],
+            "columns": [asdict(column) for column in entries.columns],
             "notes": entries.notes,
         }
         print_json({**asdict(report), **details, "stopped": stopped, "continue_at": next_line})

@@ -44,9 +44,10 @@ def incident(name: str, lease_seconds: float, *, as_json: bool) -> None:
     The replay uses temporary servers of its own. Exit code 0 means that the usual code failed, and
     that ppcfetch lost nothing and did nothing twice.
     """
+    scenarios = list(INCIDENTS) if name == ALL else [name]
     results = []
     with open_rig(lease_seconds, _print_line) as rig:
-        for scenario in INCIDENTS if name == ALL else [name]:
+        for scenario in scenarios:
             started_at = time.monotonic()
             _print_line(f"Replaying {scenario} …")
             replay = INCIDENTS[scenario](rig)

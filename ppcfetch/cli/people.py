@@ -98,7 +98,9 @@ def add(
     standard input, or in PPCFETCH_USER_PASSWORD.
     """
     settings = load_settings()
-    password = None if link else os.environ.get("PPCFETCH_USER_PASSWORD") or _ask_for_password()
+    password = None
+    if not link:
+        password = os.environ.get("PPCFETCH_USER_PASSWORD") or _ask_for_password()
     with open_commands(settings) as services:
         action = audit_entry(AuditAction.ADD_USER, None)
         added = create_account(
@@ -219,8 +221,10 @@ def _change_address(email: str, new: str, reason: str | None, *, as_json: bool) 
     The old address is notified. If the account's invitation is still open, the invitation goes to
     NEW instead. Without a mail server, the invitation's link is printed.
     """
-    address, action = EmailAddress.parse(new), audit_entry(AuditAction.CHANGE_ADDRESS, reason)
-    settings, link = load_settings(), None
+    address = EmailAddress.parse(new)
+    action = audit_entry(AuditAction.CHANGE_ADDRESS, reason)
+    settings = load_settings()
+    link = None
     with open_commands(settings) as services:
         account = _require_account(services, email)
         AddressChanges(services.writing).change(account.user, address, action)
@@ -242,10 +246,8 @@ def _change_address(email: str, new: str, reason: str | None, *, as_json: bool) 
 @json_option
 def _reset_second_factor(email: str, reason: str | None, *, as_json: bool) -> None:
     """Remove the second factor of EMAIL, who has lost it, and end all their sessions."""
-    address, action = (
-        EmailAddress.parse(email),
-        audit_entry(AuditAction.RESET_SECOND_FACTOR, reason),
-    )
+    address = EmailAddress.parse(email)
+    action = audit_entry(AuditAction.RESET_SECOND_FACTOR, reason)
     with open_commands(load_settings()) as services:
         reset_second_factor(services.writing, address, action)
     message = "has no second factor now, and was signed out"

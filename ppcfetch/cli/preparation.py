@@ -92,7 +92,8 @@ def _set_up_demo(folder: Path, services: CommandServices, *, with_examples: bool
 
 
 def _add_demo_list(services: CommandServices, user_id: int) -> None:
-    lists, rivals = services.lists, list(map(DomainName, DEMO_RIVALS))
+    lists = services.lists
+    rivals = [DomainName(name) for name in DEMO_RIVALS]
     list_id = lists.named(user_id, DEMO_LIST)
     if list_id is None:
         list_id = lists.create(user_id, DEMO_LIST, [DomainName(DEMO_CLIENT)], rivals)
@@ -101,7 +102,8 @@ def _add_demo_list(services: CommandServices, user_id: int) -> None:
 
 def _remove_demo_list(services: CommandServices) -> None:
     """Remove the demo's shops from all domain lists, and delete the demo's list if it is unused."""
-    lists, shops = services.lists, list(map(DomainName, (DEMO_CLIENT, *DEMO_RIVALS)))
+    lists = services.lists
+    shops = [DomainName(name) for name in (DEMO_CLIENT, *DEMO_RIVALS)]
     for list_id, user_id in {ids for shop in shops for ids in lists.containing(shop)}:
         lists.remove(list_id, user_id, shops)
         if lists.named(user_id, DEMO_LIST) == list_id and lists.is_unused(list_id):

@@ -1,7 +1,7 @@
 """The implementation of `ppcfetch archive record` and `archive read`.
 
-A *recording* is a file of the *exchanges* (requests and their responses) made while fetching one
-domain's ads from Google's archive or a paid provider. Operators attach it to bug reports.
+A *recording* is a file of the *exchanges* (requests and their responses) that one check has with
+Google's archive or a paid provider. Operators attach it to bug reports.
 """
 
 from collections.abc import Callable
@@ -31,7 +31,7 @@ _KEY_SEARCH_BYTES = 40
 
 
 def record_check(domain: DomainName, file: Path, max_requests: int) -> None:
-    """Fetch a domain's ads without storing them, and write the recording, even after Ctrl-C."""
+    """Check a domain without storing its ads, and write the recording, even after Ctrl-C."""
     refuse_other_file(file)
     settings = settings_for_searches(load_settings())
     journal = Journal(max_requests)
@@ -93,10 +93,10 @@ def print_recording(recording: Recording, print_ad: Callable[[Ad], None]) -> boo
     return failure is None
 
 
-def print_total(page: ArchivePage, start: str = "") -> None:
-    """Print a result page's ad counts, prefixed with `start`, and warnings to standard error."""
+def print_total(page: ArchivePage, prefix: str = "") -> None:
+    """Print a result page's ad counts after `prefix`, and its warnings, to standard error."""
     total = f"{page.total.lower} to {page.total.upper}" if page.total else "unknown"
-    _echo(f"{start}{len(page.ads)} ads; the archive's total: {total}")
+    _echo(f"{prefix}{len(page.ads)} ads; the archive's total: {total}")
     for warning in page.warnings:
         _echo(f"warning: {warning}")
 

@@ -63,7 +63,7 @@ def show(
     """
     if not (domains or file or every):
         raise click.UsageError("name a domain, or use --from FILE or --all")
-    targets = [*map(parse_target, domains)]
+    targets = [parse_target(domain) for domain in domains]
     with open_commands(load_settings()) as services:
         targets += _domains_in_file(file, services.imports.stored)
         rows = list(_domain_rows(services.catalogue, None if every else targets))
@@ -129,23 +129,38 @@ def export(
         if list_id is not None:
             domains = services.catalogue.read(domains_of_list, list_id)
         selections = [replace(filters, domain=name, site=settings.links_to) for name in domains]
-        for index, selection in enumerate(selections):
-            chunks = services.catalogue.export(selection, FileFormat(file_format))
-            first_chunk = next(chunks, b"")
-            if index and file_format == FileFormat.CSV:
-                first_chunk = first_chunk.partition(b"\n")[2]  # Drop the repeated CSV header.
-            sys.stdout.buffer.writelines(chain([first_chunk], chunks))
-        # Warn of ads that a filter could not decide, and of domains that were only partly read.
+        _write_ads(services.catalogue, selections, FileFormat(file_format))
+        # Warn of ads that a filter could not decide.
         for gap in services.catalogue.export_gaps(selections):
             click.echo(gap, err=True)
-        read, targets = services.catalogue.read, [target for target in domains if target]
-        extents = read(read_partial_domains) if every else read(read_extents, targets)
-        for target, extent in extents.items():
-            if extent.is_partial:
-                click.echo(
-                    f"{target.unicode}: some ads may be missing, because {extent.cause}.", err=True
-                )
-        for advertiser_id in read(read_checked_advertisers) if every else ():
+        targets = None if every else [target for target in domains if target]
+        _warn_of_missing_ads(services.catalogue, targets)
+
+
+def _write_ads(
+    catalogue: Catalogue, selections: Sequence[ExportSelection], file_format: FileFormat
+) -> None:
+    """Write the ads of all selections to standard output, as one file."""
+    for index, selection in enumerate(selections):
+        chunks = catalogue.export(selection, file_format)
+        first_chunk = next(chunks, b"")
+        if index > 0 and file_format is FileFormat.CSV:
+            first_chunk = first_chunk.partition(b"\n")[2]  # Drop the repeated CSV header.
+        sys.stdout.buffer.writelines(chain([first_chunk], chunks))
+
+
+def _warn_of_missing_ads(catalogue: Catalogue, domains: Sequence[DomainName] | None) -> None:
+    """Say which ads an export of `domains`, or of all domains if None, may lack."""
+    if domains is None:
+        extents = catalogue.read(read_partial_domains)
+    else:
+        extents = catalogue.read(read_extents, domains)
+    for domain, extent in extents.items():
+        if extent.is_partial:
+            warning = f"{domain.unicode}: some ads may be missing, because {extent.cause}."
+            click.echo(warning, err=True)
+    if domains is None:
+        for advertiser_id in catalogue.read(read_checked_advertisers):
             click.echo(
                 f"{advertiser_id}: ads that only the check of this advertiser has found are left"
                 f" out. To get them, run: ppcfetch export {advertiser_id}",
@@ -191,12 +206,12 @@ def _domain_rows(
     catalogue: Catalogue, domains: Sequence[DomainName] | None
 ) -> Iterator[DomainOverview]:
     """Yield the statistics of `domains`, or of all checked domains if None, querying in batches."""
-    remaining = iter(dict.fromkeys(domains or ()))
-    batch: Sequence[DomainName] = ()
-    # Take the next slice of `domains`, or else the stored domains after the last batch's end.
-    while batch := (
-        list(islice(remaining, OVERVIEW_BATCH_SIZE))
-        if domains is not None
-        else catalogue.read(checked_domains, batch[-1].name if batch else "")
-    ):
-        yield from catalogue.read(read_domain_overviews, batch)
+    if domains is not None:
+        remaining = iter(dict.fromkeys(domains))
+        while batch := list(islice(remaining, OVERVIEW_BATCH_SIZE)):
+            yield from catalogue.read(read_domain_overviews, batch)
+        return
+    last_name = ""
+    while stored := catalogue.read(checked_domains, last_name):
+        yield from catalogue.read(read_domain_overviews, stored)
+        last_name = stored[-1].name

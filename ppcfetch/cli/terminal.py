@@ -117,8 +117,8 @@ def print_wide_rows(
     rows: Sequence[Mapping[str, object]], *, as_json: bool, title: str, empty: str
 ) -> None:
     """Print like `print_rows`, but a paragraph for each row if the table would have to wrap."""
-    width, unlimited = console().width, Console(width=sys.maxsize)
-    if as_json or not rows or unlimited.measure(_build_table(rows, title)).maximum <= width:
+    width = console().width
+    if as_json or not rows or _unwrapped_width(_build_table(rows, title)) <= width:
         print_rows(rows, as_json=as_json, title=title, empty=empty)
         return
     wrapper = textwrap.TextWrapper(
@@ -131,6 +131,10 @@ def print_wide_rows(
             if value is not None
         )
         click.echo(wrapper.fill(", ".join(fields)))
+
+
+def _unwrapped_width(table: Table) -> int:
+    return Console(width=sys.maxsize).measure(table).maximum
 
 
 def _build_table(rows: Sequence[Mapping[str, object]], title: str) -> Table:

@@ -67,7 +67,7 @@ def up(
         is_demo = addresses.emulated and not warning
         stack.wait_until_ready()
         if not supervisor.stopping.is_set():
-            _print_welcome(settings, password, emulated=is_demo, began=started_at)
+            _print_welcome(settings, password, is_demo=is_demo, started_at=started_at)
             if warning:
                 click.secho(f"{click.wrap_text(warning)}\n", bold=True)
         # This blocks until a signal asks us to stop.
@@ -103,7 +103,7 @@ def _prepare_database(settings: Settings, stack: LocalStack) -> tuple[str | None
     """Prepare the database in a subprocess, and return `(password, warning)`.
 
     The password is None unless the demo account was just created. The warning says why workers will
-    fetch and send nothing, for example because the source of ads does not match the database.
+    run no checks and send nothing, for example that the source of ads does not match the database.
     """
     login_file = settings.data_dir / DEMO_LOGIN
     existed = login_file.exists()
@@ -116,19 +116,20 @@ def _prepare_database(settings: Settings, stack: LocalStack) -> tuple[str | None
 
 
 def _print_welcome(
-    settings: Settings, password: str | None, *, emulated: bool, began: float
+    settings: Settings, password: str | None, *, is_demo: bool, started_at: float
 ) -> None:
     site = f"http://{settings.host}:{settings.port}"
     login_file = settings.data_dir / DEMO_LOGIN
-    click.echo(f"\nppcfetch is running at {site} (ready in {time.monotonic() - began:.1f} s)\n")
+    seconds = time.monotonic() - started_at
+    click.echo(f"\nppcfetch is running at {site} (ready in {seconds:.1f} s)\n")
     if password is not None:
-        if emulated:
+        if is_demo:
             click.echo(f"  Open       {site}/#demo={password}")
         click.echo(f"  Sign in    {DEMO_EMAIL} with password {password}")
         click.echo(f"             (shown once; kept in {login_file})")
     elif login_file.exists():
         click.echo(f"  Sign in    {DEMO_EMAIL}; the password is in {login_file}")
-    if emulated:
+    if is_demo:
         click.echo(f"  Look up    {site}/domains/{DEMO_DOMAIN}")
         click.echo(f"             {site}/domains/ads-2350.example has exactly 2,350 ads")
         click.echo("  Real ads   make setup, or ppcfetch setup")

@@ -18,10 +18,7 @@ from ppcfetch.archive.sources.source import Source
 from ppcfetch.archive.verify import ProbeContext, ProbeResult, verify
 from ppcfetch.cli.recording import refuse_other_file
 from ppcfetch.cli.terminal import prefix_errors, print_json, print_rows, print_unknown_settings
-from ppcfetch.errors import (
-    ConfigurationError,
-    Unavailable,
-)
+from ppcfetch.errors import ConfigurationError, Unavailable
 from ppcfetch.operations.verification import store_verification
 from ppcfetch.settings import Settings, load_settings
 from ppcfetch.wiring.commands import open_commands
@@ -75,9 +72,10 @@ def _explain_failures(session: ProbeContext, probes: Sequence[ProbeResult]) -> I
         all_advice.append(Advice.CONTROL)
     if session.refusal:
         yield f"Stopped: {session.refusal}. This is no sign that the archive has changed."
-    if advice := advice_for(session.refusal, of_previews=session.last_lane.is_preview):
-        all_advice.append(advice)
-    if advice in {Advice.BLOCKED, Advice.PREVIEWS_BLOCKED}:
+    refusal_advice = advice_for(session.refusal, of_previews=session.last_lane.is_preview)
+    if refusal_advice:
+        all_advice.append(refusal_advice)
+    if refusal_advice in {Advice.BLOCKED, Advice.PREVIEWS_BLOCKED}:
         yield "This address is blocked."
     yield from dict.fromkeys(advice.sentence for advice in all_advice)
 

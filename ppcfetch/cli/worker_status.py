@@ -16,39 +16,39 @@ from ppcfetch.operations.explain import format_utc_time
 from ppcfetch.operations.jobs import JobView, describe_kind
 
 
-def print_workers(found: WorkersSnapshot, *, as_json: bool) -> None:
+def print_workers(snapshot: WorkersSnapshot, *, as_json: bool) -> None:
     """Print each worker with its jobs, followed by the recently recovered jobs."""
-    if not found.has_redis:
+    if not snapshot.has_redis:
         click.echo("Redis does not answer. This is what the database knows.", err=True)
     if as_json:
         print_json(
             {
-                "workers": [_worker_to_json(worker, found) for worker in found.workers],
-                "recovered_in_24_hours": found.recovered,
-                "latest_recoveries": list(map(asdict, found.recoveries)),
+                "workers": [_worker_to_json(worker, snapshot) for worker in snapshot.workers],
+                "recovered_in_24_hours": snapshot.recovered,
+                "latest_recoveries": list(map(asdict, snapshot.recoveries)),
             }
         )
         return
-    for worker in found.workers:
+    for worker in snapshot.workers:
         click.secho(f"{printable(worker.name)}: {_describe_worker(worker)}", bold=True)
         if worker.process:
             click.echo(f"  {printable(worker.process)}")
         for job in worker.jobs:
-            click.echo(f"  {_describe_job(job, found.now)}")
-    if all(worker.state == "gone" for worker in found.workers):
+            click.echo(f"  {_describe_job(job, snapshot.now)}")
+    if all(worker.state == "gone" for worker in snapshot.workers):
         click.echo("No worker is running.")
-    click.echo(f"Jobs recovered in the last 24 hours: {found.recovered:,}")
-    for recovery in found.recoveries:
+    click.echo(f"Jobs recovered in the last 24 hours: {snapshot.recovered:,}")
+    for recovery in snapshot.recoveries:
         work = f"{describe_kind(recovery.kind)} {recovery.subject}" if recovery.kind else "deleted"
         line = f"job {recovery.job}, {work}, from {recovery.last_holder}"
         click.echo(f"  {printable(line)} at {format_utc_time(recovery.recovered_at)}")
-    if earlier_count := found.recovered - len(found.recoveries):
+    if earlier_count := snapshot.recovered - len(snapshot.recoveries):
         click.echo(f"  and {earlier_count:,} earlier")
 
 
-def print_troubled_workers(found: WorkersSnapshot, *, err: bool) -> None:
+def print_troubled_workers(snapshot: WorkersSnapshot, *, err: bool) -> None:
     """Print the workers that are silent, have just died, or have left jobs behind."""
-    for worker in found.workers:
+    for worker in snapshot.workers:
         if worker.is_absent:
             trouble = "is dead, or cut off from both servers"
         elif worker.is_cut_off:
@@ -60,12 +60,14 @@ def print_troubled_workers(found: WorkersSnapshot, *, err: bool) -> None:
         else:
             continue
         process = f" ({worker.process})" if worker.process else ""
-        jobs_note = "its jobs wait for another worker:" if worker.jobs else "it holds no job"
-        if worker.jobs and worker.state != "gone":
+        if not worker.jobs:
+            jobs_note = "it holds no job"
+        elif worker.state == "gone":
+            jobs_note = "its jobs wait for another worker:"
+        else:
             jobs_note = "it keeps these jobs until their leases expire:"
-        click.secho(
-            printable(f"Worker {worker.name}{process} {trouble}; {jobs_note}"), bold=True, err=err
-        )
+        headline = f"Worker {worker.name}{process} {trouble}; {jobs_note}"
+        click.secho(printable(headline), bold=True, err=err)
         for job in worker.jobs:
             click.echo(f"  {_describe_progress(job)}", err=err)
 

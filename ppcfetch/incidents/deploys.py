@@ -95,7 +95,8 @@ def _run_ppcfetch(rig: Rig) -> Figures:
     rig.request(EARLY_DOMAINS)
     remaining, requested = list(LOAD_DOMAINS), list(EARLY_DOMAINS)
     for number in range(DEPLOYS):
-        workers, stop_signal = rig.start_workers("interactive"), SIGNALS[number % len(SIGNALS)]
+        workers = rig.start_workers("interactive")
+        stop_signal = SIGNALS[number % len(SIGNALS)]
         if stop_signal == signal.SIGKILL:  # real deployments are more than a lease apart
             rig.wait(lambda: len(inspector.owners()) == 1, "the last killed worker's name is free")
         batch = [remaining.pop(), remaining.pop()]
@@ -107,7 +108,7 @@ def _run_ppcfetch(rig: Rig) -> Figures:
     rig.request(remaining)
     wait_until_all_ended(rig, JOBS)
     rig.stop(workers)
-    fetches = fetches_of(rig.services.reading, JOBS)
+    checks = fetches_of(rig.services.reading, JOBS)
     elapsed = timedelta(seconds=time.monotonic() - started_at)
     # Ignore the consumers that earlier replays left in the same Redis.
     consumers = [
@@ -118,12 +119,12 @@ def _run_ppcfetch(rig: Rig) -> Figures:
     return {
         "deploys": DEPLOYS,
         "jobs": len(JOBS),
-        "jobs_done": sum(fetch.state == "done" for fetch in fetches),
+        "jobs_done": sum(check.state == "done" for check in checks),
         "pending_for_ever": sum(consumer.held for consumer in consumers),
         "pending_that_set_off_the_alarm": sum(
             inspector.overdue(pool, _alarm_threshold(rig)) for pool in Pool
         ),
-        "never_delivered": sum(not fetch.leases for fetch in fetches),
+        "never_delivered": sum(not check.leases for check in checks),
         "consumer_names": len(consumers),
         **losses(rig, JOBS),
     }
@@ -135,7 +136,6 @@ def _alarm_threshold(rig: Rig) -> timedelta:
 
 def _is_time_to_deploy(rig: Rig, jobs: list[str]) -> bool:
     """Return whether a job is partly done, or all jobs have ended."""
-    rows = fetches_of(rig.services.reading, jobs)
-    return any(row.pages and row.state == "active" for row in rows) or not unfinished_domains(
-        rig, jobs
-    )
+    checks = fetches_of(rig.services.reading, jobs)
+    is_partly_done = any(check.pages and check.state == "active" for check in checks)
+    return is_partly_done or not unfinished_domains(rig, jobs)

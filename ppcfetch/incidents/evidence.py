@@ -1,7 +1,7 @@
 """The result of an outage replay, and the queries that measure how ppcfetch's queue behaved.
 
 `ppcfetch incident` replays each outage with a deliberately naive queue and with ppcfetch's. A job
-in a replay is a *fetch*: it reads one domain's ads, page by page, from an emulated archive.
+in a replay is a check: it reads one domain's ads, page by page, from an emulated archive.
 """
 
 from collections.abc import Mapping, Sequence
@@ -15,21 +15,21 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 Figures = Mapping[str, int | float]
 """The measurements of one queue in a replay, by name."""
 
-# One row per fetch, with the fields of `FetchEvidence`. A fetch rereads its first pages on purpose,
-# so only its first pass (`lap`) is counted. `fence` is the number of leases that its job has had.
-_SELECT_FETCHES = text("""
+# One row per check, with the fields of `FetchEvidence`. A check rereads its first pages on purpose,
+# so only its first pass is counted. `fence` is the number of leases that its job has had.
+_SELECT_CHECKS = text("""
 SELECT fetches.domain, fetches.state,
     extract(epoch FROM fetches.started_at - fetches.asked_at)::float8 AS waited,
     coalesce((SELECT fence FROM jobs WHERE jobs.id = fetches.job_id), 0) AS leases,
     log.pages, coalesce(log.ads, 0)::int8 AS ads
 FROM fetches CROSS JOIN LATERAL (
     SELECT count(*) AS pages, sum(ads) AS ads FROM (
-        -- A lap begins at the top, without a cursor.
+        -- A pass begins at the top, without a cursor.
         SELECT page_log.ads, count(*) FILTER (WHERE page_log.cursor_in IS NULL)
-            OVER (PARTITION BY page_log.job_id ORDER BY page_log.page) AS lap
+            OVER (PARTITION BY page_log.job_id ORDER BY page_log.page) AS pass_number
         FROM page_log WHERE page_log.job_id = fetches.job_id
     ) logged
-    WHERE lap = 1
+    WHERE pass_number = 1
 ) log
 WHERE fetches.domain = ANY(CAST(:domains AS text[]))
 ORDER BY fetches.id
@@ -46,9 +46,9 @@ WITH spans AS (
 )
 SELECT coalesce(max(together), 0) FROM (
     SELECT count(*) AS together
-    FROM spans one JOIN spans other
-        ON other.job_id = one.job_id AND one.began BETWEEN other.began AND other.ended
-    GROUP BY one.job_id, one.holder, one.fence
+    FROM spans span JOIN spans other
+        ON other.job_id = span.job_id AND span.began BETWEEN other.began AND other.ended
+    GROUP BY span.job_id, span.holder, span.fence
 ) counted
 """)
 
@@ -81,12 +81,12 @@ class Replay:
 
 @dataclass(frozen=True, slots=True)
 class FetchEvidence:
-    """The measurements of one fetch."""
+    """The measurements of one check."""
 
     domain: str
     state: str
     waited: float | None
-    """Seconds from the request to the start; None if the fetch has not started."""
+    """Seconds from the request to the start; None if the check has not started."""
     leases: int
     """How many times a worker took the job."""
     pages: int
@@ -96,9 +96,9 @@ class FetchEvidence:
 
 
 def fetches_of(engine: Engine, domains: Sequence[str]) -> list[FetchEvidence]:
-    """Return every fetch of the domains, oldest first."""
+    """Return every check of the domains, oldest first."""
     with translate_db_errors(), engine.connect() as connection:
-        rows = connection.execute(_SELECT_FETCHES, {"domains": list(domains)})
+        rows = connection.execute(_SELECT_CHECKS, {"domains": list(domains)})
         return [FetchEvidence(*row) for row in rows]
 
 
@@ -109,16 +109,15 @@ def workers_at_once(engine: Engine, domain: str) -> int:
 
 
 def wait_until_all_ended(rig: Rig, domains: Sequence[str]) -> None:
-    """Wait until every fetch of the domains has ended, successfully or not."""
+    """Wait until every check of the domains has ended, successfully or not."""
     rig.wait(lambda: not unfinished_domains(rig, domains), "our workers have ended all jobs")
 
 
 def unfinished_domains(rig: Rig, domains: Sequence[str]) -> set[str]:
-    """Return the domains whose fetches have not ended."""
+    """Return the domains whose checks have not ended."""
     with translate_db_errors(), rig.services.reading.connect() as connection:
-        return set(domains) - set(
-            connection.scalars(_SELECT_ENDED_DOMAINS, {"domains": list(domains)})
-        )
+        ended = set(connection.scalars(_SELECT_ENDED_DOMAINS, {"domains": list(domains)}))
+    return set(domains) - ended
 
 
 def losses(rig: Rig, domains: Sequence[str]) -> dict[str, int]:
@@ -127,13 +126,14 @@ def losses(rig: Rig, domains: Sequence[str]) -> dict[str, int]:
     `lost` counts the domains that were not read to the end or whose stored ads differ from the
     archive's. `doubled` is the number of ads written beyond the number that the archive has.
     """
-    fetches = fetches_of(rig.services.reading, domains)
-    done_domains = {fetch.domain for fetch in fetches if fetch.state == "done"}
+    checks = fetches_of(rig.services.reading, domains)
+    done_domains = {check.domain for check in checks if check.state == "done"}
     lost_count, expected_count = 0, 0
     with translate_db_errors(), rig.services.reading.connect() as connection:
         for domain in domains:
             expected_ids = rig.truth(domain)
             stored_ids = set(connection.scalars(_SELECT_AD_IDS, {"domain": domain}))
-            lost_count += domain not in done_domains or stored_ids != expected_ids
+            if domain not in done_domains or stored_ids != expected_ids:
+                lost_count += 1
             expected_count += len(expected_ids)
-    return {"lost": lost_count, "doubled": sum(fetch.ads for fetch in fetches) - expected_count}
+    return {"lost": lost_count, "doubled": sum(check.ads for check in checks) - expected_count}

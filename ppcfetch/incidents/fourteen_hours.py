@@ -82,9 +82,8 @@ def _run_ppcfetch(rig: Rig) -> Figures:
     rig.request(SHORT_JOB_DOMAINS)
     wait_until_all_ended(rig, jobs)
     rig.stop(workers)
-    waits = [
-        fetch.waited for fetch in fetches_of(engine, SHORT_JOB_DOMAINS) if fetch.waited is not None
-    ]
+    short_checks = fetches_of(engine, SHORT_JOB_DOMAINS)
+    waits = [check.waited for check in short_checks if check.waited is not None]
     return {
         "workers": len(workers),
         "deliveries_of_the_long_job": fetches_of(engine, [LONG_JOB_DOMAIN])[0].leases,

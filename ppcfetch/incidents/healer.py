@@ -75,9 +75,9 @@ def _run_ppcfetch(rig: Rig) -> Figures:
     workers = rig.start_workers("bulk")
     wait_until_all_ended(rig, JOBS)
     rig.stop(workers)
-    fetches = fetches_of(services.reading, JOBS)
+    checks = fetches_of(services.reading, JOBS)
     return {
-        "jobs": len(fetches),
+        "jobs": len(checks),
         "rounds_of_healing": ROUNDS,
         "messages": messages.total(),
         "most_messages_of_one_job": max(messages.values(), default=0),

@@ -64,7 +64,9 @@ class NaiveQueue:
         if not entries:
             # Replays wait for idle workers to be listed. Before Redis 7.2, a read does not do that.
             self._redis.xgroup_createconsumer(self._stream, GROUP, consumer)
-        return (entries[0][0], entries[0][1][b"domain"].decode()) if entries else None
+            return None
+        message_id, fields = entries[0]
+        return message_id, fields[b"domain"].decode()
 
     def note(self, event: str, consumer: str, domain: str) -> None:
         """Append an event to the log: "started", "page <number>" or "finished"."""

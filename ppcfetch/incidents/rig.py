@@ -113,7 +113,7 @@ class Rig:
         self.stop(list(self._running))
 
     def request(self, domains: Collection[str], reason: FetchReason = FetchReason.COMMAND) -> None:
-        """Request a refresh of domains, as `ppcfetch fetch` does."""
+        """Request a check of each domain, as `ppcfetch fetch` does."""
         for domain in domains:
             request_refresh(
                 RefreshRequest(DomainName.parse(domain), reason, force=True),

@@ -34,9 +34,9 @@ EXAMPLE_DOMAINS = (
     "xn--bcherstube-9db.example",
     "quiet-orchard.example",
 )
-"""Example domains that the demo fetches on its first start. One of them has no ads.
+"""Example domains that the demo checks on its first start. One of them has no ads.
 
-They have few ads, because fetching a large domain would delay the demo's first news."""
+They have few ads, because checking a large domain would delay the demo's first news."""
 SECRET_FILE = "secret-key"  # noqa: S105 - the name of the file
 
 
@@ -81,12 +81,14 @@ def find_source(settings: Settings) -> Source:
     name, address = settings.source, settings.source_address
     if address is None:
         urls = find_addresses(settings)
-        name, address = EMULATOR.name if urls.emulated else urls.source, urls.archive
+        name = EMULATOR.name if urls.emulated else urls.source
+        address = urls.archive
     host = urlsplit(address).hostname
     if name is None:
         is_other_host = host is not None and host != urlsplit(PUBLIC_ARCHIVE).hostname
         override = settings.archive_emulated
-        if not (is_other_host if override is None else override):
+        is_emulator = is_other_host if override is None else override
+        if not is_emulator:
             return replace(GOOGLE, address=address, only_country=settings.only_country)
         name = EMULATOR.name
     invented = SOURCES[name].is_invented or bool(settings.source and settings.says_invented)

@@ -52,7 +52,7 @@ class CommandServices:
     """Queries the stored ads."""
     users: Users
     fetches: PostgresFetches
-    """Requests and looks up fetches (updates of one domain's ads); `imports` requests in bulk."""
+    """Requests and looks up checks; `imports` requests them in bulk."""
     imports: PostgresImports
     lists: PostgresLists
     publisher: RedisPublisher
@@ -85,7 +85,8 @@ def open_commands(
         open_pool = partial(open_engine, stack, addresses.database, "ppcfetch command", size=2)
         reading, writing = open_pool(read_only=True), open_pool()
         clients = open_redis(stack, addresses.redis, patience=COMMAND_REDIS_TIMEOUT)
-        services, reason = command_services(settings, reading, writing, clients), ""
+        services = command_services(settings, reading, writing, clients)
+        reason = ""
         if not even_if_outdated:
             with suppress(DatabaseUnavailable):
                 reason = services.catalogue.read(why_outdated)

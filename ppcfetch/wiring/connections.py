@@ -123,15 +123,14 @@ def open_client(  # noqa: PLR0913 - half are keyword-only
     )
     # With a limiter, the client reports its follow-up requests (`on_extra`), and can ask whether it
     # is sending the trial request that follows a cooldown.
-    client = (
-        make_client(
+    if limiter:
+        client = make_client(
             on_extra=limiter.charge,
             is_on_trial=limiter.is_on_trial,
             rest_after_change=FORMAT_CHANGE_COOLDOWN,
         )
-        if limiter
-        else make_client()
-    )
+    else:
+        client = make_client()
     stack.callback(client.close)
     return client
 

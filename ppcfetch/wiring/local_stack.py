@@ -127,16 +127,18 @@ class LocalStack:
             return addresses
         if addresses.emulated:
             port = addresses.archive.rpartition(":")[2]
-            serve = ["archive", "serve", "--port", port, *(["--demo"] if has_demo_shops else [])]
+            serve = ["archive", "serve", "--port", port]
+            if has_demo_shops:
+                serve.append("--demo")
             self._supervisor.start(self._program("archive", "ppcfetch", *serve))
         _import_shared_code()
         host, site_port = self._settings.host, self._settings.port
         site = gunicorn_arguments(host, site_port, workers=PROCESSES, threads=THREADS)
-        self._run("web", *site, module="gunicorn")
+        self._start_program("web", *site, module="gunicorn")
         if before_workers is not None:
             before_workers()
         for pool in Pool:
-            self._run(f"worker-{pool}", "worker", "--pool", str(pool))
+            self._start_program(f"worker-{pool}", "worker", "--pool", str(pool))
         return addresses
 
     def stop(self) -> None:
@@ -202,11 +204,12 @@ class LocalStack:
         if self._ocr_lock is not None:
             if missing:
                 self._print_line("Installing RapidOCR in the background, to read pictures …")
-            self._run("transcriber", "transcribe", "--install-ocr", str(self._ocr_lock.absolute()))
+            lock_file = str(self._ocr_lock.absolute())
+            self._start_program("transcriber", "transcribe", "--install-ocr", lock_file)
         elif missing:
             self._print_line(f"The words in pictures are not read, because {missing}.")
         else:
-            self._run("transcriber", "transcribe")
+            self._start_program("transcriber", "transcribe")
 
     def _start_servers(self) -> Addresses:
         settings = self._settings
@@ -237,7 +240,7 @@ class LocalStack:
             structlog.get_logger().warning("server.emptied", name=server.name, why=server.loss)
             self._print_line(f"{server.loss} Waiting jobs are published again from the database.")
 
-    def _run(self, name: str, *arguments: str, module: str = "ppcfetch") -> None:
+    def _start_program(self, name: str, *arguments: str, module: str = "ppcfetch") -> None:
         """Start a supervised subprocess, which on Linux is forked to share the imported code."""
         self._supervisor.start(replace(self._program(name, module, *arguments), shares_code=True))
 

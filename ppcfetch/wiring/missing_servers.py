@@ -1,4 +1,4 @@
-"""Fetch from conda-forge each server that `ppcfetch up` would otherwise take from a wheel.
+"""Install from conda-forge each server that `ppcfetch up` would otherwise take from a wheel.
 
 `make run` and `make setup` run this module first, if micromamba is on the PATH.
 """

@@ -37,14 +37,15 @@ def register_source(database: Engine, source: Source) -> DataOrigin:
     undo a later choice of all countries in `ppcfetch setup`.
     """
     with translate_db_errors(), database.begin() as connection:
-        # A worker that reads the emulator must not choose the country of a database of real ads.
-        if source.only_country and not (
-            source.is_invented and read_kind(connection) is AdKind.REAL
-        ):
-            choose_country(connection, source.only_country, replaces=False)
+        if source.only_country:
+            # A worker that reads the emulator must not choose the country of real ads.
+            is_wrong_kind = source.is_invented and read_kind(connection) is AdKind.REAL
+            if not is_wrong_kind:
+                choose_country(connection, source.only_country, replaces=False)
         previous = read_origin(connection).source
         # If no source is recorded yet, only a paid provider counts as a change.
-        if source.is_billed if previous is None else previous.name != source.name:
+        has_changed = source.is_billed if previous is None else previous.name != source.name
+        if has_changed:
             forget_verification(connection)
         return record_source(connection, source)
 

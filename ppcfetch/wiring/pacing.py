@@ -71,10 +71,8 @@ def build_pace_limits(settings: Settings) -> PaceLimits:
         is_billed=settings.is_billed,
         ordinary_searches=settings.ask_above_pages or DEFAULT_SEARCH_CEILING,
     )
-    reserve = _lane_rules(settings, limits, Lane.SEARCHES).reserve_at(
-        settings.requests_per_second or 0
-    )
-    return replace(limits, reserve=reserve)
+    search_rules = _bucket_rules(settings, limits, Lane.SEARCHES)
+    return replace(limits, reserve=search_rules.reserve_at(settings.requests_per_second or 0))
 
 
 def publish_limits(
@@ -93,7 +91,8 @@ def publish_limits(
         record_pace_limits(connection, limits)
         provider = settings.source if limits.is_billed else None
         key = settings.source_key and settings.source_key.get_secret_value()
-        if is_changed := choose_provider(connection, provider, key or None):
+        is_changed = choose_provider(connection, provider, key or None)
+        if is_changed:
             forget_search_blocks(connection)
     if is_changed:
         _buckets(settings, database, redis, clock, lane=Lane.SEARCHES, consumer=consumer).forget()
@@ -137,7 +136,7 @@ def _buckets(
     consumer: str,
 ) -> RedisRateLimiter:
     limits = build_pace_limits(settings)
-    rules = _lane_rules(settings, limits, lane)
+    rules = _bucket_rules(settings, limits, lane)
     is_billed = limits.is_billed and not lane.is_preview
     return RedisRateLimiter(
         redis.rest,
@@ -163,23 +162,23 @@ def _provider_limits(
         quota = read_quota(connection)
     if quota is None or quota.ends_at is None:
         return None, rules
-    limits = limits.within(quota)
+    allowed = limits.within(quota)
     # `PaceLimits` counts the reserve in requests, but `RateRules` needs a fraction of the bucket.
-    reserve = limits.reserve / (limits.burst or 1)
-    rules = replace(rules, burst=limits.burst, reserve=reserve, starts_full=True)
-    return limits.rates[Lane.SEARCHES], rules
+    reserve = allowed.reserve / (allowed.burst or 1)
+    quota_rules = replace(rules, burst=allowed.burst, reserve=reserve, starts_full=True)
+    return allowed.rates[Lane.SEARCHES], quota_rules
 
 
-def _lane_rules(settings: Settings, limits: PaceLimits, lane: Lane) -> RateRules:
-    """Return a lane's bucket size (`burst`), reserve and cooldowns after a block ("rests").
+def _bucket_rules(settings: Settings, limits: PaceLimits, lane: Lane) -> RateRules:
+    """Return a lane's bucket size (`burst`), reserve and cooldowns after a block.
 
     The reserve is the fraction of a bucket that background jobs leave for waiting users. For
     example, 0.93 of a bucket of 24 keeps about 22 pictures for a user who opens a page.
     """
-    # With long cooldowns, a reduced rate recovers day by day instead of with each response.
-    rules = (
-        RateRules(recovery=0, longest_rest=limits.first_rest) if limits.first_rest else RateRules()
-    )
+    rules = RateRules()
+    if limits.first_rest:
+        # With long cooldowns, a reduced rate recovers day by day instead of with each response.
+        rules = RateRules(recovery=0, longest_rest=limits.first_rest)
     # Limit the trial request after a cooldown: if its worker dies, all others wait for it.
     rules = replace(rules, trial=min(rules.trial, settings.limits.lease / 2))
     if lane is Lane.SCRIPTS:

@@ -38,7 +38,7 @@ from ppcfetch.wiring.addresses import find_source
 from ppcfetch.wiring.connections import open_client
 from ppcfetch.wiring.pacing import Limiters
 
-LONGEST_WAIT = timedelta(minutes=5)
+_MAX_PERMIT_WAIT = timedelta(minutes=5)
 
 
 class Verifier:
@@ -77,7 +77,8 @@ class Verifier:
 
     def run(self) -> None:
         """Run the verification that is due, unless requests to the archive are suspended."""
-        if (due := _due(self._settings, self._database)) is None:
+        due = _due_for_this_worker(self._settings, self._database)
+        if due is None:
             return
         with translate_db_errors(), self._database.connect() as connection:
             # `continues_at` is set while a block or an exhausted budget stops all requests.
@@ -89,7 +90,7 @@ class Verifier:
             session.archive.only_country = country
             # Send every probe's request through the worker's rate limiters.
             session.paced = self._send
-            _ask_what_is_due(due, session, self._database)
+            _run_due_probes(due, session, self._database)
 
     def _send(self, lane: Lane, request: Callable[..., object]) -> object:
         limiter = self._limiters[lane]
@@ -104,18 +105,19 @@ class Verifier:
 
     def _wait_for_permit(self, lane: Lane) -> Permit:
         """Wait for a permit. Raises: NotYet if that would take too long, or after `stop`."""
-        acquire, gate = self._limiters[lane].acquire, None if lane.is_preview else self._gate
+        acquire = self._limiters[lane].acquire
+        gate = None if lane.is_preview else self._gate
         while not self._stopping.is_set():
             permit = gate.acquire_without_job(acquire) if gate else acquire(Pool.BULK)
             if isinstance(permit, Permit):
                 return permit
-            if permit > LONGEST_WAIT:
+            if permit > _MAX_PERMIT_WAIT:
                 break
             self._clock.sleep(permit.total_seconds())
         raise NotYet("not requested: the rate limit allows none at the moment")
 
 
-def _due(settings: Settings, database: Engine) -> DueVerification | None:
+def _due_for_this_worker(settings: Settings, database: Engine) -> DueVerification | None:
     """Return which verification is due, or None if there is none or this worker must not run it.
 
     Paid providers are skipped, because their searches cost money and their API is documented. So
@@ -129,7 +131,7 @@ def _due(settings: Settings, database: Engine) -> DueVerification | None:
     return due if origin.kind is None or origin.accepts(source) else None
 
 
-def _ask_what_is_due(due: DueVerification, session: ProbeContext, database: Engine) -> bool:
+def _run_due_probes(due: DueVerification, session: ProbeContext, database: Engine) -> bool:
     """Run the due probes and store the result. Return True if a single spot check was enough."""
     if due is DueVerification.ONE_QUESTION and answers_as_expected(session):
         record_good_response(database)

@@ -1,7 +1,7 @@
 """Assemble a worker process: its connections, job handlers and periodic tasks.
 
 `workers.main` calls `open_worker` to get the `WorkerPorts`, the services that the generic worker
-loop runs on. The main kind of job is a *walk*, which pages through a domain's ads at a *source*
+loop runs on. The main kind of job runs a check, which pages through a domain's ads at a *source*
 (Google's archive, a paid provider or the emulator). A *preview* is an ad's picture or script. The
 *gate* decides which job may send the next search, and the *meter* counts billed searches. A *lease*
 is a worker's expiring right to run a job; a *sweep* is its periodic maintenance round.
@@ -26,13 +26,15 @@ from ppcfetch.ad_content.summary import finish_queued, finish_walk
 from ppcfetch.ad_copy.postgres.rules_upgrade import queue_outdated
 from ppcfetch.ad_copy.postgres.wording_queue import process_wording_queue
 from ppcfetch.archive.ad import PreviewKind
+from ppcfetch.archive.client import ArchiveClient
 from ppcfetch.archive.egress import Proxy
 from ppcfetch.archive.only_country import allowed_placements
 from ppcfetch.archive.pace import Lane
 from ppcfetch.archive.postgres.control_history import PostgresControlHistory
 from ppcfetch.archive.postgres.failing_hosts import HostFailures
 from ppcfetch.archive.preview.client import PreviewClient
-from ppcfetch.archive.sources.source import Feature
+from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
+from ppcfetch.archive.sources.source import Feature, Source
 from ppcfetch.archive.transport import Transport
 from ppcfetch.brand_alerts.chore import update_alerts
 from ppcfetch.checks.lifecycle.fetch import WALK
@@ -141,8 +143,31 @@ class Tools:
 
 def build_handlers(tools: Tools) -> Mapping[str, Handler]:
     """Return the handler for each built-in kind of job."""
-    settings, max_wait = tools.settings, tools.settings.limits.lease
+    settings = tools.settings
     source = find_source(settings)
+    _require_usable_source(settings, source)
+    limiters = _limiters(tools)
+    archive, access = _open_archive(tools, source, limiters[Lane.SEARCHES])
+    search_handlers = {
+        WALK: _check_handler(tools, source, access),
+        **_content_handlers(tools, source, archive, access),
+    }
+    # A database may be restricted to one country, which then applies to every search.
+    in_country = partial(with_database_country, tools.database, archive, tools.clock)
+    handlers = {kind: in_country(handler) for kind, handler in search_handlers.items()}
+    previews = partial(
+        read_previews,
+        access=_preview_access(tools, limiters),
+        steps=tools.steps,
+        # The number of a domain's ads whose content is read automatically.
+        window=settings.previews,
+    )
+    sender = NotificationSender(settings.links_to, settings.mail_server, settings.private_networks)
+    notify = partial(send_message, database=tools.database, steps=tools.steps, outlet=sender)
+    return {**handlers, PREVIEWS: previews, MESSAGE: notify}
+
+
+def _require_usable_source(settings: Settings, source: Source) -> None:
     if source.is_billed and not settings.is_billed:
         raise ConfigurationError(
             f"`ppcfetch up` uses {source.title}; so that this worker keeps to its plan too, set"
@@ -152,16 +177,18 @@ def build_handlers(tools: Tools) -> Mapping[str, Handler]:
         raise ConfigurationError(
             f"PPCFETCH_COUNTRIES: {source.title} cannot search in {', '.join(unsupported)}"
         )
-    # Build the archive client, with the rate limits and spending limits that all searches share.
-    limiters = _limiters(tools)
-    rate_limiter = limiters[Lane.SEARCHES]
+
+
+def _open_archive(
+    tools: Tools, source: Source, rate_limiter: PoliteRateLimiter
+) -> tuple[ArchiveClient, ArchiveAccess]:
+    """Return the archive's client, and the rate and spending limits that all searches share."""
+    settings = tools.settings
     gate = _gate(tools) if settings.requests_per_second else None
     default_search_limit = build_pace_limits(settings).ordinary_searches
-    meter = (
-        Meter(tools.database, default_search_limit, settings.pages_per_day)
-        if source.is_billed
-        else None
-    )
+    meter = None
+    if source.is_billed:
+        meter = Meter(tools.database, default_search_limit, settings.pages_per_day)
     archive = open_client(
         tools.stack,
         settings,
@@ -174,87 +201,73 @@ def build_handlers(tools: Tools) -> Mapping[str, Handler]:
     )
     # `hurry` makes a provider's client give up slow requests, so that the worker can stop in time.
     tools.stopping.callback(archive.hurry)
+    max_wait = settings.limits.lease
+    return archive, ArchiveAccess(archive, rate_limiter, tools.clock, max_wait, gate, meter)
+
+
+def _check_handler(tools: Tools, source: Source, access: ArchiveAccess) -> Handler:
+    """Return the handler that pages through a domain's ads."""
+    settings = tools.settings
     finish = partial(
         finish_walk,
         previews=settings.previews,
         with_countries=False,
         placements=settings.placements,
     )
-    walk = partial(
+    read_check_history = partial(read_history, tools.database)
+    return partial(
         run_job,
-        archive=archive,
+        archive=access.archive,
         pages=PostgresPages(tools.database, finish),
-        rate_limiter=rate_limiter,
+        rate_limiter=access.rate_limiter,
         clock=tools.clock,
-        patience=max_wait,
+        patience=access.patience,
         ask_above=settings.ask_above_pages,
-        meter=meter,
-        gate=gate,
-        read_history=partial(read_history, tools.database),
-        provider=Provider(source.name, partial(read_history, tools.database))
-        if source.is_billed
-        else None,
+        meter=access.meter,
+        gate=access.gate,
+        read_history=read_check_history,
+        provider=Provider(source.name, read_check_history) if source.is_billed else None,
     )
-    access = ArchiveAccess(archive, rate_limiter, tools.clock, max_wait, gate, meter)
 
-    # The remaining jobs add content to stored ads, or send notifications. `settings.previews` is
-    # the number of a domain's ads whose content is read automatically.
-    def countries(run: JobRun) -> Iterator[None]:
+
+def _content_handlers(
+    tools: Tools, source: Source, archive: ArchiveClient, access: ArchiveAccess
+) -> dict[str, Handler]:
+    """Return the handlers that request countries, ad details, profiles and name suggestions."""
+    settings, database, steps = tools.settings, tools.database, tools.steps
+
+    def if_supported(feature: Feature, handler: Handler) -> Handler:
+        return handler if source.offers(feature) else partial(_skip_job, steps=steps)
+
+    details_of_listed_ads = if_supported(
+        Feature.DETAILS,
+        partial(read_many_details, ad_pages=archive, access=access, database=database, steps=steps),
+    )
+
+    def countries(run: JobRun) -> Iterator[object]:
+        # A task that lists specific ads ("creatives") reads their details instead of searching.
+        if "creatives" in run.lease.job.task:
+            return details_of_listed_ads(run)
         return read_countries(
             run,
             access=access,
-            database=tools.database,
-            steps=tools.steps,
+            database=database,
+            steps=steps,
             window=settings.previews,
             countries=allowed_placements(archive.only_country, settings.placements),
         )
 
-    previews = partial(
-        read_previews,
-        access=_preview_access(tools, limiters),
-        steps=tools.steps,
-        window=settings.previews,
+    details = partial(read_details, ad_pages=archive, access=access, steps=steps)
+    profile = partial(read_profile, access=access, steps=steps)
+    suggestions = partial(
+        fetch_suggestions, names=archive, access=access, database=database, steps=steps
     )
-    details = partial(read_details, ad_pages=archive, access=access, steps=tools.steps)
-    ad_details: Handler = partial(
-        read_many_details,
-        ad_pages=archive,
-        access=access,
-        database=tools.database,
-        steps=tools.steps,
-    )
-    sender = NotificationSender(settings.links_to, settings.mail_server, settings.private_networks)
-    notify = partial(send_message, database=tools.database, steps=tools.steps, outlet=sender)
-
-    def if_supported(feature: Feature, handler: Handler) -> Handler:
-        return handler if source.offers(feature) else partial(_skip_job, steps=tools.steps)
-
-    ad_details = if_supported(Feature.DETAILS, ad_details)
-    search_handlers: dict[str, Handler] = {
-        WALK: walk,
-        # A task that lists specific ads ("creatives") reads their details instead of searching.
-        COUNTRIES: lambda run: (ad_details if "creatives" in run.lease.job.task else countries)(
-            run
-        ),
+    return {
+        COUNTRIES: countries,
         DETAILS: if_supported(Feature.DETAILS, details),
-        PROFILE: if_supported(
-            Feature.PROFILES, partial(read_profile, access=access, steps=tools.steps)
-        ),
-        SUGGESTIONS: if_supported(
-            Feature.NAME_SEARCH,
-            partial(
-                fetch_suggestions,
-                names=archive,
-                access=access,
-                database=tools.database,
-                steps=tools.steps,
-            ),
-        ),
+        PROFILE: if_supported(Feature.PROFILES, profile),
+        SUGGESTIONS: if_supported(Feature.NAME_SEARCH, suggestions),
     }
-    # A database may be restricted to one country, which then applies to every search.
-    in_country = partial(with_database_country, tools.database, archive, tools.clock)
-    handlers = {kind: in_country(handler) for kind, handler in search_handlers.items()}
-    return {**handlers, PREVIEWS: previews, MESSAGE: notify}
 
 
 def _skip_job(run: JobRun, *, steps: JobStepStore) -> Iterator[None]:
@@ -433,7 +446,7 @@ def _chart_sampler(database: Engine, settings: Settings) -> ChartSampler | None:
 
 
 def _derive_events(database: Engine, settings: Settings, sampler: ChartSampler | None) -> int:
-    """Process the follow-up work queued by finished walks, and return how many items were done.
+    """Process the follow-up work queued by finished checks, and return how many items were done.
 
     Each of the four tasks gets a quarter of the sweep interval, and runs even if another fails.
     """

@@ -8,6 +8,7 @@ module orders the questions, and finally writes the database and the settings fi
 import os
 import signal
 import sys
+from collections.abc import Mapping
 from contextlib import ExitStack, suppress
 from functools import cache, partial
 from pathlib import Path
@@ -86,17 +87,22 @@ def setup(file: Path, *, no_mail: bool, no_input: bool, **options: str | Path | 
             _ask_and_save(questions, env_file, stack)
     except (click.Abort, KeyboardInterrupt):
         raise SystemExit("\nStopped. Nothing was saved.") from None
-    with suppress(KeyError, InvalidFilter):  # Normalise, so that UK equals the answer GB.
-        if country := parse_only_country(environment.pop("only_country")):
-            environment["only_country"] = country
-    # Environment variables override the file, so warn about those that contradict an answer.
-    for name, value in questions.answers.items():
-        if name != "data_dir" and environment.get(name, value) != value:
-            variable = f"{PREFIX}{name.upper()}"
-            click.echo(f"Unset {variable} in this shell, or it replaces your answer.", err=True)
+    _warn_of_overrides(questions, environment)
     click.echo(f"The settings are in {file}, which only you can read.")
     if file == _DEFAULT_FILE:
         _print_next_steps(questions.settings())
+
+
+def _warn_of_overrides(questions: Questions, environment: Mapping[str, str]) -> None:
+    """Warn about environment variables that contradict an answer, since they override the file."""
+    overrides = dict(environment)
+    with suppress(KeyError, InvalidFilter):  # Normalise, so that UK equals the answer GB.
+        if country := parse_only_country(overrides.pop("only_country")):
+            overrides["only_country"] = country
+    for name, value in questions.answers.items():
+        if name != "data_dir" and overrides.get(name, value) != value:
+            variable = f"{PREFIX}{name.upper()}"
+            click.echo(f"Unset {variable} in this shell, or it replaces your answer.", err=True)
 
 
 def _ask_and_save(questions: Questions, env_file: SettingsFile, stack: ExitStack) -> None:
@@ -132,16 +138,21 @@ def _ask_and_save(questions: Questions, env_file: SettingsFile, stack: ExitStack
     with translate_db_errors(), database.begin() as connection:
         # `choose_country` returns the country in effect, which differs if it is already final.
         require_same_country(choose_country(connection, country, replaces=True), country)
-    old_address = questions.old_address
-    if old_address and (old_account := Users(database).by_email(EmailAddress(old_address))):
-        change_action = audit_entry(AuditAction.CHANGE_ADDRESS, "ppcfetch setup")
-        AddressChanges(database).change(old_account.user, address, change_action)
+    if questions.old_address:
+        _change_address(database, EmailAddress(questions.old_address), address)
     action = audit_entry(AuditAction.ADD_USER, "ppcfetch setup")
     click.echo(set_up_operator(database, address, password, action, demo=DEMO_EMAIL))
     if settings.database_url is None:
         (settings.data_dir / DEMO_LOGIN).unlink(missing_ok=True)
         click.echo(f"Your data is in {settings.data_dir}.")
     env_file.save(questions.answers)
+
+
+def _change_address(database: Engine, old: EmailAddress, new: EmailAddress) -> None:
+    account = Users(database).by_email(old)
+    if account:
+        action = audit_entry(AuditAction.CHANGE_ADDRESS, "ppcfetch setup")
+        AddressChanges(database).change(account.user, new, action)
 
 
 def _ask_for_country(questions: Questions, engine: Engine | None) -> None:

@@ -42,7 +42,7 @@ from ppcfetch.wiring.connections import open_client
 
 REAL_SOURCES = [name for name, source in SOURCES.items() if not source.is_invented]
 _SOURCE_SETTINGS = ("source", "source_key", "source_url")
-_TESTED_TOO = ("proxies", "archive_control_domain")
+_UNASKED_SOURCE_SETTINGS = ("proxies", "archive_control_domain")
 """No question asks for these, but the source is tested with them, so they are saved with it."""
 _MAIL_SETTINGS = ("mail_url", "mail_from", "alarm_mail")
 _NO_MAIL = "none"
@@ -93,9 +93,12 @@ class Questions:
         default = stored or self.saved.get("only_country") or "all"
 
         def try_country(given: Mapping[str, str]) -> str | None:
+            typed = given.get("only_country")
             # `given` is empty on a retry, which prompts even in a script.
-            typed = given.get("only_country") or (default if is_script and given else None)
-            typed = typed or self._ask("Country, such as UK, or all", "--only-country", default)
+            if not typed and is_script and given:
+                typed = default
+            if not typed:
+                typed = self._ask("Country, such as UK, or all", "--only-country", default)
             settings = self.settings(only_country=parse_only_country(typed))
             if settings.only_country not in {None, stored} and not settings.is_billed:
                 _try_control_domain(settings)
@@ -148,11 +151,11 @@ class Questions:
             click.echo(f"{operator} stays an operator; `ppcfetch user address` changes an address.")
         return address, None if exists else self._retry(try_password)
 
-    def ask_for_mail(self, own: EmailAddress) -> None:
-        """Ask for a mail server. If it has changed, send a test to the user's address `own`."""
+    def ask_for_mail(self, email: EmailAddress) -> None:
+        """Ask for a mail server. If it has changed, send a test to the user's `email`."""
         self._intro("\nA mail server sends invitations, news and alarms. You can add one later.")
         self._intro("A mail service is surest. For Gmail and Microsoft 365, see docs/install.md.")
-        self._retry(lambda given: self._try_mail(given, own))
+        self._retry(lambda given: self._try_mail(given, email))
 
     def _try_source(self, given: Mapping[str, str]) -> None:
         saved_source = self.saved.get("source", "").strip().lower()
@@ -173,7 +176,9 @@ class Questions:
                 raise ConfigurationError(f"{SOURCES[name].title} needs a key, and none was given.")
         trial = {"source": name, "source_key": key and key.strip()}
         trial["source_url"] = self._current_value("source_url")
-        trial |= {setting: self.given[setting] for setting in _TESTED_TOO if setting in self.given}
+        for setting in _UNASKED_SOURCE_SETTINGS:
+            if setting in self.given:
+                trial[setting] = self.given[setting]
         settings = self.settings(**trial)
         try:
             click.echo(_contact_source(settings))
@@ -202,12 +207,13 @@ class Questions:
         # Whoever first sets up mail receives the alarms. Alarms turned off later stay off.
         alarms = self._current_value("alarm_mail") or (None if saved_url else email.text)
         # If the alarms went to the user's former address, they follow it to the new one.
-        alarm_setting = {
-            "alarm_mail": email.text if alarms and alarms == self.old_address else alarms
-        }
-        if (settings := self.settings()).mail_needs_site_url:
+        if alarms and alarms == self.old_address:
+            alarms = email.text
+        alarm_setting = {"alarm_mail": alarms}
+        current = self.settings()
+        if current.mail_needs_site_url:
             question = "Address of the site, for links in mail"
-            site = self._ask(question, "PPCFETCH_SITE_URL", settings.links_to)
+            site = self._ask(question, "PPCFETCH_SITE_URL", current.links_to)
             self.answers["site_url"] = self.settings(site_url=site).site_url
         settings = self.settings(**trial, **alarm_setting)
         if not self._is_saved(trial):
@@ -241,22 +247,26 @@ class Questions:
         # Never reuse the saved login for a different server.
         if server != old_server:
             old = None
-        question = f"User name at the mail server, or {_NO_MAIL}"
-        default_user = (old.user or _NO_MAIL) if old else email.text
-        user = self._typed_user = self._ask(
-            question, "PPCFETCH_MAIL_URL", self._typed_user or default_user
-        )
-        user, password = "" if user.lower() == _NO_MAIL else user, ""
-        if user:
-            default = old.password if old and old.user == user else None
-            password = self._ask_secret("Password at the mail server", "PPCFETCH_MAIL_URL", default)
-            if not password:
-                raise ConfigurationError(f"Give a password, or {_NO_MAIL} as the user name.")
+        user, password = self._ask_for_mail_login(old, email)
         if saved_url and old and (old.user, old.password) == (user, password):
             return saved_url
         has_tls = old.tls if old else server.endswith(f":{PORTS['smtps']}")
         login = f"{quote(user, safe='')}:{quote(password, safe='')}@" if user else ""
         return f"{'smtps' if has_tls else 'smtp'}://{login}{server}"
+
+    def _ask_for_mail_login(self, old: MailServer | None, email: EmailAddress) -> tuple[str, str]:
+        """Prompt for user name and password; both are empty if the server needs no login."""
+        question = f"User name at the mail server, or {_NO_MAIL}"
+        default_user = (old.user or _NO_MAIL) if old else email.text
+        user = self._ask(question, "PPCFETCH_MAIL_URL", self._typed_user or default_user)
+        self._typed_user = user
+        if not user or user.lower() == _NO_MAIL:
+            return "", ""
+        default = old.password if old and old.user == user else None
+        password = self._ask_secret("Password at the mail server", "PPCFETCH_MAIL_URL", default)
+        if not password:
+            raise ConfigurationError(f"Give a password, or {_NO_MAIL} as the user name.")
+        return user, password
 
     def _retry(self, attempt: Callable[[Mapping[str, str]], _T]) -> _T:
         """Call `attempt` with the preset answers, then with none (so it prompts) until it works.
