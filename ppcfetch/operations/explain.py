@@ -35,7 +35,7 @@ from ppcfetch.operations.plan import diagnose_plan
 from ppcfetch.operations.rate_limits import describe_rate
 from ppcfetch.operations.servers import Diagnosis
 from ppcfetch.operations.stream_inspector import MessageLocation, RedisInspector
-from ppcfetch.operations.sweeper import failed_chores
+from ppcfetch.operations.sweeper import read_failed_tasks
 from ppcfetch.operations.worker_liveness import Liveness, read_liveness
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
@@ -229,7 +229,7 @@ def _explain_rows(
             if _waits_for_requests(job, needs_permit=row.needs_permit)
         }
     sweep_errors = tuple(
-        str(failure) for failure in failed_chores(engine) if failure.chore in _PUBLISHING_TASKS
+        str(failure) for failure in read_failed_tasks(engine) if failure.chore in _PUBLISHING_TASKS
     )
     situations = [
         Situation(

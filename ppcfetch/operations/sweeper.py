@@ -69,7 +69,7 @@ def read_sweeper_lock(engine: Engine) -> SweeperTurn | None:
     return None if row is None else SweeperTurn(row.holder, row.remaining)
 
 
-def failed_chores(engine: Engine) -> Sequence[FailedChore]:
+def read_failed_tasks(engine: Engine) -> Sequence[FailedChore]:
     """Return the tasks that failed in the last sweep, oldest failure first."""
     with translate_db_errors(), engine.connect() as connection:
         rows = connection.execute(_SELECT_FAILED_TASKS).all()

@@ -24,7 +24,7 @@ from ppcfetch.operations.ledger import DifferenceKind, Ledger
 from ppcfetch.operations.planned_waiting import is_pool_throttled
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.operations.suspects import count_stranded
-from ppcfetch.operations.sweeper import failed_chores, read_sweeper_lock
+from ppcfetch.operations.sweeper import read_failed_tasks, read_sweeper_lock
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.pauses import PostgresPauses
 from ppcfetch.queue.redis.stream import live_messages
@@ -167,7 +167,7 @@ def differing_ledger(engine: Engine, ledger: Ledger, lease: timedelta) -> AlarmP
     sweep_lock = read_sweeper_lock(engine)
     # A message without a runnable job (STRAY) never raises the alarm. A job without a message
     # (MISSING) does so only while sweeps work, because broken sweeps have their own alarm.
-    sweeps_work = sweep_lock is not None and sweep_lock.is_current and not failed_chores(engine)
+    sweeps_work = sweep_lock is not None and sweep_lock.is_current and not read_failed_tasks(engine)
     ignored_kinds = {DifferenceKind.STRAY}
     if not sweeps_work:
         ignored_kinds.add(DifferenceKind.MISSING)
@@ -191,7 +191,7 @@ def differing_ledger(engine: Engine, ledger: Ledger, lease: timedelta) -> AlarmP
 
 def failing_chores(engine: Engine) -> AlarmProblem | None:
     """Report the maintenance tasks that failed in the last sweep."""
-    failed = failed_chores(engine)
+    failed = read_failed_tasks(engine)
     return AlarmProblem("; ".join(map(str, failed))) if failed else None
 
 
