@@ -207,11 +207,11 @@ def _read_all(entries: DomainList) -> Sequence[ListEntry]:
         all_entries.append(entry)
         if entry.domain:
             domains.add(entry.domain)
-            _require_list_size(len(domains))
+            _reject_oversized_list(len(domains))
     return all_entries
 
 
-def _require_list_size(domain_count: int) -> None:
+def _reject_oversized_list(domain_count: int) -> None:
     if domain_count > MAX_DOMAINS:
         raise PpcFetchError(
             f"a list can have at most {MAX_DOMAINS:,} domains, so nothing was imported:"

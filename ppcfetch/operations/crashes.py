@@ -34,8 +34,8 @@ FROM (
     FROM worker_runs WHERE died_at > now() - interval '2 hours'
 ) runs
 GROUP BY pool
--- A worker started after that death, and its crash-free period has not passed. For example, a
--- worker that died after running for 10 minutes keeps the alarm on for 30 minutes.
+-- Some dead worker started after its earlier_death, and its crash-free period has not passed. For
+-- example, a worker that died after running for 10 minutes keeps the alarm on for 30 minutes.
 HAVING bool_or(earlier_death <= started_at AND now() - died_at < least(
     greatest(3 * (died_at - started_at), CAST(:calm AS interval)), interval '1 hour'
 ))

@@ -31,7 +31,7 @@ SELECT
     has_jobs OR has_alerts OR {IS_ANY_FOLLOWED}
         OR EXISTS (SELECT FROM pauses WHERE ends_at <= now())
         OR EXISTS (SELECT FROM preview_backlog WHERE due_at <= now())
-        -- The same task records the time at least once a minute, to notice a clock set back.
+        -- It also runs at least once a minute to record the time, which reveals a clock set back.
         OR NOT EXISTS (
             SELECT FROM facts WHERE CASE WHEN name = 'clock'
                 THEN CAST(value AS timestamptz) BETWEEN now() - interval '1 minute' AND now() END

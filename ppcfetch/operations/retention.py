@@ -173,6 +173,7 @@ WITH evidence AS MATERIALIZED ({KEPT_PICTURES}), ordinary AS NOT MATERIALIZED (
     -- Evidence is exempt and not counted, since it could leave no space for other pictures.
     SELECT * FROM pictures WHERE NOT EXISTS (SELECT FROM evidence WHERE picture = hash)
 ), used AS MATERIALIZED (
+    -- The number of bytes over the limit.
     SELECT coalesce(sum(octet_length(body)), 0) - :bytes AS excess FROM ordinary
 ), oldest AS MATERIALIZED (
     -- One row per picture in deletion order, with the running total of freed bytes.
