@@ -32,8 +32,8 @@ def create_key() -> BaseResponse:
         return account_page(str(error))
     structlog.get_logger().info("key.created", user=user.id)
     response = redirect(url_for("accounts.show"), HTTPStatus.SEE_OTHER)
-    note = _("Your new API key is ready. Copy it now; it will not be shown again:")
-    set_flash(response, FlashMessage(note, secret=key))
+    message = _("Your new API key is ready. Copy it now; it will not be shown again:")
+    set_flash(response, FlashMessage(message, secret=key))
     return response
 
 

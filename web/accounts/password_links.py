@@ -89,9 +89,8 @@ def set_new(token: str) -> Response:
         try:
             passwords.check(password, email=user.email)
             if needs_code:
-                method += " and " + services().second_factors.use_code(
-                    user.id, request.form.get("code", "")
-                )
+                code = request.form.get("code", "")
+                method += " and " + services().second_factors.use_code(user.id, code)
         except NotAllowedNow as error:
             return _new_password_form(user, str(error))
         revoke = "revoke" in request.form

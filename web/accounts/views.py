@@ -50,7 +50,7 @@ ACCOUNT_CONFIRMATIONS = {
 }
 """The account page's success messages, by the value of the `done` query parameter."""
 MAX_RUNNING = 100
-"""The account page lists at most this many running checks (updates of a domain's ads)."""
+"""The account page lists at most this many running checks."""
 
 blueprint = Blueprint("accounts", __name__)
 
@@ -106,11 +106,8 @@ def send_sign_in() -> Response:
 def show_register() -> Response:
     """Show the registration form, or the confirmation that a link is being e-mailed."""
     if "sent" in request.args:
-        return make_response(
-            render_template(
-                "accounts/registered.html", sent=LINK_SENT_MESSAGE.format(duration(LINK_TTL))
-            )
-        )
+        message = LINK_SENT_MESSAGE.format(duration(LINK_TTL))
+        return make_response(render_template("accounts/registered.html", sent=message))
     return register_form()
 
 

@@ -1,8 +1,7 @@
 """The routes of the JSON API, which serves the same data under the same rules as the web pages.
 
 Each `Operation` names a view, its path, its response model and, as `question`, its request model.
-Both the Flask routes and the OpenAPI document are generated from this table. A *check* is one
-update of a domain's or advertiser's ads from Google's ad archive.
+Both the Flask routes and the OpenAPI document are generated from this table.
 
 Only API keys authorise requests. Cookies are ignored, so no CSRF token is needed.
 """

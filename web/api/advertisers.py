@@ -1,4 +1,4 @@
-"""API views for an advertiser's ads and checks (updates of its ads). `domains` has the logic."""
+"""API views for an advertiser's ads and checks. `domains` has the logic."""
 
 from ppcfetch.domains.targets import parse_advertiser
 from web.api.answers import Ads, Check, Checks

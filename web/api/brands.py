@@ -66,13 +66,12 @@ def list_findings(domain: str, question: FindingFilter) -> BrandFindings:
     if not alerts:
         raise NotFound("You have no brand alert for this domain. Create one on the domain’s page.")
     [alert] = alerts
+    findings = read(read_findings, alert.id, question.review, question.page)
     return BrandFindings(
         words=list(alert.words),
         total=alert.counts[question.review],
         is_full=alert.is_full,
-        findings=list(
-            map(_serialise_finding, read(read_findings, alert.id, question.review, question.page))
-        ),
+        findings=[_serialise_finding(finding) for finding in findings],
     )
 
 

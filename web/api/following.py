@@ -1,8 +1,8 @@
 """API views and models for reading and creating a user's lists of domains.
 
-A list holds *clients*, for whom the user works, and their *rivals*. A *check* updates a domain's
-ads from Google's ad archive. `Question` models are requests and `Answer` models are responses; the
-docstrings of models and views are published in the OpenAPI document.
+A list holds *clients*, for whom the user works, and their *rivals*. `Question` models are requests
+and `Answer` models are responses; the docstrings of models and views are published in the OpenAPI
+document.
 """
 
 from collections.abc import Sequence

@@ -195,7 +195,7 @@ def _serialise_event(event: Event) -> NewsEvent:
         is_doubted=event.is_doubted,
         sentence=str(event_text),
         move=event.move.kind if event.move else None,
-        # An act changes the number of ads (a launch); a move changes their text (a price cut).
+        # `act` is a volume change, such as a launch. `move` is a copy change, such as a price cut.
         **(act_data(event, event.act) if event.act else {}),
         paid_by=event.advertiser_id if is_third_party_act(event) else None,
         level=event.move.level if event.move else None,

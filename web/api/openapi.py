@@ -43,9 +43,8 @@ def build_openapi_document(operations: Sequence[Operation], prefix: str = "") ->
     schemas, components = _build_schemas(operations)
     paths: dict[str, dict[str, Any]] = {}
     for operation in operations:
-        paths.setdefault(operation.path, {})[operation.method.lower()] = _build_operation(
-            operation, schemas
-        )
+        methods = paths.setdefault(operation.path, {})
+        methods[operation.method.lower()] = _build_operation(operation, schemas)
     document = {
         "openapi": "3.1.0",
         "info": {"title": "ppcfetch", "version": version("ppcfetch"), "description": DESCRIPTION},
@@ -81,10 +80,18 @@ def _build_schemas(
         *((model, "validation") for model in requests),
     ]
     schemas, definitions = models_json_schema(models, ref_template=REFERENCE)
-    return {key[0]: schema for key, schema in schemas.items()}, definitions["$defs"]
+    return {model: schema for (model, _mode), schema in schemas.items()}, definitions["$defs"]
 
 
 def _build_operation(operation: Operation, schemas: Mapping[Any, Any]) -> Mapping[str, Any]:
+    responses: dict[str, Any] = {}
+    for status in operation.statuses:
+        responses[str(int(status))] = {
+            "description": HTTPStatus(status).phrase,
+            "content": {"application/json": {"schema": schemas[operation.answer]}},
+        }
+    for status in PROBLEMS:
+        responses[str(int(status))] = {"$ref": f"#/components/responses/{int(status)}"}
     spec: dict[str, Any] = {
         "operationId": operation.name,
         "summary": operation.summary,
@@ -92,17 +99,7 @@ def _build_operation(operation: Operation, schemas: Mapping[Any, Any]) -> Mappin
             {"name": name, "in": "path", "required": True, "schema": {"type": "string"}}
             for name in re.findall(r"{(\w+)}", operation.path)
         ],
-        "responses": {
-            str(int(status)): {
-                "description": HTTPStatus(status).phrase,
-                "content": {"application/json": {"schema": schemas[operation.answer]}},
-            }
-            for status in operation.statuses
-        }
-        | {
-            str(int(status)): {"$ref": f"#/components/responses/{int(status)}"}
-            for status in PROBLEMS
-        },
+        "responses": responses,
     }
     if operation.needs_key:
         spec["security"] = [{"key": []}]

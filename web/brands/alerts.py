@@ -67,7 +67,8 @@ def index() -> Response:
 def show(domain: str) -> Response:
     """List an alert's findings, filtered by review, or show the form if there is no alert yet."""
     brand, read = DomainName.parse(domain), services().catalogue.read
-    if (alert := _find_alert(brand)) is None:
+    alert = _find_alert(brand)
+    if alert is None:
         return _render_form(brand)
     review_filter = parse_enum(Review, request.args.get("review")) or Review.UNKNOWN
     user_id = require_user().id
@@ -112,13 +113,14 @@ def save(domain: str) -> Response:
             services().subscriptions.add_or_resume_mail(user_id, at_once)
     except (NotAllowedNow, InvalidAdvertiser) as error:
         return _render_form(brand, str(error))
-    return _redirect_with_note(url_for("brands.show", domain=brand.name), _("Saved."))
+    return _redirect_with_flash(url_for("brands.show", domain=brand.name), _("Saved."))
 
 
 @blueprint.post("/<domain>/reviews")
 def review(domain: str) -> Response:
     """Give all selected findings the submitted review."""
-    brand, new_review = DomainName.parse(domain), parse_enum(Review, request.form.get("review"))
+    brand = DomainName.parse(domain)
+    new_review = parse_enum(Review, request.form.get("review"))
     selected = set(request.form.getlist("finding"))
     if new_review is None or len(selected) > FINDINGS_PER_PAGE:
         raise BadRequest
@@ -127,7 +129,7 @@ def review(domain: str) -> Response:
     )
     review_filter, page = request.args.get("review"), request.args.get("page")
     message = plural(len(selected), "{} finding was marked.", "{} findings were marked.")
-    return _redirect_with_note(
+    return _redirect_with_flash(
         url_for("brands.show", domain=brand.name, review=review_filter, page=page),
         message if selected else _("Select at least one finding first."),
     )
@@ -137,12 +139,13 @@ def review(domain: str) -> Response:
 def delete(domain: str) -> Response:
     """Delete the alert."""
     services().alerts.delete(require_user().id, DomainName.parse(domain))
-    return _redirect_with_note(url_for("brands.index"), _("Deleted."))
+    return _redirect_with_flash(url_for("brands.index"), _("Deleted."))
 
 
 def _render_form(domain: DomainName, problem: str | None = None) -> Response:
     alert = _find_alert(domain)
-    alert = alert if alert and alert.is_own else None
+    if alert and not alert.is_own:
+        alert = None
     accounts = services().catalogue.read(read_brand_accounts, domain, require_user().id)
     words = ", ".join(alert.words) if alert else _suggest_brand_word(domain)
     # A new alert also pre-ticks the accounts that already count as own or as partners.
@@ -207,7 +210,7 @@ def _find_alert(domain: DomainName) -> Alert | None:
     return next(iter(services().catalogue.read(read_alerts, require_user().id, domain)), None)
 
 
-def _redirect_with_note(url: str, message: str) -> Response:
+def _redirect_with_flash(url: str, message: str) -> Response:
     response = redirect(url, HTTPStatus.SEE_OTHER)
     set_flash(response, FlashMessage(message))
     return response

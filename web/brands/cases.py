@@ -5,6 +5,7 @@ reviews the suspect, and downloads its ads as a ZIP file of evidence.
 """
 
 from http import HTTPStatus
+from math import ceil
 
 from flask import Blueprint, g, make_response, redirect, render_template, request, url_for
 from markupsafe import Markup
@@ -49,12 +50,12 @@ def show(domain: str, suspect: str) -> Response:
         return redirect(
             url_for("cases.show", domain=case.brand.name, suspect=next(iter(advertisers)))
         )
-    # The double negation rounds the division up.
-    page_count = max(1, -(-len(case.ads) // CASE_PAGE_SIZE))
+    page_count = max(1, ceil(len(case.ads) / CASE_PAGE_SIZE))
     page = min(max(1, request.args.get("page", 1, type=int)), page_count)
+    page_ads = case.ads[(page - 1) * CASE_PAGE_SIZE : page * CASE_PAGE_SIZE]
 
-    def highlight_brand(text: str | None, longest: int = MAX_TEXT_LENGTH) -> Markup:
-        return highlight_matches(find_brand(ad_text(text, longest), case.words))
+    def highlight_brand(text: str | None, max_length: int = MAX_TEXT_LENGTH) -> Markup:
+        return highlight_matches(find_brand(ad_text(text, max_length), case.words))
 
     html = render_template(
         "brands/case.html",
@@ -62,9 +63,7 @@ def show(domain: str, suspect: str) -> Response:
         payers=advertisers,
         twins=read(read_disambiguated_names, [case.suspect.name, *advertisers]),
         profile=read(read_profiles, [case.suspect.name]).get(case.suspect.name),
-        exhibits=read(
-            read_exhibits, case, case.ads[(page - 1) * CASE_PAGE_SIZE : page * CASE_PAGE_SIZE]
-        ),
+        exhibits=read(read_exhibits, case, page_ads),
         page=page,
         pages=page_count,
         reviews=REVIEW_LABELS,
@@ -99,14 +98,15 @@ def complete(domain: str, suspect: str) -> Response:
 @blueprint.post("/review")
 def review(domain: str, suspect: str) -> Response:
     """Store the submitted review for a suspect and its look-alike domains."""
-    case, answer = _require_case(domain, suspect), parse_enum(Review, request.form.get("review"))
+    case = _require_case(domain, suspect)
+    new_review = parse_enum(Review, request.form.get("review"))
     alerts, user_id = services().alerts, require_user().id
-    if answer is None:
+    if new_review is None:
         raise BadRequest
-    alerts.review(user_id, case.brand, case.findings, answer)
+    alerts.review(user_id, case.brand, case.findings, new_review)
     # An advertiser that only pays for a look-alike has no finding, so store its verdict directly.
     if case.suspect not in case.findings:
-        services().verdicts.change(case.brand, case.suspect.name, answer.verdict, user_id)
+        services().verdicts.change(case.brand, case.suspect.name, new_review.verdict, user_id)
     response = redirect(_case_url(case), HTTPStatus.SEE_OTHER)
     set_flash(response, FlashMessage(_("Saved.")))
     return response

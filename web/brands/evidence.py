@@ -99,7 +99,8 @@ def request_missing(advertiser_id: str, ads: Sequence[str] | None = None) -> Non
     if scope == "countries":
         require_feature(Feature.DETAILS)
     # Never request more than the number of ads whose cost the page showed.
-    if (priced_count := whole_number(request.form.get("priced_ads"))) is not None:
+    priced_count = whole_number(request.form.get("priced_ads"))
+    if priced_count is not None:
         gaps = replace(gaps, next_countries=gaps.next_countries[:priced_count])
     content, user_id = services().content, require_user().id
     try:
@@ -113,7 +114,8 @@ def request_missing(advertiser_id: str, ads: Sequence[str] | None = None) -> Non
 def _read_capped_gaps(advertiser_id: str, ads: Sequence[str] | None) -> EvidenceGaps:
     """Return the ads' gaps, capping country requests by data source and the user's allowance."""
     read, source = services().catalogue.read, site().source
-    gaps, limit = read(read_gaps, advertiser_id, ads), None
+    gaps = read(read_gaps, advertiser_id, ads)
+    limit = None
     if not source.offers(Feature.DETAILS):
         limit = 0
     elif source.is_billed:

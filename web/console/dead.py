@@ -40,28 +40,15 @@ def list_dead() -> Response:
 @blueprint.get("/dead/<any(retry, discard):action>")
 def confirm_dead(action: str) -> Response:
     """Show how many jobs an action would change: one job, one group, or all."""
-    if field("job"):
-        job = ops_services().jobs.get(parse_id(field("job")))
-        jobs, errors = [job.id] if job.state is JobState.DEAD else [], [job.error]
-    else:
-        key = field("group")
-        groups = [
-            group
-            for group in ops_services().catalogue.read(read_dead_groups)
-            if key in {"", group.key}  # An empty key selects all groups.
-        ]
-        jobs, errors = (
-            sorted(job for group in groups for job in group.jobs),
-            [group.error for group in groups],
-        )
-    if not jobs:
+    job_ids, errors = _selected_jobs_and_errors()
+    if not job_ids:
         return redirect_with_flash("ops.list_dead", _("Those jobs no longer need a decision."))
-    batch = jobs[-MAX_JOBS_PER_REQUEST:]
+    batch = job_ids[-MAX_JOBS_PER_REQUEST:]
     return page(
         "confirm_dead",
         action=action,
         jobs=batch,
-        left=len(jobs) - len(batch),
+        left=len(job_ids) - len(batch),
         errors=errors,
         price=ops_services().catalogue.read(describe_retry_price, batch),
     )
@@ -80,31 +67,45 @@ def retry() -> Response:
         publisher=services.publisher,
     )
     changed = sum(not result.refused for result in results)
-    return _redirect_with_summary(
-        plural(changed, "{} job was queued.", "{} jobs were queued."), results
-    )
+    summary = plural(changed, "{} job was queued.", "{} jobs were queued.")
+    return _redirect_with_summary(summary, results)
 
 
 @blueprint.post("/dead/discard")
 def discard() -> Response:
     """Take the confirmed jobs off the list."""
-    services, action = ops_services(), by_this_operator(AuditAction.DISCARD)
-    if not action.reason:
+    services, audit_entry = ops_services(), by_this_operator(AuditAction.DISCARD)
+    if not audit_entry.reason:
         raise NotAllowedNow(_("Please give a reason for the audit log."))
     results = discard_dead(
-        _confirmed_job_ids(), action, dead_jobs=services.dead_jobs, letters=services.letters
+        _confirmed_job_ids(), audit_entry, dead_jobs=services.dead_jobs, letters=services.letters
     )
     changed = sum(not result.refused for result in results)
-    return _redirect_with_summary(
-        plural(changed, "{} job was discarded.", "{} jobs were discarded."), results
-    )
+    summary = plural(changed, "{} job was discarded.", "{} jobs were discarded.")
+    return _redirect_with_summary(summary, results)
+
+
+def _selected_jobs_and_errors() -> tuple[list[int], list[str | None]]:
+    """Return the IDs and errors of the dead jobs selected by `?job=` or `?group=`, or of all."""
+    if job_id := field("job"):
+        job = ops_services().jobs.get(parse_id(job_id))
+        if job.state is not JobState.DEAD:
+            return [], []
+        return [job.id], [job.error]
+
+    group_key = field("group")
+    groups = ops_services().catalogue.read(read_dead_groups)
+    if group_key:
+        groups = [group for group in groups if group.key == group_key]
+    job_ids = sorted(job_id for group in groups for job_id in group.jobs)
+    return job_ids, [group.error for group in groups]
 
 
 def _confirmed_job_ids() -> list[int]:
-    jobs = request.form.get("jobs", "").split()
-    if not 0 < len(jobs) <= MAX_JOBS_PER_REQUEST:
+    job_ids = request.form.get("jobs", "").split()
+    if not 0 < len(job_ids) <= MAX_JOBS_PER_REQUEST:
         raise NotAllowedNow(_("Choose from 1 to {} jobs.").format(number(MAX_JOBS_PER_REQUEST)))
-    return list(map(parse_id, jobs))
+    return list(map(parse_id, job_ids))
 
 
 def _redirect_with_summary(summary: str, results: Sequence[JobActionResult]) -> Response:

@@ -59,12 +59,12 @@ def show_job(job: str) -> Response:
 def cancel(job: str) -> Response:
     """Stop a job for everybody, and keep what it has saved."""
     job_id = ops_services().jobs.get(parse_id(job)).id
-    refused = cancel_job(
-        ops_services().writing, KINDS, job_id, by_this_operator(AuditAction.CANCEL)
-    ).refused
-    message = _("You stopped this job. What it has saved is kept.")
-    if refused:
-        message = _("This job was not changed: {}.").format(refused)
+    audit_entry = by_this_operator(AuditAction.CANCEL)
+    result = cancel_job(ops_services().writing, KINDS, job_id, audit_entry)
+    if result.refused:
+        message = _("This job was not changed: {}.").format(result.refused)
+    else:
+        message = _("You stopped this job. What it has saved is kept.")
     return redirect_with_flash("ops.show_job", message, job=job_id)
 
 

@@ -32,7 +32,7 @@ from web.console.responses import page, redirect_with_flash, sentence
 from web.http.visitor import site
 
 RECENT_ACTIONS = 5
-PAGES_OF_ALARMS = {
+ALARM_LINKS = {
     "stuck": (_("See the jobs"), "ops.list_jobs"),
     "pending": (_("See the workers"), "ops.list_workers"),
     "crash_loop": (_("See the workers"), "ops.list_workers"),
@@ -104,12 +104,11 @@ def _collect_concerns(overview: ConsoleOverview) -> Iterator[OperatorConcern]:
             alarms.pop(f"stuck_{pool.state.pool}", None)
             yield concern
     yield from map(_alarm_concern, alarms.values())
-    # A pool's `pace` says whether its requests are delayed. Skip that if an alarm says so already.
-    paces = (pool.pace for pool in overview.pools if not alarms.keys() & _DELAY_ALARMS)
-    # Both pools may report the same delay, so drop duplicates.
-    yield from dict.fromkeys(
-        _delay_concern(pace) for pace in paces if pace.continues_at or pace.outage
-    )
+    if _DELAY_ALARMS.isdisjoint(alarms):
+        # A pool's `pace` says whether its requests are delayed.
+        paces = [pool.pace for pool in overview.pools]
+        delays = [_delay_concern(pace) for pace in paces if pace.continues_at or pace.outage]
+        yield from dict.fromkeys(delays)  # Both pools may report the same delay.
     if unsent := read_undelivered(ops_services().writing):
         text = plural(len(unsent), "{} invitation has failed.", "{} invitations have failed.")
         link = _("See the people"), url_for("ops.list_accounts")
@@ -140,11 +139,11 @@ def _pool_concern(pool: PoolOverview) -> OperatorConcern | None:
     """Return a concern if the pool is paused, or has no worker outside a restore rehearsal."""
     name, pause = pool.state.pool, pool.state.pause
     if pause:
-        headline = _("The {} pool is paused.").format(name)
         if pause.ends_at:
-            headline = _("The {} pool is paused until {}.").format(
-                name, format_moment(pause.ends_at)
-            )
+            until = format_moment(pause.ends_at)
+            headline = _("The {} pool is paused until {}.").format(name, until)
+        else:
+            headline = _("The {} pool is paused.").format(name)
         return OperatorConcern(
             headline,
             sentence(_("Paused by {}: {}").format(pause.by, pause.reason or _("no reason given"))),
@@ -174,7 +173,7 @@ def _alarm_concern(alarm: Alarm) -> OperatorConcern:
 
 
 def _alarm_link(alarm_name: str) -> tuple[str, str] | None:
-    for prefix, (label, endpoint) in PAGES_OF_ALARMS.items():
+    for prefix, (label, endpoint) in ALARM_LINKS.items():
         if alarm_name.startswith(prefix):
             return label, url_for(endpoint)
     return None

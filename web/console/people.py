@@ -86,7 +86,8 @@ def invite() -> Response:
 
     Somebody who has not accepted an earlier invitation gets a new link.
     """
-    action, colleague = by_this_operator(AuditAction.ADD_USER), "colleague" in request.form
+    audit_entry = by_this_operator(AuditAction.ADD_USER)
+    colleague = "colleague" in request.form
     try:
         existing = services().users.by_email(EmailAddress.parse(field("email")))
         _require_invitable(existing, as_colleague=colleague)
@@ -94,7 +95,7 @@ def invite() -> Response:
             ops_services().writing,
             field("email"),
             None,  # No password yet.
-            action,
+            audit_entry,
             passwords=services().passwords,
             colleague=colleague,
         )
@@ -204,7 +205,8 @@ def _send_invitation(account: UserAccount) -> Response:
 
 def _send_password_link(account: UserAccount) -> Response:
     """E-mail a link for a new password while the operator waits. Show it if that fails."""
-    email, link, failure = account.user.email, _create_link(account, LINK_TTL), None
+    email, link = account.user.email, _create_link(account, LINK_TTL)
+    failure = None
     account_mail, send_mail = services().account_mail, services().send_mail
     if send_mail is not None:
         failure = account_mail.send_link_now(account, link, send_mail)
@@ -214,5 +216,5 @@ def _send_password_link(account: UserAccount) -> Response:
     return page("link", email=email, link=link, life=LINK_TTL, failure=failure)
 
 
-def _create_link(account: UserAccount, life: timedelta) -> str:
-    return f"{site().address}/password/{services().links.create(account.user.id, life=life)}"
+def _create_link(account: UserAccount, ttl: timedelta) -> str:
+    return f"{site().address}/password/{services().links.create(account.user.id, life=ttl)}"

@@ -19,11 +19,8 @@ from web.console.responses import page, redirect_with_flash, sentence
 def confirm_pause(pool: str, problem: str | None = None) -> Response:
     """Ask for confirmation, showing how many jobs a pause would delay."""
     selected, services = _parse_pool(pool), ops_services()
-    [state] = [
-        status
-        for status in pool_states(services.reading, services.inspector)
-        if status.pool is selected
-    ]
+    states = pool_states(services.reading, services.inspector)
+    [state] = [status for status in states if status.pool is selected]
     return page("pause", problem, state=state, most=MAX_COUNTED_JOBS)
 
 
@@ -31,7 +28,8 @@ def confirm_pause(pool: str, problem: str | None = None) -> Response:
 def pause(pool: str) -> Response:
     """Pause a pool for the duration given in the form, or else until it is resumed."""
     try:
-        length = parse_pause_length(text) if (text := field("length")) else None
+        text = field("length")
+        length = parse_pause_length(text) if text else None
     except NotAllowedNow as refusal:
         return confirm_pause(pool, str(refusal))
     changed = ops_services().pauses.pause(
@@ -64,9 +62,8 @@ def remove_worker() -> Response:
             name, action, maintenance=ops_services().maintenance, audit=ops_services().audit
         )
     except (NotFound, NotAllowedNow, StreamUnavailable) as refusal:
-        return redirect_with_flash(
-            "ops.list_workers", sentence(_("Nothing was removed: {}").format(refusal))
-        )
+        message = sentence(_("Nothing was removed: {}").format(refusal))
+        return redirect_with_flash("ops.list_workers", message)
     return redirect_with_flash("ops.list_workers", _("{} was removed.").format(name))
 
 

@@ -43,7 +43,8 @@ def parse_id(text: str) -> int:
 
 def after_id() -> int | None:
     """Return the pagination cursor (the previous page's last ID), or None on the first page."""
-    return parse_id(text) if (text := field("after")) else None
+    text = field("after")
+    return parse_id(text) if text else None
 
 
 def by_this_operator(action: AuditAction) -> OperatorAction:

@@ -21,10 +21,10 @@ def page(name: str, problem: str | None = None, **values: object) -> Response:
     return make_response(body, HTTPStatus.UNPROCESSABLE_ENTITY if problem else HTTPStatus.OK)
 
 
-def redirect_with_flash(endpoint: str, result: str, **values: Any) -> Response:
-    """Redirect to `endpoint` after a form submission, with `result` as a flash message."""
+def redirect_with_flash(endpoint: str, message: str, **values: Any) -> Response:
+    """Redirect to `endpoint` after a form submission, with `message` as a flash message."""
     response = redirect(url_for(endpoint, **values), HTTPStatus.SEE_OTHER)
-    set_flash(response, FlashMessage(result))
+    set_flash(response, FlashMessage(message))
     return response
 
 

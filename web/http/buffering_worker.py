@@ -87,7 +87,8 @@ class BufferingWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no ty
         """Buffer `data`, and hand the request to gunicorn once it is ready."""
         request: RequestBuffer = conn.request
         blocks_before = request.received // RECV_BYTES
-        if (raw := request.add(data)) is not None:
+        raw = request.add(data)
+        if raw is not None:
             chunks = (raw[i : i + RECV_BYTES] for i in range(0, len(raw), RECV_BYTES))
             conn.parser = RequestParser(self.cfg, chunks, conn.client)
             # Gunicorn now sets `data_ready`, and calls `enqueue_req` a second time.

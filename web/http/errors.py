@@ -120,11 +120,12 @@ def _is_broken_link(status: int) -> bool:
 def _api_error(status: int, error: Exception) -> BaseResponse:
     """Log the error and return it as RFC 9457 problem details."""
     _log(status, error)
-    detail = (
-        str(error) if isinstance(error, NotFound | InvalidQuestion) else _specific_message(error)
-    )
     if isinstance(error, Unauthorized | Forbidden):
         detail = error.description
+    elif isinstance(error, NotFound | InvalidQuestion):
+        detail = str(error)
+    else:
+        detail = _specific_message(error)
     errors = error.errors if isinstance(error, InvalidQuestion) else None
     reference = request_id() if status >= HTTPStatus.INTERNAL_SERVER_ERROR else None
     response = problem_response(
@@ -205,7 +206,7 @@ def _redirect_back(status: int, text: str, error: Exception) -> BaseResponse | N
     if page_url is None or isinstance(error, NotOverHttps):  # a flash message needs a cookie
         return None
     response = redirect(page_url, HTTPStatus.SEE_OTHER)
-    # A user with too many running checks (updates of a domain's ads) gets a link to them.
+    # A user with too many running checks gets a link to them.
     checks_url = url_for("accounts.show", _anchor="checks")
     details_url = checks_url if isinstance(error, TooManyActive) else None
     set_flash(response, FlashMessage(_with_request_id(status, text), details_url, is_refusal=True))

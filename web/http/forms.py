@@ -90,18 +90,18 @@ def form_token() -> str:
     return token
 
 
-def is_cross_site(sent: Request) -> bool:
-    """Return whether the request `sent` came from a page of another site.
+def is_cross_site(submission: Request) -> bool:
+    """Return whether the request came from a page of another site.
 
     Current browsers send Sec-Fetch-Site over https; without it, the host in Origin must be ours. A
     request with neither header passes, and is validated by its CSRF token alone.
     """
-    fetch_site = sent.headers.get("Sec-Fetch-Site")
+    fetch_site = submission.headers.get("Sec-Fetch-Site")
     if fetch_site is not None:
         # "none" means that the user started the request, for example from a bookmark.
         return fetch_site not in {"same-origin", "none"}
-    origin = sent.headers.get("Origin")
-    return origin is not None and _host(origin) != sent.host
+    origin = submission.headers.get("Origin")
+    return origin is not None and _host(origin) != submission.host
 
 
 def is_of_another_account() -> bool:

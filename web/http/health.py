@@ -107,17 +107,17 @@ class HealthChecker:
         futures = {name: self._start_probe(name) for name in self._probes}
         errors = {name: self._await_error(future, deadline) for name, future in futures.items()}
         # The database probe returns the schema's version, and whether this release fits it.
-        facts = None if errors["database"] else futures["database"].result()
+        db_status = None if errors["database"] else futures["database"].result()
         health = Health(
-            database=facts is not None,
-            schema=facts is not None and facts.is_fit,
+            database=db_status is not None,
+            schema=db_status is not None and db_status.is_fit,
             stream=not errors["stream"],
-            takes_writes=facts is None or facts.takes_writes,
-            outdated="" if facts is None else facts.outdated,
+            takes_writes=db_status is None or db_status.takes_writes,
+            outdated="" if db_status is None else db_status.outdated,
             is_stream_slow=errors["stream"] == self._timeout_error,
         )
-        if facts is not None and not facts.is_fit:
-            errors["database"] = f"schema at {facts.revision}, the code wants {facts.head}"
+        if db_status is not None and not db_status.is_fit:
+            errors["database"] = f"schema at {db_status.revision}, the code wants {db_status.head}"
         if not health.is_ready:
             self._warn_throttled(errors)
         return health

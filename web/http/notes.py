@@ -1,4 +1,4 @@
-"""Flash messages ("notes"): one-time messages for the next page, such as why a form was rejected.
+"""Flash messages: one-time messages for the next page, such as why a form was rejected.
 
 A view attaches the message to its redirect in a signed cookie, and the next page displays it.
 """
@@ -29,19 +29,19 @@ class FlashMessage:
     """Something for the user to copy, such as a new API key."""
 
 
-def set_flash(response: BaseResponse, note: FlashMessage) -> None:
+def set_flash(response: BaseResponse, message: FlashMessage) -> None:
     """Attach a flash message to `response`, for the next page to show."""
-    set_cookie(response, COOKIE, _signer().dumps(astuple(note)), FLASH_TTL)
+    set_cookie(response, COOKIE, _signer().dumps(astuple(message)), FLASH_TTL)
 
 
 def pop_flash() -> FlashMessage | None:
     """Return the pending flash message, if any, and mark its cookie for deletion."""
-    signed_note = cookie(COOKIE)
-    if not signed_note:
+    signed_message = cookie(COOKIE)
+    if not signed_message:
         return None
-    g.note_taken = signed_note
+    g.note_taken = signed_message
     try:
-        return FlashMessage(*_signer().loads(signed_note))
+        return FlashMessage(*_signer().loads(signed_message))
     except BadSignature:
         return None
 

@@ -223,9 +223,8 @@ def install(app: Flask) -> None:
 
     @app.before_request
     def validate_host() -> None:
-        if request.endpoint not in ANY_HOST_ENDPOINTS and not is_trusted(
-            request.host, site().trusted_hosts
-        ):
+        accepts_any_host = request.endpoint in ANY_HOST_ENDPOINTS
+        if not accepts_any_host and not is_trusted(request.host, site().trusted_hosts):
             raise SecurityError("unknown host name")
 
     app.before_request(_authorise_request)
@@ -254,8 +253,10 @@ def _authorise_request() -> Response | None:
     if endpoint is None or _allows_anonymous(endpoint):
         return None
     keep_private()
-    if request.blueprint == OPERATOR_BLUEPRINT and (user := current_user()) and user.operator:
-        return None
+    if request.blueprint == OPERATOR_BLUEPRINT:
+        user = current_user()
+        if user and user.operator:
+            return None
     allows_users = endpoint in PUBLIC | SIGNED_IN
     if allows_users and current_user():
         return None

@@ -40,9 +40,8 @@ class UnderPrefix:
         if path == self._prefix and not self._prefix_is_route:
             return "/"
         suffix = path.removeprefix(self._prefix)
-        return (
-            suffix if suffix.startswith("/") and _first_segment(suffix) in self._segments else path
-        )
+        is_route = suffix.startswith("/") and _first_segment(suffix) in self._segments
+        return suffix if is_route else path
 
     def _report_mismatch(self, forwarded: str | None) -> None:
         if not forwarded or forwarded.rstrip("/") == self._prefix:

@@ -124,7 +124,7 @@ ENDPOINT_LIMITS = (
     ("passwords.send", "10 per minute;20 per hour", visitor_network),
     ("passwords.send", "5 per hour", account_in_form),
     ("passwords.set_new", "20 per minute;100 per hour", visitor_network),
-    # Updating and watching a domain, and classifying its advertisers.
+    # Checking and watching a domain, and classifying its advertisers.
     ("domains.refresh", "60 per minute;600 per hour", user_or_network),
     ("pages.mark_advertiser", "60 per minute", user_or_network),
     ("domains.judge", "60 per minute", user_or_network),

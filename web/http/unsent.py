@@ -43,7 +43,7 @@ def label_of(field: str) -> str | None:
     """Return a text field's label, else None: `name:oak.example` gives "Name for oak.example"."""
     kind, colon, key = field.partition(":")
     label = _LABELS.get(kind + colon)
-    return label and label.format(key.partition("/")[0])
+    return label.format(key.partition("/")[0]) if label else None
 
 
 def is_long_form() -> bool:

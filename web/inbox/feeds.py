@@ -1,7 +1,7 @@
 """Serve news about ads as Atom or JSON Feed, for one domain or for all that a user follows.
 
-An entry reports the events of one *check* (an update of a domain's ads), or the uses of the user's
-brand that a brand alert has found.
+An entry reports the events of one check, or the uses of the user's brand that a brand alert has
+found.
 """
 
 import json
@@ -53,10 +53,10 @@ class Feed:
     """One page of a feed, independent of the output format."""
 
     title: str
-    page: str
+    page_url: str
     """The URL of the equivalent HTML page."""
     items: Sequence["FeedItem"]
-    next: str | None = None
+    next_url: str | None = None
     """The URL of the feed's next page."""
 
 
@@ -64,28 +64,27 @@ class Feed:
 class FeedItem:
     """One entry of a feed."""
 
-    address: str
+    page_url: str
     """The URL of the equivalent HTML page."""
     title: str
     updated: datetime
     html: str
-    name: str | None = None
-    """An explicit entry ID. By default, the ID is derived from `address` and `updated`."""
+    entry_id: str | None = None
+    """An explicit entry ID. By default, the ID is derived from `page_url` and `updated`."""
 
 
 @blueprint.get("/domains/<domain>/new.<any(atom, json):kind>")
 @blueprint.get("/advertisers/<advertiser:domain>/new.<any(atom, json):kind>")
 def domain_feed(domain: str, kind: str) -> Response:
     """Serve the feed of a domain or advertiser."""
-    name = target_of(domain)
-    progress = services().catalogue.progress(name)  # raises if nobody has looked it up
+    target = target_of(domain)
+    progress = services().catalogue.progress(target)  # raises if nobody has looked it up
     read = services().catalogue.read  # `read(f, ...)` calls `f(connection, ...)`.
-    events = read(read_events, [name], EventFilter(known_after=read(read_now) - DOMAIN_FEED_AGE))
-    page = url_for("domains.show", domain=name.name, _external=True)
-    heading = _("New ads by {}") if name.advertiser_id else _("New ads for {}")
-    response = FORMATS[kind](
-        _build_feed(heading.format(progress.title), page, events, with_domain=False)
-    )
+    events = read(read_events, [target], EventFilter(known_after=read(read_now) - DOMAIN_FEED_AGE))
+    page_url = url_for("domains.show", domain=target.name, _external=True)
+    heading = _("New ads by {}") if target.advertiser_id else _("New ads for {}")
+    feed = _build_feed(heading.format(progress.title), page_url, events, with_domain=False)
+    response = FORMATS[kind](feed)
     if progress.is_unlisted:
         response.headers["X-Robots-Tag"] = "noindex"
     return response
@@ -99,9 +98,9 @@ def watch_feed(feed: UUID, kind: str) -> Response:
     if owner is None:
         raise NotFound("there is no such feed")
     events = services().catalogue.read(read_feed_events, owner, USER_FEED_AGE)
-    page = url_for("pages.home", _external=True)
+    page_url = url_for("pages.home", _external=True)
     return FORMATS[kind](
-        _build_feed(_("What is new on your domains"), page, events, with_domain=True)
+        _build_feed(_("What is new on your domains"), page_url, events, with_domain=True)
     )
 
 
@@ -118,9 +117,8 @@ def _build_feed(title: str, page_url: str, events: Sequence[Event], *, with_doma
     if not feed_page.rest:  # No events are left for later pages.
         return Feed(title, page_url, items)
     next_url = f"{request.base_url}?page={page_number + 1}"
-    return Feed(
-        title, page_url, [*items, _overflow_item(feed_page.rest, with_domain=with_domain)], next_url
-    )
+    overflow = _overflow_item(feed_page.rest, with_domain=with_domain)
+    return Feed(title, page_url, [*items, overflow], next_url)
 
 
 def _check_item(entry: FeedEntry, *, with_domain: bool) -> FeedItem:
@@ -136,13 +134,12 @@ def _check_item(entry: FeedEntry, *, with_domain: bool) -> FeedItem:
         ads=group_into_cards(ad for ad, _event in ads)[:MAX_ENTRY_ADS],
         names={event.advertiser_id: event.advertiser for _ad, event in ads},
     )
+    needs_domain = with_domain and not lines[0].is_sentence
     return FeedItem(
-        address=url_for(
+        page_url=url_for(
             "pages.fetch", domain=first.domain.name, fetch_id=first.fetch_id, _external=True
         ),
-        title=f"{first.title}: {lines[0]}"
-        if with_domain and not lines[0].is_sentence
-        else str(lines[0]),
+        title=f"{first.title}: {lines[0]}" if needs_domain else str(lines[0]),
         updated=first.known_at,
         html=html,
     )
@@ -159,7 +156,7 @@ def _brand_item(entry: FeedEntry) -> FeedItem:
         endpoint, title = "pages.ad", _("A rival names {}: {}")
         view_args = {"advertiser_id": first.target.name, "creative_id": first.quote.creative_id}
     return FeedItem(
-        address=url_for(endpoint, **view_args, found=timestamp, _external=True),
+        page_url=url_for(endpoint, **view_args, found=timestamp, _external=True),
         title=title.format(first.domain.unicode, summary),
         updated=first.found_at,
         html=render_template("inbox/brand_entry.html", found=findings),
@@ -169,16 +166,16 @@ def _brand_item(entry: FeedEntry) -> FeedItem:
 def _overflow_item(events: Sequence[Event], *, with_domain: bool) -> FeedItem:
     """Return the "N more events" entry. Its ID is per day, so feed readers show it once a day."""
     latest = max(event.known_at for event in events).astimezone(UTC)
-    url = history_address(events[0].domain)
     if with_domain:
         first_day = min(event.day for event in events)
         url = url_for("pages.home", since=first_day, _external=True)
+    else:
+        url = history_address(events[0].domain)
     title = ", ".join(filter(None, (count_more(len(events)), count_warnings(events))))
     html = render_template("inbox/feed_entry.html", lines=(), more=title, more_address=url, ads=())
     day = latest.replace(hour=0, minute=0, second=0, microsecond=0)
-    return FeedItem(
-        url, title, day, html, name=f"{ENTRY_ID_PREFIX}{request.path}#more-{day:%Y%m%d}"
-    )
+    entry_id = f"{ENTRY_ID_PREFIX}{request.path}#more-{day:%Y%m%d}"
+    return FeedItem(url, title, day, html, entry_id)
 
 
 def _with_ids(feed: Feed) -> Iterator[tuple[str, FeedItem]]:
@@ -188,13 +185,13 @@ def _with_ids(feed: Feed) -> Iterator[tuple[str, FeedItem]]:
     """
     legacy_until = services().catalogue.read(read_url_id_cutoff)
     for item in feed.items:
-        if item.name:
-            yield item.name, item
+        if item.entry_id:
+            yield item.entry_id, item
         elif legacy_until is not None and item.updated <= legacy_until:
             # Feed readers have stored this entry with its URL as the ID.
-            yield item.address, item
+            yield item.page_url, item
         else:
-            path = item.address.removeprefix(request.root_url)
+            path = item.page_url.removeprefix(request.root_url)
             yield f"{ENTRY_ID_PREFIX}/{path}#{_id_timestamp(item.updated)}", item
 
 
@@ -202,22 +199,19 @@ def _render_atom(feed: Feed) -> Response:
     root = ET.Element(_atom_tag("feed"))
     _add_child(root, "id", request.base_url)
     _add_child(root, "title", feed.title)
-    _add_child(
-        root,
-        "updated",
-        _rfc3339(max((item.updated for item in feed.items), default=EMPTY_FEED_TIME)),
-    )
+    updated = max((item.updated for item in feed.items), default=EMPTY_FEED_TIME)
+    _add_child(root, "updated", _rfc3339(updated))
     _add_child(_add_child(root, "author"), "name", "ppcfetch")
     _add_child(root, "link", rel="self", href=request.base_url, type="application/atom+xml")
-    _add_child(root, "link", rel="alternate", href=feed.page, type="text/html")
-    if feed.next:
-        _add_child(root, "link", rel="next", href=feed.next, type="application/atom+xml")
+    _add_child(root, "link", rel="alternate", href=feed.page_url, type="text/html")
+    if feed.next_url:
+        _add_child(root, "link", rel="next", href=feed.next_url, type="application/atom+xml")
     for entry_id, item in _with_ids(feed):
         entry = _add_child(root, "entry")
         _add_child(entry, "id", entry_id)
         _add_child(entry, "title", item.title)
         _add_child(entry, "updated", _rfc3339(item.updated))
-        _add_child(entry, "link", rel="alternate", href=item.address, type="text/html")
+        _add_child(entry, "link", rel="alternate", href=item.page_url, type="text/html")
         _add_child(entry, "content", item.html, type="html")
     body = ET.tostring(root, encoding="utf-8", xml_declaration=True)
     return Response(body, mimetype="application/atom+xml")
@@ -227,13 +221,13 @@ def _render_json(feed: Feed) -> Response:
     document = {
         "version": JSON_FEED,
         "title": feed.title,
-        "home_page_url": feed.page,
+        "home_page_url": feed.page_url,
         "feed_url": request.base_url,
-        **({"next_url": feed.next} if feed.next else {}),
+        **({"next_url": feed.next_url} if feed.next_url else {}),
         "items": [
             {
                 "id": entry_id,
-                "url": item.address,
+                "url": item.page_url,
                 "title": item.title,
                 "date_published": _rfc3339(item.updated),
                 "content_html": item.html,

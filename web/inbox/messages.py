@@ -49,8 +49,8 @@ TIME_ZONE_AREAS = (
     "Indian",
     "Pacific",
 )
-HOURS = 24
-SERVICES = {
+HOURS_PER_DAY = 24
+CHAT_SERVICE_NAMES = {
     Service.SLACK: "Slack",
     Service.TEAMS: "Microsoft Teams",
     Service.DISCORD: "Discord",
@@ -80,17 +80,18 @@ def add() -> Response:
         return _settings_page(
             problem=_("Choose “A webhook” to use this URL, or clear the URL to get e-mail.")
         )
-    choice, if_no_news = _parse_options(), request.form.get("quiet")
-    is_weekly_mail = by_mail and choice.rhythm is Rhythm.WEEKLY
+    options = _parse_options()
+    if_no_news = request.form.get("quiet")
+    is_weekly_mail = by_mail and options.rhythm is Rhythm.WEEKLY
     if if_no_news == "send" or (is_weekly_mail and if_no_news != "skip"):
-        choice = replace(choice, even_if_nothing=True)
+        options = replace(options, even_if_nothing=True)
     try:
-        secret = _subscriptions().add(require_user().id, choice, None if by_mail else webhook)
+        secret = _subscriptions().add(require_user().id, options, None if by_mail else webhook)
     except NotAllowedNow as error:
         return _settings_page(problem=str(error))
     # Chat services verify no signatures and need no secret, but a Teams workflow might.
     if secret is None or service_of(webhook) not in {Service.OTHER, Service.TEAMS}:
-        return _redirect_with(_("Saved."))
+        return _redirect_with_flash(_("Saved."))
     return _settings_page(secret=secret)
 
 
@@ -98,35 +99,35 @@ def add() -> Response:
 def change(number: int) -> Response:
     """Change a subscription's domain list and schedule."""
     _subscriptions().change(require_user().id, number, _parse_options())
-    return _redirect_with(_("Saved."))
+    return _redirect_with_flash(_("Saved."))
 
 
 @blueprint.post("/<int:number>/pause")
 def pause(number: int) -> Response:
     """Stop a subscription until it is resumed."""
     _subscriptions().pause(require_user().id, number)
-    return _redirect_with(_("Paused. What is new in the meantime is sent when you resume."))
+    return _redirect_with_flash(_("Paused. What is new in the meantime is sent when you resume."))
 
 
 @blueprint.post("/<int:number>/resume")
 def resume(number: int) -> Response:
     """Resume a paused subscription."""
     _subscriptions().resume(require_user().id, number)
-    return _redirect_with(_("Resumed."))
+    return _redirect_with_flash(_("Resumed."))
 
 
 @blueprint.post("/<int:number>/delete")
 def delete(number: int) -> Response:
     """Delete a subscription."""
     _subscriptions().delete(require_user().id, number)
-    return _redirect_with(_("Deleted."))
+    return _redirect_with_flash(_("Deleted."))
 
 
 @blueprint.post("/<int:number>/test")
 def test(number: int) -> Response:
     """Queue a test notification."""
     _subscriptions().test(require_user().id, number)
-    return _redirect_with(
+    return _redirect_with_flash(
         _("A test notification is on its way. If it does not arrive, this page says why.")
     )
 
@@ -135,7 +136,7 @@ def test(number: int) -> Response:
 def set_time_zone() -> Response:
     """Save the user's time zone."""
     _subscriptions().set_time_zone(require_user().id, request.form.get("zone", ""))
-    return _redirect_with(_("Saved."))
+    return _redirect_with_flash(_("Saved."))
 
 
 @blueprint.get("/stop/<token>")
@@ -164,20 +165,20 @@ def _stop_page(token: str) -> Response:
 
 def _settings_page(problem: str | None = None, secret: str | None = None) -> Response:
     """Render the settings page. With a `problem`, refill the form and respond with status 422."""
-    user, store = require_user().id, _subscriptions()
-    zone = store.time_zone_of(user)
+    user_id, store = require_user().id, _subscriptions()
+    zone = store.time_zone_of(user_id)
     page = render_template(
         "inbox/messages.html",
-        subscriptions=store.of(user),
-        unscheduled=store.unscheduled(user, watched=site().schedule_every is not None),
-        lists=store.lists_of(user),
+        subscriptions=store.of(user_id),
+        unscheduled=store.unscheduled(user_id, watched=site().schedule_every is not None),
+        lists=store.lists_of(user_id),
         describe_rhythm=describe_rhythm,
         chosen_time=_time_field_value,
         masked=mask_webhook_url,
-        service=lambda address: SERVICES.get(service_of(address)),
+        service=lambda url: CHAT_SERVICE_NAMES.get(service_of(url)),
         problem_of=problem_of,
         times=SCHEDULE_LABELS,
-        hours=range(HOURS),
+        hours=range(HOURS_PER_DAY),
         zone=zone,
         zones=_zone_choices(zone),
         local=lambda moment: _format_local_time(moment, zone),
@@ -191,20 +192,21 @@ def _settings_page(problem: str | None = None, secret: str | None = None) -> Res
 
 def _parse_options() -> SubscriptionOptions:
     """Parse the subscription form. Invalid values fall back to the defaults."""
-    time, defaults = request.form.get("time", ""), SubscriptionOptions()
-    rhythm = next((option for option in Rhythm if option == time), Rhythm.WEEKLY)
+    schedule, defaults = request.form.get("time", ""), SubscriptionOptions()
+    frequency = next((option for option in Rhythm if option == schedule), Rhythm.WEEKLY)
+    is_weekday = schedule in SCHEDULE_LABELS and schedule.isdecimal()
     hour = request.form.get("hour", defaults.hour, type=int)
     return SubscriptionOptions(
         list_id=request.form.get("list", type=int),
-        rhythm=rhythm,
-        weekday=int(time) if time in SCHEDULE_LABELS and time.isdecimal() else defaults.weekday,
-        hour=hour if hour in range(HOURS) else defaults.hour,
+        rhythm=frequency,
+        weekday=int(schedule) if is_weekday else defaults.weekday,
+        hour=hour if hour in range(HOURS_PER_DAY) else defaults.hour,
         even_if_nothing="even_if_nothing" in request.form,
     )
 
 
-def _time_field_value(choice: SubscriptionOptions) -> str:
-    return str(choice.weekday) if choice.rhythm is Rhythm.WEEKLY else choice.rhythm
+def _time_field_value(options: SubscriptionOptions) -> str:
+    return str(options.weekday) if options.rhythm is Rhythm.WEEKLY else options.rhythm
 
 
 def _zone_choices(current: str) -> Sequence[str]:
@@ -217,7 +219,7 @@ def _format_local_time(moment: datetime, zone: str) -> str:
     return format_datetime(moment, "EEE d MMM, HH:mm", tzinfo=tzinfo, locale=LOCALE)
 
 
-def _redirect_with(confirmation: str) -> Response:
+def _redirect_with_flash(confirmation: str) -> Response:
     """Redirect to the form's `next` page or the settings page, with a flash message."""
     response = redirect(
         safe_path(request.form.get("next"), url_for("messages.show")), HTTPStatus.SEE_OTHER

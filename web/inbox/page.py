@@ -1,10 +1,11 @@
 """Render the inbox, the start page of a signed-in user.
 
 It shows unread news about the followed domains' ads, companies that await the user's review, and
-problems with *checks* (updates of a domain's ads). `web.inbox.selection` parses the URL's filters.
+problems with checks. `web.inbox.selection` parses the URL's filters.
 `?all=decisions` and `?all=watched` expand one section.
 """
 
+from collections.abc import Sequence
 from datetime import date, datetime
 from functools import cache, partial
 
@@ -32,7 +33,7 @@ from ppcfetch.news.sentences.sentences import count_rows, describe_row
 from ppcfetch.notifications.subscriptions import describe_rhythm
 from ppcfetch.watches.budget.share import DAY
 from ppcfetch.watches.budget.watch_cost import read_growth
-from ppcfetch.watches.lateness.late_reasons import explain_late
+from ppcfetch.watches.lateness.late_reasons import Stoppage, explain_late
 from ppcfetch.watches.lateness.lateness import read_late_watches
 from ppcfetch.watches.lateness.stoppages import read_stoppages
 from ppcfetch.watches.news import read_now
@@ -62,16 +63,16 @@ _MAX_NEWLY_TRACKED = 5
 def show() -> str:
     """Render the inbox. Viewing it does not mark anything as read."""
     expanded = request.args.get("all")
-    reviews = count_waiting(
-        decisions.REVIEW_PAGE_SIZE if expanded == "decisions" else INBOX_REVIEW_ROWS
-    )
+    review_limit = decisions.REVIEW_PAGE_SIZE if expanded == "decisions" else INBOX_REVIEW_ROWS
+    reviews = count_waiting(review_limit)
     # The page's script is reloading only the review rows.
     if rows.is_htmx_request():
         return render_template("inbox/update.html", waiting=reviews, whole=expanded, is_update=True)
     # Load the news. `read(f, ...)` calls `f(connection, ...)` in a database snapshot.
     user, read = require_user().id, services().catalogue.read
     visit = _record_visit(user)
-    selection, since, now = selection_of(visit), news_start_time(visit), read(read_now)
+    selection = selection_of(visit)
+    since, now = news_start_time(visit), read(read_now)
     chosen_list = services().lists.get(selection.list_id, user) if selection.list_id else None
     followed = read(read_followed_domains, user, since, now - site().stale_window)
     if _selects_unread(selection) and "count" not in request.args:
@@ -80,15 +81,12 @@ def show() -> str:
     news = read(read_inbox_news, user, followed.domains, selection)
     table_domains = read(read_domains, user, chosen_list.id) if chosen_list else followed.domains
     shows_table = selection.page == 1 and expanded != "decisions"
-    watch_limit = EXPANDED_WATCH_ROWS if expanded == "watched" else WATCH_ROWS
+
     # Load the watched domains and lists. One extra row reveals whether there are more.
+    watch_limit = EXPANDED_WATCH_ROWS if expanded == "watched" else WATCH_ROWS
     watched = services().watches.of(user, watch_limit + 1)
     watched_lists = read(read_checked_lists, user, watch_limit + 1)
     look_ups = read(read_look_ups, user)  # Domains that the user has checked by hand.
-    interval = site().schedule_every
-    # Skip the query for late checks if every domain was checked recently.
-    may_be_late = followed.longest_unchecked > 2 * min(interval or DAY, DAY)
-    late_watches = read(read_late_watches, user, interval) if may_be_late else ()
     newly_tracked = news.began[:_MAX_NEWLY_TRACKED]
     named_domains = [
         item.domain
@@ -96,12 +94,10 @@ def show() -> str:
         for item in items
     ]
     # Large domains whose first check waits for the user to agree to its cost.
-    consent_form = checks_awaiting_consent()
-    need_consent = [check.domain for check in consent_form.checks] if consent_form else []
-    explanations = read(explain_late, user, late_watches) if late_watches else ()
-    # A note with an `interval` is about checks that are merely less frequent, not overdue.
-    late_notes = [note for note in explanations if not note.interval]
-    explained = {*need_consent, *(domain for note in late_notes for domain in note.titles)}
+    agreement_form = checks_awaiting_consent()
+    need_agreement = [check.domain for check in agreement_form.checks] if agreement_form else []
+    overdue = _explain_overdue_checks(user, followed)
+    explained = {*need_agreement, *(domain for stoppage in overdue for domain in stoppage.titles)}
     busiest = None
     if shows_table:
         busiest = read_busiest_rows(
@@ -113,18 +109,18 @@ def show() -> str:
         )
     return render_template(
         "inbox/page.html",
-        questions=consent_form,
+        questions=agreement_form,
         waiting=reviews,
         whole=expanded,
         found=followed,
         stoppages=read(read_stoppages, user, follows=bool(followed.count)),
-        late=late_notes,
+        late=overdue,
         growth=read(read_growth, user) if site().source.is_billed else "",
         news=news,
         busiest=busiest,
         now=now,
         chosen_list=chosen_list,
-        titles=read(read_titles, [*named_domains, *need_consent, *followed.unchecked_names]),
+        titles=read(read_titles, [*named_domains, *need_agreement, *followed.unchecked_names]),
         watched=watched[:watch_limit],
         rivals=read(read_rivals, user, [watch.domain for watch in watched]) if watched else (),
         watched_lists=watched_lists[:watch_limit],
@@ -138,7 +134,7 @@ def show() -> str:
         full_alerts=read(read_full_alerts, user),
         most_pages=site().pages_per_day,
         pages_read=read(pages_read, user, site().pages_per_day) if site().pages_per_day else 0,
-        schedule=interval,
+        schedule=site().schedule_every,
         examples=[DomainName(example) for example in site().examples],
         title=_title(selection, since, now),
         choices=start_day_choices(since, visit.before, now),
@@ -149,6 +145,18 @@ def show() -> str:
 def news_start_time(visit: Visit) -> datetime:
     """Return when the news starts: at `?since=`, else when last marked as read, else a week ago."""
     return services().catalogue.read(read_news_start, chosen_day(), visit.before)
+
+
+def _explain_overdue_checks(user_id: int, followed: FollowedDomains) -> Sequence[Stoppage]:
+    read, interval = services().catalogue.read, site().schedule_every
+    # Skip the query for late checks if every domain was checked recently.
+    may_be_late = followed.longest_unchecked > 2 * min(interval or DAY, DAY)
+    late_watches = read(read_late_watches, user_id, interval) if may_be_late else ()
+    if not late_watches:
+        return []
+    stoppages = read(explain_late, user_id, late_watches)
+    # A stoppage with an `interval` is about checks that are merely less frequent, not overdue.
+    return [stoppage for stoppage in stoppages if not stoppage.interval]
 
 
 def _title(selection: NewsSelection, since: datetime, now: datetime) -> str:
@@ -177,16 +185,17 @@ def _news_context(
         "list": selection.list_id,
         "count": "all" if "count" in request.args else None,
     }
-    began = group_events(news.began[:_MAX_NEWLY_TRACKED], lambda event: event.day)
+    today = archive_day(now)
+    newly_tracked = group_events(news.began[:_MAX_NEWLY_TRACKED], lambda event: event.day)
     return {
         "here_with": lambda **overrides: url_for("pages.home", **url_args | overrides),
         "file": url_for("watch_list.download", since=first_day),
         "selection": selection,
         "can_mark": is_unread and is_all_lists and bool(news.events or news.began or counted_from),
-        "counted_from": counted_from and name_day(counted_from, archive_day(now)),
+        "counted_from": name_day(counted_from, today) if counted_from else None,
         "new_ads": count_new_ads(news.events, followed.count if is_all_lists else None),
         "began": {
-            since_tracking_began(day, archive_day(now)): events for day, events in began.items()
+            since_tracking_began(day, today): events for day, events in newly_tracked.items()
         },
         "more_began": len(news.began[_MAX_NEWLY_TRACKED:]),
         "outdated": [domain for domain in unchecked if domain not in requested][:MAX_FORM_DOMAINS],
@@ -195,7 +204,7 @@ def _news_context(
         "describe": describe_row,
         "count_rows": count_rows,
         "updates": sum(map(is_update, news.events)),
-        "short_day": cache(partial(day_near, known=archive_day(now))),
+        "short_day": cache(partial(day_near, known=today)),
         "noticed_on": partial(_noticed_on, selection),
         "routine_of": lambda events: list(filter(is_routine, events)),
         "count_warnings": count_warnings,

@@ -24,7 +24,7 @@ from web.rendering.uncharted import Uncharted, read_uncharted
 
 _MAX_ROWS = 6
 """The table has up to this many domains with a chart, plus as many partly checked domains."""
-_SEE_NOTE = _("No chart yet: see the note at the top of this page.")
+_REASON_IS_ABOVE = _("No chart yet: see the note at the top of this page.")
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,19 +50,20 @@ def read_busiest_rows(
     the reason, unless a note on the page has `explained` it already.
     """
     read = services().catalogue.read
-    busiest, version = read(read_busiest_with_version, domains, viewer, today, most=_MAX_ROWS)
+    busiest, data_version = read(read_busiest_with_version, domains, viewer, today, most=_MAX_ROWS)
     incomplete = set(partly_read).intersection(domains)
     top_incomplete = [DomainName(name) for name in partly_read if name in incomplete][:_MAX_ROWS]
     uncharted = {
-        domain: replace(row, reason=_SEE_NOTE) if domain in explained else row
+        domain: replace(row, reason=_REASON_IS_ABOVE) if domain in explained else row
         for domain, row in read_uncharted(top_incomplete).items()
     }
-    if not (count := len(busiest) + len(uncharted)):
+    count = len(busiest) + len(uncharted)
+    if not count:
         return None
     shown, schedule = [*busiest, *map(str, top_incomplete)], site().schedule_every
     slowed = read(read_slowed_intervals, viewer, schedule, shown) if viewer else {}
     intervals = {name: duration(interval) for name, interval in slowed.items()}
-    version = version, uncharted, intervals
+    version = (data_version, uncharted, intervals)
     cache, key = page_cache().inbox_rows, (request.script_root, viewer, *busiest)
     html = cache.get(key, version)
     if html is None:

@@ -40,13 +40,13 @@ def chosen_day() -> date | None:
 
 def whole_number(text: str | None) -> int | None:
     """Parse a non-negative integer that fits a PostgreSQL bigint; None for any other text."""
-    is_number = text and text.isascii() and text.isdigit() and len(text) <= _MAX_DIGITS
-    return int(text) if text and is_number else None
+    if text and text.isascii() and text.isdigit() and len(text) <= _MAX_DIGITS:
+        return int(text)
+    return None
 
 
 def _unread_span(visit: Visit) -> EventFilter:
     if visit.seen_position is not None:
         return EventFilter(after=visit.seen_position)
-    return EventFilter(
-        known_after=visit.before or services().catalogue.read(read_now) - RECENT_PERIOD
-    )
+    since = visit.before or services().catalogue.read(read_now) - RECENT_PERIOD
+    return EventFilter(known_after=since)

@@ -1,7 +1,6 @@
 """Routes under /watch: the inbox, its forms, and its news as a CSV download.
 
-To *watch* a domain is to have it *checked* regularly (its ads are fetched from Google's ad
-archive), and to see the changes in the inbox.
+To *watch* a domain is to have it checked regularly, and to see the changes in the inbox.
 """
 
 import csv
@@ -70,7 +69,8 @@ def download() -> Response:
 def add() -> BaseResponse:
     """Watch the submitted domains and check the outdated ones. An invalid domain rejects all."""
     response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
-    domains, role = _domains_in_form(), submitted_role() if "role" in request.form else None
+    domains = _domains_in_form()
+    role = submitted_role() if "role" in request.form else None
     cost = cost_of_watch(domains)
     refusal = check_service().watch(domains, require_user().id, role)
     outcome = refusal or _("Added. Checks of the outdated ones have been requested.")
@@ -80,7 +80,7 @@ def add() -> BaseResponse:
 
 @blueprint.post("/watch/agree")
 def agree() -> BaseResponse:
-    """Record the user's consent to the cost of the first checks, as shown in the inbox."""
+    """Record the user's agreement to the cost of the first checks, as shown in the inbox."""
     record_form_consent()
     response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
     set_flash(
@@ -98,8 +98,9 @@ def mark_read() -> BaseResponse:
     visit = services().visits.read(user_id)
     services().visits.mark_read(user_id, position)
     response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
-    reread_url = url_for("pages.home", since=archive_day(inbox.news_start_time(visit)))
-    if visit.seen_position is not None:
+    if visit.seen_position is None:
+        reread_url = url_for("pages.home", since=archive_day(inbox.news_start_time(visit)))
+    else:
         reread_url = url_for("pages.home", after=visit.seen_position, until=position)
     set_flash(response, FlashMessage(_("Marked as read."), reread_url))
     return response
@@ -133,9 +134,9 @@ def _csv_row(watched: WatchedDomainNews, now: datetime) -> Sequence[object]:
         status.new if has_counts else "",
         status.quiet if has_counts else "",
         status.active if status.checked_at else "",
-        *(when and f"{when:%Y-%m-%dT%H:%M:%SZ}" for when in times),
+        *(f"{when:%Y-%m-%dT%H:%M:%SZ}" if when else None for when in times),
         " | ".join(others),
-        watched.began and watched.began.isoformat(),
+        watched.began.isoformat() if watched.began else None,
         status.running_ads,
         *map(format_cell, status.extent.fields.values()),
     )

@@ -1,7 +1,7 @@
 """Build the progress bar above a domain list: how many domains are checked, and the time left.
 
-A check fetches a domain's ads from the ad archive. The text and pictures of those ads are read
-afterwards; the ads that still wait for this are the backlog. `web.lists.show` renders the bar.
+The text and pictures of a domain's ads are read after its check. The ads that still wait for this
+are the backlog. `web.lists.show` renders the bar.
 """
 
 from dataclasses import dataclass
@@ -17,7 +17,7 @@ from ppcfetch.lists.rows import ListRows
 from ppcfetch.lists.table import Totals, totals_of
 from web.rendering.costs import describe_hourly_limit, describe_shortfall
 
-MIN_ENDED = 5
+MIN_ENDED_CHECKS = 5
 """The time left is estimated only once this many checks have ended recently."""
 FASTER, SLOWER = 0.8, 1.4
 """These factors turn the estimated time left into a range."""
@@ -56,7 +56,7 @@ class ListBar:
 
 
 def build_list_bar(  # noqa: PLR0913 - keywords with defaults
-    found: ListRows | Totals,
+    rows_or_totals: ListRows | Totals,
     window: timedelta,
     backlog: Backlog = _EMPTY_BACKLOG,
     pace: Pace | None = None,
@@ -69,48 +69,37 @@ def build_list_bar(  # noqa: PLR0913 - keywords with defaults
     """Build a list's progress bar.
 
     Args:
-        found: the list's totals, or all its rows.
+        rows_or_totals: the list's totals, or all its rows.
         window: the age at which a domain's check is outdated.
         backlog: the list's ads that are still to be read.
         pace: the state of the rate limit, which may slow down or suspend checks.
         forecast: the time until the last check ends, if the rate limit determines it.
         requests: how many archive requests will be sent until then, or 0 if unknown.
-        waiting: a sentence about checks that wait for a user's consent or search budget.
+        waiting: a sentence about checks that wait for a user's agreement or search budget.
         is_paused: whether the pool that runs the checks of lists is paused.
     """
-    totals = totals_of(found, window) if isinstance(found, ListRows) else found
+    totals = (
+        totals_of(rows_or_totals, window)
+        if isinstance(rows_or_totals, ListRows)
+        else rows_or_totals
+    )
     total, running, unchecked = totals.tabs[Tab.ALL], totals.running, totals.unread
-    # First the headline. `plural` fills in `{}`, and leaves `{{}}` for the later `format`.
-    headline, details = "", []
+    details = []
     if running and is_paused:
         headline = _("Checks are paused.")
-    elif running and unchecked:
-        headline = plural(total, "{{}} of {} domain checked.", "{{}} of {} domains checked.")
-        headline = headline.format(number(total - unchecked))
-    elif running:
-        headline = plural(running, "{} domain is being checked.", "{} domains are being checked.")
-    elif total:
-        headline = _idle_headline(totals, backlog)
-    if running and is_paused:
         outlook = plural(
             running, "{} check waits until the pause ends.", "{} checks wait until the pause ends."
         )
         details = [outlook, _("You may close this page.")]
     elif running:
-        template = _("Done in about {}.")
-        if unchecked:  # The size of an unchecked domain is unknown.
-            template = _("Done in about {}, or later if the remaining domains are large.")
-        eta = template.format(rough_duration(forecast)) if forecast else describe_list_eta(totals)
-        # The recent rate predicts nothing while checks wait for consent or budget.
-        eta = eta if forecast or not waiting else ""
-        # If the provider's quota will not cover the checks, say that instead.
-        eta = describe_shortfall(pace.quota if pace else None, max(requests, running)) or eta
-        # Give no estimate while requests are suspended or failing.
-        eta = "" if pace and (pace.continues_at or pace.outage) else eta
+        headline = _running_headline(totals)
         hourly = describe_hourly_limit(pace.quota) if pace and forecast else ""
+        eta = _describe_time_left(totals, pace, forecast, requests, is_waiting=bool(waiting))
         details = [pace.sentence if pace else "", hourly, eta, _("You may close this page.")]
-    elif totals.oldest and totals.now and not unchecked:
-        details = [_("The oldest check ended {}.").format(ago(totals.oldest, totals.now))]
+    else:
+        headline = _idle_headline(totals, backlog) if total else ""
+        if totals.oldest and totals.now and not unchecked:
+            details = [_("The oldest check ended {}.").format(ago(totals.oldest, totals.now))]
     # Also mention ads that await OCR (`words`): the backlog ignores them while OCR is not running.
     if not running and (backlog or backlog.words):  # Show only one estimate at a time.
         details.append(describe_ad_backlog(backlog))
@@ -127,10 +116,10 @@ def build_list_bar(  # noqa: PLR0913 - keywords with defaults
     )
 
 
-def describe_list_eta(found: ListRows | Totals) -> str:
+def describe_list_eta(rows_or_totals: ListRows | Totals) -> str:
     """Describe the time left at the recent rate, as in "About 5–15 min left."; "" if unknown."""
-    totals = totals_of(found) if isinstance(found, ListRows) else found
-    if totals.ended < MIN_ENDED or not (totals.now and totals.ended_since):
+    totals = totals_of(rows_or_totals) if isinstance(rows_or_totals, ListRows) else rows_or_totals
+    if totals.ended < MIN_ENDED_CHECKS or not (totals.now and totals.ended_since):
         return ""
     time_per_check = (totals.now - totals.ended_since) / totals.ended
     minutes = totals.running * time_per_check / timedelta(minutes=1)
@@ -142,11 +131,40 @@ def describe_list_eta(found: ListRows | Totals) -> str:
             int(low / MINUTES_PER_HOUR), ceil(high / MINUTES_PER_HOUR)
         )
     if high > 2 * ROUNDING_MINUTES:
-        low, high = (
-            low // ROUNDING_MINUTES * ROUNDING_MINUTES,
-            ceil(high / ROUNDING_MINUTES) * ROUNDING_MINUTES,
-        )
+        low = low // ROUNDING_MINUTES * ROUNDING_MINUTES
+        high = ceil(high / ROUNDING_MINUTES) * ROUNDING_MINUTES
     return _("About {}–{} min left.").format(max(1, int(low)), ceil(high))
+
+
+def _describe_time_left(
+    totals: Totals,
+    pace: Pace | None,
+    forecast: timedelta | None,
+    requests: int,
+    *,
+    is_waiting: bool,
+) -> str:
+    """Say when the running checks will end, or that the provider's quota will not cover them."""
+    if pace and (pace.continues_at or pace.outage):  # Requests are suspended or failing.
+        return ""
+    if shortfall := describe_shortfall(pace.quota if pace else None, max(requests, totals.running)):
+        return shortfall
+    if not forecast:
+        # The recent rate predicts nothing while checks wait for agreement or budget.
+        return "" if is_waiting else describe_list_eta(totals)
+    template = _("Done in about {}.")
+    if totals.unread:  # The size of an unchecked domain is unknown.
+        template = _("Done in about {}, or later if the remaining domains are large.")
+    return template.format(rough_duration(forecast))
+
+
+def _running_headline(totals: Totals) -> str:
+    total, running = totals.tabs[Tab.ALL], totals.running
+    if not totals.unread:
+        return plural(running, "{} domain is being checked.", "{} domains are being checked.")
+    # `plural` fills in `{}`, and leaves `{{}}` for the later `format`.
+    template = plural(total, "{{}} of {} domain checked.", "{{}} of {} domains checked.")
+    return template.format(number(total - totals.unread))
 
 
 def _describe_unchecked(unchecked: int, partly_read: int) -> str:

@@ -1,6 +1,6 @@
 """Handle the forms on a domain list's page: check, cancel, watch, share, rename and delete.
 
-A check fetches a domain's ads once. The domains of a watched list are checked regularly.
+The domains of a watched list are checked regularly.
 """
 
 from datetime import timedelta
@@ -19,10 +19,10 @@ from web.lists import blueprint
 from web.lists.draft import submitted_draft
 from web.rendering.agreements import record_form_consent
 
-REFRESHES = {"": None, "daily": timedelta(days=1), "weekly": timedelta(days=7)}
+CHECK_INTERVALS = {"": None, "daily": timedelta(days=1), "weekly": timedelta(days=7)}
 """Maps the form's `refresh` value to the interval between a list's automatic checks."""
 
-SHARED = _("Everybody who signs in here can see this list now, but cannot change it.")
+SHARED_MESSAGE = _("Everybody who signs in here can see this list now, but cannot change it.")
 
 
 @blueprint.post("/lists/<int:list_id>/check")
@@ -38,8 +38,8 @@ def check(list_id: int) -> Response:
 def cancel(list_id: int) -> Response:
     """Cancel the checks that were requested for a list."""
     cancelled = services().lists.cancel(list_id, require_user().id)
-    note = plural(cancelled, "{} check was cancelled.", "{} checks were cancelled.")
-    return _redirect_to_list(list_id, note)
+    message = plural(cancelled, "{} check was cancelled.", "{} checks were cancelled.")
+    return _redirect_to_list(list_id, message)
 
 
 @blueprint.post("/lists/<int:list_id>/watch")
@@ -55,7 +55,7 @@ def watch(list_id: int) -> Response:
             return ask_to_accept(error, question=question, button=_("Unwatch all"), back=back)
     else:
         services().lists.watch(list_id, user.id)
-        record_form_consent()  # Records the user's consent to the cost that the form showed.
+        record_form_consent()  # Records the user's agreement to the cost that the form showed.
     return _redirect_to_list(list_id)
 
 
@@ -64,25 +64,25 @@ def change(list_id: int) -> Response:
     """Update a list's name, sharing or check interval. Fields missing from the form stay."""
     user, form = require_user(), request.form
     current = services().lists.get(list_id, user.id)
+    interval = CHECK_INTERVALS.get(form["refresh"]) if "refresh" in form else current.refresh_every
     try:
         services().lists.change(
             list_id,
             user.id,
             name=form.get("name", current.name),
             shared=form["shared"] == "yes" if "shared" in form else current.shared,
-            refresh_every=REFRESHES.get(form["refresh"])
-            if "refresh" in form
-            else current.refresh_every,
+            refresh_every=interval,
             accepts_losses=accepts_losses(),
         )
     except UnacceptedLosses as error:
-        question, button = _("Stop checking this list for the whole team?"), _("Stop checking")
         if "shared" in form:
             question, button = _("Stop sharing this list?"), _("Stop sharing")
+        else:
+            question, button = _("Stop checking this list for the whole team?"), _("Stop checking")
         back = url_for("lists.edit", list_id=list_id)
         return ask_to_accept(error, question=question, button=button, back=back)
     is_shared = form.get("shared") == "yes"
-    return _redirect_to_list(list_id, SHARED if is_shared else None)
+    return _redirect_to_list(list_id, SHARED_MESSAGE if is_shared else None)
 
 
 @blueprint.post("/lists/<int:list_id>/remove")
@@ -94,16 +94,15 @@ def remove(list_id: int) -> Response:
             list_id, user.id, domains, accepts_losses=accepts_losses()
         )
     except UnacceptedLosses as error:
-        named = domains[0].unicode
+        subject = domains[0].unicode
         if len(domains) > 1:
-            named = plural(len(domains), "{} domain", "{} domains")
-        question = _("Remove {} from the list?").format(named)
+            subject = plural(len(domains), "{} domain", "{} domains")
+        question = _("Remove {} from the list?").format(subject)
         back = url_for("lists.edit", list_id=list_id)
         return ask_to_accept(error, question=question, button=_("Remove"), back=back)
-    note = plural(removed, "{} domain was removed.", "{} domains were removed.")
-    return _redirect_to_list(
-        list_id, note, "lists.edit" if "edit" in request.form else "lists.show"
-    )
+    message = plural(removed, "{} domain was removed.", "{} domains were removed.")
+    endpoint = "lists.edit" if "edit" in request.form else "lists.show"
+    return _redirect_to_list(list_id, message, endpoint)
 
 
 @blueprint.post("/lists/<int:list_id>/delete")
@@ -114,9 +113,9 @@ def delete(list_id: int) -> Response:
 
 
 def _redirect_to_list(
-    list_id: int, note: str | None = None, endpoint: str = "lists.show"
+    list_id: int, message: str | None = None, endpoint: str = "lists.show"
 ) -> Response:
     response = redirect(url_for(endpoint, list_id=list_id), HTTPStatus.SEE_OTHER)
-    if note:
-        set_flash(response, FlashMessage(note))
+    if message:
+        set_flash(response, FlashMessage(message))
     return response

@@ -42,14 +42,15 @@ def export_list_rows(
     The average numbers of running ads cover `period` (by default the last 30 days) and the period
     before it. `is_over` says whether the period has ended in the user's time zone.
     """
-    period, domains = period or ReportPeriod.until(archive_today()), [row.domain for row in rows]
-    averages = services().catalogue.read(read_averages, domains, period, is_over=is_over)
-    rows = services().catalogue.read(with_takedowns, rows)
-    records = [
-        _export_record(row, averages.get(row.domain.name, (None, None)))
-        for start in range(0, len(rows), BATCH)
-        for row in services().catalogue.read(with_countries, rows[start : start + BATCH])
-    ]
+    read = services().catalogue.read
+    period = period or ReportPeriod.until(archive_today())
+    averages = read(read_averages, [row.domain for row in rows], period, is_over=is_over)
+    rows = read(with_takedowns, rows)
+    records: list[Mapping[str, object]] = []
+    for start in range(0, len(rows), BATCH):
+        for row in read(with_countries, rows[start : start + BATCH]):
+            running_averages = averages.get(row.domain.name, (None, None))
+            records.append(_export_record(row, running_averages))
     if file_format is FileFormat.CSV:
         return csv_file(COLUMNS, (map(format_cell, record.values()) for record in records), name)
     body = "".join(f"{json.dumps(record, ensure_ascii=False)}\n" for record in records).encode()
@@ -77,12 +78,12 @@ def _attachment(body: bytes, name: str, file_format: FileFormat) -> Response:
 
 def _export_record(row: ListedDomain, averages: Iterable[int | None]) -> Mapping[str, object]:
     """Return a row's cells by column name. Unknown values are None."""
-    has_advertiser = row.advertiser_id is not None
+    verdict = row.verdict.value if row.verdict else "unknown"
     cells = (
         row.domain.name,
         row.standing.value,
         row.advertiser or row.advertiser_id,
-        (row.verdict.value if row.verdict else "unknown") if has_advertiser else None,
+        None if row.advertiser_id is None else verdict,
         row.payers if row.checked_at else None,
         row.active,
         row.ads,

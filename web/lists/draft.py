@@ -31,7 +31,7 @@ MAX_LINES = 200_000
 MAX_REFUSED = 200
 """The preview shows at most this many invalid entries."""
 MAX_BYTES = LARGE_FORMS["lists.preview"]
-MAX_CARRIED = MAX_BYTES - 64 * 1024
+MAX_HIDDEN_BYTES = MAX_BYTES - 64 * 1024
 """The bytes available for hidden copies of the input, leaving room for the form's other fields."""
 
 
@@ -64,10 +64,8 @@ def read_draft(content: bytes, columns: Sequence[str] = ()) -> ListDraft:
     roles: dict[DomainName, set[bool | None]] = {}
     refused: list[ListEntry] = []
     # `most` limits the cells examined. `stored` lets known domains pass despite an unknown ending.
-    entries, entry_count = (
-        DomainList(BytesIO(content), columns, most=MAX_CELLS, stored=_stored_domains),
-        0,
-    )
+    entries = DomainList(BytesIO(content), columns, most=MAX_CELLS, stored=_stored_domains)
+    entry_count = 0
     try:
         for entry in islice(entries, MAX_ENTRIES + 1):
             entry_count += 1
@@ -81,12 +79,14 @@ def read_draft(content: bytes, columns: Sequence[str] = ()) -> ListDraft:
     if not problem and entry_count > MAX_ENTRIES:
         message = _("At most {} entries are read, with repeated ones. Please split the list.")
         return ListDraft((), problem=message.format(number(MAX_ENTRIES)))
+    if not problem and not roles:
+        problem = _explain_no_domains(entries, refused)
     return ListDraft(
         tuple(roles),
         repeated=entry_count - len(refused) - len(roles),
         refused=refused,
         description=entries.description,
-        problem=problem if roles or problem else _explain_no_domains(entries, refused),
+        problem=problem,
         columns=entries.columns,
         notes=entries.notes,
         rivals=[domain for domain, flags in roles.items() if True in flags and False not in flags],
@@ -120,7 +120,10 @@ def merge_with_roles(parts: Mapping[str, ListDraft]) -> ListDraft:
     """
     clients: set[DomainName] = set()
     for field, part in parts.items():
-        clients.update(part.clients if field == "rivals" else {*part.domains} - {*part.rivals})
+        if field == "rivals":
+            clients.update(part.clients)
+        else:
+            clients.update(set(part.domains) - set(part.rivals))
     draft = merge_drafts([*parts.values()])
     return replace(draft, rivals=[domain for domain in draft.domains if domain not in clients])
 
@@ -141,7 +144,7 @@ def pack_hidden_fields(contents: Mapping[str, bytes]) -> Mapping[str, str]:
 
     An input that would make the form too large is omitted.
     """
-    hidden_fields, bytes_left = {}, MAX_CARRIED
+    hidden_fields, bytes_left = {}, MAX_HIDDEN_BYTES
     for field, content in contents.items():
         packed = b64encode(zlib.compress(content)).decode()
         if len(packed) <= bytes_left:

@@ -56,12 +56,13 @@ def set_role(list_id: int) -> Response:
     """Give the submitted domains the submitted role in a list."""
     role, domains = submitted_role(), submitted_draft().domains
     updated = services().lists.set_role(list_id, require_user().id, domains, role)
-    note = plural(updated, "{} domain is a client now.", "{} domains are clients now.")
     if role is Role.RIVAL:
-        note = plural(updated, "{} domain is a rival now.", "{} domains are rivals now.")
+        message = plural(updated, "{} domain is a rival now.", "{} domains are rivals now.")
+    else:
+        message = plural(updated, "{} domain is a client now.", "{} domains are clients now.")
     if missing := len(domains) - updated:
-        note += " " + plural(missing, "{} is not in this list.", "{} are not in this list.")
-    return _redirect_with_note(url_for("lists.edit", list_id=list_id), note)
+        message += " " + plural(missing, "{} is not in this list.", "{} are not in this list.")
+    return _redirect_with_flash(url_for("lists.edit", list_id=list_id), message)
 
 
 @blueprint.post("/roles")
@@ -71,16 +72,16 @@ def set_role_everywhere() -> Response:
     domain = parse_target(request.form.get("domain", ""))
     services().lists.set_role_everywhere(user.id, domain, role)
     if role is Role.CLIENT:
-        note = _("You are asked about the advertisers of {}.")
+        message = _("You are asked about the advertisers of {}.")
     elif services().catalogue.read(read_rivals, user.id, [domain]):
-        note = _("{} is a rival now. Its advertisers are news, and no longer to decide.")
+        message = _("{} is a rival now. Its advertisers are news, and no longer to decide.")
     else:
-        note = _(
+        message = _(
             "{} stays a client: it has a brand alert, or is a client in a list."
             " Only “Edit list” changes a list."
         )
     next_url = safe_path(request.form.get("next"), url_for("pages.home"))
-    return _redirect_with_note(next_url, note.format(domain.unicode))
+    return _redirect_with_flash(next_url, message.format(domain.unicode))
 
 
 @blueprint.post("/lists/<int:list_id>/team")
@@ -95,14 +96,15 @@ def set_for_team(list_id: int) -> Response:
     except UnacceptedLosses as error:
         question = _("Close this list to the team?")
         return ask_to_accept(error, question=question, button=_("Close it to the team"), back=back)
-    note = _("Your team can edit this list now.") if for_team else _("The list is closed again.")
-    return _redirect_with_note(back, note)
+    message = _("Your team can edit this list now.") if for_team else _("The list is closed again.")
+    return _redirect_with_flash(back, message)
 
 
 @blueprint.post("/lists/<int:list_id>/alerts")
 def attach_alert(list_id: int) -> Response:
     """Attach one of the user's brand alerts to a list, so that its editors see it, or detach it."""
-    domain, is_attached = DomainName.parse(request.form.get("domain", "")), "attach" in request.form
+    domain = DomainName.parse(request.form.get("domain", ""))
+    is_attached = "attach" in request.form
     services().lists.set_attached(list_id, require_user().id, domain, is_attached=is_attached)
     return redirect(url_for("lists.edit", list_id=list_id), HTTPStatus.SEE_OTHER)
 
@@ -112,22 +114,24 @@ def show_mentions(list_id: int) -> Response:
     """Set whether a list's editors are notified of rivals' ads that name a client."""
     shows = request.form.get("mentions") == "yes"
     services().lists.show_mentions(list_id, require_user().id, shows=shows)
-    return _redirect_with_note(url_for("lists.edit", list_id=list_id), _("Saved."))
+    return _redirect_with_flash(url_for("lists.edit", list_id=list_id), _("Saved."))
 
 
 @blueprint.post("/lists/<int:list_id>/addresses/revoke")
 def revoke_address(list_id: int) -> Response:
     """Let a list's owner revoke one of its secret URLs, whoever created it."""
-    kind, key = parse_enum(AddressKind, request.form.get("kind")), request.form.get("key", type=int)
-    if kind is None or key is None:
+    kind = parse_enum(AddressKind, request.form.get("kind"))
+    link_id = request.form.get("key", type=int)
+    if kind is None or link_id is None:
         raise BadRequest(_("The form does not name a secret address."))
-    note = _("There is no such address. It may have been revoked already.")
-    if services().list_addresses.revoke(list_id, require_user().id, kind, key):
-        note = _("The address is revoked. It no longer works.")
-    return _redirect_with_note(url_for("lists.edit", list_id=list_id), note)
+    if services().list_addresses.revoke(list_id, require_user().id, kind, link_id):
+        message = _("The address is revoked. It no longer works.")
+    else:
+        message = _("There is no such address. It may have been revoked already.")
+    return _redirect_with_flash(url_for("lists.edit", list_id=list_id), message)
 
 
-def _redirect_with_note(url: str, note: str) -> Response:
+def _redirect_with_flash(url: str, message: str) -> Response:
     response = redirect(url, HTTPStatus.SEE_OTHER)
-    set_flash(response, FlashMessage(note))
+    set_flash(response, FlashMessage(message))
     return response

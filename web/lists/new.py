@@ -1,7 +1,7 @@
 """Views for creating a domain list, or adding domains to an existing one.
 
 The user pastes text or uploads a file (`new`), sees how it was parsed (`preview`), and confirms
-(`create` or `add`). Confirming also requests a check, a fetch of the ads, for each outdated domain.
+(`create` or `add`). Confirming also requests a check of each outdated domain.
 A domain's role in a list is either client (whom the user works for) or rival.
 """
 
@@ -102,9 +102,9 @@ def _role_conflicts(domain_list: UserDomainList, draft: ListDraft) -> Sequence[D
     """Return the domains that a list already has, in another role than the draft gives them."""
     roles, rivals = services().catalogue.read(read_roles, domain_list.id), set(draft.rivals)
     clients = set(draft.domains) - rivals
-    return [domain for domain in roles.clients if domain in rivals] + [
-        domain for domain in roles.rivals if domain in clients
-    ]
+    given_as_rivals = [domain for domain in roles.clients if domain in rivals]
+    given_as_clients = [domain for domain in roles.rivals if domain in clients]
+    return given_as_rivals + given_as_clients
 
 
 def _target_list() -> UserDomainList | None:
@@ -122,7 +122,7 @@ def _render_form(domain_list: UserDomainList | None, problem: str | None = None)
         typed=request.form.get("domains", ""),
         rivals=request.form.get("rivals", ""),
         most=MAX_DOMAINS,
-        mebibytes=MAX_BYTES >> 20,
+        mebibytes=MAX_BYTES // 2**20,
         longest_name=MAX_NAME_LENGTH,
     )
 
@@ -155,7 +155,7 @@ def _render_preview(
         name=name[:MAX_NAME_LENGTH],
         fresh=check_counts.fresh,
         active=check_counts.active - check_counts.asking,
-        asking=check_counts.asking,  # These checks need a user's consent to continue.
+        asking=check_counts.asking,  # These checks need a user's agreement to continue.
         outdated=len(draft.domains) - check_counts.fresh - check_counts.active,
         window=site().stale_window,
         most_refused=MAX_REFUSED,

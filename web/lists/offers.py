@@ -112,8 +112,8 @@ def _offers_csv(list_id: int, user_id: int, name: str) -> Response:
     period = parse_list_period(request.args.get("from"), request.args.get("to"))
     offers = services().catalogue.read(read_list_offers, list_id, period, user_id)
     rows = [list(map(format_cell, row.values())) for row in offer_export_rows(offers)]
-    if note := describe_left_out(offers):
-        rows.append([note if column == "headline" else None for column in _COLUMNS])
+    if warning := describe_left_out(offers):
+        rows.append([warning if column == "headline" else None for column in _COLUMNS])
     return csv_file(_COLUMNS, rows, name)
 
 

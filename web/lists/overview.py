@@ -49,12 +49,13 @@ _INITIAL_OFFERS, _MAX_OFFERS = 10, 200
 """How many offers the page shows at first, and when expanded. The CSV download has them all."""
 
 
-def overview_context(kept: UserDomainList) -> Mapping[str, object]:
-    """Return the template context of `lists/overview.html` for the domain list `kept`.
+def overview_context(domain_list: UserDomainList) -> Mapping[str, object]:
+    """Return the template context of `lists/overview.html` for a domain list.
 
     An invalid period in the URL falls back to the default period, with an error message.
     """
-    user, args, problem = require_user(), request.args, None
+    user, args = require_user(), request.args
+    problem = None
     try:
         period = parse_list_period(args.get("from"), args.get("to"))
     except InvalidFilter as error:
@@ -62,10 +63,17 @@ def overview_context(kept: UserDomainList) -> Mapping[str, object]:
     page = args.get("changes", 1, type=int)
     limit = _MAX_OFFERS if args.get("offers") == "all" else _INITIAL_OFFERS
     overview = services().catalogue.read(
-        read_overview, kept.id, period, user.id, page=page, offers=limit, is_over=is_over(period)
+        read_overview,
+        domain_list.id,
+        period,
+        user.id,
+        page=page,
+        offers=limit,
+        is_over=is_over(period),
     )
-    secret = services().offer_links.secret_of(kept.id, user.id) if kept.can_edit else None
-    # The largest domain decides whether to warn that only some ads have had their text read.
+    secret = (
+        services().offer_links.secret_of(domain_list.id, user.id) if domain_list.can_edit else None
+    )
     return {
         "overview": overview,
         "periods": named_periods(user_local_date()),
@@ -73,7 +81,7 @@ def overview_context(kept: UserDomainList) -> Mapping[str, object]:
         "early_end": "" if problem else describe_early_end(args.get("to"), period),
         "period_name": name_period(period),
         "charted_name": name_period(period.charted),
-        "within": partial(_period_url, kept.id),
+        "within": partial(_period_url, domain_list.id),
         "offers": _group_by_state(overview.listed.offers),
         "steps": overview.listed.steps,
         "more_offers": overview.listed.more,
@@ -81,6 +89,7 @@ def overview_context(kept: UserDomainList) -> Mapping[str, object]:
         "states": STATES,
         "offers_left_out": describe_left_out(overview.listed),
         "offers_address": secret and f"{site().address}/reports/{secret}/offers.csv",
+        # The largest domain decides whether to warn that only some ads have had their text read.
         "wording_limit": describe_wording_limit(site().previews, overview.max_active_ads),
         **_facts_context(overview),
         "offer_bars": partial(offer_bars, period=period),
@@ -99,11 +108,8 @@ def name_period(period: ReportPeriod) -> str:
 
 def _facts_context(overview: ListOverview) -> Mapping[str, object]:
     """Return the template context of `lists/facts.html`, and the page's opening sentences."""
-    roles, period, page = (
-        overview.listed.roles,
-        overview.period,
-        request.args.get("facts", 1, type=int),
-    )
+    roles, period = overview.listed.roles, overview.period
+    page = request.args.get("facts", 1, type=int)
     facts_page = services().catalogue.read(
         read_facts_page, roles, period, require_user().id, page=page, is_over=is_over(period)
     )
@@ -113,15 +119,16 @@ def _facts_context(overview: ListOverview) -> Mapping[str, object]:
         for event in overview.events
         if event.kind is Kind.ADS_STOPPED and not event.resumed_on
     }
-    panels = show_side_by_side(facts_page.facts, period.last, archive_today(), told_stops=stopped)
+    panels = show_side_by_side(
+        facts_page.facts, period.last, archive_today(), reported_stops=stopped
+    )
     names = services().catalogue.read(read_brand_names, facts_page.domains)
     rivals = {domain: facts for domain, facts in panels.items() if domain in roles.rivals}
     changed = {domain: facts for domain, facts in panels.items() if facts.difference}
     # Without an opening event, describe the domain whose figures stand out. Prefer rivals that have
     # changed, then any domain that has changed, then any rival.
-    candidates = (
-        {domain: rivals[domain] for domain in changed if domain in rivals} or changed or rivals
-    )
+    changed_rivals = {domain: facts for domain, facts in changed.items() if domain in rivals}
+    candidates = changed_rivals or changed or rivals
     needs_standout = not overview.opening and (facts_page.page == 1 or changed)
     standout = describe_top_rival(candidates, names) if needs_standout else None
     return {

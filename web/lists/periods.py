@@ -50,16 +50,14 @@ def parse_list_period(first: object, last: object) -> ReportPeriod:
     try:
         # Validate the last day on its own, by parsing it as a period of one day.
         end = ReportPeriod.parse(str(last or today), str(last or today), today).last
-        return (
-            ReportPeriod.parse(str(first), str(last or end), today)
-            if first
-            else ReportPeriod.until(end)
-        )
+        if not first:
+            return ReportPeriod.until(end)
+        return ReportPeriod.parse(str(first), str(last or end), today)
     except NotAllowedNow as error:
         raise InvalidFilter(str(error)) from None
 
 
-def describe_early_end(asked: str | None, period: ReportPeriod) -> str:
-    """Explain why a period ends one day before the requested date `asked`; otherwise return ""."""
+def describe_early_end(requested: str | None, period: ReportPeriod) -> str:
+    """Explain why a period ends one day before the `requested` date; otherwise return ""."""
     sentence = _("The period ends on {}, which is still today in the archive’s Pacific time.")
-    return sentence.format(day(period.last)) if asked == str(period.after) else ""
+    return sentence.format(day(period.last)) if requested == str(period.after) else ""

@@ -40,27 +40,23 @@ def judge(list_id: int) -> Response:
 
     The button of a single row instead submits `verdict/domain/ID` in the field `only`.
     """
-    user, raw_verdict, raw_keys = (
-        require_user(),
-        request.form.get("verdict"),
-        request.form.getlist("advertiser"),
-    )
+    user = require_user()
+    raw_verdict, raw_keys = request.form.get("verdict"), request.form.getlist("advertiser")
     if "only" in request.form:
         raw_verdict, _slash, only = request.form["only"].partition("/")
         raw_keys = [only]
-    services().lists.get(list_id, user.id)
-    verdict, selected = (
-        parse_enum(Verdict, raw_verdict),
-        {key.replace("\0", "").partition("/") for key in raw_keys},
-    )
+    services().lists.get(list_id, user.id)  # Raises unless the user may see the list.
+    verdict = parse_enum(Verdict, raw_verdict)
+    selected = {key.replace("\0", "").partition("/") for key in raw_keys}
     if verdict is None or len(selected) > LIST_PAGE_SIZE:
         raise BadRequest(_("Choose a verdict for at most {} advertisers.").format(LIST_PAGE_SIZE))
     keys = [(DomainName.parse(domain), advertiser) for domain, _slash, advertiser in selected]
     services().verdicts.set_all(keys, verdict, user.id)
     url = url_for("lists.review", list_id=list_id, **parse_row_choice(list_id, request.args).query)
     response = redirect(url, HTTPStatus.SEE_OTHER)
-    message = plural(len(keys), "{} verdict was saved.", "{} verdicts were saved.")
-    set_flash(
-        response, FlashMessage(message if keys else _("Select at least one advertiser first."))
-    )
+    if keys:
+        message = plural(len(keys), "{} verdict was saved.", "{} verdicts were saved.")
+    else:
+        message = _("Select at least one advertiser first.")
+    set_flash(response, FlashMessage(message))
     return response

@@ -32,7 +32,7 @@ def save_ad(advertiser_id: str, creative_id: str) -> Response | tuple[str, int]:
     """Save an ad to a list, change its note, or remove it. On error, show the filled form again."""
     user, ad = require_user(), services().catalogue.ad(advertiser_id, creative_id)
     list_id = services().lists.get(request.form.get("list", 0, type=int), user.id).id
-    note, message = request.form.get("note", ""), _("The ad is saved.")
+    note = request.form.get("note", "")
     try:
         if "remove" in request.form:
             services().saved_ads.remove(list_id, user.id, ad)
@@ -44,6 +44,7 @@ def save_ad(advertiser_id: str, creative_id: str) -> Response | tuple[str, int]:
             )
         else:
             services().saved_ads.save(list_id, user.id, ad, note)
+            message = _("The ad is saved.")
     except NotAllowedNow as error:
         return _render_form(ad, str(error)), HTTPStatus.BAD_REQUEST
     if services().catalogue.read(is_over_limit, advertiser_id, creative_id, user.id):
@@ -56,15 +57,13 @@ def save_ad(advertiser_id: str, creative_id: str) -> Response | tuple[str, int]:
     return response
 
 
-def saved_ads_context(kept: UserDomainList) -> Mapping[str, object]:
+def saved_ads_context(domain_list: UserDomainList) -> Mapping[str, object]:
     """Return the template context of `lists/saved_ads.html`. Only editors see saved ads."""
-    saved = services().saved_ads.of_list(kept.id, require_user().id) if kept.can_edit else ()
+    user_id = require_user().id
+    saved = services().saved_ads.of_list(domain_list.id, user_id) if domain_list.can_edit else ()
     entries = saved if request.args.get("saved") == "all" else saved[:_INITIAL_ADS]
-    ads = (
-        services().catalogue.read(read_ads_by_key, [entry.key for entry in entries])
-        if entries
-        else {}
-    )
+    keys = [entry.key for entry in entries]
+    ads = services().catalogue.read(read_ads_by_key, keys) if keys else {}
     return {
         "saved_ads": [(entry, ads[entry.key]) for entry in entries if entry.key in ads],
         "more_saved_ads": len(saved) - len(entries),

@@ -1,10 +1,11 @@
 """Views that show domain lists: the index, one list with its table, and the table's download.
 
-While checks (fetches of a domain's ads) are running or ads are still being read, a list's page
-polls `progress` to update its progress bar. Templates know the list as `kept`.
+While checks are running or ads are still being read, a list's page polls `progress` to update its
+progress bar. Templates know the list as `kept`.
 """
 
 from http import HTTPStatus
+from math import ceil
 from urllib.parse import urlencode
 
 from flask import make_response, render_template, request, url_for
@@ -45,8 +46,10 @@ from web.rendering.costs import cost_of_watching_list
 from web.rendering.uncharted import read_uncharted
 
 LIST_POLL_SECONDS = 4
+SLOW_POLL_SECONDS = 20
+"""The interval for a long list, and for one of which only the reading of ads remains."""
 SLOW_POLL_DOMAINS = 1_000
-"""The page of a list with at least this many domains polls less often."""
+"""A list with at least this many domains counts as long."""
 
 
 @blueprint.get("/lists")
@@ -115,29 +118,27 @@ def _read_table_page(choice: RowChoice, count: int = LIST_PAGE_SIZE) -> ListTabl
 
 
 def _progress_bar(domain_list: UserDomainList, totals: Totals) -> ListBar:
-    list_id, waiting = domain_list.id, ""
-    backlog = services().catalogue.read(backlog_of_list, list_id)
+    list_id, read = domain_list.id, services().catalogue.read
+    backlog = read(backlog_of_list, list_id)
     # If a rate limit (the pace) applies, it predicts when the list's last check will end.
-    pace = services().catalogue.read(read_pace) if totals.running else None
-    is_paced = pace is not None and pace.per_second
-    last_check = services().catalogue.read(read_last_forecast, list_id) if is_paced else None
+    pace = read(read_pace) if totals.running else None
+    is_rate_limited = pace is not None and pace.per_second
+    last_check = read(read_last_forecast, list_id) if is_rate_limited else None
     forecast, requests = (last_check.end, last_check.requests) if last_check else (None, 0)
+    waiting = ""
     if site().source.is_billed:
         # A scheduled list already mentions stopped checks in the sentence about its next check.
         is_scheduled = domain_list.watched or domain_list.refresh_every
-        waiting = services().catalogue.read(
-            describe_waiting_checks, list_id, with_stopped=not is_scheduled
-        )
-    max_age = site().stale_window
+        waiting = read(describe_waiting_checks, list_id, with_stopped=not is_scheduled)
     return build_list_bar(
         totals,
-        max_age,
+        site().stale_window,
         backlog,
         pace,
         forecast=forecast,
         requests=requests,
         waiting=waiting,
-        is_paused=services().catalogue.read(read_any_pause, Pool.BULK) is not None,
+        is_paused=read(read_any_pause, Pool.BULK) is not None,
     )
 
 
@@ -148,39 +149,38 @@ def _full_update(domain_list: UserDomainList) -> Response:
 
 def _render_list(domain_list: UserDomainList, *, is_update: bool = False) -> str:
     choice = parse_row_choice(domain_list.id, request.args)
-    table, read = _read_table_page(choice), services().catalogue.read
-    counts, bar = table.totals.tabs, _progress_bar(domain_list, table.totals)
+    user_id, read = require_user().id, services().catalogue.read
+    table = _read_table_page(choice)
+    counts = table.totals.tabs
+    bar = _progress_bar(domain_list, table.totals)
     has_partial = table.totals.partly_read or table.totals.lower_bounds
     tabs = {**TABS, Tab.UNREAD: _("No complete check")} if has_partial else TABS
+    is_scheduled = domain_list.watched or domain_list.refresh_every
+    has_overview = domain_list.rivals and bar.read
+    domains = [row.domain for row in table.rows]
     return render_template(
         "lists/show.html",
         is_update=is_update,
-        watch_cost=""
-        if domain_list.watched or domain_list.refresh_every
-        else cost_of_watching_list(domain_list.id),
+        watch_cost="" if is_scheduled else cost_of_watching_list(domain_list.id),
         choice=choice,
         rows=table.rows,
         unread_rows=read_uncharted([row.domain for row in table.rows if row.is_partly_read]),
-        running_counts=read(
-            read_running_counts, [row.domain for row in table.rows], archive_today()
-        ),
+        running_counts=read(read_running_counts, domains, archive_today()),
         count=table.count,
         totals=table.totals,
-        pages=-(-table.count // LIST_PAGE_SIZE),
+        pages=ceil(table.count / LIST_PAGE_SIZE),
         tabs=[(tab, label, counts[tab]) for tab, label in tabs.items()],
         columns=COLUMNS,
         verdicts=VERDICT_LABELS,
         has_flagged=not table.totals.unreviewed
-        and read(has_disputed_account, domain_list.id, require_user().id),
-        headlines=read(read_headlines, table.rows, require_user().id),
+        and read(has_disputed_account, domain_list.id, user_id),
+        headlines=read(read_headlines, table.rows, user_id),
         taken_down=read(read_taken_down, domain_list.id),
         sentence=describe_list_totals(table.totals, counts),
         overview_update=_poll_url(domain_list, part="overview"),
         **_bar_context(domain_list, bar, shown_count=bar.read),
         **saved_ads_context(domain_list),
-        **(
-            overview_context(domain_list) if domain_list.rivals and bar.read else {"overview": None}
-        ),
+        **(overview_context(domain_list) if has_overview else {"overview": None}),
     )
 
 
@@ -196,12 +196,11 @@ def _bar_context(
     """Return the bar's template context. The page has numbers for `shown_count` domains so far."""
     state = {"version": bar.version, "live": int(bar.is_live), "paused": int(bar.is_paused)}
     poll_url = _poll_url(domain_list, "bar", shown=shown_count, **state)
+    polls_fast = bar.is_live and bar.total < SLOW_POLL_DOMAINS
     return {
         "kept": domain_list,
         "bar": bar,
         "update": poll_url if bar.is_live or bar.unread_ads else None,
-        # Poll five times less often for a long list, or if only the reading of ads remains.
-        "every": LIST_POLL_SECONDS
-        * (1 if bar.is_live and bar.total < SLOW_POLL_DOMAINS else SLOW_POLL_DOMAINS // 200),
+        "every": LIST_POLL_SECONDS if polls_fast else SLOW_POLL_SECONDS,
         "more": max(0, bar.read - shown_count),
     }

@@ -12,10 +12,7 @@ from flask import url_for
 from ppcfetch.days import RECENT_PERIOD
 from ppcfetch.formatting import _, plural
 from ppcfetch.lists.choice import RowChoice, Sort, Tab, filter_and_sort
-from ppcfetch.lists.rows import (
-    ListedDomain,
-    ListRows,
-)
+from ppcfetch.lists.rows import ListedDomain, ListRows
 from ppcfetch.lists.table import Totals, totals_of
 from ppcfetch.reports.period import ReportPeriod
 from web.domain_page.selection import parse_enum
@@ -117,7 +114,7 @@ def describe_list_totals(found: ListRows | Totals, counts: Mapping[Tab, int]) ->
         )
     oldest, running = totals.oldest, totals.tabs[Tab.RUNNING]
     # `plural` fills in `{}`, and leaves `{{}}` for the number of domains at the end.
-    if found.now - (oldest or found.now) <= RECENT_PERIOD:
+    if oldest is None or found.now - oldest <= RECENT_PERIOD:
         text = plural(running, "{} of {{}} has running ads.", "{} of {{}} have running ads.")
     else:
         text = plural(

@@ -62,7 +62,7 @@ CRITERIA: Mapping[Targeting, str] = {
     Targeting.INTERESTS: _("interests"),
     Targeting.CUSTOMER_LISTS_OR_INTERESTS: _("customer lists or interests"),
 }
-CARDS = 4
+MAX_OTHER_ADS = 4
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,20 +82,16 @@ def ad(advertiser_id: str, creative_id: str) -> str:
     stored = page.newest
     read, domain = services().catalogue.read, stored.domain.name
     backlog = read(read_backlog, [domain]) if page.awaits_content else Backlog()
-    # An open page polls until the ad's content arrives. `stage` is what it waits for: OCR
-    # ("words"), the download ("preview"), or the end of an "outage" or of a cooldown ("resting").
-    download_stage = "outage" if backlog.outage else "resting" if backlog.resumes_at else "preview"
-    stage = "words" if page.lacks_words else download_stage
-    if (
-        page.awaits_content
-        and "HX-Request" in request.headers
-        and request.args.get("stage") == stage
-    ):
+    stage = _awaited_stage(page, backlog)
+    is_htmx = "HX-Request" in request.headers
+    # An open page polls until the ad's content arrives.
+    if page.awaits_content and is_htmx and request.args.get("stage") == stage:
         abort(make_response("", HTTPStatus.NO_CONTENT))  # nothing has changed since the last poll
     is_unlisted = read(is_any_unlisted, [sighting.domain.name for sighting in page.sightings])
     # Some visitors may not see which other domains are stored here.
     if not may_browse():
         page = replace(page, sightings=[] if stored.domain.advertiser_id else [stored])
+    other_ads = [group for group in page.others if group.content.picture or group.content.wording]
     return render_template(
         "pages/ad.html",
         page=page,
@@ -105,12 +101,12 @@ def ad(advertiser_id: str, creative_id: str) -> str:
         is_unlisted=is_unlisted,
         resumes_at=backlog.resumes_at if stage == "resting" else None,
         is_unread=page.lacks_words or read(unread_among, domain, [(advertiser_id, creative_id)]),
-        was_asked="HX-Request" in request.headers,
+        was_asked=is_htmx,
         unfolded=MAX_EARLIER,  # how many of the text's versions show without expanding
         title=title_of(stored),
         offer_steps=_price_histories(stored),
         kind=AD_KIND_LABELS[stored.ad.format],
-        citation=citation_of(page),
+        citation=_format_citation(page),
         outside=archive_ad(advertiser_id, creative_id),
         places=_country_rows(page.details),
         seen_on=[
@@ -119,9 +115,7 @@ def ad(advertiser_id: str, creative_id: str) -> str:
         platforms=_describe_platforms(page.details),
         included=_targeting_labels(page.details, excluded=False),
         excluded=_targeting_labels(page.details, excluded=True),
-        cards=[group for group in page.others if group.content.picture or group.content.wording][
-            :CARDS
-        ],
+        cards=other_ads[:MAX_OTHER_ADS],
     )
 
 
@@ -151,6 +145,15 @@ def request_details(advertiser_id: str, creative_id: str) -> Response:
     return redirect(g.back, HTTPStatus.SEE_OTHER)
 
 
+def _awaited_stage(page: AdPage, backlog: Backlog) -> str:
+    """Return what the page waits for: OCR, the end of an outage or a cooldown, or the download."""
+    if page.lacks_words:
+        return "words"
+    if backlog.outage:
+        return "outage"
+    return "resting" if backlog.resumes_at else "preview"
+
+
 def _compared_ad(page: AdPage, creative_id: str) -> SameAds | None:
     """Return the advertiser's ad that a news link names for comparison, in `?before=`."""
     if not (creative_id.isascii() and creative_id.isalnum()):
@@ -171,24 +174,26 @@ def title_of(stored: StoredAd) -> str:
     return excerpt or _("{} by {}").format(AD_KIND_LABELS[creative.format], name)
 
 
-def citation_of(page: AdPage) -> str:
+def _format_citation(page: AdPage) -> str:
     """Return a citation to paste into a report: text, advertiser, dates, source and URL."""
     stored = page.newest
     creative, checked_at = stored.ad, page.checks.get(stored.last_fetch_id)
     excerpt = ad_text(stored.content.words.headline or stored.content.words.description, 200)
-    attribution = (_("{} by {}.") if stored.domain.advertiser_id else _("{} by {} for {}.")).format(
+    template = _("{} by {}.") if stored.domain.advertiser_id else _("{} by {} for {}.")
+    attribution = template.format(
         AD_KIND_LABELS[creative.format],
         sanitise_text(creative.advertiser_name) or creative.advertiser_id,
         stored.domain,
     )
+    source = ""
+    if checked_at:
+        source = _("Read from {} on {}.").format(archive_name(), format_moment(checked_at))
     parts = [
         f"“{excerpt}”." if excerpt else "",
         with_one_full_stop(attribution),
         _describe_dates(creative),
         _("Words read from its picture.") if stored.content.source is WordsOrigin.PICTURE else "",
-        _("Read from {} on {}.").format(archive_name(), format_moment(checked_at))
-        if checked_at
-        else "",
+        source,
         url_for(
             "pages.ad",
             advertiser_id=creative.advertiser_id,
@@ -237,12 +242,13 @@ def describe_impressions(shown: Impressions | None) -> str:
 
 
 def _country_rows(details: AdDetails | None) -> Sequence[CountryRow]:
-    countries = (details and details.countries) or {}
+    if not (details and details.countries):
+        return []
     rows = (
         CountryRow(
             country(code), exposure, _describe_exposure(exposure), describe_first_day(exposure)
         )
-        for code, exposure in countries.items()
+        for code, exposure in details.countries.items()
     )
     return sorted(rows, key=lambda row: row.name)
 

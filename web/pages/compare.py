@@ -29,9 +29,9 @@ from web.pages import blueprint
 
 MAX_COMPARED_DOMAINS = 4
 """The maximum number of domains that fit side by side."""
-MAX_TYPED = 5_000  # characters of input, enough for four long links
-RELATED = 8  # suggested domains
-CARDS = 2  # example ads per domain
+MAX_INPUT_LENGTH = 5_000  # enough for four long links
+MAX_SUGGESTED_DOMAINS = 8
+ADS_PER_DOMAIN = 2
 ROWS = (_("Shown in the last 30 days"), _("Their advertisers"), _("New"))
 """The row labels, in the order of the figures that `figures_of` returns."""
 
@@ -66,6 +66,7 @@ def compare() -> str:
     domains, problems = _parse_domains(request.args.get("domains", ""))
     columns = [_build_column(domain, domains) for domain in domains]
     pages = [column.page for column in columns]
+    has_room = len(domains) < MAX_COMPARED_DOMAINS
     return render_template(
         "pages/compare.html",
         columns=columns,
@@ -76,11 +77,7 @@ def compare() -> str:
         shared=_shared_advertisers(pages),
         twins=disambiguated_names([payer for page in pages for payer in page.payers]),
         related=[
-            (
-                domain,
-                count,
-                _compare_url([*domains, domain]) if len(domains) < MAX_COMPARED_DOMAINS else None,
-            )
+            (domain, count, _compare_url([*domains, domain]) if has_room else None)
             for domain, count in _related_domains(pages)
         ],
     )
@@ -88,10 +85,11 @@ def compare() -> str:
 
 def _parse_domains(text: str) -> tuple[Sequence[DomainName], Sequence[str]]:
     """Parse user input into (distinct domains, error messages)."""
-    if len(text) > MAX_TYPED:
-        return [], [_("That is too long: at most {} characters.").format(number(MAX_TYPED))]
+    if len(text) > MAX_INPUT_LENGTH:
+        return [], [_("That is too long: at most {} characters.").format(number(MAX_INPUT_LENGTH))]
     domains: list[DomainName] = []
-    problems = [doubt] if (doubt := describe_doubt(text)) else []
+    doubt = describe_doubt(text)
+    problems = [doubt] if doubt else []
     for part in split_entries(text):
         try:
             domains.append(DomainName.parse(part))
@@ -116,7 +114,7 @@ def _build_column(domain: DomainName, domains: Sequence[DomainName]) -> Comparis
         selection=selection,
         figures=figures_of(page, selection),
         formats=_describe_formats(page),
-        cards=group_into_cards(ads_with_content)[:CARDS],
+        cards=group_into_cards(ads_with_content)[:ADS_PER_DOMAIN],
         without=_compare_url([other for other in domains if other != domain]),
     )
 
@@ -125,7 +123,7 @@ def _describe_formats(page: DomainPage) -> str:
     """Describe the active ads by format, such as "12 text, 3 video"."""
     counts = [(page.figures.get(kind, Figures()).active, kind) for kind in AdFormat]
     phrase = ", ".join(f"{number(count)} {FORMAT_LABELS[kind]}" for count, kind in counts if count)
-    return phrase and page.extent.at_least(phrase)
+    return page.extent.at_least(phrase) if phrase else ""
 
 
 def _shared_advertisers(pages: Sequence[DomainPage]) -> Sequence[SharedPayer]:
@@ -138,21 +136,19 @@ def _shared_advertisers(pages: Sequence[DomainPage]) -> Sequence[SharedPayer]:
         (by_domain for by_domain in by_advertiser.values() if len(by_domain) > 1),
         key=lambda by_domain: -sum(advertiser.figures.active for advertiser in by_domain.values()),
     )
-    return [
-        SharedPayer(
-            advertiser_id=first.advertiser_id,
-            name=first.label,
-            payers=[by_domain.get(page.domain) for page in pages],
-        )
-        for by_domain in shared
+    rows = []
+    for by_domain in shared:
         # The ID and name are the same in every domain's record, so take the first.
-        for first in [next(iter(by_domain.values()))]
-    ]
+        first = next(iter(by_domain.values()))
+        per_column = [by_domain.get(page.domain) for page in pages]
+        rows.append(SharedPayer(first.advertiser_id, first.label, per_column))
+    return rows
 
 
 def _related_domains(pages: Sequence[DomainPage]) -> Sequence[tuple[DomainName, int]]:
     """Return other domains of the same advertisers, each with the number of shared advertisers."""
-    payers = {payer.advertiser_id: payer for page in pages for payer in page.payers}
+    advertisers = {payer.advertiser_id: payer for page in pages for payer in page.payers}
     compared = {page.domain for page in pages}
-    ranked = rank_other_domains(payers.values())
-    return [(domain, count) for domain, count in ranked if domain not in compared][:RELATED]
+    ranked = rank_other_domains(advertisers.values())
+    others = [(domain, count) for domain, count in ranked if domain not in compared]
+    return others[:MAX_SUGGESTED_DOMAINS]

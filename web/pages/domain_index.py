@@ -28,25 +28,27 @@ def _show() -> Response:
     """Show a page of the index."""
     if not may_browse():
         return redirect(url_for("accounts.show_sign_in", next=return_url()), HTTPStatus.SEE_OTHER)
-    read, order = services().catalogue.read, "name" if request.args.get("by") == "name" else None
+    read = services().catalogue.read
+    is_by_name = request.args.get("by") == "name"
     cursor = _CURSOR_PATTERN.fullmatch(request.args.get("after", ""))
     # In the default order, by running ads, a cursor must include the count.
-    if cursor is None or (cursor["domain"] and not (order or cursor["running"])):
+    if cursor is None or (cursor["domain"] and not (is_by_name or cursor["running"])):
         raise BadRequest("`after` names no place in the index")
-    if order:
+    if is_by_name:
         domains = list(read(read_by_name, _PAGE_SIZE + 1, cursor["domain"]))
     else:
         after = (int(cursor["running"]), cursor["domain"]) if cursor["running"] else None
         domains = list(read(read_by_running_ads, _PAGE_SIZE + 1, after))
     now = read(read_now)
-    rows, next_cursor = read(read_index_rows, domains[:_PAGE_SIZE], archive_day(now)), None
+    rows = read(read_index_rows, domains[:_PAGE_SIZE], archive_day(now))
+    next_cursor = None
     if len(domains) > _PAGE_SIZE:
         name, count = rows[-1].domain.name, rows[-1].running
-        next_cursor = f"{count.ads}:{name}" if count and not order else name
+        next_cursor = f"{count.ads}:{name}" if count and not is_by_name else name
     html = render_template(
         "pages/domain_index.html",
         rows=rows,
-        order=order,
+        order="name" if is_by_name else None,
         is_first=not cursor[0],
         next_key=next_cursor,
         now=now,

@@ -19,13 +19,13 @@ def status() -> str:
         "pages/status.html",
         status=site_status,
         backlog=backlog,
-        sentence=sentence_of(site_status, read_health()),
+        sentence=describe_status(site_status, read_health()),
         most=MAX_COUNTED_CHECKS,
     )
 
 
-def sentence_of(status: PublicStatus, health: Health) -> str:
-    """Summarise whether checks (downloads of ads) work. A look-up is a check that a user awaits."""
+def describe_status(status: PublicStatus, health: Health) -> str:
+    """Summarise whether checks work. A look-up is a check that a user awaits."""
     if health.stops_jobs or not status.has_workers:
         return _("Checks are not running at the moment. Stored pages can be read as usual.")
     if status.is_only_bulk_paused and not status.look_ups_wait:
@@ -33,8 +33,13 @@ def sentence_of(status: PublicStatus, health: Health) -> str:
     if status.pauses:
         return _("Checks are paused. Stored pages can be read as usual.")
     if status.pace.continues_at:
-        who = _("Lists, scheduled checks and long look-ups wait; short look-ups still run.")
-        return f"{_('Checks are waiting.') if status.look_ups_wait else who} {status.pace.sentence}"
+        if status.look_ups_wait:
+            headline = _("Checks are waiting.")
+        else:
+            headline = _(
+                "Lists, scheduled checks and long look-ups wait; short look-ups still run."
+            )
+        return f"{headline} {status.pace.sentence}"
     if status.pace.outage:
         return f"{_('Checks are waiting.')} {status.pace.outage}"
     if status.mostly_fails:

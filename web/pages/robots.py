@@ -46,9 +46,8 @@ The earlier names keep working."""
 @blueprint.get("/robots.txt")
 def robots() -> Response:
     """Ask crawlers to skip pages that are useless to them. Nothing relies on their obeying."""
-    text = (PRIVATE_ROBOTS if site().signed_in_only else ROBOTS).replace(
-        ": /", f": {site().prefix}/"
-    )
+    rules = PRIVATE_ROBOTS if site().signed_in_only else ROBOTS
+    text = rules.replace(": /", f": {site().prefix}/")
     if site().public and not site().signed_in_only:
         text += f"Sitemap: {url_for('pages.sitemap', _external=True)}\n"
     return Response(text, mimetype="text/plain")
@@ -69,7 +68,7 @@ def sitemap() -> Response:
 @blueprint.get("/sitemap-first.xml", endpoint="sitemap_file")
 @blueprint.get("/sitemap-after-<after>.xml", endpoint="sitemap_file")
 def _sitemap_file(after: str = "") -> Response:
-    """List the domains whose names sort after `after`, with the date of each one's last update."""
+    """List the domains whose names sort after `after`, with the date of each one's last check."""
     domains = services().catalogue.read(read_by_name, MAX_SITEMAP_DOMAINS, after.replace("\0", ""))
     index = url_for("pages.domain_index", _external=True)
     lines = []

@@ -1,8 +1,8 @@
 """Show the cost of large first checks in a form, and record the user's agreement to it.
 
-Watching a domain has its ads checked (downloaded) regularly. The first check reads all of them, and
-a provider such as SerpApi bills each request as a "search", so a large domain needs consent. The
-form sends the displayed cost back, so that the user agrees only to what they saw.
+A domain's first check reads all of its ads, and a provider such as SerpApi bills each request as a
+"search", so watching a large domain needs the user's agreement. The form sends the displayed cost
+back, so that the user agrees only to what they saw.
 """
 
 import re
@@ -68,7 +68,7 @@ class FirstChecks:
 def first_checks_of(
     domains: Collection[DomainName | str] = (), list_id: int | None = None
 ) -> FirstChecks | None:
-    """Return the first checks that need consent to watch `domains` or a domain list, if any."""
+    """Return the first checks that need agreement to watch `domains` or a domain list, if any."""
     if not (site().source.is_billed and current_user() and site().schedule_every):
         return None
     read = services().catalogue.read
@@ -79,7 +79,7 @@ def first_checks_of(
 
 
 def checks_awaiting_consent() -> FirstChecks | None:
-    """Return the first checks that are waiting for the signed-in user's consent, if any."""
+    """Return the first checks that are waiting for the signed-in user's agreement, if any."""
     if not site().source.is_billed:
         return None
     read = services().catalogue.read
@@ -98,19 +98,21 @@ def watch_limit() -> str:
 
 
 def record_form_consent() -> None:
-    """Record the consent in the submitted form, if any. Raises: InvalidDomain, NotAllowedNow."""
+    """Record the agreement in the submitted form, if any. Raises: InvalidDomain, NotAllowedNow."""
     estimates: dict[DomainName, int | None] = {}
     maximums: dict[DomainName, int] = {}
     for entry in request.form.get("agreed", "").split():
-        if not (match := _ENTRY_PATTERN.fullmatch(entry)) or len(estimates) >= MAX_CONSENT_DOMAINS:
+        match = _ENTRY_PATTERN.fullmatch(entry)
+        if not match or len(estimates) >= MAX_CONSENT_DOMAINS:
             raise NotAllowedNow(_("That is not the price that was shown. Please reload the page."))
         domain = parse_target(match["name"])
         estimates[domain] = int(match["searches"])
         if match["maximum"]:
             maximums[domain] = int(match["maximum"])
-    if estimates and (
-        underpriced := services().watches.agree(require_user().id, estimates, maximums)
-    ):
+    if not estimates:
+        return
+    underpriced = services().watches.agree(require_user().id, estimates, maximums)
+    if underpriced:
         text = _("Reading all of {} now costs more than was shown. Your inbox has the new price.")
         raise NotAllowedNow(text.format(", ".join(target.unicode for target in underpriced)))
 
@@ -126,6 +128,5 @@ def _build_form(
     read, user_id, interval = services().catalogue.read, require_user().id, site().schedule_every
     outlook = read(read_outlook, user_id, interval, rivals, clients=clients)
     limit = read(describe_share, user_id, interval)
-    return FirstChecks(
-        checks[:MAX_CONSENT_DOMAINS], limit, len(checks[MAX_CONSENT_DOMAINS:]), outlook
-    )
+    shown, remaining = checks[:MAX_CONSENT_DOMAINS], checks[MAX_CONSENT_DOMAINS:]
+    return FirstChecks(shown, limit, len(remaining), outlook)

@@ -59,7 +59,8 @@ def staircase(steps: OfferSteps, period: ReportPeriod) -> Mapping[str, str]:
     """
     peak = float(max(step.amount.value for step in steps.shown)) or 1
     paths = dict.fromkeys(("area", "inferred", "seen", "dots"), "")
-    tracked_x, previous_y = _x(steps.tracked_since, period), None
+    tracked_x = _x(steps.tracked_since, period)
+    previous_y = None
     for step in steps.shown:
         start, end = _x(step.first_day, period), _x(step.last_day + DAY, period)
         y = round(_HEIGHT * (1 - float(step.amount.value) / peak), 1)
@@ -82,7 +83,8 @@ def step_labels(steps: OfferSteps, period: ReportPeriod) -> Sequence[_Label]:
     labels: list[_Label] = []
     for step in reversed(steps.shown):
         start, end = _x(step.first_day, period), _x(step.last_day + DAY, period)
-        width, height = _CHAR_WIDTH * len(step.amount.written), float(step.amount.value) / peak
+        width = _CHAR_WIDTH * len(step.amount.written)
+        height = float(step.amount.value) / peak
         x = round(min(_WIDTH - width / 2, max(width / 2, (start + end) / 2)), 1)
         # A step narrower than its label is labelled below, unless it is the peak or too near zero.
         is_below = end - start < width and 1 / 3 < height < 1
@@ -93,5 +95,5 @@ def step_labels(steps: OfferSteps, period: ReportPeriod) -> Sequence[_Label]:
 
 def _x(day: date, period: ReportPeriod) -> float:
     charted = period.charted
-    share = (day - charted.first).days / max(1, charted.days - 1)
-    return round(_WIDTH * min(1, max(0, share)), 1)
+    fraction = (day - charted.first).days / max(1, charted.days - 1)
+    return round(_WIDTH * min(1, max(0, fraction)), 1)

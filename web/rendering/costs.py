@@ -1,9 +1,8 @@
 """Sentences that tell a user what an action will cost, for templates and the domain page.
 
-A check downloads a domain's ads, and a provider such as SerpApi bills each request as a "search":
-250 ads take three. Watching a domain has it checked regularly. Searches are limited by the plan
-(`Quota`) that the site has bought, and by each user's allowance. A check also stops at a consent
-threshold (the "default ceiling"), unless the user has agreed to a higher cost.
+A provider such as SerpApi bills each request of a check as a "search": 250 ads take three. Searches
+are limited by the plan (`Quota`) that the site has bought, and by each user's allowance. A check
+also stops at a threshold (the "default ceiling"), unless the user has agreed to a higher cost.
 
 `read(f, x)` runs the database query `f(connection, x)`. An empty result means nothing to say.
 """
@@ -68,10 +67,11 @@ def describe_hourly_limit(quota: Quota | None) -> str:
 def allowance_left(ordinary: int) -> int | None:
     """Return how many searches the current user may still spend; None if no limit applies.
 
-    `ordinary` is the number of searches that stay within the consent threshold.
+    `ordinary` is the number of searches that stay within the default ceiling.
     """
     read, user = services().catalogue.read, current_user()
-    if user is None or (quota := read(read_quota)) is None:
+    quota = read(read_quota) if user else None
+    if user is None or quota is None:
         return None
     return read(read_allowance, quota, user.id, site().pages_per_day).left(ordinary)
 
@@ -84,11 +84,11 @@ def allowance_refusal(list_owner: int | None = None) -> str:
     read, user, per_day = services().catalogue.read, current_user(), site().pages_per_day
     if user is None or per_day is None:
         return ""
-    payer_id = list_owner or user.id
-    refusal = read(describe_used_allowance, payer_id, per_day)
-    if payer_id == user.id or not refusal:
+    billed_user_id = list_owner or user.id
+    refusal = read(describe_used_allowance, billed_user_id, per_day)
+    if billed_user_id == user.id or not refusal:
         return refusal
-    next_check = read(describe_next_check, payer_id, per_day)
+    next_check = read(describe_next_check, billed_user_id, per_day)
     return _("The list’s owner has used up their daily allowance. {}").format(next_check)
 
 
@@ -124,27 +124,25 @@ def estimate_check_cost(
     """
     if not site().source.is_billed:
         return None
-    read, targets = (
-        services().catalogue.read,
-        [DomainName(domain) if isinstance(domain, str) else domain for domain in domains],
-    )
+    read = services().catalogue.read
+    targets = [DomainName(domain) if isinstance(domain, str) else domain for domain in domains]
+    max_age = site().stale_window if window is None else window
     # `reach` is the setting for how far back in time a check reads.
-    cost = read(read_cost, targets, site().stale_window if window is None else window, site().reach)
+    cost = read(read_cost, targets, max_age, site().reach)
     if not cost.searches:
         return None
-    consent_threshold = read(read_default_ceiling)
+    default_ceiling = read(read_default_ceiling)
     parts = [_("This costs {}.").format(cost.describe())]
     if cost.unknown:
         # A domain of unknown size is estimated at one search, but may use up to the threshold.
         caveat = _(
             "A new domain counts as one. It takes one for every 100 ads, and stops at {} to ask."
         )
-        parts.append(caveat.format(number(consent_threshold)))
+        parts.append(caveat.format(number(default_ceiling)))
     parts.append(describe_plan_balance(read(read_quota), cost.searches))
     parts.append(describe_allowance(allowance_left(cost.ordinary), cost.searches))
-    return CostEstimate(
-        " ".join(filter(None, parts)), cost.ceiling, cost.searches > consent_threshold
-    )
+    sentence = " ".join(filter(None, parts))
+    return CostEstimate(sentence, cost.ceiling, needs_agreement=cost.searches > default_ceiling)
 
 
 def estimate_list_cost(list_id: int, *, failed: bool = False) -> CostEstimate | None:
@@ -190,7 +188,8 @@ def cost_of_alert(domain: DomainName) -> str:
     parts = [daily_cost.format(searches, number(MAX_CHECKED_SUSPECTS))]
     if source.offers(Feature.NAME_SEARCH):
         parts.append(_("Searching for look-alikes takes one to four more for each word."))
-    if (quota := read(read_quota)) and quota.ends_at:
+    quota = read(read_quota)
+    if quota and quota.ends_at:
         shared_limit = _(
             "All watches, lists and alerts together get about {} a day; if they need more, they"
             " are checked less often."

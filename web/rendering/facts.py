@@ -2,8 +2,8 @@
 
 Domain pages, lists, the inbox and reports all use this module. The text compares a main number,
 which is the count on one day or a period's average, with an earlier baseline: "53 running ads, up
-from about 28". The chart marks acts: launches, stops and similar changes in the number of ads (see
-`ppcfetch.ad_volume`). A check is one update of the ads from Google's ad archive.
+from about 28". The chart marks volume changes, such as launches and stops (see
+`ppcfetch.ad_volume`).
 """
 
 from collections.abc import Collection, Iterator, Mapping
@@ -113,26 +113,27 @@ class ShownFacts:
 
 
 def show_facts(
-    facts: Facts, today: date, axis: TimeAxis | None = None, *, is_stop_told: bool = False
+    facts: Facts, today: date, axis: TimeAxis | None = None, *, is_stop_reported: bool = False
 ) -> ShownFacts:
     """Build the text and the chart for one domain.
 
     Pass a common `axis` for lists and reports. Without it, the result is for the domain's own page:
     the chart ends with the last check, and new ads are omitted because the page counts them itself.
-    `is_stop_told` means that a news item on the same page already attributes a stop to the archive,
+    `is_stop_reported` means that a news item on the same page already attributes a stop to the archive,
     so the disclaimer about missing ads is omitted.
     """
     comparison, activity = facts.numbers, facts.activity
-    chart, qualifier = (
-        _build_chart(facts, axis or _year_axis(facts.day), today),
-        _count_suffix(facts, today),
-    )
+    chart = _build_chart(facts, axis or _year_axis(facts.day), today)
+    qualifier = _count_suffix(facts, today)
     # There is nothing to compare if the day is too far back, or its count unknown or outdated.
     if facts.day < activity.first_day:
         return ShownFacts(facts, _("No figures"), "", _("The archive keeps only a year."), chart)
     if comparison.ads is None:
-        reason = _("Its ads were removed from the archive, and no check saw until when they ran.")
-        if not activity.completeness.knows(facts.day, facts.day):
+        if activity.completeness.knows(facts.day, facts.day):
+            reason = _(
+                "Its ads were removed from the archive, and no check saw until when they ran."
+            )
+        else:
             reason = _("No check has read all the ads of that day.")
         return ShownFacts(facts, _("No count"), qualifier, reason, chart, dated=qualifier)
     figure, count = format_ad_count(comparison.ads), describe_count(comparison)
@@ -148,11 +149,17 @@ def show_facts(
         sentences.append(_RARE_ADS_NOTE)
     if facts.is_taken_down:
         sentences.append(_("Its ads were removed from the archive."))
-    elif caveat.words and not (facts.running_ads or is_stop_told):
+    elif caveat.words and not (facts.running_ads or is_stop_reported):
         sentences.append(_("Google’s public archive may not show every ad."))
-    endings = baseline and baseline_template.format(baseline), str(caveat) and f"; {caveat}"
+    endings = (
+        baseline_template.format(baseline) if baseline else "",
+        f"; {caveat}" if str(caveat) else "",
+    )
     formats = describe_formats(activity, comparison)
-    basis = _("Each count is compared with the daily average from {} to {}.")
+    basis = ""
+    if baseline and not comparison.is_average:
+        template = _("Each count is compared with the daily average from {} to {}.")
+        basis = template.format(*map(format_day, comparison.earlier))
     return ShownFacts(
         facts,
         count,
@@ -165,12 +172,10 @@ def show_facts(
         direction=comparison.direction,
         past_day=facts.day if facts.day < activity.checked_on else None,
         figure=figure,
-        formats=formats and _("Its {}.").format(formats),
+        formats=_("Its {}.").format(formats) if formats else "",
         endings=endings,
         none_since=caveat.none_since,
-        basis=""
-        if comparison.is_average or not baseline
-        else basis.format(*map(format_day, comparison.earlier)),
+        basis=basis,
     )
 
 
@@ -191,19 +196,19 @@ def axis_of_report(period: ReportPeriod, today: date) -> TimeAxis:
 
 
 def show_side_by_side(
-    every: Mapping[DomainName, Facts],
+    facts_by_domain: Mapping[DomainName, Facts],
     last: date,
     today: date,
-    told_stops: Collection[DomainName] = (),
+    reported_stops: Collection[DomainName] = (),
 ) -> Mapping[DomainName, ShownFacts]:
     """Build each domain's text and chart, on a common axis of the year up to `last`.
 
-    `told_stops` are the domains whose stop is already a news item on the same page.
+    `reported_stops` are the domains whose stop is already a news item on the same page.
     """
     axis = _year_axis(min(last, today))
     return {
-        domain: show_facts(facts, today, axis, is_stop_told=domain in told_stops)
-        for domain, facts in every.items()
+        domain: show_facts(facts, today, axis, is_stop_reported=domain in reported_stops)
+        for domain, facts in facts_by_domain.items()
     }
 
 
@@ -252,10 +257,8 @@ def _explain_mismatch(facts: Facts) -> str:
     comparison, activity, period = facts.numbers, facts.activity, facts.period
     if not (comparison.is_average and comparison.ads) or activity.completeness.is_lower_bound:
         return ""
-    average, began = (
-        rounded(comparison.ads),
-        sum(activity.started(period.first, period.last).values()),
-    )
+    average = rounded(comparison.ads)
+    began = sum(activity.started(period.first, period.last).values())
     # Say 50 ads began but the average is 20: others ended, or they ran one after another.
     if began > average:
         ended = sum(activity.ended_between(period.first, period.last).values())
@@ -265,10 +268,8 @@ def _explain_mismatch(facts: Facts) -> str:
         return _("They did not all run at once.") if began > peak else ""
     # Say the average rose from 10 to 40 with only 5 new ads: the rise came before the period.
     opening = activity.running_on(period.first - _DAY) or 0
-    if (
-        comparison.direction > 0
-        and rounded(comparison.before or 0) + began < average <= opening + began
-    ):
+    baseline = rounded(comparison.before or 0)
+    if comparison.direction > 0 and baseline + began < average <= opening + began:
         return _("The period opened with {}.").format(count_ads(opening))
     return ""
 
@@ -284,12 +285,12 @@ def _build_chart(facts: Facts, axis: TimeAxis, today: date) -> ActivityChart:
     last = min(axis.last, completeness.last_known_day)
     visible = slice((first - activity.first_day).days, max((last - activity.first_day).days + 1, 0))
     unseen_days = (activity.first_day + index * _DAY for index in activity.unseen)
-    acts = (act for act in facts.acts if not act.is_correction)
-    marks = (mark for mark in map(_event_marker, acts) if mark.day <= axis.last)
+    volume_changes = (event for event in facts.acts if not event.is_correction)
+    marks = (mark for mark in map(_event_marker, volume_changes) if mark.day <= axis.last)
     return ActivityChart(
         axis,
         first,
-        {ad_format: levels[visible] for ad_format, levels in activity.counts.items()},
+        {ad_format: counts[visible] for ad_format, counts in activity.counts.items()},
         activity.tracked_from,
         _provisional_from(activity),
         [*marks, *_removal_markers(activity, axis, today)],

@@ -28,7 +28,9 @@ _VIDEO_ID_PATTERN = re.compile(r"[\w-]{6,20}", re.ASCII)
 
 def gettext(sentence: str, /, **values: object) -> Markup:
     """Translate a sentence and return it as HTML, with the interpolated values escaped."""
-    return Markup(_(sentence)) % values if values else _cached_gettext(sentence)  # noqa: S704 - our own sentences
+    if not values:
+        return _cached_gettext(sentence)
+    return Markup(_(sentence)) % values  # noqa: S704 - our own sentences
 
 
 @lru_cache(maxsize=4_000)

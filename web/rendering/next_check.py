@@ -43,28 +43,28 @@ def next_check_of_page(page: DomainPage) -> str:
         return NEVER
     delayed = _within_allowance(upcoming, user_id)
     if delayed != upcoming and page.freshness.is_stale(page.now, site().stale_window):
-        delayed = replace(upcoming, at=upcoming.now, is_all_waiting=True)  # The bar has the time.
+        # The page's status bar already gives the time.
+        delayed = replace(upcoming, at=upcoming.now, is_all_waiting=True)
     return replace(delayed, out_of_order=0).sentence
 
 
-def next_check_of_list(kept: UserDomainList) -> str:
+def next_check_of_list(domain_list: UserDomainList) -> str:
     """Describe a list's next check, by the faster of the user's and the owner's schedule."""
     user, read = current_user(), services().catalogue.read
     # Each schedule is (user ID, interval of watches). None leaves only the lists' own intervals.
-    schedules = [(user.id, site().schedule_every)] if user and kept.watched else []
-    is_owner = user is not None and user.id == kept.user_id
-    if not is_owner and services().lists.get(kept.id, kept.user_id).watched:
-        schedules.append((kept.user_id, site().schedule_every))
-    elif kept.refresh_every:
-        schedules.append((kept.user_id, None))
+    schedules = [(user.id, site().schedule_every)] if user and domain_list.watched else []
+    is_owner = user is not None and user.id == domain_list.user_id
+    if not is_owner and services().lists.get(domain_list.id, domain_list.user_id).watched:
+        schedules.append((domain_list.user_id, site().schedule_every))
+    elif domain_list.refresh_every:
+        schedules.append((domain_list.user_id, None))
     if schedules and read(read_any_pause, Pool.BULK) is not None:
         return _("Automatic checks are paused.")
-    domains = read(domains_of_list, kept.id) if schedules else ()
-    upcoming = [
-        _within_allowance(check, user_id)
-        for user_id, interval in schedules
-        if (check := read(read_next_check, user_id, interval, domains))
-    ]
+    domains = read(domains_of_list, domain_list.id) if schedules else ()
+    upcoming = []
+    for user_id, interval in schedules:
+        if check := read(read_next_check, user_id, interval, domains):
+            upcoming.append(_within_allowance(check, user_id))
     fastest = min(upcoming, key=lambda check: check.longest, default=None)
     return fastest.sentence if fastest else NEVER
 

@@ -1,7 +1,7 @@
 """What lists, the inbox and reports show for a domain that has no chart of running ads.
 
 That is the reason, with any remedy, and the early count: the running ads known before the first
-complete download.
+complete check.
 """
 
 from collections.abc import Collection, Mapping

@@ -45,11 +45,12 @@ def decide() -> Response:
         return Response(status=HTTPStatus.NO_CONTENT)
     next_url = safe_path(request.form.get("next"), url_for("pages.home"))
     response = redirect(next_url, HTTPStatus.SEE_OTHER)
-    marked = plural(len(rows), "{} company was marked", "{} companies were marked")
-    note = (
-        f"{marked} “{REVIEW_LABELS[answer]}”." if rows else _("Select at least one company first.")
-    )
-    set_flash(response, FlashMessage(note))
+    if rows:
+        marked = plural(len(rows), "{} company was marked", "{} companies were marked")
+        message = f"{marked} “{REVIEW_LABELS[answer]}”."
+    else:
+        message = _("Select at least one company first.")
+    set_flash(response, FlashMessage(message))
     return response
 
 

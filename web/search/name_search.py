@@ -41,7 +41,7 @@ class SuggestionRow:
     facts: str
     """An advertiser's country, number of ads and short ID, as one line; empty for a domain."""
     stored_ads: int | None
-    """The number of ads stored here; None if the target's ads have never been fetched."""
+    """The number of ads stored here; None if the target has never been checked."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,7 +97,8 @@ def _build_section(query: str) -> NameSearchSection:
     # `read(f, ...)` calls `f` with a database connection as its first argument.
     read = services().catalogue.read
     search = read(read_search, query, require_user().id)
-    if (result := search.answer) is None:
+    result = search.answer
+    if result is None:
         return NameSearchSection(search)
     ids = [advertiser.advertiser_id for advertiser in result.advertisers]
     ad_counts = read(read_checked_ad_counts, [*ids, *result.domains])
@@ -126,13 +127,15 @@ def _missing_words(words: Sequence[str], name: str | None) -> int:
 
 
 def _advertiser_row(advertiser: SuggestedAdvertiser, ad_counts: Mapping[str, int]) -> SuggestionRow:
-    facts = [country(advertiser.country)] if advertiser.country else []
+    details = [country(advertiser.country)] if advertiser.country else []
     if advertiser.ads_min is not None and advertiser.ads_max is not None:
         upper = count_ads(advertiser.ads_max)
         is_exact = advertiser.ads_min == advertiser.ads_max
-        facts.append(upper if is_exact else _("{} to {}").format(number(advertiser.ads_min), upper))
+        details.append(
+            upper if is_exact else _("{} to {}").format(number(advertiser.ads_min), upper)
+        )
     name = sanitise_text(advertiser.name) or advertiser.advertiser_id
-    facts.append(short_id(advertiser.advertiser_id))
+    details.append(short_id(advertiser.advertiser_id))
     return SuggestionRow(
-        advertiser.advertiser_id, name, " · ".join(facts), ad_counts.get(advertiser.advertiser_id)
+        advertiser.advertiser_id, name, " · ".join(details), ad_counts.get(advertiser.advertiser_id)
     )

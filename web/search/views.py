@@ -65,7 +65,6 @@ def search() -> str | BaseResponse:
     reference = ArchiveReference.parse(query[: MAX_QUERY_CHARS * 4], request.host)
     if not may_browse():
         return _open_domain((reference and reference.domain) or query)
-    catalogue = services().catalogue
     if _has_search_syntax(query):
         return _render_results(_run_search(query), check=None, why="")
     if reference is not None:
@@ -76,14 +75,18 @@ def search() -> str | BaseResponse:
     except InvalidDomain as error:
         is_word = query.strip().isalpha() and len(query) <= MAX_QUERY_CHARS
         domain_error = "" if is_word else _domain_error(query, error)
-    # Open the domain, unless it seems to be a typo of a stored domain, or an advertiser's name.
-    if domain and not (
-        catalogue.read(find_intended_domain, domain)
-        or catalogue.read(is_advertiser_name, sanitise_text(query, MAX_QUERY_CHARS), domain)
-    ):
+    if domain and not _may_mean_something_else(query, domain):
         return _redirect_to_domain(domain, query)
     results = _run_search(query)
     return _render_results(results, check=domain or _guess_domain(results), why=domain_error)
+
+
+def _may_mean_something_else(query: str, domain: DomainName) -> bool:
+    """Return whether the query seems to be a typo of a stored domain, or an advertiser's name."""
+    read = services().catalogue.read
+    if read(find_intended_domain, domain):
+        return True
+    return read(is_advertiser_name, sanitise_text(query, MAX_QUERY_CHARS), domain)
 
 
 def _has_search_syntax(query: str) -> bool:
@@ -194,7 +197,7 @@ def _guess_domain(results: Results) -> DomainName | None:
 def _render_results(results: Results, *, check: DomainName | None, why: str) -> str:
     """Render the search page.
 
-    `check` is a domain whose ads the page offers to fetch. `why` explains why the query is not a
+    `check` is a domain that the page offers to check. `why` explains why the query is not a
     valid domain, or is empty.
     """
     hits = results.ads
@@ -204,8 +207,8 @@ def _render_results(results: Results, *, check: DomainName | None, why: str) -> 
     namesakes = services().catalogue.read(read_disambiguated_names, advertiser_ids)
     limit = MORE_CARDS if "more" in request.args else CARDS
 
-    def highlight_text(text: str | None, longest: int = MAX_QUERY_CHARS) -> Markup:
-        return highlight_matches(results.search.find_in(ad_text(text, longest)))
+    def highlight_text(text: str | None, max_length: int = MAX_QUERY_CHARS) -> Markup:
+        return highlight_matches(results.search.find_in(ad_text(text, max_length)))
 
     def highlight_name(name: str | None) -> Markup:
         return highlight_matches(find_parts(sanitise_text(name), results.search.name))
@@ -247,7 +250,7 @@ def _facets(
 
     `namesakes` holds the advertisers that share a name with another, so their labels include IDs.
     """
-    # Ads that were fetched by advertiser have that advertiser's ID in place of a domain.
+    # Ads found by a check of an advertiser have that advertiser's ID in place of a domain.
     domains = Counter(stored.domain for stored in hits.ads if not stored.domain.advertiser_id)
     advertisers = Counter(stored.ad.advertiser_id for stored in hits.ads)
     names = {
@@ -283,11 +286,11 @@ def _facet_options(
 
 def _active_filters(search: SearchWords) -> Sequence[Option]:
     """Return the query's filters, each with a link that removes it."""
-    return [
-        Option(str(active), _search_url(search.filtered(others)), None, is_on=True)
-        for active in search.filters
-        for others in [[other for other in search.filters if other != active]]
-    ]
+    options = []
+    for active in search.filters:
+        others = [other for other in search.filters if other != active]
+        options.append(Option(str(active), _search_url(search.filtered(others)), None, is_on=True))
+    return options
 
 
 def _search_url(search: SearchWords, **filters: str | None) -> str:
@@ -315,12 +318,10 @@ def _advertiser_option(hit: AdvertiserHit) -> Mapping[str, str]:
 
 
 def _ad_option(stored: StoredAd) -> Mapping[str, str]:
-    ad, words = stored.ad, stored.content.words
+    ad, words, domain = stored.ad, stored.content.words, stored.domain
     return {
         "group": _("Ads"),
         "words": ad_text(words.headline or words.description, 80),
-        "note": sanitise_text(ad.advertiser_name)
-        if stored.domain.advertiser_id
-        else stored.domain.unicode,
+        "note": sanitise_text(ad.advertiser_name) if domain.advertiser_id else domain.unicode,
         "address": url_for("pages.ad", advertiser_id=ad.advertiser_id, creative_id=ad.creative_id),
     }
