@@ -54,8 +54,8 @@ def show(domain: str, suspect: str) -> Response:
     page = min(max(1, request.args.get("page", 1, type=int)), page_count)
     page_ads = case.ads[(page - 1) * CASE_PAGE_SIZE : page * CASE_PAGE_SIZE]
 
-    def highlight_brand(text: str | None, max_length: int = MAX_TEXT_LENGTH) -> Markup:
-        return highlight_matches(find_brand(ad_text(text, max_length), case.words))
+    def highlight_brand(text: str | None, longest: int = MAX_TEXT_LENGTH) -> Markup:
+        return highlight_matches(find_brand(ad_text(text, longest), case.words))
 
     html = render_template(
         "brands/case.html",

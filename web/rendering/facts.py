@@ -119,8 +119,8 @@ def show_facts(
 
     Pass a common `axis` for lists and reports. Without it, the result is for the domain's own page:
     the chart ends with the last check, and new ads are omitted because the page counts them itself.
-    `is_stop_reported` means that a news item on the same page already attributes a stop to the archive,
-    so the disclaimer about missing ads is omitted.
+    `is_stop_reported` means that a news item on the same page already attributes a stop to the
+    archive, so the disclaimer about missing ads is omitted.
     """
     comparison, activity = facts.numbers, facts.activity
     chart = _build_chart(facts, axis or _year_axis(facts.day), today)

@@ -207,8 +207,8 @@ def _render_results(results: Results, *, check: DomainName | None, why: str) -> 
     namesakes = services().catalogue.read(read_disambiguated_names, advertiser_ids)
     limit = MORE_CARDS if "more" in request.args else CARDS
 
-    def highlight_text(text: str | None, max_length: int = MAX_QUERY_CHARS) -> Markup:
-        return highlight_matches(results.search.find_in(ad_text(text, max_length)))
+    def highlight_text(text: str | None, longest: int = MAX_QUERY_CHARS) -> Markup:
+        return highlight_matches(results.search.find_in(ad_text(text, longest)))
 
     def highlight_name(name: str | None) -> Markup:
         return highlight_matches(find_parts(sanitise_text(name), results.search.name))
