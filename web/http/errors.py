@@ -120,6 +120,7 @@ def _is_broken_link(status: int) -> bool:
 def _api_error(status: int, error: Exception) -> BaseResponse:
     """Log the error and return it as RFC 9457 problem details."""
     _log(status, error)
+    detail: str | None
     if isinstance(error, Unauthorized | Forbidden):
         detail = error.description
     elif isinstance(error, NotFound | InvalidQuestion):

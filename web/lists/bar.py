@@ -56,7 +56,7 @@ class ListBar:
 
 
 def build_list_bar(  # noqa: PLR0913 - keywords with defaults
-    rows_or_totals: ListRows | Totals,
+    listing: ListRows | Totals,
     window: timedelta,
     backlog: Backlog = _EMPTY_BACKLOG,
     pace: Pace | None = None,
@@ -69,7 +69,7 @@ def build_list_bar(  # noqa: PLR0913 - keywords with defaults
     """Build a list's progress bar.
 
     Args:
-        rows_or_totals: the list's totals, or all its rows.
+        listing: the list's totals, or all its rows.
         window: the age at which a domain's check is outdated.
         backlog: the list's ads that are still to be read.
         pace: the state of the rate limit, which may slow down or suspend checks.
@@ -78,11 +78,7 @@ def build_list_bar(  # noqa: PLR0913 - keywords with defaults
         waiting: a sentence about checks that wait for a user's agreement or search budget.
         is_paused: whether the pool that runs the checks of lists is paused.
     """
-    totals = (
-        totals_of(rows_or_totals, window)
-        if isinstance(rows_or_totals, ListRows)
-        else rows_or_totals
-    )
+    totals = totals_of(listing, window) if isinstance(listing, ListRows) else listing
     total, running, unchecked = totals.tabs[Tab.ALL], totals.running, totals.unread
     details = []
     if running and is_paused:
@@ -116,9 +112,9 @@ def build_list_bar(  # noqa: PLR0913 - keywords with defaults
     )
 
 
-def describe_list_eta(rows_or_totals: ListRows | Totals) -> str:
+def describe_list_eta(listing: ListRows | Totals) -> str:
     """Describe the time left at the recent rate, as in "About 5–15 min left."; "" if unknown."""
-    totals = totals_of(rows_or_totals) if isinstance(rows_or_totals, ListRows) else rows_or_totals
+    totals = totals_of(listing) if isinstance(listing, ListRows) else listing
     if totals.ended < MIN_ENDED_CHECKS or not (totals.now and totals.ended_since):
         return ""
     time_per_check = (totals.now - totals.ended_since) / totals.ended

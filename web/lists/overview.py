@@ -54,7 +54,7 @@ def overview_context(domain_list: UserDomainList) -> Mapping[str, object]:
 
     An invalid period in the URL falls back to the default period, with an error message.
     """
-    user, args = require_user(), request.args
+    list_id, user, args = domain_list.id, require_user(), request.args
     problem = None
     try:
         period = parse_list_period(args.get("from"), args.get("to"))
@@ -63,17 +63,9 @@ def overview_context(domain_list: UserDomainList) -> Mapping[str, object]:
     page = args.get("changes", 1, type=int)
     limit = _MAX_OFFERS if args.get("offers") == "all" else _INITIAL_OFFERS
     overview = services().catalogue.read(
-        read_overview,
-        domain_list.id,
-        period,
-        user.id,
-        page=page,
-        offers=limit,
-        is_over=is_over(period),
+        read_overview, list_id, period, user.id, page=page, offers=limit, is_over=is_over(period)
     )
-    secret = (
-        services().offer_links.secret_of(domain_list.id, user.id) if domain_list.can_edit else None
-    )
+    secret = services().offer_links.secret_of(list_id, user.id) if domain_list.can_edit else None
     return {
         "overview": overview,
         "periods": named_periods(user_local_date()),
@@ -81,7 +73,7 @@ def overview_context(domain_list: UserDomainList) -> Mapping[str, object]:
         "early_end": "" if problem else describe_early_end(args.get("to"), period),
         "period_name": name_period(period),
         "charted_name": name_period(period.charted),
-        "within": partial(_period_url, domain_list.id),
+        "within": partial(_period_url, list_id),
         "offers": _group_by_state(overview.listed.offers),
         "steps": overview.listed.steps,
         "more_offers": overview.listed.more,
