@@ -121,10 +121,10 @@ def show_mentions(list_id: int) -> Response:
 def revoke_address(list_id: int) -> Response:
     """Let a list's owner revoke one of its secret URLs, whoever created it."""
     kind = parse_enum(AddressKind, request.form.get("kind"))
-    link_id = request.form.get("key", type=int)
-    if kind is None or link_id is None:
+    key = request.form.get("key", type=int)
+    if kind is None or key is None:
         raise BadRequest(_("The form does not name a secret address."))
-    if services().list_addresses.revoke(list_id, require_user().id, kind, link_id):
+    if services().list_addresses.revoke(list_id, require_user().id, kind, key):
         message = _("The address is revoked. It no longer works.")
     else:
         message = _("There is no such address. It may have been revoked already.")

@@ -47,7 +47,7 @@ from web.rendering.uncharted import read_uncharted
 
 LIST_POLL_SECONDS = 4
 SLOW_POLL_SECONDS = 20
-"""The interval for a long list, and for one of which only the reading of ads remains."""
+"""The polling interval if a list is long, or if only the reading of ads remains."""
 SLOW_POLL_DOMAINS = 1_000
 """A list with at least this many domains counts as long."""
 

@@ -134,7 +134,7 @@ def estimate_check_cost(
     default_ceiling = read(read_default_ceiling)
     parts = [_("This costs {}.").format(cost.describe())]
     if cost.unknown:
-        # A domain of unknown size is estimated at one search, but may use up to the threshold.
+        # A domain of unknown size counts as one search, but may use up to the default ceiling.
         caveat = _(
             "A new domain counts as one. It takes one for every 100 ads, and stops at {} to ask."
         )
