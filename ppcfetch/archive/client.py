@@ -25,7 +25,7 @@ from ppcfetch.archive.wire.answer import EmptyBody
 from ppcfetch.archive.wire.details import details_request
 from ppcfetch.archive.wire.names import advertiser_request, suggestions_request
 from ppcfetch.archive.wire.page import PATH, is_empty_response, read_page, request_body
-from ppcfetch.archive.wire.question import Answer, WireRequest
+from ppcfetch.archive.wire.question import Parsed, WireRequest
 from ppcfetch.archive.wire.refusal import raise_for_archive_error
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import (
@@ -91,14 +91,11 @@ class ArchiveClient:
         """
         self.only_country = only_country
         self._address = validate_base_url(address)
-        self._egresses = {
-            proxy.name if proxy else DIRECT: Route(
-                proxy.name if proxy else DIRECT,
-                connect(proxy),
-                ControlQuery(control, control_memory, clock, control_history),
-            )
-            for proxy in proxies or (None,)
-        }
+        self._egresses: dict[str, Route] = {}
+        for proxy in proxies or (None,):
+            name = proxy.name if proxy else DIRECT
+            control_query = ControlQuery(control, control_memory, clock, control_history)
+            self._egresses[name] = Route(name, connect(proxy), control_query)
         self._timeout = deadline
         self._now = now
         self._on_extra = on_extra
@@ -195,8 +192,8 @@ class ArchiveClient:
         return suggestions or Suggestions()
 
     def _send_verified(
-        self, egress: Route, request: WireRequest[Answer | None], deadline: float, *, afresh: bool
-    ) -> Answer | None:
+        self, egress: Route, request: WireRequest[Parsed | None], deadline: float, *, afresh: bool
+    ) -> Parsed | None:
         """Send a request, and rule out a silent block if the response is empty."""
         try:
             result = self._send(egress, request, deadline)
@@ -274,7 +271,7 @@ class ArchiveClient:
 
         return self._send(egress, WireRequest(PATH, request_body(query, cursor), parse), deadline)
 
-    def _send(self, egress: Route, request: WireRequest[Answer], deadline: float) -> Answer:
+    def _send(self, egress: Route, request: WireRequest[Parsed], deadline: float) -> Parsed:
         timeout = timedelta(seconds=deadline - time.monotonic())
         if timeout <= timedelta(0):
             raise ArchiveUnavailable("no time was left to ask the archive")

@@ -166,17 +166,16 @@ class AdDetails:
     @property
     def platforms(self) -> dict[Platform, Impressions]:
         """Impressions by platform: the total if given, else the top country's lower bound."""
-        platform_counts = [
-            pair
-            for exposure in (self.countries or {}).values()
-            for pair in (exposure.platforms or {}).items()
-        ]
+        platform_counts: list[tuple[Platform, Impressions]] = []
+        for exposure in (self.countries or {}).values():
+            platform_counts.extend((exposure.platforms or {}).items())
         # Sorted in ascending order, so that each platform ends up with its highest count.
         lower_bounds = {
             platform: Impressions(count.lower) if count.is_some else Impressions()
             for platform, count in sorted(platform_counts, key=lambda pair: pair[1].lower or 0)
         }
-        return lower_bounds | ((self.total and self.total.platforms) or {})
+        totals = self.total.platforms if self.total else None
+        return lower_bounds | (totals or {})
 
     def completed_by(self, earlier: "AdDetails") -> "AdDetails":
         """Return a copy with gaps filled from `earlier`, which may be from a richer source."""
@@ -188,7 +187,7 @@ class AdDetails:
         return replace(
             self,
             variants=max(self.variants, earlier.variants, key=len),
-            countries=earlier_countries | updated_countries or earlier.countries,
+            countries=(earlier_countries | updated_countries) or earlier.countries,
             total=self.total.completed_by(earlier.total) if self.total else earlier.total,
             audience=earlier.audience if self.audience is None else self.audience,
             payer=self.payer or earlier.payer,

@@ -29,7 +29,7 @@ RATE_LIMITED_PREFIX = "the archive may be asked again in"
 """The prefix of a job's error message when our own rate limit has postponed the job."""
 
 DEFAULT_SEARCH_CEILING = 20
-"""The default number of paid searches that a job may use without a user's consent."""
+"""The default number of paid searches that a job may use without a user's agreement."""
 
 _UPSERT_LIMITS = text("""
 INSERT INTO facts (name, value) VALUES ('pace', :plan)
@@ -89,7 +89,7 @@ class PaceLimits:
     burst: float | None = None
     """The capacity of each token bucket, in searches, when a provider is used."""
     ordinary_searches: int = DEFAULT_SEARCH_CEILING
-    """The number of paid searches that a job may use without a user's consent."""
+    """The number of paid searches that a job may use without a user's agreement."""
 
     def within(self, quota: Quota) -> "PaceLimits":
         """Return these limits adjusted to a provider's hourly limit, which all egresses share.
@@ -154,12 +154,9 @@ class Pace:
             return duration
         # Requests beyond today's budget start at midnight, and continue at `per_day` a day.
         full_days = ceil(overflow / self.per_day) - 1
-        return max(
-            duration,
-            self.until_midnight
-            + timedelta(full_days)
-            + interval * (overflow - full_days * self.per_day),
-        )
+        last_day_requests = overflow - full_days * self.per_day
+        until_last_day = self.until_midnight + timedelta(days=full_days)
+        return max(duration, until_last_day + interval * last_day_requests)
 
     @property
     def advice(self) -> Advice | None:
@@ -186,31 +183,34 @@ class Pace:
         return template.format(format_moment(self.continues_at))
 
 
-def record_pace_limits(connection: Connection, plan: PaceLimits) -> None:
+def record_pace_limits(connection: Connection, limits: PaceLimits) -> None:
     """Store the workers' limits, so that the web process does not need the same settings."""
-    connection.execute(_UPSERT_LIMITS, {"plan": msgspec.json.encode(plan).decode()})
+    connection.execute(_UPSERT_LIMITS, {"plan": msgspec.json.encode(limits).decode()})
 
 
 def read_pace_limits(connection: Connection) -> PaceLimits | None:
     """Return the workers' limits, or None if no worker has started yet."""
     encoded: str | None = connection.scalar(_SELECT_LIMITS)
-    return None if encoded is None else _load_limits_and_quota(connection, encoded)[0]
+    if encoded is None:
+        return None
+    limits, _quota = _load_limits_and_quota(connection, encoded)
+    return limits
 
 
 def read_default_ceiling(connection: Connection) -> int:
-    """Return how many paid searches the workers allow a job without a user's consent."""
+    """Return how many paid searches the workers allow a job without a user's agreement."""
     encoded: str | None = connection.scalar(_SELECT_LIMITS)
-    return (
-        msgspec.json.decode(encoded, type=PaceLimits).ordinary_searches
-        if encoded
-        else DEFAULT_SEARCH_CEILING
-    )
+    if not encoded:
+        return DEFAULT_SEARCH_CEILING
+    return msgspec.json.decode(encoded, type=PaceLimits).ordinary_searches
 
 
 def _load_limits_and_quota(connection: Connection, encoded: str) -> tuple[PaceLimits, Quota | None]:
     limits = msgspec.json.decode(encoded, type=PaceLimits)
     quota = read_quota(connection) if limits.is_billed else None
-    return limits.within(quota) if quota else limits, quota
+    if quota is None:
+        return limits, None
+    return limits.within(quota), quota
 
 
 def read_pace(
@@ -227,14 +227,14 @@ def read_pace(
     row = connection.execute(_SELECT_LIMITS_AND_OUTAGE, {"lane": lane}).one_or_none()
     if row is None:
         return Pace()
-    (limits, quota), now = _load_limits_and_quota(connection, row.value), row.now
-    quota = None if lane.is_preview else quota
-    blocks = (
-        read_block_statuses(connection, now, of_previews=lane.is_preview)
-        if limits.first_rest
-        else {}
-    )
+    now = row.now
+    limits, search_quota = _load_limits_and_quota(connection, row.value)
+    quota = None if lane.is_preview else search_quota
+    blocks: Mapping[str, BlockStatus] = {}
+    if limits.first_rest:
+        blocks = read_block_statuses(connection, now, of_previews=lane.is_preview)
     statuses = [blocks.get(egress, BlockStatus()) for egress in limits.egresses]
+
     # Only the egresses that are available soonest contribute to the rate. `rest` is an egress's
     # remaining cooldown, and `factor` the fraction of its full rate that it may use.
     soonest = min(statuses, key=lambda status: status.rest)
@@ -242,8 +242,11 @@ def read_pace(
     rate, daily_limit = limits.rates.get(lane), limits.allowance(lane, pool)
     left_today = max(daily_limit - requests_today(connection, now), 0) if daily_limit else 0
     until_midnight = next_midnight(now) - now
-    # Requests wait for whichever ends last: the cooldown, a used-up budget or the quota's hold.
-    wait = max(soonest.rest, until_midnight) if daily_limit and not left_today else soonest.rest
+
+    # Requests wait for whichever ends last: the cooldown, a used-up budget or a pause of the quota.
+    wait = soonest.rest
+    if daily_limit and not left_today:
+        wait = max(wait, until_midnight)
     hold = quota.hold(is_automatic=is_automatic) if quota else None
     if quota and hold:
         wait = max(wait, quota.end_of(hold) - now)

@@ -47,9 +47,8 @@ def parse_countries(typed: str) -> tuple[str, ...]:
     """Parse input such as ``Germany, us`` into unique ISO codes. Raises: InvalidFilter."""
     codes: list[str] = []
     for part in typed.split(","):
-        codes += map(
-            parse_country, part.split() if _SPACED_CODES_PATTERN.fullmatch(part) else [part]
-        )
+        names = part.split() if _SPACED_CODES_PATTERN.fullmatch(part) else [part]
+        codes.extend(parse_country(name) for name in names)
     return tuple(dict.fromkeys(codes))
 
 

@@ -58,9 +58,8 @@ def _build_region_numbers() -> dict[str, int]:
         for alias, codes in aliases.items()
         if alias.isdigit() and len(codes) == 1 and not _RESERVED_PATTERN.fullmatch(codes[0])
     }
-    return {
-        code: _OFFSET + number for code, number in (numbers | _RENUMBERED).items()
-    } | _EXCEPTIONS
+    regions = {code: _OFFSET + number for code, number in (numbers | _RENUMBERED).items()}
+    return regions | _EXCEPTIONS
 
 
 REGIONS = _build_region_numbers()
@@ -74,9 +73,8 @@ def parse_country(typed: str) -> str:
 
     Case, accents and punctuation do not matter. Raises: InvalidFilter, which quotes the text.
     """
-    if (code := _codes_by_name().get(_name_key(typed))) and not _PLACEHOLDER_PATTERN.fullmatch(
-        typed
-    ):
+    code = _codes_by_name().get(_name_key(typed))
+    if code and not _PLACEHOLDER_PATTERN.fullmatch(typed):
         return code
     problem = _("{} is not a country; use names or ISO codes, such as Germany, US or GB.")
     raise InvalidFilter(problem.format(repr(typed.strip()[:_MAX_QUOTED_LENGTH])))

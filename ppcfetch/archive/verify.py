@@ -103,13 +103,13 @@ class ProbeContext:
         """Return a page of a search."""
         return self.ask(Lane.SEARCHES, self.archive.page, query, cursor)
 
-    def count(self, *kinds: str) -> int:
+    def count_warnings(self, *kinds: str) -> int:
         """Sum the counts of the first page's warnings that contain any of these substrings."""
         counts = (warning.partition(" × ") for warning in self.first.warnings)
         return sum(int(count) for count, _, text in counts if any(kind in text for kind in kinds))
 
 
-def verify(session: ProbeContext, *, with_one_search: bool = False) -> list[ProbeResult]:
+def verify(context: ProbeContext, *, with_one_search: bool = False) -> list[ProbeResult]:
     """Run the probes that apply to the source, and return their results.
 
     `with_one_search` omits probes that need more than the first page and its previews. No further
@@ -118,76 +118,78 @@ def verify(session: ProbeContext, *, with_one_search: bool = False) -> list[Prob
     results: list[ProbeResult] = []
     skip_reason = ""
     for probe in ARCHIVE_PROBES:
-        if not probe.applies_to(session.source) or (with_one_search and probe.searches):
+        if not probe.applies_to(context.source) or (with_one_search and probe.needs_search):
             continue
         passed, observed = None, skip_reason
         if not skip_reason:
             try:
-                passed, observed = probe.judge(session)
+                passed, observed = probe.run(context)
             except NotYet as error:
-                session.refusal, skip_reason, observed = error, "not checked", str(error)
+                context.refusal = error
+                skip_reason, observed = "not checked", str(error)
             except PpcFetchError as error:
                 passed, observed = False, str(error)
         results.append(
             ProbeResult(probe.name, probe.asked, probe.expected, observed, passed, probe.breaks)
         )
-        if not session.ads:
+        if not context.ads:
             skip_reason = "not checked"
     return results
 
 
-def answers_as_expected(session: ProbeContext) -> bool:
+def answers_as_expected(context: ProbeContext) -> bool:
     """Send one search; return False if the result calls for a full verification.
 
     An unreachable archive returns True, since that is no sign of a changed format.
     """
     try:
-        return bool(session.search(Query(session.domain)).ads)
+        return bool(context.search(Query(context.domain)).ads)
     except Permanent as error:
         return isinstance(error, ControlHasNoAds)
     except Retryable as failure:
         return not isinstance(failure, NotYet)
 
 
-def _probe_first_page(session: ProbeContext) -> ProbeOutcome:
+def _probe_first_page(context: ProbeContext) -> ProbeOutcome:
     try:
-        session.first = session.search(Query(session.domain))
+        context.first = context.search(Query(context.domain))
     except ControlHasNoAds as problem:
-        session.control_problem, session.archive.only_country = problem, None
-        session.first = session.search(Query(session.domain))
-    return bool(session.ads), f"{len(session.ads)} ads"
+        context.control_problem = problem
+        context.archive.only_country = None
+        context.first = context.search(Query(context.domain))
+    return bool(context.ads), f"{len(context.ads)} ads"
 
 
-def _probe_types(session: ProbeContext) -> ProbeOutcome:
+def _probe_types(context: ProbeContext) -> ProbeOutcome:
     warnings = [
-        text for text in session.first.warnings if any(kind in text for kind in _TYPE_WARNINGS)
+        text for text in context.first.warnings if any(kind in text for kind in _TYPE_WARNINGS)
     ]
     return not warnings, "; ".join(warnings) or "as expected"
 
 
-def _most_ads_have(session: ProbeContext, get_value: Callable[[Ad], object]) -> ProbeOutcome:
-    count = sum(map(bool, map(get_value, session.ads)))
-    return count >= MIN_PRESENT_FRACTION * len(session.ads), f"{count} of {len(session.ads)} ads"
+def _most_ads_have(context: ProbeContext, get_value: Callable[[Ad], object]) -> ProbeOutcome:
+    count = sum(1 for ad in context.ads if get_value(ad))
+    return count >= MIN_PRESENT_FRACTION * len(context.ads), f"{count} of {len(context.ads)} ads"
 
 
-def _probe_fields(session: ProbeContext) -> ProbeOutcome:
+def _probe_fields(context: ProbeContext) -> ProbeOutcome:
     return _most_ads_have(
-        session,
+        context,
         lambda ad: (
             ad.advertiser_name and ad.format is not AdFormat.UNKNOWN and ad.days_shown is not None
         ),
     )
 
 
-def _probe_dates(session: ProbeContext) -> ProbeOutcome:
-    return _most_ads_have(session, lambda ad: ad.first_shown and ad.last_shown)
+def _probe_dates(context: ProbeContext) -> ProbeOutcome:
+    return _most_ads_have(context, lambda ad: ad.first_shown and ad.last_shown)
 
 
-def _probe_days(session: ProbeContext) -> ProbeOutcome:
+def _probe_days(context: ProbeContext) -> ProbeOutcome:
     """Test that each ad's number of days shown fits between its first and last dates."""
     excess = [
         ad.days_shown > (archive_day(ad.last_shown) - archive_day(ad.first_shown)).days + 1
-        for ad in session.ads
+        for ad in context.ads
         if ad.days_shown and ad.first_shown and ad.last_shown and ad.first_shown != RECORDS_BEGIN
     ]
     if not excess:
@@ -196,48 +198,48 @@ def _probe_days(session: ProbeContext) -> ProbeOutcome:
     return sum(excess) <= 1, f"{sum(excess)} of {len(excess)} ads have more days than fit"
 
 
-def _probe_overlay(session: ProbeContext) -> ProbeOutcome:
-    urls = [ad.preview.url for ad in session.ads if "&overlay=" in (ad.preview.url or "")]
+def _probe_overlay(context: ProbeContext) -> ProbeOutcome:
+    urls = [ad.preview.url for ad in context.ads if "&overlay=" in (ad.preview.url or "")]
     if not urls:
         return None, "no ad has one"
     readable = sum(bool(overlay_parts(url or "")) for url in urls)
     return readable > 0, f"{readable} of {len(urls)} can be read"
 
 
-def _probe_previews(session: ProbeContext) -> ProbeOutcome:
-    return _most_ads_have(session, lambda ad: ad.preview.url)
+def _probe_previews(context: ProbeContext) -> ProbeOutcome:
+    return _most_ads_have(context, lambda ad: ad.preview.url)
 
 
-def _probe_domain(session: ProbeContext) -> ProbeOutcome:
-    foreign = session.count("row of another domain")
+def _probe_domain(context: ProbeContext) -> ProbeOutcome:
+    foreign = context.count_warnings("row of another domain")
     return not foreign, f"{foreign} ads of other domains" if foreign else "no others"
 
 
-def _probe_order(session: ProbeContext) -> ProbeOutcome:
-    if sum(ad.last_shown is not None for ad in session.ads) < 2:  # noqa: PLR2004 - an order needs two
+def _probe_order(context: ProbeContext) -> ProbeOutcome:
+    if sum(ad.last_shown is not None for ad in context.ads) < 2:  # noqa: PLR2004 - an order needs two
         return None, "the ads have no dates"
-    misplaced = session.count("row out of order")
-    is_ordered = without_strays(last_shown_times(session.ads)) is not None
+    misplaced = context.count_warnings("row out of order")
+    is_ordered = without_strays(last_shown_times(context.ads)) is not None
     return is_ordered, f"{misplaced} ads in another order" if misplaced else "as expected"
 
 
-def _probe_page_size(session: ProbeContext) -> ProbeOutcome:
-    rows = len(session.ads) + session.count("row of another domain", "ad listed twice")
+def _probe_page_size(context: ProbeContext) -> ProbeOutcome:
+    rows = len(context.ads) + context.count_warnings("row of another domain", "ad listed twice")
     return rows == PAGE_SIZE, f"{rows} ads"
 
 
-def _probe_total(session: ProbeContext) -> ProbeOutcome:
-    total = session.first.total
+def _probe_total(context: ProbeContext) -> ProbeOutcome:
+    total = context.first.total
     if total is None:
         return False, "no total"
     observed = f"{total.lower:,} to {total.upper:,}"
     # A cursor implies at least one more ad.
-    return total.upper >= len(session.ads) + bool(session.first.next_cursor), observed
+    return total.upper >= len(context.ads) + bool(context.first.next_cursor), observed
 
 
-def _probe_cursor(session: ProbeContext) -> ProbeOutcome:
+def _probe_cursor(context: ProbeContext) -> ProbeOutcome:
     """Test that the cursor to the next page encodes the time of this page's last ad."""
-    cursor, times = session.first.next_cursor, last_shown_times(session.ads)
+    cursor, times = context.first.next_cursor, last_shown_times(context.ads)
     oldest = sorted(without_strays(times) or times)[:2]
     if cursor is None or not oldest:
         return None, "no cursor" if cursor is None else "the ads have no dates"
@@ -256,57 +258,57 @@ def _probe_cursor(session: ProbeContext) -> ProbeOutcome:
     return is_near, "as expected" if is_near else "another time"
 
 
-def _probe_next_page(session: ProbeContext) -> ProbeOutcome:
-    if session.first.next_cursor is None:
+def _probe_next_page(context: ProbeContext) -> ProbeOutcome:
+    if context.first.next_cursor is None:
         return False, "no cursor"
-    page = session.search(Query(session.domain), session.first.next_cursor)
-    if page.next_cursor == session.first.next_cursor:
+    page = context.search(Query(context.domain), context.first.next_cursor)
+    if page.next_cursor == context.first.next_cursor:
         return False, "the same cursor again"
-    first_page_ids = {ad.creative_id for ad in session.ads}
+    first_page_ids = {ad.creative_id for ad in context.ads}
     repeated = sum(ad.creative_id in first_page_ids for ad in page.ads)
     new = len(page.ads) - repeated
     return new > repeated, f"{new} other ads, {repeated} of the same"
 
 
-def _probe_no_ads(session: ProbeContext) -> ProbeOutcome:
-    page = session.search(Query(DOMAIN_WITHOUT_ADS))
+def _probe_no_ads(context: ProbeContext) -> ProbeOutcome:
+    page = context.search(Query(DOMAIN_WITHOUT_ADS))
     cursor_note = ", but a cursor" if page.next_cursor else ""
     return not page.ads and not cursor_note, f"{len(page.ads)} ads{cursor_note}"
 
 
-def _probe_filter(placement: str, session: ProbeContext) -> ProbeOutcome:
-    if placement == COUNTRY and (session.archive.only_country or session.control_problem):
+def _probe_filter(placement: str, context: ProbeContext) -> ProbeOutcome:
+    if placement == COUNTRY and (context.archive.only_country or context.control_problem):
         return None, "no other country is looked up"
-    page = session.search(placement_query(session.domain, placement))
+    page = context.search(placement_query(context.domain, placement))
     if not page.ads:
         return False, "no ads"
-    differs = {ad.creative_id for ad in page.ads} != {ad.creative_id for ad in session.ads}
+    differs = {ad.creative_id for ad in page.ads} != {ad.creative_id for ad in context.ads}
     return differs, f"{len(page.ads)} ads" if differs else "the same ads as without this filter"
 
 
-def _probe_details(session: ProbeContext) -> ProbeOutcome:
-    ad, fallback = session.ads[0], session.ads[-1]
+def _probe_details(context: ProbeContext) -> ProbeOutcome:
+    ad, fallback = context.ads[0], context.ads[-1]
     try:
-        details = session.ask(
-            Lane.SEARCHES, session.archive.details, ad.advertiser_id, ad.creative_id
+        details = context.ask(
+            Lane.SEARCHES, context.archive.details, ad.advertiser_id, ad.creative_id
         )
     except PreviewGone:  # The archive has none for some of the ads that it lists.
-        details = session.ask(
-            Lane.SEARCHES, session.archive.details, fallback.advertiser_id, fallback.creative_id
+        details = context.ask(
+            Lane.SEARCHES, context.archive.details, fallback.advertiser_id, fallback.creative_id
         )
     countries = details.countries or {}
     dated_count = sum(exposure.last_day is not None for exposure in countries.values())
     return dated_count > 0, f"{len(countries)} countries, {dated_count} with the last day"
 
 
-def _probe_advertiser_ads(session: ProbeContext) -> ProbeOutcome:
-    page = session.search(Query(DomainName(session.ads[0].advertiser_id)))
+def _probe_advertiser_ads(context: ProbeContext) -> ProbeOutcome:
+    page = context.search(Query(DomainName(context.ads[0].advertiser_id)))
     warnings = [text for text in page.warnings if "another advertiser" in text]
     return bool(page.ads) and not warnings, "; ".join([f"{len(page.ads)} ads", *warnings])
 
 
-def _probe_profile(session: ProbeContext) -> ProbeOutcome:
-    profile = session.ask(Lane.SEARCHES, session.archive.advertiser, session.ads[0].advertiser_id)
+def _probe_profile(context: ProbeContext) -> ProbeOutcome:
+    profile = context.ask(Lane.SEARCHES, context.archive.advertiser, context.ads[0].advertiser_id)
     if profile is None:
         return False, "an unknown ID"
     if not profile.name:
@@ -314,54 +316,54 @@ def _probe_profile(session: ProbeContext) -> ProbeOutcome:
     return bool(profile.legal_name), "both" if profile.legal_name else "no legal name"
 
 
-def _probe_name_search(session: ProbeContext) -> ProbeOutcome:
-    ad = next((ad for ad in session.ads if ad.advertiser_name), None)
+def _probe_name_search(context: ProbeContext) -> ProbeOutcome:
+    ad = next((ad for ad in context.ads if ad.advertiser_name), None)
     if ad is None:
         return None, "the ads have no names"
     name = (ad.advertiser_name or "").lower()
-    matches = session.ask(Lane.SEARCHES, session.archive.suggestions, name)
+    matches = context.ask(Lane.SEARCHES, context.archive.suggestions, name)
     complete = sum(
         bool(entry.name and entry.country and entry.ads_max) for entry in matches.advertisers
     )
     return complete > 0, f"{len(matches.advertisers)} advertisers, {complete} with both"
 
 
-def _probe_domain_search(session: ProbeContext) -> ProbeOutcome:
-    label = session.domain.name.partition(".")[0]
-    matches = session.ask(Lane.SEARCHES, session.archive.suggestions, label)
+def _probe_domain_search(context: ProbeContext) -> ProbeOutcome:
+    label = context.domain.name.partition(".")[0]
+    matches = context.ask(Lane.SEARCHES, context.archive.suggestions, label)
     count = sum(label in domain for domain in matches.domains)
     return count > 0, f"{count} domains"
 
 
-def _probe_script(session: ProbeContext) -> ProbeOutcome:
+def _probe_script(context: ProbeContext) -> ProbeOutcome:
     def read(preview: Preview) -> ProbeOutcome:
-        ad = session.ask(Lane.SCRIPTS, session.previews.read_script, preview)
+        ad = context.ask(Lane.SCRIPTS, context.previews.read_script, preview)
         return True, "words" if ad.words else "a picture"
 
-    return _try_preview(session, PreviewKind.SCRIPT, read)
+    return _try_preview(context, PreviewKind.SCRIPT, read)
 
 
-def _probe_picture(session: ProbeContext) -> ProbeOutcome:
+def _probe_picture(context: ProbeContext) -> ProbeOutcome:
     def read(preview: Preview) -> ProbeOutcome:
-        picture = session.ask(Lane.PICTURES, session.previews.read, preview).picture
+        picture = context.ask(Lane.PICTURES, context.previews.read, preview).picture
         return picture is not None, f"{picture.width} × {picture.height}" if picture else "nothing"
 
-    return _try_preview(session, PreviewKind.IMAGE, read)
+    return _try_preview(context, PreviewKind.IMAGE, read)
 
 
-def _probe_web_page(session: ProbeContext) -> ProbeOutcome:
+def _probe_web_page(context: ProbeContext) -> ProbeOutcome:
     def read(preview: Preview) -> ProbeOutcome:
-        content = session.ask(Lane.PICTURES, session.previews.read, preview)
+        content = context.ask(Lane.PICTURES, context.previews.read, preview)
         return True, "words or a link" if content.words else "a page without words"
 
-    return _try_preview(session, PreviewKind.PAGE, read)
+    return _try_preview(context, PreviewKind.PAGE, read)
 
 
 def _try_preview(
-    session: ProbeContext, kind: PreviewKind, read: Callable[[Preview], ProbeOutcome]
+    context: ProbeContext, kind: PreviewKind, read: Callable[[Preview], ProbeOutcome]
 ) -> ProbeOutcome:
     """Read the page's first preview of a kind, or its last if the first is gone."""
-    previews = [ad.preview for ad in session.ads if ad.preview.kind is kind]
+    previews = [ad.preview for ad in context.ads if ad.preview.kind is kind]
     if not previews:
         return None, "no ad has one"
     try:
@@ -372,28 +374,25 @@ def _try_preview(
 
 @dataclass(frozen=True, slots=True)
 class _Probe:
-    """A probe. `judge` runs it; the other fields are copied into its `ProbeResult`."""
+    """A probe. `run` tests the archive; the other fields are copied into its `ProbeResult`."""
 
     name: str
     asked: str
     expected: str
-    judge: Callable[[ProbeContext], ProbeOutcome]
+    run: Callable[[ProbeContext], ProbeOutcome]
     breaks: str
 
     @property
-    def searches(self) -> bool:
+    def needs_search(self) -> bool:
         """Whether the probe needs a search beyond the first page."""
-        return self.asked != _PAGE_1 and self.judge not in {
-            _probe_script,
-            _probe_picture,
-            _probe_web_page,
-        }
+        reads_preview = self.run in {_probe_script, _probe_picture, _probe_web_page}
+        return self.asked != _PAGE_1 and not reads_preview
 
     def applies_to(self, source: Source) -> bool:
         """Return whether the probe is relevant to a source. Providers have their own cursors."""
-        if self.judge is _probe_cursor:
+        if self.run is _probe_cursor:
             return not source.is_billed
-        return self.judge not in _REQUIRED_FEATURES or source.offers(_REQUIRED_FEATURES[self.judge])
+        return self.run not in _REQUIRED_FEATURES or source.offers(_REQUIRED_FEATURES[self.run])
 
 
 _REQUIRED_FEATURES: Mapping[Callable[[ProbeContext], ProbeOutcome], Feature] = {

@@ -8,10 +8,11 @@ Searches and downloads of ad previews are tracked separately; `of_previews` sele
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from typing import Any
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row, text
 
 MAX_BLOCK_COOLDOWN = timedelta(hours=12)
 TRIAL_TIMEOUT = timedelta(seconds=30)
@@ -26,21 +27,22 @@ EXTRA_PREVIEW_DELAY = timedelta(minutes=5)
 
 _SELECT_BLOCKS = text("SELECT * FROM blocks")
 
-# Adds a strike and starts a cooldown, which ends at `rest_until`. `before` is the number of earlier
-# strikes, or 0 if the probation has passed; capping it at 20 avoids an overflow. Does nothing
-# during a cooldown, because requests that were already in flight belong to the same block.
+# Adds a strike and starts a cooldown, which ends at `rest_until`.
 _RECORD_BLOCK = text("""
 INSERT INTO blocks (egress, of_previews, strikes, rest_until, reason)
 VALUES (:egress, :of_previews, 1, now() + greatest(:first, :asked), :reason)
 ON CONFLICT (egress, of_previews) DO UPDATE SET
     tried_at = NULL, lifted_at = NULL, reason = excluded.reason,
     (strikes, rest_until) = (
+        -- Each earlier strike doubles the cooldown. Counting at most 20 avoids an overflow.
         SELECT before + 1,
             greatest(excluded.rest_until, now() + least(:first * 2 ^ least(before, 20), :longest))
         FROM (
+            -- Earlier strikes no longer count once the probation has passed.
             SELECT CASE WHEN blocks.lifted_at < now() - :probation THEN 0 ELSE blocks.strikes END
         ) earlier (before)
     )
+-- Do nothing during a cooldown. Requests that were already in flight belong to the same block.
 WHERE blocks.rest_until <= now()
 """)
 
@@ -80,25 +82,29 @@ def read_block_statuses(
     Blocked searches stop previews as well. Blocked previews do not stop searches.
     """
     rows = connection.execute(_SELECT_BLOCKS).all()
-    statuses = {}
-    for row in rows:
-        if row.of_previews == of_previews:
-            # Two strikes give a quarter of the rate. It doubles daily once the block is lifted.
-            days_since_lifted = max((now - (row.lifted_at or now)) // PROBATION, 0)
-            halvings = max(min(row.strikes, MAX_HALVINGS) - days_since_lifted, 0)
-            wait = max(row.rest_until - now, timedelta(0))
-            statuses[row.egress] = BlockStatus(
-                wait, 0.5**halvings, row.lifted_at is None, row.reason
-            )
-    for row in rows:
-        # Previews also wait out an unlifted block of searches, if that lasts longer.
-        status, wait = (
-            statuses.get(row.egress, BlockStatus()),
-            row.rest_until + EXTRA_PREVIEW_DELAY - now,
-        )
-        if of_previews and not row.of_previews and row.lifted_at is None and wait > status.rest:
-            statuses[row.egress] = BlockStatus(wait, status.factor, status.needs_trial, row.reason)
+    statuses = {row.egress: _status_of(row, now) for row in rows if row.of_previews == of_previews}
+    if not of_previews:
+        return statuses
+    # Previews also wait out an unlifted block of searches, if that lasts longer.
+    search_blocks = [row for row in rows if not row.of_previews and row.lifted_at is None]
+    for block in search_blocks:
+        status = statuses.get(block.egress, BlockStatus())
+        wait = block.rest_until + EXTRA_PREVIEW_DELAY - now
+        if wait > status.rest:
+            statuses[block.egress] = replace(status, rest=wait, reason=block.reason)
     return statuses
+
+
+def _status_of(block: Row[Any], now: datetime) -> BlockStatus:
+    # Two strikes give a quarter of the rate. It doubles daily once the block is lifted.
+    days_since_lifted = max((now - (block.lifted_at or now)) // PROBATION, 0)
+    halvings = max(min(block.strikes, MAX_HALVINGS) - days_since_lifted, 0)
+    return BlockStatus(
+        rest=max(block.rest_until - now, timedelta(0)),
+        factor=0.5**halvings,
+        needs_trial=block.lifted_at is None,
+        reason=block.reason,
+    )
 
 
 def record_block(

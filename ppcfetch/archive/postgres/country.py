@@ -1,8 +1,8 @@
 """Stores the country, if any, to which all of a database's ads are restricted.
 
 After a change of country, some stored ads would seem to be taken down and others to return. So the
-first check (download of a domain's ads) makes the choice final. No check mixes two countries: a
-worker reads the country after leasing a job, and the country cannot change while a job is leased.
+first check makes the choice final. No check mixes two countries: a worker reads the country after
+leasing a job, and the country cannot change while a job is leased.
 """
 
 from sqlalchemy import Connection, text

@@ -17,8 +17,8 @@ _CLEAR_INTERVAL_SECONDS = 2.0
 """Another process may add a failure at any time, but clearing on every response costs too much."""
 
 _ADD_FAILURE = text("""
-INSERT INTO failing_hosts AS held (host) VALUES (:host)
-ON CONFLICT (host) DO UPDATE SET failures = held.failures + 1, last_failed_at = now()
+INSERT INTO failing_hosts AS stored (host) VALUES (:host)
+ON CONFLICT (host) DO UPDATE SET failures = stored.failures + 1, last_failed_at = now()
 """)
 _CLEAR_FAILURES = text("DELETE FROM failing_hosts WHERE host = :host")
 _SELECT_FAILING_HOSTS = text("""

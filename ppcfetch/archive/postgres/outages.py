@@ -28,13 +28,13 @@ ON CONFLICT (lane) DO UPDATE SET cause = excluded.cause, expires_at = excluded.e
 _DELETE_OUTAGE = text("DELETE FROM outages WHERE lane = :lane")
 
 
-def record_outage(connection: Connection, lane: str, error: Retryable, rest: timedelta) -> None:
-    """Record that `error` has left a lane without a usable egress for the duration `rest`."""
+def record_outage(connection: Connection, lane: str, error: Retryable, wait: timedelta) -> None:
+    """Record that `error` has left a lane without a usable egress for the duration `wait`."""
     cause = "unanswered"
     if isinstance(error, ArchiveBlocked | ArchiveThrottled):
         cause = "proxy" if isinstance(error, ProxyFailed) else "refused"
     connection.execute(
-        _UPSERT_OUTAGE, {"lane": lane, "cause": cause, "length": rest + _EXPIRY_MARGIN}
+        _UPSERT_OUTAGE, {"lane": lane, "cause": cause, "length": wait + _EXPIRY_MARGIN}
     )
 
 

@@ -73,9 +73,9 @@ UPDATE quota SET began_at = clock_timestamp(), ends_at = :ends_at, left_at_start
     automatic = 0
 """)
 
-# Deleting the users' shares makes the scheduler divide the new period's searches afresh. Until it
+# Deleting the users' budgets makes the scheduler divide the new period's searches afresh. Until it
 # has, the old, lengthened check intervals stay, or a rarely checked domain would count as stopped.
-_DELETE_USER_SHARES = text("DELETE FROM facts WHERE name = 'shares'")
+_DELETE_USER_BUDGETS = text("DELETE FROM facts WHERE name = 'shares'")
 
 _SUBTRACT_SEARCHES = text("""
 UPDATE quota SET searches_left = greatest(searches_left - :searches, 0),
@@ -138,9 +138,8 @@ class Quota:
         """How many searches automatic checks may still use in this period."""
         # Of 1,000 searches they may use 800, but none of the last 50 that are left in the plan.
         unspent = int(self.left_at_start * _AUTOMATIC_FRACTION) - self.automatic
-        return max(
-            min(unspent, self.searches_left - int(self.left_at_start * _RESERVE_FRACTION)), 0
-        )
+        above_reserve = self.searches_left - int(self.left_at_start * _RESERVE_FRACTION)
+        return max(min(unspent, above_reserve), 0)
 
     @property
     def automatic_per_day(self) -> float:
@@ -172,15 +171,13 @@ class Quota:
         return QuotaHold.HOURLY if is_throttled else None
 
     def end_of(self, hold: QuotaHold) -> datetime:
-        """Return when a hold ends or, if that is unknown, when the account is next polled."""
+        """Return when a pause ends or, if that is unknown, when the account is next polled."""
         next_poll = self.now + timedelta(minutes=1)
         if hold is QuotaHold.HOURLY:
             return self.refused_until or next_poll
-        return (
-            max(self.ends_at or next_poll, next_poll)
-            if hold in {QuotaHold.USED_UP, QuotaHold.SHARE_USED}
-            else next_poll
-        )
+        if hold in {QuotaHold.USED_UP, QuotaHold.SHARE_USED}:
+            return max(self.ends_at or next_poll, next_poll)
+        return next_poll
 
     def explain(self, hold: QuotaHold) -> str:
         """Return a user-facing explanation of why work is waiting, and until when."""
@@ -242,13 +239,7 @@ def record_provider_account(connection: Connection, account: ProviderAccount) ->
     """Store the result of a poll, and begin a new period if the plan has renewed or changed."""
     if (quota := read_quota(connection)) is None:
         return
-    # The hour of a renewal is unknown, so its whole day belongs to the period before.
-    renews_on, today = account.renews_on, quota.now.astimezone(UTC).date()
-    # Ignore a past or distant date: a monthly plan that is paid yearly may report the year's end.
-    if renews_on and (
-        renews_on < today or (account.per_month and renews_on > today + _LONGEST_MONTH)
-    ):
-        renews_on = None
+    renews_on = _plausible_renewal_date(account, today=quota.now.astimezone(UTC).date())
     remaining = max(account.searches_left, 0)
     is_new_period = (
         quota.ends_at is None
@@ -264,9 +255,20 @@ def record_provider_account(connection: Connection, account: ProviderAccount) ->
         if renews_on is not None:
             ends_at = datetime.combine(renews_on, time.max, UTC)
         connection.execute(_BEGIN_PERIOD, {"ends_at": ends_at})
-        connection.execute(_DELETE_USER_SHARES)
+        connection.execute(_DELETE_USER_BUDGETS)
     else:
         connection.execute(_REFUND_FAILED_SEARCHES)
+
+
+def _plausible_renewal_date(account: ProviderAccount, *, today: date) -> date | None:
+    """Return the renewal date that the provider reports, unless it is past or too distant."""
+    # The hour of a renewal is unknown, so its whole day belongs to the period before.
+    if account.renews_on is None or account.renews_on < today:
+        return None
+    # A monthly plan that is paid yearly may report the year's end.
+    if account.per_month and account.renews_on > today + _LONGEST_MONTH:
+        return None
+    return account.renews_on
 
 
 def count_searches(connection: Connection, searches: int, *, is_automatic: bool) -> bool:
@@ -276,13 +278,13 @@ def count_searches(connection: Connection, searches: int, *, is_automatic: bool)
 
 
 def record_provider_refusal(
-    connection: Connection, hold: QuotaHold, rest: timedelta | None = None
+    connection: Connection, hold: QuotaHold, retry_after: timedelta | None = None
 ) -> None:
-    """Record that the provider refused a request. `rest` is the delay that it asked for."""
+    """Record that the provider refused a request, and any delay that it asked for."""
     if hold is QuotaHold.USED_UP:
         connection.execute(_MARK_USED_UP)
         return
-    rest = (
-        min(rest or _HOURLY_LIMIT_DELAY, timedelta(hours=1)) if hold is QuotaHold.HOURLY else None
-    )
-    connection.execute(_RECORD_REFUSAL, {"refusal": hold.value, "rest": rest})
+    delay = None
+    if hold is QuotaHold.HOURLY:
+        delay = min(retry_after or _HOURLY_LIMIT_DELAY, timedelta(hours=1))
+    connection.execute(_RECORD_REFUSAL, {"refusal": hold.value, "rest": delay})

@@ -32,7 +32,8 @@ _PICTURE_KEYS = ("landscapeImage", "squareImage", "highResThumbnail", "thumbnail
 
 def read_display_ad(html: str) -> tuple[Words, str | None] | None:
     """Return the ad's text and picture URL, or None if the HTML is not a display or video ad."""
-    if not (opening := _AD_DATA_PATTERN.search(html)):
+    opening = _AD_DATA_PATTERN.search(html)
+    if not opening:
         return None
     end = html.find("</script", opening.end())
     fields = _parse_fields(html, opening.end(), len(html) if end < 0 else end)
@@ -50,18 +51,10 @@ def read_display_ad(html: str) -> tuple[Words, str | None] | None:
         business=first_text(_BUSINESS_KEYS),
         call_to_action=first_text(_ACTION_KEYS),
         landing_url=_landing_url(fields),
-        # Take the video's ID from a field, or else from the URL of its thumbnail.
-        video_id=next(
-            (
-                fields[key]
-                for key in _VIDEO_KEYS
-                if _VIDEO_ID_PATTERN.fullmatch(fields.get(key, ""))
-            ),
-            None,
-        )
-        or next(filter(None, map(poster_video_id, pictures)), None),
+        video_id=_video_id(fields, pictures),
     )
-    return ad_text, next(filter(is_picture, pictures), poster_url(ad_text.video_id))
+    picture_url = next((url for url in pictures if is_picture(url)), None)
+    return ad_text, picture_url or poster_url(ad_text.video_id)
 
 
 def poster_url(video_id: str | None) -> str | None:
@@ -80,11 +73,20 @@ def _parse_fields(html: str, start: int, end: int) -> dict[str, str]:
     """Return the first non-empty string value for each field name in `html[start:end]`."""
     fields: dict[str, str] = {}
     for count, match in enumerate(_FIELD_PATTERN.finditer(html, start, end), 1):
-        if match[2] and match[1] not in fields:
-            fields[match[1]] = unescape(match[2][:MAX_PART_LENGTH])
+        name, value = match.groups()
+        if value and name not in fields:
+            fields[name] = unescape(value[:MAX_PART_LENGTH])
         if count == MAX_PARTS:
             break
     return fields
+
+
+def _video_id(fields: dict[str, str], picture_urls: list[str]) -> str | None:
+    """Return the video's ID from a field, or else from the URL of its thumbnail."""
+    for key in _VIDEO_KEYS:
+        if _VIDEO_ID_PATTERN.fullmatch(fields.get(key, "")):
+            return fields[key]
+    return next(filter(None, map(poster_video_id, picture_urls)), None)
 
 
 def _landing_url(fields: dict[str, str]) -> str | None:

@@ -40,9 +40,7 @@ def read_html_ad(html: str) -> tuple[Words, str | None] | None:
         return next(filter(None, map(texts.get, roles)), None)
 
     button = first_text("btnClk", "ochButton")
-    # A video ad has a <meta name="video_config"> tag, whose thumbnail URL contains the video's ID.
-    config = next((tag for tag in _META_PATTERN.findall(html) if 'name="video_config"' in tag), "")
-    video_id = poster[1] if (poster := _VIDEO_ID_PATTERN.search(config)) else None
+    video_id = _find_video_id(html)
     links = (unquote(link[1]) for link in islice(_AD_URL_PATTERN.finditer(html), MAX_ELEMENTS))
     ad_text = Words(
         headline=first_text("titleClk", "ochTitle", "ochEndCardAppName", "ochAppName"),
@@ -55,6 +53,13 @@ def read_html_ad(html: str) -> tuple[Words, str | None] | None:
     )
     picture = poster_url(video_id) or _find_picture_url(html)
     return None if ad_text == Words() and not picture else (ad_text, picture)
+
+
+def _find_video_id(html: str) -> str | None:
+    """Return the ID in the thumbnail URL of a video ad's ``<meta name="video_config">`` tag."""
+    config = next((tag for tag in _META_PATTERN.findall(html) if 'name="video_config"' in tag), "")
+    match = _VIDEO_ID_PATTERN.search(config)
+    return match[1] if match else None
 
 
 def _find_picture_url(html: str) -> str | None:
@@ -78,10 +83,9 @@ def _texts_by_role(html: str) -> dict[str, str]:
     for tag, roles in islice(elements, MAX_ELEMENTS):
         end = html.find(f"</{tag[1]}>", tag.end(), tag.end() + MAX_ELEMENT_LENGTH)
         inner_html = html[tag.end() : end] if end > 0 else ""
-        # Turn line breaks into spaces, and strip all other tags.
-        if text := clean_ad_text(
-            unescape(_TAG_PATTERN.sub("", _BREAK_PATTERN.sub(" ", inner_html)))
-        ):
+        without_tags = _TAG_PATTERN.sub("", _BREAK_PATTERN.sub(" ", inner_html))
+        text = clean_ad_text(unescape(without_tags))
+        if text:
             for role in roles[1].split(","):
                 texts.setdefault(role, text)
     return texts

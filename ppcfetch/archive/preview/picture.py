@@ -43,7 +43,7 @@ def reencode_picture(body: bytes, *, has_text: bool) -> Picture:
     """
     image = _decode(body)
     encoded = _encode(image, lossless=True) if has_text else b""
-    if not 0 < len(encoded) <= MAX_SHARP_BYTES:
+    if not encoded or len(encoded) > MAX_SHARP_BYTES:
         encoded = _encode(image, lossless=False)
     return Picture(
         encoded, image.width, image.height, sha256(encoded).digest(), _difference_hash(image)
@@ -66,7 +66,7 @@ def _decode(body: bytes) -> Image.Image:
 
 
 @contextmanager
-def open_picture(body: bytes, most_pixels: int) -> Iterator[Image.Image]:
+def open_picture(body: bytes, max_pixels: int) -> Iterator[Image.Image]:
     """Open a picture if it is small enough to decode. Raises: PreviewUnreadable on failure."""
     is_too_complex = (
         body.startswith(_JPEG_MAGIC) and max(map(body.count, _JPEG_MARKERS)) > MAX_PARTS
@@ -75,7 +75,7 @@ def open_picture(body: bytes, most_pixels: int) -> Iterator[Image.Image]:
         raise PreviewUnreadable(_("Its picture is too large."))
     try:
         with Image.open(BytesIO(body), formats=_FORMATS) as file:  # reads only the header
-            if file.width * file.height <= most_pixels:
+            if file.width * file.height <= max_pixels:
                 yield file
                 return
     except (Image.DecompressionBombError, Image.DecompressionBombWarning):

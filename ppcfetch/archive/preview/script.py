@@ -68,7 +68,8 @@ def _find_draw_call(text: str) -> tuple[str, str]:
     calls = deque(_DRAW_CALL_PATTERN.finditer(text), maxlen=MAX_CALLS)
     for call in reversed(calls):
         # The first two arguments are IDs of HTML elements.
-        if (content := _string_argument(text, call.end(), 2)) is not None:
+        content = _string_argument(text, call.end(), index=2)
+        if content is not None:
             return call[1], unescape(content)
     if calls:
         raise PreviewUnreadable(_("Its preview is incomplete."))
@@ -92,14 +93,14 @@ def _string_argument(text: str, offset: int, index: int) -> str | None:
 
 def _parse_html(html: str) -> ScriptedAd:
     """Try the parser for each kind of ad in turn. Raises: PreviewUnreadable if none matches."""
-    # An empty `Words()` stands for "no text found". The general HTML parser is the last resort.
-    with_picture = read_display_ad(html) or read_shopping_ad(html)
-    words, picture = with_picture or (read_text_ad(html) or Words(), None)
-    if words == Words() and not picture:
-        words, picture = read_html_ad(html) or (words, None)
-    if words == Words():
+    no_text = Words()
+    parsed = read_display_ad(html) or read_shopping_ad(html)
+    ad_text, picture = parsed or (read_text_ad(html) or no_text, None)
+    if ad_text == no_text and not picture:  # The general HTML parser is the last resort.
+        ad_text, picture = read_html_ad(html) or (no_text, None)
+    if ad_text == no_text:
         if not picture:
             raise PreviewUnreadable(_("Its preview is in an unknown format."))
         return ScriptedAd(None, picture)
     language = _LANGUAGE_PATTERN.search(html, 0, _LANGUAGE_SEARCH_LENGTH)
-    return ScriptedAd(replace(words, language=language[1]) if language else words, picture)
+    return ScriptedAd(replace(ad_text, language=language[1]) if language else ad_text, picture)

@@ -2,6 +2,7 @@
 
 import re
 from html import unescape
+from itertools import islice
 from json import loads
 
 from ppcfetch.archive.content import Words
@@ -16,15 +17,13 @@ _DATA_LIST_PATTERN = re.compile(r'data-p="%\.@\.(\[[^"]{1,4000}+)"')
 
 def read_shopping_ad(html: str) -> tuple[Words, str] | None:
     """Return the ad's text and picture URL, or None if the HTML is not a shopping ad."""
-    for count, attribute in enumerate(_DATA_LIST_PATTERN.finditer(html)):
-        if count == MAX_LISTS:
-            break
+    for attribute in islice(_DATA_LIST_PATTERN.finditer(html), MAX_LISTS):
         match _parse_list(attribute[1]):
-            case [[str(picture), str(title), *others], *_] if is_picture(picture) and clean_ad_text(
-                title
-            ):
-                shop = next((name for name in others if isinstance(name, str)), None)
-                return Words(headline=clean_ad_text(title), business=clean_ad_text(shop)), picture
+            case [[str(picture), str(title), *others], *_]:
+                headline = clean_ad_text(title)
+                if headline and is_picture(picture):
+                    shop = next((name for name in others if isinstance(name, str)), None)
+                    return Words(headline=headline, business=clean_ad_text(shop)), picture
     return None
 
 

@@ -18,11 +18,11 @@ SECONDS_AFTER_A_FAILURE = 10.0
 
 @dataclass(slots=True)
 class _EgressState:
-    """An egress's last call and cooldown end (monotonic seconds), and whether that call failed."""
+    """What this process knows of an egress. Times are in seconds on the monotonic clock."""
 
-    last: float = float("-inf")
-    rest_until: float = float("-inf")
-    is_bad: bool = False
+    last_call_at: float = float("-inf")
+    cooldown_until: float = float("-inf")
+    last_call_failed: bool = False
 
 
 class LocalRateLimiter:
@@ -37,20 +37,22 @@ class LocalRateLimiter:
         self._process_count = DEFAULT_PROCESS_COUNT
         self._states = {egress: _EgressState() for egress in egresses}
 
-    def shared_by(self, askers: int) -> None:
+    def shared_by(self, process_count: int) -> None:
         """Set how many processes share the rate."""
-        self._process_count = max(askers, 1)
+        self._process_count = max(process_count, 1)
 
-    def awake(self) -> list[str]:
+    def available_egresses(self) -> list[str]:
         """Return the egresses that are not cooling down, as far as this process knows."""
         now = self._clock.monotonic()
-        return [name for name, state in self._states.items() if state.rest_until <= now]
+        return [name for name, state in self._states.items() if state.cooldown_until <= now]
 
-    def rest(self) -> timedelta | None:
+    def shortest_cooldown(self) -> timedelta | None:
         """Return the shortest remaining cooldown, or None if no egress is cooling down."""
         now = self._clock.monotonic()
         waits = [
-            state.rest_until - now for state in self._states.values() if state.rest_until > now
+            state.cooldown_until - now
+            for state in self._states.values()
+            if state.cooldown_until > now
         ]
         return timedelta(seconds=min(waits)) if waits else None
 
@@ -63,25 +65,25 @@ class LocalRateLimiter:
             wait = self._next_call_at(state) - now
             if wait > 0:
                 return timedelta(seconds=wait)
-            state.last = now
+            state.last_call_at = now
             return Permit(egress)
 
     def succeeded(self, egress: str) -> None:
         """Report a successful call."""
-        self._states[egress].is_bad = False
+        self._states[egress].last_call_failed = False
 
-    def failed(self, egress: str, rest: timedelta | None) -> timedelta:
-        """Report a failure with the cooldown `rest`; return the time until any egress is free."""
+    def failed(self, egress: str, cooldown: timedelta | None) -> timedelta:
+        """Report a failure and any cooldown; return the time until any egress is free."""
         with self._lock:
             state, now = self._states[egress], self._clock.monotonic()
-            state.is_bad = True
-            if rest is not None:
-                state.rest_until = max(state.rest_until, now + rest.total_seconds())
-            soonest = min(state.rest_until for state in self._states.values())
+            state.last_call_failed = True
+            if cooldown is not None:
+                state.cooldown_until = max(state.cooldown_until, now + cooldown.total_seconds())
+            soonest = min(state.cooldown_until for state in self._states.values())
             return timedelta(seconds=max(soonest - now, 0.0))
 
     def _next_call_at(self, state: _EgressState) -> float:
         interval = self._process_count / self._rate if self._rate else 0.0
-        if state.is_bad:
+        if state.last_call_failed:
             interval = max(interval, SECONDS_AFTER_A_FAILURE)
-        return max(state.last + interval, state.rest_until)
+        return max(state.last_call_at + interval, state.cooldown_until)

@@ -49,17 +49,17 @@ class PoliteRateLimiter:
 
     def __init__(
         self,
-        spacing: RedisRateLimiter,
+        redis_limiter: RedisRateLimiter,
         database: Engine,
         lane: Lane,
-        plan: PaceLimits,
+        limits: PaceLimits,
         *,
         clock: Clock,
     ) -> None:
-        self._redis_limiter = spacing
+        self._redis_limiter = redis_limiter
         self._database = database
         self._lane = lane
-        self._limits = plan
+        self._limits = limits
         self._clock = clock
         self._outage_ended_at = -inf
         self._egresses_on_trial: set[str] = set()
@@ -72,10 +72,11 @@ class PoliteRateLimiter:
         if not (self._limits.first_rest or self._limits.per_day or self._limits.is_billed):
             return self._redis_limiter.acquire(pool)
         # While the budget is known to be used up, return the time to its reset without a query.
-        if exhausted := self._exhausted_budgets.get(pool):
-            age = self._clock.monotonic() - exhausted[0]
-            if age < min(exhausted[1], RECHECK_SECONDS):
-                return timedelta(seconds=exhausted[1] - age)
+        if pool in self._exhausted_budgets:
+            found_at, seconds_to_reset = self._exhausted_budgets[pool]
+            age = self._clock.monotonic() - found_at
+            if age < min(seconds_to_reset, RECHECK_SECONDS):
+                return timedelta(seconds=seconds_to_reset - age)
         # If Redis picks an egress that is still blocked, restore its cooldown and try another.
         while isinstance(permit := self._redis_limiter.acquire(pool), Permit):
             try:
@@ -102,7 +103,8 @@ class PoliteRateLimiter:
             ):
                 lift_block(connection, permit.egress, of_previews=self._lane.is_preview)
         self._redis_limiter.succeeded(permit)
-        if (now := self._clock.monotonic()) - self._outage_ended_at >= _END_OUTAGE_INTERVAL_SECONDS:
+        now = self._clock.monotonic()
+        if now - self._outage_ended_at >= _END_OUTAGE_INTERVAL_SECONDS:
             self._outage_ended_at = now
             with (
                 suppress(DatabaseUnavailable),
@@ -114,19 +116,25 @@ class PoliteRateLimiter:
     def failed(self, permit: Permit, error: Retryable) -> timedelta | None:
         """Report a failure. Return the wait for a free egress, or None if this one stays usable."""
         self._egresses_on_trial.discard(permit.egress)
-        first, egress, of_previews = self._limits.first_rest, permit.egress, self._lane.is_preview
-        if first is None or not is_refusal(error):
+        first_cooldown = self._limits.first_rest
+        if first_cooldown is None or not is_refusal(error):
             return self._back_off(permit, error)
+        egress, of_previews = permit.egress, self._lane.is_preview
         delay, reason = error.retry_after or ZERO_DELAY, str(error)[:MAX_REASON_LENGTH]
         # The fallback if the database is down: the first cooldown, then half the rate.
-        status = BlockStatus(max(first, delay), 0.5)
+        status = BlockStatus(max(first_cooldown, delay), factor=0.5)
         with (
             suppress(DatabaseUnavailable),
             translate_db_errors(),
             self._database.begin() as connection,
         ):
             record_block(
-                connection, egress, of_previews=of_previews, first=first, asked=delay, reason=reason
+                connection,
+                egress,
+                of_previews=of_previews,
+                first=first_cooldown,
+                asked=delay,
+                reason=reason,
             )
             now = database_time(connection)
             status = read_block_statuses(connection, now, of_previews=of_previews)[egress]
@@ -173,19 +181,14 @@ class PoliteRateLimiter:
 
         The request is counted, and any trial reserved, only if the request may be sent now.
         """
-        limits, of_previews, trial_timeout = (
-            self._limits,
-            self._lane.is_preview,
-            self._redis_limiter.trial,
-        )
+        limits, of_previews = self._limits, self._lane.is_preview
+        trial_timeout = self._redis_limiter.trial
         with translate_db_errors(), self._database.connect() as connection:
             now = database_time(connection)
-            statuses = (
-                read_block_statuses(connection, now, of_previews=of_previews)
-                if limits.first_rest
-                else {}
-            )
-            status = statuses.get(egress, BlockStatus())
+            status = BlockStatus()
+            if limits.first_rest:
+                statuses = read_block_statuses(connection, now, of_previews=of_previews)
+                status = statuses.get(egress, status)
             if status.rest:
                 return status, ZERO_DELAY
             # If another call is already testing the egress, wait as if it were cooling down.
@@ -193,9 +196,8 @@ class PoliteRateLimiter:
                 connection, egress, of_previews=of_previews, trial=trial_timeout
             ):
                 return BlockStatus(trial_timeout, status.factor, reason=status.reason), ZERO_DELAY
-            if limits.per_day and not count_request(
-                connection, now, limits.allowance(self._lane, pool)
-            ):
+            daily_limit = limits.allowance(self._lane, pool)
+            if limits.per_day and not count_request(connection, now, daily_limit):
                 return status, next_midnight(now) - now
             # Each early return above rolls back, which also releases a claimed trial.
             connection.commit()

@@ -61,26 +61,28 @@ class Journal:
             raise _LimitReached(f"not requested: {self._max_requests} requests are the limit")
         self.requests += 1
 
-    def keep(self, request: ArchiveRequest, reply: ArchiveResponse) -> None:
+    def keep(self, request: ArchiveRequest, response: ArchiveResponse) -> None:
         """Add a non-empty response body to `answers`, redacted unless it is an ad's preview."""
-        if not reply.body:
+        if not response.body:
             return
         name = f"{self.requests:02}-{urlsplit(request.url).path.rpartition('/')[2]}"
         if _is_for_preview(request):
-            self.answers[name[:MAX_NAME_LENGTH]] = reply.body
+            self.answers[name[:MAX_NAME_LENGTH]] = response.body
         else:
             name = f"{name.removesuffix('.json')}.json"
-            self.answers[name] = self._redactor.body(request, reply.body)
+            self.answers[name] = self._redactor.body(request, response.body)
 
-    def recording(self, source: Source, domain: DomainName, end: BaseException | None) -> Recording:
-        """Return the redacted exchanges; `end` is what stopped the requests, if anything did."""
-        is_cut_short = isinstance(end, _LimitReached | KeyboardInterrupt)
+    def recording(
+        self, source: Source, domain: DomainName, error: BaseException | None
+    ) -> Recording:
+        """Return the redacted exchanges; `error` is what stopped the requests, if anything did."""
+        is_cut_short = isinstance(error, _LimitReached | KeyboardInterrupt)
         return Recording(
             release=version("ppcfetch"),
             source=source.name,
             domain=self._redactor.text(domain.name),
             recorded_at=datetime.now(UTC).replace(microsecond=0),
-            failure=self._redactor.text(str(end)) if end and not is_cut_short else None,
+            failure=self._redactor.text(str(error)) if error and not is_cut_short else None,
             is_cut_short=is_cut_short,
             exchanges=[_redact_exchange(entry, self._redactor) for entry in self._entries],
         )
@@ -132,9 +134,9 @@ class _RecordingTransport(Transport):
     @contextmanager
     def exchange(self, request: ArchiveRequest, *, within: timedelta) -> Iterator[ArchiveResponse]:
         self._journal.begin()
-        with super().exchange(request, within=within) as reply:
-            self._journal.keep(request, reply)
-            yield reply
+        with super().exchange(request, within=within) as response:
+            self._journal.keep(request, response)
+            yield response
 
     def _send(
         self,

@@ -39,7 +39,8 @@ def read_saved(content: bytes, *, now: datetime) -> Recording | ArchivePage:
     if isinstance(data, dict) and FORMAT_KEY in data:
         return Recording.from_json(data)
     # Google's JSON has numbered keys. Its parser also handles empty and malformed bodies.
-    if not (isinstance(data, dict) and data) or any(key.isdecimal() for key in data):
+    keys = list(data) if isinstance(data, dict) else []
+    if not keys or any(key.isdecimal() for key in keys):
         refusal.raise_for_archive_error(ArchiveResponse(HTTPStatus.OK, body=content), now=now)
         return google.read_page(content, now=now)
     reasons = []

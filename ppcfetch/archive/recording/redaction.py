@@ -24,48 +24,74 @@ _MIN_DISTINCT_LENGTH = 8
 _WORD_START = rb"(?:(?<!\w)|(?<=\\[nrt])|(?<=\\u\w{4})|(?<=%\w\w))"
 """Matches the start of a word, including after a JSON or URL escape such as ``%20``."""
 
-_JSON_STRING = rb'("(?:[^"\\]|\\.)*+(?:"|\\?\Z))'
+# Fields of JSON. The group `key` is the text before the value, which stays as it is.
+_JSON_STRING = rb'(?P<value>"(?:[^"\\]|\\.)*+(?:"|\\?\Z))'
 """Matches a JSON string, even if a truncated response ends inside it."""
-_ID_PATTERN = re.compile(rb"(AR|CR)[0-9]{20}\b")
-"""Matches the ID of an advertiser (AR…) or an ad (CR…)."""
-_NAME_PATTERN = re.compile(rb'("12":\s*|"22":\s*(?:\{\s*"1":\s*)?)' + _JSON_STRING)
-"""Matches the advertiser's name in Google's search results (key 12) and ad details (key 22)."""
-_ANY_NAME_PATTERN = re.compile(rb'("[0-9]+":\s*)(?!"(?:[A-Z]{2}|(?:AR)?[0-9]+)")' + _JSON_STRING)
+_NAME_PATTERN = re.compile(rb'(?P<key>"12":\s*|"22":\s*(?:\{\s*"1":\s*)?)' + _JSON_STRING)
+"""Matches the advertiser's name in Google's search results, ``"12": "Oak Ltd"``, and in ad details,
+``"22": "Oak Ltd"`` or ``"22": {"1": "Oak Ltd"``."""
+
+_COUNTRY_ID_OR_NUMBER = rb'"(?:[A-Z]{2}|(?:AR)?[0-9]+)"'
+_ANY_NAME_PATTERN = re.compile(
+    rb'(?P<key>"[0-9]+":\s*)(?!%s)' % _COUNTRY_ID_OR_NUMBER + _JSON_STRING
+)
 """Matches every string but a country, ID or number, in Google's profiles and name suggestions."""
+
+_NAME_KEYS = rb"advertiser|\w*name|ad_funded_by|headline|q"
+_URL_KEYS = rb"\w+_(?:endpoint|file|url)"
 _PROVIDER_NAME_PATTERN = re.compile(
-    rb'("(?:advertiser|\w*name|ad_funded_by|headline|q|\w+_(?:endpoint|file|url))":\s*)'
-    + _JSON_STRING
+    rb'(?P<key>"(?:%s|%s)":\s*)%s' % (_NAME_KEYS, _URL_KEYS, _JSON_STRING)
 )
 """Matches names in a paid provider's response, and URLs that lead to the unredacted original."""
+
+_ACCOUNT_KEYS = rb"id|(?:account|user|search|request)(?:_id)?|\w*(?:email|api_key)"
+_NO_ARCHIVE_ID = rb'(?!"[AC]R)'
 _ACCOUNT_PATTERN = re.compile(
-    rb'("(?:id|(?:account|user|search|request)(?:_id)?|\w*(?:email|api_key))":\s*)(?!"[AC]R)'
-    rb"(?:[0-9]+|" + _JSON_STRING + b")"
+    rb'(?P<key>"(?:%s)":\s*)%s(?:[0-9]+|%s)' % (_ACCOUNT_KEYS, _NO_ARCHIVE_ID, _JSON_STRING)
 )
 """Matches fields that identify a provider account. A search's ID can be traced to one too."""
+
+_ID_PATTERN = re.compile(rb"(?P<prefix>AR|CR)[0-9]{20}\b")
+"""Matches the ID of an advertiser (AR…) or an ad (CR…)."""
+
+# E-mail and IP addresses, whose @ and : may be escaped.
+_LOCAL_PART = r"[\w.+-]{1,64}+"
+_EMAIL = rf"{_LOCAL_PART}(?:@|%40|&#0*64;|&#x40;|\\u0040)[\w-]+(?:\.[\w-]+)+"
+_IPV4 = r"[0-9]{1,3}(?:\.[0-9]{1,3}){3}"
+_COLON = "(?::|%3a)"
+_IPV6_GROUP = f"(?:[0-9a-f]{{1,4}}{_COLON})"
+_IPV6_START = f"(?:{_IPV6_GROUP}{{7}}|{_IPV6_GROUP}{{1,6}}{_COLON}|::)"
+"""Matches seven groups, or else everything up to a double colon, such as ``2001:db8::``."""
+_IPV6 = rf"{_IPV6_START}(?:[0-9a-f:]|%3a|\.[0-9])*"
+
+# Harmless text that could be mistaken for an address, or for the start of an address.
 _PREVIEW_HOSTS = "|".join(
     re.escape(urlsplit(url).netloc) for urls in PREVIEW_URL_PREFIXES.values() for url in urls
 )
+_PREVIEW_PATH = rf"(?:{_PREVIEW_HOSTS})(?:\\?/[\w.+~@%:=-]*+)+"
+_PICTURE_EXTENSION = r"\.(?:png|jpe?g|gif|webp|svg|avif)(?![\w.-])"
+_SCALED_PICTURE = rf"{_LOCAL_PART}(?:@|%40|\\u0040)[0-9.]+x[\w-]*{_PICTURE_EXTENSION}"
+"""Matches a file name such as ``logo@2x.png``."""
+_ESCAPE = r"\\u[0-9a-f]{4}|\\.|%[0-9a-f]{2}"
+
 _ADDRESS_PATTERN = re.compile(
-    rb"(?P<kept>(?:"
-    + _PREVIEW_HOSTS.encode()
-    + rb""")(?:\\?/[\w.+~@%:=-]*+)+  # a preview's path
-        | [\w.+-]{1,64}+(?:@|%40|\\u0040)[0-9.]+x[\w-]*\.(?:png|jpe?g|gif|webp|svg|avif)(?![\w.-])
-        | \\u[0-9a-f]{4}|\\.|%[0-9a-f]{2})  # an escape
-    | [\w.+-]{1,64}+(?:@|%40|&\#0*64;|&\#x40;|\\u0040)[\w-]+(?:\.[\w-]+)+  # e-mail
-    | [0-9]{1,3}(?:\.[0-9]{1,3}){3}  # IPv4
-    | (?:(?:[0-9a-f]{1,4}(?::|%3a)){7} | (?:[0-9a-f]{1,4}(?::|%3a)){1,6}(?::|%3a) | ::)
-      (?:[0-9a-f:]|%3a|\.[0-9])*  # IPv6
-    """,
-    re.VERBOSE | re.IGNORECASE,
+    f"(?P<harmless>{_PREVIEW_PATH}|{_SCALED_PICTURE}|{_ESCAPE})|{_EMAIL}|{_IPV4}|{_IPV6}".encode(),
+    re.IGNORECASE,
 )
-"""Matches e-mail and IP addresses. The group `kept` protects look-alikes such as logo@2x.png."""
+"""Matches e-mail and IP addresses. Harmless text is tried first, so that it is skipped whole."""
+
+# Web pages. Google's captcha encodes our IP address in a query string and in its form.
+_SCRIPT_OR_STYLE = rb"<(?P<tag>script|style)\b.*?(?:</(?P=tag)\s*>|\Z)"
+_HTML_COMMENT = rb"<!--.*?(?:-->|\Z)"
 _HIDDEN_HTML_PATTERN = re.compile(
-    rb"<(script|style)\b.*?(?:</\1\s*>|\Z)|<!--.*?(?:-->|\Z)", re.DOTALL | re.IGNORECASE
+    _SCRIPT_OR_STYLE + b"|" + _HTML_COMMENT, re.DOTALL | re.IGNORECASE
 )
-_ATTRIBUTES_PATTERN = re.compile(rb"""(<\w+)\s(?:"[^"]*"|'[^']*'|[^>])*+""")
+_ATTRIBUTES_PATTERN = re.compile(rb"""(?P<tag_start><\w+)\s(?:"[^"]*"|'[^']*'|[^>])*+""")
 _QUERY_PATTERN = re.compile(rb"""\?[^\s"'<>]+""")
-"""Matches a query string. Google's captcha encodes our IP address there and in its form."""
+
+# Headers.
 _COOKIE_VALUE_PATTERN = re.compile(r"(?:^|, )[^\s=;,]+=((?:(?!, )[^;])*)")
+"""Captures ``abc`` and ``xyz`` in ``NID=abc; Path=/, SID=xyz``."""
 _SAFE_HEADER_PATTERN = re.compile(
     "accept(-encoding)?|age|cache-control|connection|content-(encoding|length|type)|date|expires"
     "|location|retry-after|server|transfer-encoding|user-agent|vary|x-same-domain"
@@ -81,20 +107,21 @@ class Redactor:
 
     def add_secret(self, secret: bytes) -> None:
         """Register a secret for removal, in its literal, URL-encoded and JSON-escaped forms."""
-        escaped = json.dumps(secret.decode(errors="replace"))[1:-1]
-        if secret:
-            self._secrets |= {
-                secret,
-                escaped.replace("/", r"\/").encode(),
-                *map(str.encode, (quote(secret), quote_plus(secret), escaped)),
-            }
+        if not secret:
+            return
+        json_escaped = json.dumps(secret.decode(errors="replace"))[1:-1]
+        forms = (quote(secret), quote_plus(secret), json_escaped, json_escaped.replace("/", r"\/"))
+        self._secrets |= {secret, *(form.encode() for form in forms)}
 
     def add_proxy(self, proxy: Proxy) -> None:
         """Register a proxy's host and credentials as secrets."""
-        if "." in (host := urlsplit(proxy.url).hostname or ""):  # a bare name identifies nobody
+        host = urlsplit(proxy.url).hostname or ""
+        if "." in host:  # a bare name identifies nobody
             self.add_secret(host.encode())
-        if login := proxy.credentials:
-            for secret in (*login, b64encode(b":".join(login))):
+        if proxy.credentials:
+            user, password = proxy.credentials
+            basic_auth_token = b64encode(user + b":" + password)
+            for secret in (user, password, basic_auth_token):
                 self.add_secret(secret)
 
     def add_cookie(self, header: str) -> None:
@@ -105,24 +132,27 @@ class Redactor:
 
     def body(self, request: ArchiveRequest, body: bytes) -> bytes:
         """Redact a response body. HTML loses its scripts, styles, comments and attributes."""
-        if json_text(body)[:1] not in {b"{", b"["}:
-            body = _QUERY_PATTERN.sub(
-                b"?" + _MASK, _ATTRIBUTES_PATTERN.sub(rb"\1", _HIDDEN_HTML_PATTERN.sub(b"", body))
-            )
-        body = _ACCOUNT_PATTERN.sub(rb'\1"%s"' % _MASK, pseudonymise(self._mask_secrets(body)))
-        # Where names appear depends on the endpoint. Only a provider's requests have a `secret`.
+        is_json = json_text(body).startswith((b"{", b"["))
+        if not is_json:
+            body = _mask_queries(_strip_hidden_html(body))
+        body = pseudonymise(self._mask_secrets(body))
+        body = _ACCOUNT_PATTERN.sub(rb'\g<key>"%s"' % _MASK, body)
+        # Where names appear depends on the endpoint.
         if request.url.endswith((ADVERTISER_PATH, SUGGESTIONS_PATH)):
             return _ANY_NAME_PATTERN.sub(_pseudonymise_field, body)
-        return _PROVIDER_NAME_PATTERN.sub(_pseudonymise_field, body) if request.secret else body
+        if request.secret:  # Only a provider's requests have an API key.
+            return _PROVIDER_NAME_PATTERN.sub(_pseudonymise_field, body)
+        return body
 
     def headers(self, headers: Mapping[str, str]) -> dict[str, str]:
         """Return the headers with every value masked, except those known to be safe."""
-        return {
-            name: self.text(_QUERY_PATTERN.sub(b"?" + _MASK, value.encode()).decode())
-            if _SAFE_HEADER_PATTERN.fullmatch(name)
-            else _MASK.decode()
-            for name, value in headers.items()
-        }
+        redacted = {}
+        for name, value in headers.items():
+            if _SAFE_HEADER_PATTERN.fullmatch(name):
+                redacted[name] = self.text(_mask_queries(value.encode()).decode())
+            else:
+                redacted[name] = _MASK.decode()
+        return redacted
 
     def parameter(self, request: ArchiveRequest, name: str, value: str) -> str:
         """Return a request's parameter, redacted in the same way as in responses."""
@@ -136,32 +166,47 @@ class Redactor:
         return pseudonymise(self._mask_secrets(encoded)).decode(errors="replace")
 
     def _mask_secrets(self, text: bytes) -> bytes:
+        """Mask the registered secrets, longest first, and then all e-mail and IP addresses."""
         for secret in sorted(self._secrets, key=len, reverse=True):
             if len(secret) >= _MIN_DISTINCT_LENGTH:
                 text = text.replace(secret, _MASK)
             else:
                 # Mask a short secret only as a whole word, and not where it ends a JSON key.
                 text = re.sub(_WORD_START + re.escape(secret) + rb'(?!\w|":)', _MASK, text)
-        return _ADDRESS_PATTERN.sub(lambda match: match["kept"] or _MASK, text)
+        return _ADDRESS_PATTERN.sub(lambda match: match["harmless"] or _MASK, text)
 
 
-def pseudonymise(answer: bytes) -> bytes:
+def pseudonymise(body: bytes) -> bytes:
     """Replace ad IDs, advertiser IDs and advertiser names in a response body with pseudonyms.
 
     A value always gets the same pseudonym, even across responses. All other bytes are unchanged.
     """
-    # An ID keeps its prefix and gets 20 new digits from its hash, so that it still parses.
-    answer = _ID_PATTERN.sub(
-        lambda match: b"%s%020d" % (match[1], _hash32(match[0]) << 32 | 1), answer
-    )
-    return _NAME_PATTERN.sub(
-        lambda match: b'%s"Advertiser %d"' % (match[1], _hash32(match[2])), answer
-    )
+    body = _ID_PATTERN.sub(_pseudonymise_id, body)
+    return _NAME_PATTERN.sub(_pseudonymise_advertiser, body)
+
+
+def _strip_hidden_html(html: bytes) -> bytes:
+    """Remove scripts, styles, comments and the attributes of all tags."""
+    visible = _HIDDEN_HTML_PATTERN.sub(b"", html)
+    return _ATTRIBUTES_PATTERN.sub(rb"\g<tag_start>", visible)
+
+
+def _mask_queries(text: bytes) -> bytes:
+    return _QUERY_PATTERN.sub(b"?" + _MASK, text)
+
+
+def _pseudonymise_id(match: re.Match[bytes]) -> bytes:
+    """Give a matched ID 20 new digits from its hash. It keeps its prefix, so that it parses."""
+    return b"%s%020d" % (match["prefix"], _hash32(match[0]) << 32 | 1)
+
+
+def _pseudonymise_advertiser(match: re.Match[bytes]) -> bytes:
+    return b'%s"Advertiser %d"' % (match["key"], _hash32(match["value"]))
 
 
 def _pseudonymise_field(match: re.Match[bytes]) -> bytes:
     """Replace a matched JSON field's value with a pseudonym that is valid as a name or a domain."""
-    return b'%s"name-%d.example"' % (match[1], _hash32(match[2]))
+    return b'%s"name-%d.example"' % (match["key"], _hash32(match["value"]))
 
 
 def _hash32(text: bytes) -> int:

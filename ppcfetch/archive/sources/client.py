@@ -196,10 +196,8 @@ class ProviderClient(ArchiveClient, ABC):
 
     def _raise_with_cooldown(self, reason: str, cause: Exception) -> NoReturn:
         """Raise ArchiveUnavailable with a retry delay, and double the delay for the next time."""
-        cooldown, self._next_cooldown = (
-            self._next_cooldown,
-            min(self._next_cooldown * 2, _MAX_COOLDOWN),
-        )
+        cooldown = self._next_cooldown
+        self._next_cooldown = min(cooldown * 2, _MAX_COOLDOWN)
         raise ArchiveUnavailable(reason, retry_after=cooldown) from cause
 
     def _getter(self, egress: Route, deadline: float) -> Get[Any]:

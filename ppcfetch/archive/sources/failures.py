@@ -61,18 +61,18 @@ class Envelope(msgspec.Struct):
         return ArchiveUnreadable(f"{provider}'s response has no {field}{reason}", field=field)
 
 
-def raise_for_provider_error(reply: ArchiveResponse, *, provider: str, now: datetime) -> None:
+def raise_for_provider_error(response: ArchiveResponse, *, provider: str, now: datetime) -> None:
     """Raise the matching exception if a provider's response is an HTTP error or a web page.
 
     A web page with status 403 or 429 comes from an intermediary, and says nothing about our plan.
     Raises: ProviderRefused, ArchiveRejected, ArchiveUnavailable.
     """
-    status = reply.status
-    is_web_page = json_text(reply.body)[:1] == b"<"
+    status = response.status
+    is_web_page = json_text(response.body)[:1] == b"<"
     if status == HTTPStatus.OK and not is_web_page:
         return
-    error = _error_message(reply.body)
-    delay = retry_after(reply.headers.get("retry-after"), now=now)
+    error = _error_message(response.body)
+    delay = retry_after(response.headers.get("retry-after"), now=now)
     if status == HTTPStatus.UNAUTHORIZED or (status == HTTPStatus.FORBIDDEN and error):
         raise KeyRefused(f"{provider} does not accept the key ({status})")
     if status == HTTPStatus.TOO_MANY_REQUESTS and _USED_UP_PATTERN.search(error):
@@ -81,8 +81,11 @@ def raise_for_provider_error(reply: ArchiveResponse, *, provider: str, now: date
         raise HourlyLimitReached(f"the hourly limit at {provider} is reached", retry_after=delay)
     if status == HTTPStatus.BAD_REQUEST and error:
         raise ArchiveRejected(f"{provider} rejects the request: {error}")
-    detail = " and a web page" if is_web_page else error and f": {error}"
-    message = f"{provider} answers with status {status}{detail}"
+    message = f"{provider} answers with status {status}"
+    if is_web_page:
+        message += " and a web page"
+    elif error:
+        message += f": {error}"
     raise ArchiveUnavailable(message, retry_after=delay)
 
 

@@ -36,7 +36,7 @@ class ListedAd(WireRow, frozen=True):
 class _ProviderRowReader(RowReader):
     def _preview(self, row: WireRow) -> Preview:
         if isinstance(row, ListedAd) and row.preview:
-            return checked_preview(row.preview, self.findings)
+            return checked_preview(row.preview, self.anomalies)
         return super()._preview(row)
 
     def _refuse(self, _row: WireRow | None) -> NoReturn:
@@ -50,7 +50,7 @@ def build_provider_page(
     total: int | None,
     query: Query | None,
     now: datetime,
-    findings: Anomalies,
+    anomalies: Anomalies,
 ) -> ArchivePage:
     """Validate rows and build a page, dropping ads that do not match the query's target.
 
@@ -59,14 +59,14 @@ def build_provider_page(
     lower, upper = (None, None) if total is None else (str(_lower_bound(total)), str(total))
     wire_page = WirePage(list(rows), next_cursor, lower, upper)
     return build_archive_page(
-        wire_page, _ProviderRowReader(now, query.domain.name if query else None, findings)
+        wire_page, _ProviderRowReader(now, query.domain.name if query else None, anomalies)
     )
 
 
-def require_cursor(first: ArchivePage, field: str) -> None:
+def require_cursor(page: ArchivePage, field: str) -> None:
     """Raise ArchiveUnreadable if a full first page reports more ads but has no cursor."""
-    has_more_ads = len(first.ads) == PAGE_SIZE and first.total and first.total.lower > PAGE_SIZE
-    if has_more_ads and first.next_cursor is None:
+    has_more_ads = len(page.ads) == PAGE_SIZE and page.total and page.total.lower > PAGE_SIZE
+    if has_more_ads and page.next_cursor is None:
         raise ArchiveUnreadable(f"the page counts more ads, but has no {field}", field=field)
 
 
@@ -91,9 +91,8 @@ def preview_of(
         return None
     size = [side if side and 0 < side <= _MAX_PIXELS else None for side in (width, height)]
     # Pictures can share the URL prefix of web pages, so a `picture` is a page only with ".html".
-    if url.startswith(PREVIEW_URL_PREFIXES[PreviewKind.PAGE]) and not (
-        picture and ".html" not in url
-    ):
+    may_be_page = not picture or ".html" in url
+    if may_be_page and url.startswith(PREVIEW_URL_PREFIXES[PreviewKind.PAGE]):
         return Preview(PreviewKind.PAGE, url, *size)
     return Preview(PreviewKind.IMAGE, url, *size) if picture else Preview(PreviewKind.SCRIPT, url)
 

@@ -20,11 +20,11 @@ class Anomalies:
         """Return one text for each kind, in the order of their first occurrence."""
         return tuple(f"{count} × {what}" for what, count in self._counts.items())
 
-    def text(self, value: str, *, longest: int, name: str) -> str:
-        """Drop unstorable characters and truncate to `longest`. Callers clean it for display."""
+    def text(self, value: str, *, max_length: int, name: str) -> str:
+        """Drop unstorable characters and truncate to `max_length`. Callers clean it for display."""
         cleaned = value if value.isprintable() else value.translate(_UNSTORABLE_CHARACTERS)
         if len(cleaned) < len(value):
             self.note(f"{name} with characters that cannot be stored")
-        if len(cleaned) > longest:
-            self.note(f"{name} cut to {longest} characters")
-        return cleaned[:longest]
+        if len(cleaned) > max_length:
+            self.note(f"{name} cut to {max_length} characters")
+        return cleaned[:max_length]

@@ -96,13 +96,13 @@ def json_text(body: bytes) -> bytes:
     return body.strip().removeprefix(_BOM).lstrip().removeprefix(_XSSI_PREFIX).lstrip()
 
 
-def decode(body: bytes, findings: Anomalies) -> WirePage:
+def decode(body: bytes, anomalies: Anomalies) -> WirePage:
     """Decode a page of search results; see `decode_as`."""
-    return decode_as(WirePage, body, findings)
+    return decode_as(WirePage, body, anomalies)
 
 
-def decode_as(kind: type[Struct], body: bytes, findings: Anomalies) -> Struct:
-    """Decode a response body into the struct type `kind`, counting repairs in `findings`.
+def decode_as(kind: type[Struct], body: bytes, anomalies: Anomalies) -> Struct:
+    """Decode a response body into the struct type `kind`, counting repairs in `anomalies`.
 
     Raises: EmptyBody; ArchiveUnavailable for damaged JSON; ArchiveUnreadable, with the path of the
     field, for JSON of another structure.
@@ -111,14 +111,14 @@ def decode_as(kind: type[Struct], body: bytes, findings: Anomalies) -> Struct:
     if not text:
         raise EmptyBody("the archive's answer is empty: not even {}, which would mean no ads")
     if body.lstrip().startswith(_BOM):
-        findings.note("byte order mark before the answer")
+        anomalies.note("byte order mark before the answer")
     try:
         decoded: Struct = _decoder(kind).decode(text)
         return decoded
     except RecursionError as exc:
         _raise_too_deep(exc)
     except msgspec.DecodeError as exc:
-        return _decode_tolerantly(kind, text, exc, findings)
+        return _decode_tolerantly(kind, text, exc, anomalies)
 
 
 @cache
@@ -176,15 +176,10 @@ def _repair(value: Any, expected: Any, anomalies: Anomalies, droppable: str = ""
     # Split a union such as `Moment | None` into its members.
     types = get_args(expected) or (expected,)
     if isinstance(value, dict):
-        value = dict(value)
-        for key, type_, descriptive in (
-            spec for struct in types for spec in _struct_fields(struct)
-        ):
-            if key in value:
-                value[key] = _repair(value[key], type_, anomalies, droppable or descriptive)
-        value = {key: item for key, item in value.items() if item is not _DROPPED}
+        value = _repair_object(value, types, anomalies, droppable)
     elif isinstance(value, list):
-        for item_type in (get_args(type_)[0] for type_ in types if get_origin(type_) is list):
+        item_types = [get_args(type_)[0] for type_ in types if get_origin(type_) is list]
+        for item_type in item_types:
             items = [_repair(item, item_type, anomalies, droppable) for item in value]
             value = [{} if item is _DROPPED else item for item in items]
     elif value is not None and type(value) not in types:
@@ -193,6 +188,19 @@ def _repair(value: Any, expected: Any, anomalies: Anomalies, droppable: str = ""
         anomalies.note(f"unexpected value left out of {droppable}")
         return _DROPPED
     return value
+
+
+def _repair_object(
+    data: dict[str, Any], types: tuple[Any, ...], anomalies: Anomalies, droppable: str
+) -> dict[str, Any]:
+    """Repair the values of a JSON object that any of the structs in `types` has a field for."""
+    repaired = dict(data)
+    for struct_type in types:
+        for key, field_type, descriptive_name in _struct_fields(struct_type):
+            if key in repaired:
+                enclosing = droppable or descriptive_name
+                repaired[key] = _repair(repaired[key], field_type, anomalies, enclosing)
+    return {key: value for key, value in repaired.items() if value is not _DROPPED}
 
 
 def _matches_type(value: Any, expected: Any) -> bool:

@@ -143,7 +143,7 @@ def read_details(body: bytes) -> AdDetails | None:
         countries=_parse_countries(creative.countries),
         total=_parse_exposure(creative.total) if creative.total else None,
         audience=_parse_audience(creative.audience),
-        payer=anomalies.text(name, longest=MAX_NAME_LENGTH, name="payer") if name else None,
+        payer=anomalies.text(name, max_length=MAX_NAME_LENGTH, name="payer") if name else None,
         topic=TOPICS.get(topic.id or 0) if topic else None,
         lacks_country=any(country.place is None for country in creative.countries or ()),
         warnings=anomalies.warnings(),

@@ -187,7 +187,7 @@ def _valid_domains(names: Iterable[str]) -> Iterator[str]:
 
 def sanitise_name(name: str | None) -> str | None:
     """Truncate a name and drop characters that PostgreSQL cannot store; None if empty."""
-    return Anomalies().text(name or "", longest=MAX_NAME_LENGTH, name="name") or None
+    return Anomalies().text(name or "", max_length=MAX_NAME_LENGTH, name="name") or None
 
 
 def country_code(code: str | None) -> str | None:

@@ -46,9 +46,11 @@ def request_body(query: Query, cursor: str | None) -> bytes:
         filters |= {"12": {"1": "", "2": True}, "13": {"1": [advertiser_id]}}
     if query.platform:
         filters["14"] = [PLATFORM_CODES[query.platform]]
-    return encode_form(
-        {"2": PAGE_SIZE, "3": filters} | ({"4": cursor} if cursor else {}) | {"7": REQUEST_CONTEXT}
-    )
+    request: dict[str, object] = {"2": PAGE_SIZE, "3": filters}
+    if cursor:
+        request["4"] = cursor
+    request["7"] = REQUEST_CONTEXT
+    return encode_form(request)
 
 
 def read_page(body: bytes, *, now: datetime, query: Query | None = None) -> ArchivePage:
@@ -67,19 +69,19 @@ def read_page(body: bytes, *, now: datetime, query: Query | None = None) -> Arch
     )
 
 
-def build_archive_page(answer: WirePage, reader: RowReader) -> ArchivePage:
+def build_archive_page(response: WirePage, reader: RowReader) -> ArchivePage:
     """Validate a decoded response and convert it to a page. Raises: ArchiveUnreadable."""
-    rows, anomalies = answer.rows or [], reader.findings
+    rows, anomalies = response.rows or [], reader.anomalies
     if len(rows) > MAX_ROWS:
         raise ArchiveUnreadable(f"the archive's page has {len(rows)} rows", field="1")
     ads = reader.read(rows)
     if len(rows) > PAGE_SIZE:
         anomalies.note(f"page of more than {PAGE_SIZE} rows")
-    next_cursor = _validated_cursor(answer)
+    next_cursor = _validated_cursor(response)
     if next_cursor and not rows:
         anomalies.note("page without rows before the last one")
-    total = _subtract_rows(read_total(answer.lower, answer.upper, anomalies), reader.foreign)
-    if total is None and answer.rows and answer.lower is None and answer.upper is None:
+    total = _subtract_rows(read_total(response.lower, response.upper, anomalies), reader.foreign)
+    if total is None and response.rows and response.lower is None and response.upper is None:
         anomalies.note("page without a total")
     return ArchivePage(
         ads,
@@ -96,11 +98,11 @@ def is_empty_response(page: ArchivePage) -> bool:
     return not page.ads and page.next_cursor is None and page.total is None
 
 
-def one_line(text: str, longest: int = 200) -> str:
+def one_line(text: str, max_length: int = 200) -> str:
     """Make untrusted text safe for an error message: printable, on one line and short."""
     words = "".join(char if char.isprintable() else " " for char in text).split()
     line = " ".join(words)
-    return line if len(line) <= longest else f"{line[: longest - 3]}..."
+    return line if len(line) <= max_length else f"{line[: max_length - 3]}..."
 
 
 def error_text(body: bytes) -> str:
@@ -112,28 +114,28 @@ def error_text(body: bytes) -> str:
     return one_line(message if message is not None else body.decode("utf-8", "replace"))
 
 
-def raise_for_error_body(answer: WirePage) -> None:
+def raise_for_error_body(response: WirePage) -> None:
     """Raise if a response with HTTP status 200 contains an error.
 
     Errors reuse a page's keys: `cursor` then holds the message, and `upper` the error code.
 
     Raises: ArchiveUnavailable, ArchiveThrottled, ArchiveRejected, ArchiveUnreadable.
     """
-    if answer.rows is not None:
+    if response.rows is not None:
         return
-    if answer.cursor is not None and "Exception" in answer.cursor:
-        raise ArchiveRejected(f"the archive rejects the request: {one_line(answer.cursor)}")
+    if response.cursor is not None and "Exception" in response.cursor:
+        raise ArchiveRejected(f"the archive rejects the request: {one_line(response.cursor)}")
     # A total has both bounds. A numeric `upper` together with a `status` is an error code instead.
-    looks_like_total = answer.status is None or isinstance(answer.upper, str)
-    if answer.upper is None or (answer.lower is not None and looks_like_total):
+    looks_like_total = response.status is None or isinstance(response.upper, str)
+    if response.upper is None or (response.lower is not None and looks_like_total):
         return  # not an error: a total without rows, or `{}`
-    if answer.status is None:
+    if response.status is None:
         raise ArchiveUnreadable("the archive's field 5 came without rows and field 4", field="5")
-    code = one_line(str(answer.upper), 20)
-    message = f"the archive answers with error {code}, status {answer.status}"
-    if answer.status == _RESOURCE_EXHAUSTED:
+    code = one_line(str(response.upper), 20)
+    message = f"the archive answers with error {code}, status {response.status}"
+    if response.status == _RESOURCE_EXHAUSTED:
         raise ArchiveThrottled(message)
-    if answer.status == _INVALID_ARGUMENT:
+    if response.status == _INVALID_ARGUMENT:
         raise ArchiveRejected(message)
     raise ArchiveUnavailable(message)
 
@@ -148,19 +150,19 @@ def _validated_cursor(response: WirePage) -> str | None:
 
 
 def read_total(
-    lower: str | None, upper: str | int | None, findings: Anomalies
+    lower: str | None, upper: str | int | None, anomalies: Anomalies
 ) -> TotalRange | None:
     """Parse the bounds of the total number of ads; None if they are missing or invalid."""
     if lower is None and upper is None:
         return None
     if isinstance(upper, int):
-        findings.note("number where text was expected")
+        anomalies.note("number where text was expected")
         upper = str(upper)
     if COUNT_PATTERN.fullmatch(lower or "") and COUNT_PATTERN.fullmatch(upper or ""):
         low, high = int(lower or 0), int(upper or 0)
         if low <= high:
             return TotalRange(low, high)
-    findings.note("impossible total")
+    anomalies.note("impossible total")
     return None
 
 

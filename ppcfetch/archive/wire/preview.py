@@ -35,17 +35,17 @@ ImgAttributes = tuple[str | None, str | None, str | None]
 """The raw src, width and height attributes of an ``<img>`` or ``<iframe>``."""
 
 
-def read_preview(content: WireContent | None, findings: Anomalies) -> Preview:
+def read_preview(content: WireContent | None, anomalies: Anomalies) -> Preview:
     """Return the preview in a row's content; its kind is NONE if there is no usable one."""
     if content is None:
-        findings.note("row without content")
+        anomalies.note("row without content")
         return _NO_PREVIEW
     if content.inline and content.inline.markup:
-        return _parse_markup(content.inline.markup, findings)
+        return _parse_markup(content.inline.markup, anomalies)
     for script in (content.script, content.older):
         if script and script.address:
-            return checked_preview(Preview(PreviewKind.SCRIPT, script.address), findings)
-    findings.note("row without content")
+            return checked_preview(Preview(PreviewKind.SCRIPT, script.address), anomalies)
+    anomalies.note("row without content")
     return _NO_PREVIEW
 
 
@@ -79,7 +79,7 @@ def _parse_markup(markup: str, anomalies: Anomalies) -> Preview:
     """Return the preview in HTML: an ``<img>`` is a picture, and an ``<iframe>`` a web page."""
     kind, attributes = PreviewKind.IMAGE, read_usual_img(markup)
     if attributes is None:
-        markup = anomalies.text(markup, longest=MAX_MARKUP_LENGTH, name="inline content")
+        markup = anomalies.text(markup, max_length=MAX_MARKUP_LENGTH, name="inline content")
         attributes = read_img(markup)
     if attributes is None:
         kind, attributes = PreviewKind.PAGE, _parse_element("iframe", markup)
@@ -92,13 +92,13 @@ def _parse_markup(markup: str, anomalies: Anomalies) -> Preview:
     )
 
 
-def checked_preview(preview: Preview, findings: Anomalies) -> Preview:
+def checked_preview(preview: Preview, anomalies: Anomalies) -> Preview:
     """Return the preview if its URL is on a host of the archive, otherwise an empty one."""
     url = preview.url or ""
     if len(url) > MAX_ADDRESS_LENGTH or not _is_web_url(url):
-        findings.note("preview that is not a web link")
+        anomalies.note("preview that is not a web link")
     elif not url.startswith(PREVIEW_URL_PREFIXES[preview.kind]):
-        findings.note("preview outside the archive's own hosts")
+        anomalies.note("preview outside the archive's own hosts")
     else:
         return preview
     return _NO_PREVIEW
@@ -126,4 +126,4 @@ def _parse_pixels(text: str | None) -> int | None:
     if len(text) <= _MAX_DIGITS and text.isascii() and text.isdecimal():
         return int(text) or None
     match = _PIXELS_PATTERN.fullmatch(text)
-    return int(match[1]) or None if match else None
+    return (int(match[1]) or None) if match else None

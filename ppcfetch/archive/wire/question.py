@@ -9,16 +9,16 @@ from urllib.parse import urlencode
 REQUEST_CONTEXT = {"1": 1, "2": 0, "3": 2840}
 """Selects commercial ads, as seen from the United States. Political ads (topic 2) are not read."""
 
-Answer = TypeVar("Answer")
+Parsed = TypeVar("Parsed")
 
 
 @dataclass(frozen=True, slots=True)
-class WireRequest(Generic[Answer]):
+class WireRequest(Generic[Parsed]):
     """A form, the path to post it to, and the function that parses the response body."""
 
     path: str
     form: bytes
-    read: Callable[[bytes], Answer]
+    read: Callable[[bytes], Parsed]
 
 
 def encode_form(request: Mapping[str, object]) -> bytes:

@@ -31,25 +31,25 @@ _BLOCKED_STATUSES = frozenset(
 _URL_HOST_PATTERN = re.compile(r"(?:https?:)?//(?:[^/?#\\]*@)?([^/?#\\@]*)", re.IGNORECASE)
 
 
-def raise_for_archive_error(reply: ArchiveResponse, *, now: datetime) -> None:
+def raise_for_archive_error(response: ArchiveResponse, *, now: datetime) -> None:
     """Raise if the response is an HTTP error, a redirect or HTML. Retry-After is capped at 1 h.
 
     Raises: ArchiveBlocked, ArchiveThrottled, ArchiveRejected, ArchiveUnavailable.
     """
-    status = reply.status
+    status = response.status
     if status == HTTPStatus.OK:
-        _raise_if_html(reply)
+        _raise_if_html(response)
     elif HTTPStatus.MULTIPLE_CHOICES <= status < HTTPStatus.BAD_REQUEST:
-        raise ArchiveBlocked(f"the archive redirects us ({status}{_describe_redirect(reply)})")
+        raise ArchiveBlocked(f"the archive redirects us ({status}{_describe_redirect(response)})")
     elif status in _BLOCKED_STATUSES:
         raise ArchiveBlocked(f"the archive refuses this address ({status})")
     elif status == HTTPStatus.TOO_MANY_REQUESTS:
-        delay = retry_after(reply.headers.get("retry-after"), now=now)
+        delay = retry_after(response.headers.get("retry-after"), now=now)
         raise ArchiveThrottled(f"the archive asks for fewer calls ({status})", retry_after=delay)
-    elif status == HTTPStatus.BAD_REQUEST or _EXPIRED_CURSOR_TEXT in reply.body:
-        raise ArchiveRejected(f"the archive rejects the request: {error_text(reply.body)}")
+    elif status == HTTPStatus.BAD_REQUEST or _EXPIRED_CURSOR_TEXT in response.body:
+        raise ArchiveRejected(f"the archive rejects the request: {error_text(response.body)}")
     else:
-        delay = retry_after(reply.headers.get("retry-after"), now=now)
+        delay = retry_after(response.headers.get("retry-after"), now=now)
         raise ArchiveUnavailable(f"the archive answers with status {status}", retry_after=delay)
 
 
@@ -71,20 +71,15 @@ def retry_after(
     return min(max(delay, timedelta(0)), longest)
 
 
-def _raise_if_html(reply: ArchiveResponse) -> None:
-    content_type = reply.headers.get("content-type", "").strip().lower()
-    if json_text(reply.body)[:1] == b"<" or (
-        content_type.startswith("text/html") and not _is_json(reply)
-    ):
+def _raise_if_html(response: ArchiveResponse) -> None:
+    content_type = response.headers.get("content-type", "").strip().lower()
+    first_byte = json_text(response.body)[:1]
+    looks_like_json = first_byte in {b"", b"{"}
+    if first_byte == b"<" or (content_type.startswith("text/html") and not looks_like_json):
         raise ArchiveBlocked("the archive answers with a web page instead of data")
 
 
-def _is_json(reply: ArchiveResponse) -> bool:
-    """Return whether the body looks like JSON despite its content type."""
-    return json_text(reply.body)[:1] in {b"", b"{"}
-
-
-def _describe_redirect(reply: ArchiveResponse) -> str:
+def _describe_redirect(response: ArchiveResponse) -> str:
     """Return " to HOST" for a redirect, omitting the query, which may contain our IP address."""
-    match = _URL_HOST_PATTERN.match(reply.headers.get("location", ""))
+    match = _URL_HOST_PATTERN.match(response.headers.get("location", ""))
     return f" to {one_line(match[1], 80)}" if match else ""

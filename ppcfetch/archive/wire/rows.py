@@ -31,13 +31,13 @@ _CREATIVE_ID_PATTERN = re.compile(r"CR[0-9]{20}")
 
 @dataclass(slots=True)
 class RowReader:
-    """Converts the rows of one page, counting anomalies in `findings`."""
+    """Converts the rows of one page, counting anomalies in `anomalies`."""
 
     now: datetime
     """The current time. Dates more than a day later are invalid."""
     domain: str | None = None
     """The domain or advertiser that was searched for, or None if unknown."""
-    findings: Anomalies = field(default_factory=Anomalies)
+    anomalies: Anomalies = field(default_factory=Anomalies)
     foreign: int = field(init=False, default=0)
     """How many rows were left out because they belong to another domain or advertiser."""
     dropped: int = field(init=False, default=0)
@@ -60,7 +60,7 @@ class RowReader:
             key = (ad.advertiser_id, ad.creative_id)
             existing = ads.get(key)
             if existing:
-                self.findings.note("ad listed twice")
+                self.anomalies.note("ad listed twice")
             ads[key] = _merge_duplicates(existing, ad) if existing else ad
         if rows and not ads and not self.foreign:
             self._refuse(rows[0])
@@ -71,19 +71,19 @@ class RowReader:
         previous_time: datetime | None = None
         for ad in filter(None, map(self._parse_row, rows)):
             if previous_time and ad.last_shown and ad.last_shown > previous_time:
-                self.findings.note("row out of order")
+                self.anomalies.note("row out of order")
             previous_time = ad.last_shown or previous_time
             yield ad
 
     def _parse_row(self, row: WireRow | None) -> Ad | None:
         if row is None:
-            self.findings.note("row that is not an object")
+            self.anomalies.note("row that is not an object")
             return None
         if _malformed_id_key(row):
-            self.findings.note("row without a well-formed id")
+            self.anomalies.note("row without a well-formed id")
             return None
         if self.domain and (mismatch := _describe_mismatch(row, self.domain)):
-            self.findings.note(mismatch)
+            self.anomalies.note(mismatch)
             self.foreign += 1
             return None
         first, last = self._parse_dates(row)
@@ -99,25 +99,25 @@ class RowReader:
         )
 
     def _preview(self, row: WireRow) -> Preview:
-        return read_preview(row.content, self.findings)
+        return read_preview(row.content, self.anomalies)
 
     def _parse_name(self, name: str | None) -> str | None:
         if not name:
-            self.findings.note("row without a name")
+            self.anomalies.note("row without a name")
             return None
-        return self.findings.text(name, longest=MAX_NAME_LENGTH, name="name") or None
+        return self.anomalies.text(name, max_length=MAX_NAME_LENGTH, name="name") or None
 
     def _parse_format(self, code: int | None) -> AdFormat:
         ad_format = FORMATS.get(code or 0)
         if ad_format is None:
-            self.findings.note("row without a known format")
+            self.anomalies.note("row without a known format")
         return ad_format or AdFormat.UNKNOWN
 
     def _parse_days(self, days: int | None) -> int | None:
         if days is None:
-            self.findings.note("row without days shown")
+            self.anomalies.note("row without days shown")
         elif not 0 <= days <= MAX_DAYS:
-            self.findings.note("impossible number of days")
+            self.anomalies.note("impossible number of days")
             return None
         return days
 
@@ -126,13 +126,13 @@ class RowReader:
         last = self._parse_date(row.last_shown, "last-shown date")
         if first and last and first > last:
             # We cannot know which one is wrong, but the first must not be later than the last.
-            self.findings.note("row first shown after it was last shown")
+            self.anomalies.note("row first shown after it was last shown")
             return last, first
         return first, last
 
     def _parse_date(self, moment: Moment | None, name: str) -> datetime | None:
         if moment is None or moment.seconds is None:
-            self.findings.note(f"row without {name}")
+            self.anomalies.note(f"row without {name}")
             return None
         text, nanos = moment.seconds, moment.nanos or 0
         is_numeric = len(text) <= _MAX_DIGITS and text.isascii() and text.isdecimal()
@@ -140,7 +140,7 @@ class RowReader:
             seconds = int(text)
             if _MIN_TIMESTAMP <= seconds <= self._max_timestamp:
                 return _EPOCH + timedelta(0, seconds, nanos // 1000)
-        self.findings.note(f"impossible {name}")
+        self.anomalies.note(f"impossible {name}")
         return None
 
     def _refuse(self, row: WireRow | None) -> None:

@@ -25,7 +25,7 @@ from ppcfetch.archive.sources.values import (
     parse_utc_day,
     preview_of,
 )
-from ppcfetch.archive.suggestions import Suggestions
+from ppcfetch.archive.suggestions import SuggestedAdvertiser, Suggestions
 from ppcfetch.archive.wire.anomalies import Anomalies
 from ppcfetch.archive.wire.answer import decode_as
 from ppcfetch.archive.wire.names import build_suggestions, suggested_advertiser
@@ -107,10 +107,9 @@ class _Credits(msgspec.Struct):
         if self.monthly_allowance is None or self.current_month_usage is None:
             return self.remaining_credits
         unused = max(self.monthly_allowance - self.current_month_usage, 0)
-        # The oldest responses repeat the unused allowance as credits.
-        return (
-            unused if self.remaining_credits == unused else unused + (self.remaining_credits or 0)
-        )
+        if self.remaining_credits == unused:  # The oldest responses repeat the allowance here.
+            return unused
+        return unused + (self.remaining_credits or 0)
 
 
 class _Usage(msgspec.Struct):
@@ -149,7 +148,7 @@ def read_page(body: bytes, *, now: datetime, query: Query | None = None) -> Arch
         total=total,
         query=query,
         now=now,
-        findings=anomalies,
+        anomalies=anomalies,
     )
 
 
@@ -161,16 +160,11 @@ def read_suggestions(body: bytes) -> Suggestions | None:
     response = decode_as(_SuggestionsResponse, body, Anomalies())
     response.require_success(_PROVIDER)
     if not response.advertisers and not response.domains:
-        if response.says_no_results or (
-            [] in (response.advertisers, response.domains) and not response.error
-        ):
+        has_empty_list = response.advertisers == [] or response.domains == []
+        if response.says_no_results or (has_empty_list and not response.error):
             return None
         raise response.unknown(_PROVIDER, "advertisers")
-    advertisers = [
-        suggested_advertiser(entry.id, entry.name, entry.region, (ad_count.lower, ad_count.upper))
-        for entry in filter(None, response.advertisers or ())
-        for ad_count in [entry.ads_count or _Range()]
-    ]
+    advertisers = [_to_suggestion(entry) for entry in response.advertisers or () if entry]
     domains = [domain.name for domain in response.domains or () if domain and domain.name]
     return build_suggestions(advertisers, domains, limit=MAX_SUGGESTIONS)
 
@@ -190,6 +184,11 @@ def read_account(body: bytes) -> ProviderAccount:
         renews_on=renews_on,
         renews_early=bool(plan.has_automatic_early_renewal_enabled),
     )
+
+
+def _to_suggestion(entry: _Advertiser) -> SuggestedAdvertiser:
+    count = entry.ads_count or _Range()
+    return suggested_advertiser(entry.id, entry.name, entry.region, (count.lower, count.upper))
 
 
 def _to_listed_ad(ad: _Ad) -> ListedAd:

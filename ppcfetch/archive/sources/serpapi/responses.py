@@ -135,7 +135,7 @@ def read_page(body: bytes, *, now: datetime, query: Query | None = None) -> Arch
         total=(response.search_information or _SearchInfo()).total_results,
         query=query,
         now=now,
-        findings=anomalies,
+        anomalies=anomalies,
     )
 
 
@@ -151,9 +151,8 @@ def read_details(body: bytes) -> AdDetails | None:
     response.require_success(_PROVIDER)
     info = response.search_information
     # An ad without variants comes with a "no results" error even though its regions are listed.
-    if (response.found_nothing and not (info and info.regions)) or (
-        info is None and response.error
-    ):
+    has_regions = info is not None and bool(info.regions)
+    if (response.found_nothing and not has_regions) or (info is None and response.error):
         return None
     if info is None or info == _SearchInfo():
         raise response.unknown(_PROVIDER, "search_information")
