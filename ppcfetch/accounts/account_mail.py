@@ -78,8 +78,8 @@ ON CONFLICT (email) DO UPDATE SET id = excluded.id, is_new = account_mail.is_new
     is_invitation = account_mail.is_invitation OR excluded.is_invitation,
     return_path = excluded.return_path, created_at = now(), due_at = now(), attempts = 0
 """)
-# Returns one due e-mail (a `job` below), and schedules its retry in advance: after 1, 2, 4, 8, then
-# every 15 minutes. A database restored as a rehearsal has the flag 'drill', and sends nothing.
+# Returns one due e-mail (`queued` below), and schedules its retry in advance: after 1, 2, 4, 8,
+# then every 15 minutes. A database restored as a rehearsal has the flag 'drill', and sends nothing.
 _LEASE_NEXT_MAIL = text("""
 UPDATE account_mail SET attempts = attempts + 1, due_at = clock_timestamp()
     + least(CAST(:first AS interval) * 2 ^ least(attempts, 10), CAST(:longest AS interval))
@@ -162,36 +162,14 @@ class AccountMail:
     def send_next(self, send: Callable[[Mail], None], site: str) -> bool:
         """Try to send the next due e-mail. Return False if none was due."""
         with translate_db_errors(), self._engine.begin() as connection:
-            job = connection.execute(_LEASE_NEXT_MAIL).one_or_none()
-            if job is None:
+            queued = connection.execute(_LEASE_NEXT_MAIL).one_or_none()
+            if queued is None:
                 return False
             refuse_if_outdated(connection)
-        if job.change_id is not None:  # The e-mail is about a change of address.
-            self._send_address_mail(job, send, site)
-            return True
-        log, account = structlog.get_logger(), self._find_or_register_account(job)
-        if account is None or account.is_disabled:
-            self._execute(_DELETE_MAIL, id=job.id)
-            log.info("password_link.not_sent")
-            return True
-        # A retry must not revoke a link that an operator passed on, or that did arrive. And the
-        # "forgot password" form, which anybody can submit, must not revoke an invitation.
-        replace = job.attempts == 1 and (job.is_invitation or account.password_hash != INVITED)
-        link_ttl = invitation_ttl(account) if job.is_invitation else LINK_TTL
-        token = self._links.create(account.user.id, replace=replace, life=link_ttl)
-        link = f"{site}/password/{token}"
-        if job.return_path:
-            link += f"?{urlencode({'next': job.return_path})}"
-        mail = _password_mail(account, link, link_ttl, is_invitation=job.is_invitation)
-        error = self._try_sending(job, send, mail)
-        # Show operators why an invitation failed. Any delivered link clears that error.
-        if error is None or job.is_invitation:
-            set_invitation_error(self._engine, account.user.id, error)
-        if error is None:
-            self._execute(_DELETE_MAIL, id=job.id)
-            log.info("password_link.sent", user=account.user.id)
+        if queued.change_id is None:
+            self._send_password_mail(queued, send, site)
         else:
-            log.warning("password_link.failed", user=account.user.id, error=error)
+            self._send_address_mail(queued, send, site)
         return True
 
     def send_link_now(
@@ -225,16 +203,48 @@ class AccountMail:
         while send is not None and self.send_next(send, site):
             pass
 
-    def _send_address_mail(self, job: Row[Any], send: Callable[[Mail], None], site: str) -> None:
-        composed = self._changes.compose(job.change_id, site)
-        error = None if composed is None else self._try_sending(job, send, _build_mail(*composed))
+    def _send_password_mail(
+        self, queued: Row[Any], send: Callable[[Mail], None], site: str
+    ) -> None:
+        log, account = structlog.get_logger(), self._find_or_register_account(queued)
+        if account is None or account.is_disabled:
+            self._execute(_DELETE_MAIL, id=queued.id)
+            log.info("password_link.not_sent")
+            return
+        # A retry must not revoke a link that an operator passed on, or that did arrive. And the
+        # "forgot password" form, which anybody can submit, must not revoke an invitation.
+        is_invitation = queued.is_invitation
+        replace = queued.attempts == 1 and (is_invitation or account.password_hash != INVITED)
+        link_ttl = invitation_ttl(account) if is_invitation else LINK_TTL
+        token = self._links.create(account.user.id, replace=replace, life=link_ttl)
+        link = f"{site}/password/{token}"
+        if queued.return_path:
+            link += f"?{urlencode({'next': queued.return_path})}"
+        mail = _password_mail(account, link, link_ttl, is_invitation=is_invitation)
+        error = self._try_sending(queued, send, mail)
+        # Show operators why an invitation failed. Any delivered link clears that error.
+        if error is None or is_invitation:
+            set_invitation_error(self._engine, account.user.id, error)
         if error is None:
-            self._execute(_DELETE_MAIL, id=job.id)
+            self._execute(_DELETE_MAIL, id=queued.id)
+            log.info("password_link.sent", user=account.user.id)
+        else:
+            log.warning("password_link.failed", user=account.user.id, error=error)
+
+    def _send_address_mail(self, queued: Row[Any], send: Callable[[Mail], None], site: str) -> None:
+        composed = self._changes.compose(queued.change_id, site)
+        error = (
+            None if composed is None else self._try_sending(queued, send, _build_mail(*composed))
+        )
+        if error is None:
+            self._execute(_DELETE_MAIL, id=queued.id)
         else:
             structlog.get_logger().warning("address_mail.failed", error=error)
 
-    def _try_sending(self, job: Row[Any], send: Callable[[Mail], None], mail: Mail) -> str | None:
-        """Send an e-mail and return the error, if any. A permanent refusal deletes the job."""
+    def _try_sending(
+        self, queued: Row[Any], send: Callable[[Mail], None], mail: Mail
+    ) -> str | None:
+        """Send an e-mail and return the error, if any. A permanent refusal dequeues it."""
         try:
             send(mail)
         except (MessageNotSent, MessageRefused) as failure:
@@ -242,11 +252,11 @@ class AccountMail:
             with translate_db_errors(), self._engine.connect() as connection:
                 # A stored error raises an alarm, so store none for one recipient's bad mailbox.
                 server_error = (
-                    None if is_recipients_fault(connection, failure, job.created_at) else error
+                    None if is_recipients_fault(connection, failure, queued.created_at) else error
                 )
             self._execute(
                 _DELETE_MAIL if isinstance(failure, MessageRefused) else _SET_ERROR,
-                id=job.id,
+                id=queued.id,
                 error=server_error,
             )
             return error
@@ -254,10 +264,10 @@ class AccountMail:
             note_account_mail_sent(connection)
         return None
 
-    def _find_or_register_account(self, job: Row[Any]) -> UserAccount | None:
-        email = EmailAddress(job.email)
+    def _find_or_register_account(self, queued: Row[Any]) -> UserAccount | None:
+        email = EmailAddress(queued.email)
         account = self._users.by_email(email)
-        if account is None and job.is_new:
+        if account is None and queued.is_new:
             account = UserAccount(self._users.add(email, UNCONFIRMED), UNCONFIRMED)
             structlog.get_logger().info("user.registered", user=account.user.id)
         return account

@@ -138,10 +138,8 @@ def change_user(engine: Engine, email: EmailAddress, action: OperatorAction) -> 
     longer checked for ads. The team keeps its lists when their owner is disabled or leaves it.
     Raises: NotFound; NotAllowedNow if a signed-in operator would lock themselves out.
     """
-    if action.who == email.text and action.action in {
-        AuditAction.DISABLE_USER,
-        AuditAction.REMOVE_OPERATOR,
-    }:
+    removes_access = action.action in {AuditAction.DISABLE_USER, AuditAction.REMOVE_OPERATOR}
+    if removes_access and action.who == email.text:
         raise NotAllowedNow(
             _("This is your account. Only another operator can disable or demote it.")
         )
@@ -193,7 +191,7 @@ def delete_user(
 ) -> None:
     """Delete an account, with all data that no other user needs. Audit it if `action` is given.
 
-    Past checks for ads stay, and the team keeps its domain lists. A shared list that others use is
+    Past checks stay, and the team keeps its domain lists. A shared list that others use is
     transferred to one of those users.
     Raises: NotFound; NotAllowedNow with `keep_an_operator`, if no other operator could sign in.
     """
@@ -234,9 +232,8 @@ def audit_own_action(
 
 def _require_other_operator(connection: Connection, email: EmailAddress) -> None:
     """Raise NotAllowedNow if `email` is the only operator who can sign in."""
-    if [row.email for row in connection.execute(_LOCK_OPERATORS) if row.can_sign_in] == [
-        email.text
-    ]:
+    operators = [row.email for row in connection.execute(_LOCK_OPERATORS) if row.can_sign_in]
+    if operators == [email.text]:
         raise NotAllowedNow(
             _("You are the only operator. First make somebody else one, under Operations, People.")
         )

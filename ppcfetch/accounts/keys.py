@@ -27,7 +27,7 @@ MAX_NAME_LENGTH = 60
 _INSERT_KEY = text("""
 INSERT INTO api_keys (user_id, name, prefix, key_hash, may_request)
 SELECT :user, :name, :prefix, :key_hash, :may_request
-WHERE (SELECT count(*) FROM api_keys WHERE user_id = :user) < :most
+WHERE (SELECT count(*) FROM api_keys WHERE user_id = :user) < :max_keys
 """)
 
 _SELECT_KEYS = text("""
@@ -69,7 +69,7 @@ class KeyOwner:
     key_id: int
     user: User
     may_request: bool
-    """Whether the key may request checks (updates of a domain's ads). If not, it is read-only."""
+    """Whether the key may request checks. If not, it is read-only."""
 
 
 class ApiKeys:
@@ -92,7 +92,7 @@ class ApiKeys:
             "prefix": key[:PREFIX_LENGTH],
             "key_hash": token_hash(key),
             "may_request": may_request,
-            "most": MAX_KEYS,
+            "max_keys": MAX_KEYS,
         }
         with translate_db_errors(), self._writing.begin() as connection:
             lock_user_limits(connection, user_id)

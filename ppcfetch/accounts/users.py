@@ -91,7 +91,7 @@ class EmailAddress:
 
 @dataclass(frozen=True, slots=True)
 class User:
-    """A user. An `operator` is an administrator, who may refresh, stop and retry anything."""
+    """A user. An `operator` is an administrator, who may check, stop and retry anything."""
 
     id: int
     email: str
