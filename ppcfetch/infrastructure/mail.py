@@ -47,34 +47,43 @@ PERMANENT = 500
 _LOCAL_PART_PATTERN = re.compile(r'[^\s@"<>(),:;\\\[\]]+')
 _DOMAIN_PATTERN = re.compile(r"[\w-]+(?:\.[\w-]+)+|\[[0-9.]+\]", re.ASCII)
 _EMAIL_OR_URL_PATTERN = re.compile(r"\S+@\S+|https?://\S+")
-# The next four patterns search a reply such as "550 5.1.1 User unknown". `\A... ` skips its basic
-# code (550) to reach the enhanced status code (5.1.1).
-_SENDER_FAULT_PATTERN = re.compile(
+
+# The next patterns search a reply such as "550 5.1.1 User unknown". `\A... ` skips its basic code
+# (550) to reach the enhanced status code (5.1.1).
+_SENDER_FAULTS = (
+    r"\A53[0458] ",
     # The status codes of RFC 3463 for the sender's address, a quota, and security. Servers give
     # 5.7.1 for any reason.
-    r"\A53[0458] |\A... 5\.(?:1\.[78]|4\.5|2\.25\d|7\.(?!1 )\d+) |storedrv\.submission"
-    r"|relay(?:ing| access)? (?:denied|not)|to relay|authenticat|\bsender\b|\bfrom.? (?:addr|head)"
-    r"|(?:not |un)verified|\b(?:spf|dkim|dmarc)\b|(?:send|sending|daily|hourly) (?:limit|quota)"
-    r"|\b(?:your(?: \w+)?|sending|smtp|api) (?:user|account) (?:is |was |does ?)?n[o']t",
-    re.IGNORECASE,
+    r"\A... 5\.(?:1\.[78]|4\.5|2\.25\d|7\.(?!1 )\d+) ",
+    r"storedrv\.submission",
+    r"relay(?:ing| access)? (?:denied|not)|to relay",
+    r"authenticat",
+    r"\bsender\b|\bfrom.? (?:addr|head)",
+    r"(?:not |un)verified|\b(?:spf|dkim|dmarc)\b",
+    r"(?:send|sending|daily|hourly) (?:limit|quota)",
+    r"\b(?:your(?: \w+)?|sending|smtp|api) (?:user|account) (?:is |was |does ?)?n[o']t",
 )
+_SENDER_FAULT_PATTERN = re.compile("|".join(_SENDER_FAULTS), re.IGNORECASE)
 """Matches refusals that come after the recipient is named, but that are caused by our setup."""
 _UNKNOWN_USER_PATTERN = re.compile(
     r"\A(?!.*sender).*(?:(?:user|recipient) unknown|(?:unknown|no such) (?:user|recipient))",
     re.IGNORECASE,
 )
 """Matches "user unknown", which some servers report with the status code of a policy refusal."""
-_RECIPIENT_FAULT_PATTERN = re.compile(
-    r"\A... #?[45]\.(?:1\.(?:[1236]|10)|2\.[12])\b|\A550 5\.4\.1 recipient|unroute?able address"
-    r"|(?:no such|unknown|invalid) (?:person|mailbox|recipient)"
-    r"|(?:mailbox|recipient|user) (?:is )?over ?quota|mailbox quota"
-    r"|(?:mailbox(?: for user)?|recipient) (?:is )?(?:full|busy|disabled)"
-    # In a refusal by policy, or one that speaks of sending, the account may be the site's.
-    r"|(?:mailbox|recipient|\A(?!... 5\.7\.|.*sending).*\b(?:user|account))"
-    r" +(?:(?:is |was )?not found|does(?: not|n't) exist)"
-    r"|\bS2017062302\b",  # Outlook.com's code for an unknown mailbox
-    re.IGNORECASE,
+# In a refusal by policy, or one that speaks of sending, the account may be the site's.
+_RECIPIENTS_ACCOUNT = r"\A(?!... 5\.7\.|.*sending).*\b(?:user|account)"
+_NOT_FOUND = r"(?:(?:is |was )?not found|does(?: not|n't) exist)"
+_RECIPIENT_FAULTS = (
+    r"\A... #?[45]\.(?:1\.(?:[1236]|10)|2\.[12])\b",
+    r"\A550 5\.4\.1 recipient",
+    r"unroute?able address",
+    r"(?:no such|unknown|invalid) (?:person|mailbox|recipient)",
+    r"(?:mailbox|recipient|user) (?:is )?over ?quota|mailbox quota",
+    r"(?:mailbox(?: for user)?|recipient) (?:is )?(?:full|busy|disabled)",
+    rf"(?:mailbox|recipient|{_RECIPIENTS_ACCOUNT}) +{_NOT_FOUND}",
+    r"\bS2017062302\b",  # Outlook.com's code for an unknown mailbox
 )
+_RECIPIENT_FAULT_PATTERN = re.compile("|".join(_RECIPIENT_FAULTS), re.IGNORECASE)
 """The status codes and the usual words for a wrong address, and for a closed or full mailbox.
 
 "Mailbox unavailable" is not among them, since it is the text of RFC 5321 for any 550.
@@ -239,7 +248,7 @@ def send(server: MailServer, mail: Mail, *, within: timedelta = DEADLINE) -> Non
     """Hand a mail to the server.
 
     Raises: MessageRefused if this mail will never be accepted; MessageNotSent if it may be later,
-    or if the server's answer was lost.
+    or if the server's reply was lost.
     """
     to, message = _compose(server, mail)
     try:
@@ -273,11 +282,11 @@ def _refusal(
     text = reply.decode("utf-8", "replace") if isinstance(reply, bytes) else reply
     response = f"{code} {' '.join(text.replace(chr(0), ' ').split())}"
     problem = f"the mail server {server.host} refused it: {response[:MAX_REPLY_LENGTH]}"
-    if advice := next(
-        (hint for pattern, hint in _ADVICE.items() if re.search(pattern, response)), None
-    ):
-        return MessageNotSent(f"{problem.rstrip('.')}. {advice}")
-    return _classify_refusal(code, response)(problem) if may_be_final else MessageNotSent(problem)
+    for pattern, advice in _ADVICE.items():
+        if re.search(pattern, response):
+            return MessageNotSent(f"{problem.rstrip('.')}. {advice}")
+    error_class = _classify_refusal(code, response) if may_be_final else MessageNotSent
+    return error_class(problem)
 
 
 def _classify_refusal(code: int, reply: str) -> type[MessageRefused | MessageNotSent]:
@@ -287,9 +296,8 @@ def _classify_refusal(code: int, reply: str) -> type[MessageRefused | MessageNot
     """
     text = _EMAIL_OR_URL_PATTERN.sub("", reply)
     blames_sender = _SENDER_FAULT_PATTERN.search(text)
-    if _UNKNOWN_USER_PATTERN.search(text) or (
-        _RECIPIENT_FAULT_PATTERN.search(text) and not blames_sender
-    ):
+    blames_recipient = _RECIPIENT_FAULT_PATTERN.search(text) and not blames_sender
+    if blames_recipient or _UNKNOWN_USER_PATTERN.search(text):
         return MessageRefused if code >= PERMANENT else MailboxUnavailable
     if blames_sender or _SENDER_ACCOUNT_PATTERN.search(text):
         return MessageNotSent

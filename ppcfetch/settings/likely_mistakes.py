@@ -52,63 +52,80 @@ def find_likely_mistakes(
     `known` holds the names of all settings.
     """
     last_lines = {line.name: line for line in lines if line.is_read}
-    # First, lines that are misspelt, ignored (not `is_read`), replaced by a later line, or flagged
-    # by the parser (`doubt`). `line.place` is a location such as ".env, line 3".
     for line in lines:
-        label = f"{line.place}: PPCFETCH_{line.name.upper()}"
-        if line.name not in known:
-            for name in get_close_matches(line.name, known, n=1, cutoff=0.85):
-                hint = f"{line.place}: did you mean PPCFETCH_{name.upper()}=…?"
-                yield LikelyMistake(name, line.value, hint, is_unknown=line.is_read)
-        elif not line.is_read:
-            advice = f"write PPCFETCH_{line.name.upper()}=value on a line of its own"
-            yield LikelyMistake(
-                line.name, line.value, f"{label} is not read: {advice}, with paired quotes"
-            )
-        elif line.value not in {"", (final := last_lines[line.name]).value}:
-            intended = None if final.value else line.value
-            yield LikelyMistake(
-                line.name, intended, f"{label} is replaced by {final.place}: keep one line"
-            )
-        elif line.doubt and line is final and environment.get(line.name, line.value) == line.value:
-            yield LikelyMistake(line.name, line.unexpanded, f"{label} {line.doubt}")
-    # Then the values that actually take effect.
-    values = {name: line.value for name, line in last_lines.items()} | {**environment}
-    for name, value in values.items():
-        if name in known and (problem := _find_value_problem(name, value)):
+        yield from _find_line_mistakes(line, last_lines, environment, known)
+    effective_values = {name: line.value for name, line in last_lines.items()} | {**environment}
+    for name, value in effective_values.items():
+        problem = _find_value_problem(name, value) if name in known else None
+        if problem:
+            intended, warning = problem
             is_in_file = name in last_lines and last_lines[name].value == value
             location = f"{last_lines[name].place}: " if is_in_file else ""
-            yield LikelyMistake(name, problem[0], f"{location}PPCFETCH_{name.upper()} {problem[1]}")
+            yield LikelyMistake(name, intended, f"{location}PPCFETCH_{name.upper()} {warning}")
 
 
-def describe_harm(slip: LikelyMistake, settings: Mapping[str, Any], *, is_real: bool) -> str | None:
-    """Describe the harm of starting despite the mistake `slip`, or return None if it is safe.
+def _find_line_mistakes(
+    line: SettingLine,
+    last_lines: Mapping[str, SettingLine],
+    environment: Mapping[str, str],
+    known: Collection[str],
+) -> Iterator[LikelyMistake]:
+    """Yield a mistake if a line is misspelt, ignored, replaced later, or flagged by the parser."""
+    if line.name not in known:
+        for name in get_close_matches(line.name, known, n=1, cutoff=0.85):
+            hint = f"{line.place}: did you mean PPCFETCH_{name.upper()}=…?"
+            yield LikelyMistake(name, line.value, hint, is_unknown=line.is_read)
+        return
+    label = f"{line.place}: PPCFETCH_{line.name.upper()}"
+    if not line.is_read:
+        advice = f"write PPCFETCH_{line.name.upper()}=value on a line of its own"
+        warning = f"{label} is not read: {advice}, with paired quotes"
+        yield LikelyMistake(line.name, line.value, warning)
+        return
+    final = last_lines[line.name]
+    takes_effect = line is final and environment.get(line.name, line.value) == line.value
+    if line.value and line.value != final.value:
+        intended = None if final.value else line.value
+        warning = f"{label} is replaced by {final.place}: keep one line"
+        yield LikelyMistake(line.name, intended, warning)
+    elif line.doubt and takes_effect:
+        yield LikelyMistake(line.name, line.unexpanded, f"{label} {line.doubt}")
+
+
+def describe_harm(
+    mistake: LikelyMistake, settings: Mapping[str, Any], *, is_real: bool
+) -> str | None:
+    """Describe the harm of starting despite a mistake, or return None if it is safe.
 
     `is_real` says whether the configured source may have real ads rather than emulated ones.
     """
-    if slip.meant is None:
+    if mistake.meant is None:
         return None
-    actual = settings[slip.name]
-    if slip.name in _OPEN_VALUES:
+    actual = settings[mistake.name]
+    if mistake.name in _OPEN_VALUES:
         # An unset value is None; `web.config.decide_access` says what it means.
-        is_open_if_unset = not is_real or (slip.name == "readers" and settings["public"])
+        is_open_if_unset = not is_real or (mistake.name == "readers" and settings["public"])
         is_open = (
-            is_open_if_unset if actual is None else str(actual).lower() in _OPEN_VALUES[slip.name]
+            is_open_if_unset
+            if actual is None
+            else str(actual).lower() in _OPEN_VALUES[mistake.name]
         )
-        wants_open = slip.meant.lower() in _OPEN_VALUES[slip.name]
+        wants_open = mistake.meant.lower() in _OPEN_VALUES[mistake.name]
         return "The site would be open to strangers." if is_open and not wants_open else None
-    if slip.name in _RETENTION_SETTINGS:
+    if mistake.name in _RETENTION_SETTINGS:
         # Remove thousands separators, as in "1.000" or "1 000".
-        digits = re.sub(r"[.,' _](?=\d{3}\b)", "", slip.meant)
+        digits = re.sub(r"[.,' _](?=\d{3}\b)", "", mistake.meant)
         wants_more = not digits.isdecimal() or int(digits) > actual
         return "Data would be deleted too early." if wants_more else None
-    if slip.name in {"data_dir", "database_url"}:
+    if mistake.name in {"data_dir", "database_url"}:
         folder = settings["data_dir"]
         # The operator meant to name existing data, but the mistake leaves ppcfetch with an empty
         # folder: the default `var`, or a path with an unexpanded variable.
-        is_unset = str(actual) in {"None", "var"} or not _is_expanded(folder) or "${" in slip.meant
+        is_unset = (
+            str(actual) in {"None", "var"} or not _is_expanded(folder) or "${" in mistake.meant
+        )
         is_empty = settings["database_url"] is None and not is_in_use(folder)
-        if is_unset and is_empty and slip.meant.removeprefix("./") != "var":
+        if is_unset and is_empty and mistake.meant.removeprefix("./") != "var":
             return f"An empty site would start in {folder}."
     return None
 
@@ -129,9 +146,10 @@ def _find_value_problem(name: str, value: str) -> tuple[str | None, str] | None:
             integer,
             f"is read as the small number {float(value):g}: for thousands, write {integer}",
         )
-    is_list = (
-        mail_addresses(value)[1:] if name == "mail_from" else _SECOND_URL_PATTERN.search(value)
-    )
+    if name == "mail_from":
+        is_list = len(mail_addresses(value)) > 1
+    else:
+        is_list = bool(_SECOND_URL_PATTERN.search(value))
     return (None, "takes one value, not a list") if is_list and name != "proxies" else None
 
 

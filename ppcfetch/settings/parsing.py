@@ -33,16 +33,16 @@ _LIBRARY_VARIABLES = ("SSL_CERT_FILE", "TESSDATA_PREFIX")
 """Paths that are no settings of ours, but that a settings file may give for OpenSSL and OCR."""
 _QUOTES = "\"'`“”„\u2018’«» \t"
 _SETTING_NAME_PATTERN = re.compile(r"PPCFETCH_(\w+)", re.IGNORECASE | re.ASCII)
+_PREFIX = r"(?<![\w$/{])PPC[_-]?FETCH[_ .-]+"
+"""Matches the prefix in any spelling, but not inside a path or a `$VARIABLE`."""
+_NO_PREFIX = r"^\s*(?=(?:readers|registration|only_country)\s*[:=])"
+"""Three critical settings are recognised even without the prefix."""
+_NAME = r"([a-z][\w-]*)"
+_VALUE_AHEAD = r"(?=[\"']?(?:\s*[:=]|\s|$)[\s:=]*(.*))"
 _MENTION_PATTERN = re.compile(
-    r"(?:(?<![\w$/{])PPC[_-]?FETCH[_ .-]+|^\s*(?=(?:readers|registration|only_country)\s*[:=]))"
-    r"([a-z][\w-]*)(?=[\"']?(?:\s*[:=]|\s|$)[\s:=]*(.*))",
-    re.IGNORECASE | re.ASCII,
+    f"(?:{_PREFIX}|{_NO_PREFIX}){_NAME}{_VALUE_AHEAD}", re.IGNORECASE | re.ASCII
 )
-"""Captures a setting's name and value even in the wrong syntax, such as `ppcfetch.port: 80`.
-
-The first line matches the prefix in any spelling, but not inside a path or a `$VARIABLE`. Three
-critical settings need no prefix. The second line captures the name and looks ahead for the
-value."""
+"""Captures a setting's name and value even in the wrong syntax, such as `ppcfetch.port: 80`."""
 _HOST_PATTERN = re.compile(r"(?:https?://)?(\[[\da-fA-F:]+\][:\d]*|[\w.:*-]+)(?:/[^\s,;]*)?")
 
 
@@ -89,8 +89,9 @@ def entries_of(file: Path, *, is_of_server: bool) -> list[EnvFileEntry]:
     for binding in parse_stream(_open_env_file(file)):
         # dotenv includes preceding blank lines in a binding; give them a separate entry.
         raw_text, line = binding.original
-        whitespace = raw_text.removesuffix(text := raw_text.lstrip())
-        name = binding.key or "" if binding.value is not None else ""
+        text = raw_text.lstrip()
+        whitespace = raw_text.removesuffix(text)
+        name = "" if binding.value is None else (binding.key or "")
         entries.append(EnvFileEntry(line, whitespace))
         entries.append(EnvFileEntry(line + whitespace.count("\n"), text, name, binding.value or ""))
     return entries
@@ -182,7 +183,7 @@ def is_in_use(folder: Path) -> bool:
 def mail_addresses(typed: str) -> list[str]:
     """Split a list of e-mail addresses; text with fewer than two stays a single item."""
     addresses = [*dict.fromkeys(re.findall(r'[^\s,;<>"\[\]]+@[^\s,;<>"\[\]]+', typed))]
-    return addresses if addresses[1:] else [typed]
+    return addresses if len(addresses) > 1 else [typed]
 
 
 def host_names(typed: str) -> str:

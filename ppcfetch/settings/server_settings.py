@@ -26,13 +26,13 @@ COMMENT = re.compile(r"(?:^|[\s\ufeff])#.*|^\s*(?:;|//|rem\s).*", re.IGNORECASE)
 
 _QUOTED_PATTERN = re.compile(r"""(?:'([^']*)'|"((?:[^"\\]|\\.)*)")[ \t]*""", re.DOTALL)
 _BLANK = r"[ \t\xa0\u200b\ufeff]"
-# Matches an assignment, or else any one line. In `export A="b c"d`, the group `left` is `export A`,
-# `quoted` is `"b c"`, and `bare` is `d`.
-_ENTRY_PATTERN = re.compile(
-    rf"(?:(?P<left>{_BLANK}*(?P<export>export{_BLANK}+)?(?P<name>[A-Za-z_]\w*){_BLANK}*)=[ \t]*"
-    rf"(?P<quoted>(?:{_QUOTED_PATTERN.pattern})*)(?P<bare>(?:[^\\\r\n]|\\.?)*)|[^\r\n]*)(?:\r\n?|\n|\Z)",
-    re.ASCII | re.DOTALL,
-)
+# In `export A="b c"d`, the group `left` is `export A`, `quoted` is `"b c"`, and `bare` is `d`.
+_LEFT_SIDE = rf"(?P<left>{_BLANK}*(?P<export>export{_BLANK}+)?(?P<name>[A-Za-z_]\w*){_BLANK}*)"
+_VALUE = rf"(?P<quoted>(?:{_QUOTED_PATTERN.pattern})*)(?P<bare>(?:[^\\\r\n]|\\.?)*)"
+_ASSIGNMENT = rf"{_LEFT_SIDE}=[ \t]*{_VALUE}"
+_OTHER_LINE = r"[^\r\n]*"
+_LINE_END = r"(?:\r\n?|\n|\Z)"
+_ENTRY_PATTERN = re.compile(f"(?:{_ASSIGNMENT}|{_OTHER_LINE}){_LINE_END}", re.ASCII | re.DOTALL)
 # Matches a later setting that an open quote or a trailing backslash has pulled into a value.
 _RUNAWAY_VALUE_PATTERN = re.compile(r"[\r\n]\s*(?:export\s+)?PPCFETCH_\w+\s*=", re.IGNORECASE)
 _SECRET_KEY_NAME = "PPCFETCH_SECRET_KEY"  # noqa: S105 - its name

@@ -114,10 +114,10 @@ class EmbeddedPostgres(EmbeddedServer):
         self._lock_folder(self.folder)
         data_root = system_user.find_data_root(self.folder)
         # Existing data must be run by the system user who owns it. New data gets a suitable user.
-        has_data = data_root is not None and (data_root / "data").exists()
-        account = (
-            account_of(data_root / "data") if data_root is not None and has_data else new_account()
-        )
+        if data_root is not None and (data_root / "data").exists():
+            account = account_of(data_root / "data")
+        else:
+            account = new_account()
         if data_root is None:
             data_root = system_user.create_data_root(self.folder, account)
         self._lock_folder(data_root)
@@ -233,7 +233,7 @@ class EmbeddedPostgres(EmbeddedServer):
             self._data,
             account,
             signal.SIGINT,  # PostgreSQL's "fast" shutdown
-            firm=signal.SIGQUIT,  # its "immediate" shutdown, if the fast one times out
+            force_signal=signal.SIGQUIT,  # its "immediate" shutdown, if the fast one times out
             process_table=self._process_table,
         )
 

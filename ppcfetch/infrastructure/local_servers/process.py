@@ -30,12 +30,12 @@ class LaunchSpec:
     """How to run and stop a server."""
 
     command: Sequence[str]
-    inside: Path
+    working_dir: Path
     """The server's working folder, by which we recognize its processes."""
     account: SystemUser
-    polite: signal.Signals
+    stop_signal: signal.Signals
     """The signal for a graceful shutdown."""
-    firm: signal.Signals = signal.SIGKILL
+    force_signal: signal.Signals = signal.SIGKILL
     """The signal to send if the graceful shutdown times out."""
     inherited: Sequence[int] = ()
     """File descriptors that stay open in the server."""
@@ -50,7 +50,7 @@ def spawn(launch: LaunchSpec, *, log: int) -> subprocess.Popen[bytes]:
         # Without padding, glibc releases and reallocates memory for each planned statement.
         environment={"LC_ALL": "C", "PATH": "/usr/bin:/bin", "MALLOC_TOP_PAD_": str(4 * 2**20)},
         folder=Path("/"),
-        death_signal=launch.polite,
+        death_signal=launch.stop_signal,
         account=launch.account,
         inherited=launch.inherited,
     )
@@ -89,8 +89,8 @@ def start_child(
 def stop_process(process: subprocess.Popen[bytes], launch: LaunchSpec) -> None:
     """Stop a child process with increasing force, even if it is suspended."""
     steps = (
-        (launch.polite, _GRACEFUL_SECONDS),
-        (launch.firm, _FORCED_SECONDS),
+        (launch.stop_signal, _GRACEFUL_SECONDS),
+        (launch.force_signal, _FORCED_SECONDS),
         (signal.SIGKILL, _FORCED_SECONDS),
     )
     for signum, timeout in steps:
@@ -115,7 +115,7 @@ def reap_leftovers(launch: LaunchSpec) -> None:
         if _wait_until_gone(launch, timeout):
             return
     raise ConfigurationError(
-        f"processes {survivors(launch)} in {launch.inside} do not end: stop them manually"
+        f"processes {survivors(launch)} in {launch.working_dir} do not end: stop them manually"
     )
 
 
@@ -125,7 +125,7 @@ def survivors(launch: LaunchSpec) -> list[int]:
     The list is empty on systems without ``/proc``, where only the server's own checks remain.
     """
     program = Path(launch.command[0]).name[:15]  # the kernel stores 15 characters
-    cwd = launch.inside.resolve()
+    cwd = launch.working_dir.resolve()
     return [
         int(entry.name)
         for entry in launch.process_table.glob("[0-9]*")

@@ -54,11 +54,11 @@ class Child:
     program: Program
     process: subprocess.Popen[bytes] | Forked | None = None
     started: float = 0.0
-    pause: float = 0.0
-    """The latest restart delay; 0 if the program has never died."""
-    again: float = 0.0
+    restart_delay: float = 0.0
+    """The latest delay; 0 if the program has never died."""
+    restart_at: float = 0.0
     """When to restart the program, while `process` is None."""
-    log_looked_at: float = 0.0
+    log_checked_at: float = 0.0
     """When the log's size was last checked."""
 
 
@@ -143,7 +143,7 @@ class Supervisor:
 
     def _supervise(self, child: Child) -> None:
         if child.process is None:
-            if time.monotonic() >= child.again:
+            if time.monotonic() >= child.restart_at:
                 self._restart(child)
             return
         code = child.process.poll()
@@ -151,20 +151,20 @@ class Supervisor:
             _rotate_log_if_due(child)
             return
         uptime = time.monotonic() - child.started
+        was_stable = uptime >= STABLE_UPTIME_SECONDS
+        is_first_death = child.restart_delay == 0.0
         # A configuration error soon after the first start is fatal: restarting would not help.
-        if code == EXIT_CONFIGURATION and child.pause == 0.0 and uptime < STABLE_UPTIME_SECONDS:
+        if code == EXIT_CONFIGURATION and is_first_death and not was_stable:
             message = f"{child.program.name} cannot start: see {child.program.log}"
             raise ConfigurationError(message)
         child.process = None
-        _schedule_restart(
-            child, reset_backoff=uptime >= STABLE_UPTIME_SECONDS or child.pause == 0.0
-        )
+        _schedule_restart(child, reset_backoff=was_stable or is_first_death)
         structlog.get_logger().warning(
-            "program.died", name=child.program.name, code=code, again_in_seconds=child.pause
+            "program.died", name=child.program.name, code=code, again_in_seconds=child.restart_delay
         )
         self._print_line(
             f"{child.program.name} ended with code {code}; restarting it in"
-            f" {child.pause:g} s (see {child.program.log})"
+            f" {child.restart_delay:g} s (see {child.program.log})"
         )
 
     def _restart(self, child: Child) -> None:
@@ -176,7 +176,7 @@ class Supervisor:
             name = child.program.name
             structlog.get_logger().warning("program.not_started", name=name, error=str(error))
             self._print_line(
-                f"{name} cannot be started ({error}); trying again in {child.pause:g} s"
+                f"{name} cannot be started ({error}); trying again in {child.restart_delay:g} s"
             )
 
     def _start_child(self, child: Child) -> None:
@@ -211,17 +211,17 @@ def _send_signal(child: Child, number: signal.Signals) -> None:
 
 def _schedule_restart(child: Child, *, reset_backoff: bool) -> None:
     """Schedule a restart after twice the previous delay, or the minimum with `reset_backoff`."""
-    doubled = min(max(child.pause * 2, FIRST_PAUSE_SECONDS), MAX_PAUSE_SECONDS)
-    child.pause = FIRST_PAUSE_SECONDS if reset_backoff else doubled
-    child.again = time.monotonic() + child.pause
+    doubled = min(max(child.restart_delay * 2, FIRST_PAUSE_SECONDS), MAX_PAUSE_SECONDS)
+    child.restart_delay = FIRST_PAUSE_SECONDS if reset_backoff else doubled
+    child.restart_at = time.monotonic() + child.restart_delay
 
 
 def _rotate_log_if_due(child: Child) -> None:
     """Periodically rotate a running program's log. Errors, such as a full disk, are only logged."""
     now = time.monotonic()
-    if now - child.log_looked_at < LOG_CHECK_SECONDS:
+    if now - child.log_checked_at < LOG_CHECK_SECONDS:
         return
-    child.log_looked_at = now
+    child.log_checked_at = now
     try:
         _rotate_log(child.program.log)
     except OSError as error:

@@ -64,7 +64,7 @@ class EmbeddedValkey(EmbeddedServer):
 
     def _run(self, launch: LaunchSpec) -> None:
         """Start the server. If it exits during start-up, set its data aside and try again."""
-        data, damaged = launch.inside, self.folder / "data.damaged"
+        data, damaged = launch.working_dir, self.folder / "data.damaged"
         try:
             super()._run(launch)
         except ConfigurationError:
