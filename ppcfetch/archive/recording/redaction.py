@@ -24,7 +24,7 @@ _MIN_DISTINCT_LENGTH = 8
 _WORD_START = rb"(?:(?<!\w)|(?<=\\[nrt])|(?<=\\u\w{4})|(?<=%\w\w))"
 """Matches the start of a word, including after a JSON or URL escape such as ``%20``."""
 
-# Fields of JSON. The group `key` is the text before the value, which stays as it is.
+# Fields of JSON. The group `key` is the text before the value. Only the value is replaced.
 _JSON_STRING = rb'(?P<value>"(?:[^"\\]|\\.)*+(?:"|\\?\Z))'
 """Matches a JSON string, even if a truncated response ends inside it."""
 _NAME_PATTERN = re.compile(rb'(?P<key>"12":\s*|"22":\s*(?:\{\s*"1":\s*)?)' + _JSON_STRING)

@@ -31,7 +31,7 @@ _CREATIVE_ID_PATTERN = re.compile(r"CR[0-9]{20}")
 
 @dataclass(slots=True)
 class RowReader:
-    """Converts the rows of one page, counting repairs and dropped rows in `anomalies`."""
+    """Converts the rows of one page, counting anything unexpected in `anomalies`."""
 
     now: datetime
     """The current time. Dates more than a day later are invalid."""

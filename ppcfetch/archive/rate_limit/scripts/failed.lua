@@ -19,7 +19,8 @@ elseif not is_proxy then
 end
 
 if cooldown > 0 then
-  -- Calls that were in flight when the breaker opened only extend the cooldown, if they request it.
+  -- Calls that were in flight when the breaker opened belong to the same event. They extend the
+  -- cooldown only if the archive asks for a longer one.
   if requested > cooldown then state.opened, state.rest = now, requested end
 elseif is_refused or is_proxy or is_trial or requested > 0
   or math.max(state.failures, total_failures) >= tonumber(ARGV[5]) then

@@ -107,7 +107,8 @@ class _Credits(msgspec.Struct):
         if self.monthly_allowance is None or self.current_month_usage is None:
             return self.remaining_credits
         unused = max(self.monthly_allowance - self.current_month_usage, 0)
-        if self.remaining_credits == unused:  # The oldest responses repeat the allowance here.
+        # The oldest responses repeat the unused allowance as credits.
+        if self.remaining_credits == unused:
             return unused
         return unused + (self.remaining_credits or 0)
 
